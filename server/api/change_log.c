@@ -368,7 +368,8 @@ void drain_log_on_change(const struct cluster *cluster, const struct change *cha
 static void write_suspicions(const struct cluster *cluster, const rollout_message *before, const rollout_message *now)
 {
     for (size_t i = 0; i < now->n_actor_types && i < before->n_actor_types; i++) {
-        const comparison_message *old = before->actor_types[i]->suspicion, *raised = now->actor_types[i]->suspicion;
+        const comparison_message *old = rollout_suspicion_of(before, before->actor_types[i]);
+        const comparison_message *raised = rollout_suspicion_of(now, now->actor_types[i]);
         if ((old == NULL) != (raised == NULL)) {
             log_write(cluster->api->options.log, raised != NULL ? LOG_WARN : LOG_INFO,
                       raised != NULL ? "suspicion raised" : "suspicion cleared", log_text("cluster", cluster->name),

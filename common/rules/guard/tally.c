@@ -2,7 +2,10 @@
  *
  * A finding needs 5 bad votes of one kind, 25 points more than the current build, and a log-likelihood ratio of 9 +
  * ln(endpoints). The running step alone must show half of that ratio. In that second test, a slot of the current build
- * counts as bad if any of its answers was. So an outage of both builds is no finding, whichever build votes first. */
+ * counts as bad if any of its answers was. So an outage of both builds is no finding, whichever build votes first.
+ *
+ * At 100 %, the builds do not vote at the same time. The second test then only asks whether the target's newest votes are
+ * still bad, and vote_suspicion.c decides what follows from a finding. */
 #include "rules/guard/tally.h"
 
 #include <inttypes.h>
@@ -15,14 +18,24 @@
 
 /* ---- thresholds; their tests are in tally_test.c ---- */
 
-/* The target's share of bad votes must be larger by this much. So a fault that only a few of many users have is no
- * finding. */
-#define MORE_MIN 0.25
-
-/* The running step alone needs MORE_MIN too, and the log-likelihood ratio divided by this. So good votes of the current
+/* The running step alone needs TALLY_MORE_MIN too, and the log-likelihood ratio divided by this. So good votes of the current
  * build from before an outage do not count against the target.
  * Test: an_outage_is_no_finding_although_the_current_build_voted_before_it. */
 #define STEP_EVIDENCE_DIVISOR 2
+
+/* At 100 %, failures need only the log-likelihood ratio divided by this, because fresh votes must confirm them. So a
+ * small site does not complete a build that fails for all 7 users of an endpoint. */
+#define SUSPECTED_FAILURES_DIVISOR 2
+
+/* For a POST that no longer redirects, this replaces TALLY_MORE_MIN. So a minority of users who mistype a password, or
+ * who are logged out, is no finding. Test: mistyped_passwords_and_lost_logins_are_no_finding. */
+#define NOT_REDIRECTED_MORE_MIN 0.5
+
+/* If the target has redirected nobody, this many users and this log-likelihood ratio are enough: 4 of 4 against 0 of 5.
+ * Only newcomers log in, so a broken login would pass with the usual numbers.
+ * Test: a_post_that_no_longer_redirects_is_a_question. */
+#define NOBODY_REDIRECTED_MIN 4
+#define NOBODY_REDIRECTED_EVIDENCE 6
 
 /* Harm counts as broad if this many bad votes, and this difference of shares, remain without the worst endpoint. So one
  * busy endpoint that changes on purpose rolls nothing back. Test: harm_to_all_endpoints_is_no_question. */
@@ -54,16 +67,18 @@
 
 /* ---- types ---- */
 
-/* What is true of a slot's vote. The numbers between VOTED and VERY_SLOW are the contract's VoteKind. */
-enum { VOTED, SLOW = VOTE_KIND_SLOW, VERY_SLOW, TIMED, FACTS };
+/* What is true of a slot's vote. The numbers between VOTED and VERY_SLOW are the contract's VoteKind. POSTED: the
+ * slot counts for NOT_REDIRECTED, as a good or a bad vote. */
+enum { VOTED, SLOW = VOTE_KIND_SLOW, NOT_REDIRECTED = VOTE_KIND_NOT_REDIRECTED, VERY_SLOW, TIMED, POSTED, FACTS };
 
 #define SPEED_FACTS (1u << SLOW | 1u << VERY_SLOW | 1u << TIMED)
+#define POST_FACTS (1u << NOT_REDIRECTED | 1u << POSTED)
 
 /* The ways in which slots are counted. */
 enum view {
     SHOWN,  /* the votes as they are */
     TESTED, /* with each doubt decided for the target */
-    STEP,   /* the same, for the running step alone */
+    STEP,   /* the same, for the steps from group.since on */
     EVER,   /* a slot is bad if any of its answers was */
     VIEWS
 };
@@ -76,6 +91,9 @@ struct group {
     uint64_t slow_if_warming_ms; /* a process that warms up must take this long too */
     bool is_new;                 /* the current build does not serve it */
     bool is_in_all;
+    bool is_only_shown; /* it makes no finding */
+    bool is_post;       /* it is a POST that the target has not removed on purpose */
+    unsigned since[2];  /* by is_target; below 100 %, both are the running step */
     uint32_t counts[VIEWS][2][FACTS];
 };
 
@@ -86,6 +104,16 @@ struct count {
 };
 
 /* ---- counting ---- */
+
+static bool is_about_speed(unsigned fact)
+{
+    return fact == SLOW || fact == VERY_SLOW;
+}
+
+static bool is_last_step(const struct count *count)
+{
+    return count->question->suspicion != NULL;
+}
 
 static unsigned speed_facts(const struct group *group, uint8_t time, double factor)
 {
@@ -138,23 +166,39 @@ static unsigned current_facts(const struct group *group, struct votes_slot slot,
      * redirect or an empty answer is milder than a refusal. */
     unsigned milder = 0;
     if (slot.kind == VOTE_KIND_FAILED) {
-        milder = ~SPEED_FACTS;
+        milder = ~(SPEED_FACTS | POST_FACTS);
     } else if (slot.kind == VOTE_KIND_REFUSED) {
         milder = VOTES_SERVED;
     }
     return 1u << slot.kind | milder | speed_facts(group, slot.time, CURRENT_TIME_FACTOR);
 }
 
-static void count_slot(struct group *sum, const struct group *group, bool is_target, struct votes_slot slot,
-                       uint8_t step)
+/* A user who mistypes a password gets a page first, and a redirect later. A user who was logged out gets them in the
+ * other order. That redirect does not show how the current build answers a POST that works. */
+static unsigned post_facts(struct votes_slot slot, bool is_target)
 {
+    const bool has_page = (slot.kinds & 1u << VOTE_KIND_GOOD) != 0;
+    if ((slot.kinds & 1u << VOTE_KIND_REDIRECTED) == 0) {
+        return has_page ? POST_FACTS : 0;
+    }
+
+    const bool was_logged_out = has_page && slot.kind == VOTE_KIND_REDIRECTED;
+    return was_logged_out && !is_target ? POST_FACTS : 1u << POSTED;
+}
+
+static void count_slot(struct group *sum, const struct group *group, bool is_target, struct votes_slot slot)
+{
+    unsigned voted = 1u << VOTED;
+    if (sum->is_post) {
+        voted |= post_facts(slot, is_target);
+    }
+
     unsigned (*const tested)(const struct group *, struct votes_slot, enum view) =
         is_target ? target_facts : current_facts;
-    const unsigned facts[VIEWS] = {[SHOWN] =
-                                       1u << VOTED | 1u << slot.kind | speed_facts_as_voted(group, slot, slot.time),
-                                   [TESTED] = 1u << VOTED | tested(group, slot, TESTED),
-                                   [STEP] = slot.step == step ? 1u << VOTED | tested(group, slot, STEP) : 0,
-                                   [EVER] = 1u << VOTED | slot.kinds | speed_facts_as_voted(group, slot, slot.slowest)};
+    const unsigned facts[VIEWS] = {[SHOWN] = voted | 1u << slot.kind | speed_facts_as_voted(group, slot, slot.time),
+                                   [TESTED] = voted | tested(group, slot, TESTED),
+                                   [STEP] = slot.step >= sum->since[is_target] ? voted | tested(group, slot, STEP) : 0,
+                                   [EVER] = voted | slot.kinds | speed_facts_as_voted(group, slot, slot.slowest)};
 
     for (size_t view = 0; view < VIEWS; view++) {
         for (unsigned fact = 0; fact < FACTS; fact++) {
@@ -208,6 +252,41 @@ static unsigned find_accepted(const struct tally_question *question, const char 
     return kinds;
 }
 
+static void count_slots(struct group *group)
+{
+    const struct votes_side *sides = group->votes->sides;
+    memset(group->counts, 0, sizeof group->counts);
+
+    for (size_t side = 0; side < 2; side++) {
+        for (size_t i = 0; i < VOTES_SLOTS; i++) {
+            if (sides[side].slots[i].kind != 0) {
+                count_slot(group, group, side, sides[side].slots[i]);
+            }
+        }
+    }
+}
+
+/* Chooses the votes for the second test at 100 %. The target's are those of its newest step or round, so a cleared
+ * suspicion does not come back. The current build's are those from that step on, or those as a control. If these are
+ * too few, all its votes count. */
+static void choose_newest_votes(struct group *group, unsigned last_step)
+{
+    const struct votes_side *sides = group->votes->sides;
+    unsigned newest = 0;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        newest = max_u32(newest, sides[true].slots[i].step);
+    }
+
+    const unsigned since = min_u32(newest, last_step + 1);
+    unsigned current_votes = 0;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        current_votes += sides[false].slots[i].kind != 0 && sides[false].slots[i].step >= since;
+    }
+
+    group->since[true] = newest;
+    group->since[false] = current_votes >= TALLY_FRESH_MIN ? since : 0;
+}
+
 static void count_endpoint(struct count *count, const struct votes *votes, size_t index)
 {
     const struct tally_question *question = count->question;
@@ -224,16 +303,17 @@ static void count_endpoint(struct count *count, const struct votes *votes, size_
         group->slow_if_warming_ms = median_ms + COMPARISON_WARMING_MS;
     }
     group->is_new = votes_count_served(&sides[false]) == 0;
-    group->is_in_all =
-        !endpoint_is_listed(question->tolerated, group->name) && find_accepted(question, group->name) == 0;
+    group->is_post =
+        strncmp(group->name, "POST ", strlen("POST ")) == 0 && group->votes->statuses[VOTE_KIND_GOOD] != 410;
+    group->is_only_shown = is_last_step(count) && group->votes->is_method;
+    group->is_in_all = !group->is_only_shown && !endpoint_is_listed(question->tolerated, group->name) &&
+                       find_accepted(question, group->name) == 0;
 
-    for (size_t side = 0; side < 2; side++) {
-        for (size_t i = 0; i < VOTES_SLOTS; i++) {
-            if (sides[side].slots[i].kind != 0) {
-                count_slot(group, group, side, sides[side].slots[i], question->step);
-            }
-        }
+    group->since[false] = group->since[true] = question->step;
+    if (is_last_step(count)) {
+        choose_newest_votes(group, question->step);
     }
+    count_slots(group);
 
     if (group->counts[SHOWN][false][VOTED] + group->counts[SHOWN][true][VOTED] > 0) {
         count->len++;
@@ -268,10 +348,14 @@ static struct group count_all(const struct count *count, const struct group *lef
 {
     struct group all = {.name = ""};
     for (size_t side = 0; side < 2; side++) {
+        for (size_t i = 0; i < count->len; i++) {
+            all.since[side] = max_u32(all.since[side], count->groups[i].since[side]);
+        }
+
         for (size_t i = 0; i < VOTES_SLOTS; i++) {
             const struct group *group = choose_vote(count, left_out, side, i, is_speed);
             if (group != NULL) {
-                count_slot(&all, group, side, group->votes->sides[side].slots[i], count->question->step);
+                count_slot(&all, group, side, group->votes->sides[side].slots[i]);
             }
         }
     }
@@ -283,7 +367,10 @@ static struct group count_all(const struct count *count, const struct group *lef
 static struct tally_share share_of(const struct group *group, enum view view, bool is_target, unsigned fact)
 {
     const uint32_t *counts = group->counts[view][is_target];
-    return (struct tally_share){counts[fact], counts[fact >= SLOW ? TIMED : VOTED]};
+    if (fact == NOT_REDIRECTED) {
+        return (struct tally_share){counts[fact], counts[POSTED]};
+    }
+    return (struct tally_share){counts[fact], counts[is_about_speed(fact) ? TIMED : VOTED]};
 }
 
 /* How much larger the target's share of bad votes is. 0: a build has no votes. */
@@ -303,26 +390,73 @@ static double evidence_of(const struct group *group, enum view view, unsigned fa
     return comparison_evidence(target.bad, target.all, current.bad, current.all > 0 ? current.all : target.all);
 }
 
-static bool is_judged(const struct count *count, const struct group *group, unsigned fact)
+static bool is_judged(const struct count *count, const char *name, unsigned fact)
 {
-    const unsigned accepted = find_accepted(count->question, group->name) | find_accepted(count->question, "");
-    return (accepted & 1u << kind_of(fact)) == 0 && !endpoint_is_listed(count->question->tolerated, group->name);
+    const unsigned accepted = find_accepted(count->question, name) | find_accepted(count->question, "");
+    return (accepted & 1u << kind_of(fact)) == 0 && !endpoint_is_listed(count->question->tolerated, name);
+}
+
+/* Whether the target's share of bad votes is so much larger that it matters. */
+static bool differs_enough(const struct count *count, const struct group *group, unsigned fact)
+{
+    const double least = fact == NOT_REDIRECTED ? NOT_REDIRECTED_MORE_MIN : TALLY_MORE_MIN;
+    const double excess = excess_of(group, TESTED, fact);
+    return excess >= least && excess_of(group, STEP, fact) >= least &&
+           (is_about_speed(fact) || excess > count->question->tolerance.failures);
+}
+
+/* Whether chance hardly explains the target's bad votes. */
+static bool has_evidence(const struct count *count, const struct group *group, unsigned fact)
+{
+    const uint32_t bad = group->counts[TESTED][true][fact];
+    const double evidence = evidence_of(group, TESTED, fact), needed = COMPARISON_EVIDENCE + log((double)count->len);
+    if (fact == NOT_REDIRECTED && bad == group->counts[TESTED][true][POSTED]) {
+        return bad >= NOBODY_REDIRECTED_MIN && evidence >= NOBODY_REDIRECTED_EVIDENCE;
+    }
+    if (bad < COMPARISON_BAD_MIN) {
+        return false;
+    }
+
+    if (!is_last_step(count)) {
+        return evidence >= needed && evidence_of(group, STEP, fact) >= needed / STEP_EVIDENCE_DIVISOR;
+    }
+    if (fact == VOTE_KIND_FAILED) {
+        return evidence >= needed / SUSPECTED_FAILURES_DIVISOR;
+    }
+    return evidence >= needed;
+}
+
+/* At 100 %, the current build may have few votes or none, as after a restart of the tracker. If none of them failed,
+ * this assumes as many good ones as the target has votes. The control then shows whether that is true. */
+static void assume_good_votes(struct group *group)
+{
+    if (group->counts[EVER][false][VOTE_KIND_FAILED] > 0) {
+        return;
+    }
+
+    for (size_t view = TESTED; view <= STEP; view++) {
+        uint32_t *votes = &group->counts[view][false][VOTED];
+        *votes = max_u32(*votes, group->counts[view][true][VOTED]);
+    }
 }
 
 static bool is_finding(const struct count *count, const struct group *group, unsigned fact)
 {
-    const double needed = COMPARISON_EVIDENCE + log((double)count->len), excess = excess_of(group, TESTED, fact);
-    return group->counts[TESTED][true][fact] >= COMPARISON_BAD_MIN && excess >= MORE_MIN &&
-           (fact >= SLOW || excess > count->question->tolerance.failures) &&
-           evidence_of(group, TESTED, fact) >= needed && excess_of(group, STEP, fact) >= MORE_MIN &&
-           evidence_of(group, STEP, fact) >= needed / STEP_EVIDENCE_DIVISOR && is_judged(count, group, fact);
+    struct group tested = *group;
+    if (is_last_step(count) && fact == VOTE_KIND_FAILED) {
+        assume_good_votes(&tested);
+    }
+
+    return !group->is_only_shown && differs_enough(count, &tested, fact) && has_evidence(count, &tested, fact) &&
+           is_judged(count, group->name, fact);
 }
 
 /* ---- findings ---- */
 
 static bool may_be_meant(unsigned fact)
 {
-    return fact == VOTE_KIND_REFUSED || fact == VOTE_KIND_REDIRECTED || fact == VOTE_KIND_EMPTY;
+    return fact == VOTE_KIND_REFUSED || fact == VOTE_KIND_REDIRECTED || fact == VOTE_KIND_EMPTY ||
+           fact == NOT_REDIRECTED;
 }
 
 static void append_fault(struct tally_finding *out, unsigned status)
@@ -332,7 +466,8 @@ static void append_fault(struct tally_finding *out, unsigned status)
                                                              [VOTE_KIND_REFUSED] = "refused the request",
                                                              [VOTE_KIND_REDIRECTED] = "redirected",
                                                              [VOTE_KIND_EMPTY] = "answered 200 with an empty body",
-                                                             [VOTE_KIND_SLOW] = "took at least twice the usual time"};
+                                                             [VOTE_KIND_SLOW] = "took at least twice the usual time",
+                                                             [VOTE_KIND_NOT_REDIRECTED] = "no longer redirected"};
 
     if (out->slow_above_ms > 0) {
         utf8_append(out->text, sizeof out->text, " took %" PRIu32 " ms or more", out->slow_above_ms);
@@ -345,7 +480,7 @@ static void append_fault(struct tally_finding *out, unsigned status)
 
 static enum comparison_verdict verdict_of(unsigned fact)
 {
-    if (fact >= SLOW) {
+    if (is_about_speed(fact)) {
         return COMPARISON_SLOWER;
     }
     return may_be_meant(fact) ? COMPARISON_ANSWERS_DIFFER : COMPARISON_FAILS_MORE;
@@ -362,8 +497,9 @@ static void describe(struct tally_finding *out, const struct group *group, const
                                   .kind = kind_of(fact),
                                   .type = worst->votes->type,
                                   .is_method = is_method,
+                                  .is_very_slow = fact == VERY_SLOW,
                                   .sides = {current, target}};
-    if (fact >= SLOW) {
+    if (is_about_speed(fact)) {
         out->slow_above_ms = (uint32_t)group->slow_ms * (fact == SLOW ? 1 : VERY_SLOW_TIMES);
     }
     utf8_format(out->endpoint.text, sizeof out->endpoint.text, "%s", group->name);
@@ -414,7 +550,7 @@ static const struct group *find_worst(const struct count *count, enum view view,
     const struct group *worst = NULL;
     for (size_t i = 0; i < count->len; i++) {
         const double evidence = evidence_of(&count->groups[i], view, fact);
-        if (evidence > least && is_judged(count, &count->groups[i], fact)) {
+        if (evidence > least && is_judged(count, count->groups[i].name, fact)) {
             worst = &count->groups[i];
             least = evidence;
         }
@@ -425,7 +561,7 @@ static const struct group *find_worst(const struct count *count, enum view view,
 /* One busy endpoint can decide the votes for all endpoints. So the others must show the harm too, if there are any. */
 static enum rank rank_all(const struct count *count, const struct group *worst, unsigned fact)
 {
-    const struct group rest = count_all(count, worst, fact >= SLOW);
+    const struct group rest = count_all(count, worst, is_about_speed(fact));
     if (rest.counts[TESTED][true][fact] >= BROAD_BAD_MIN && excess_of(&rest, TESTED, fact) >= BROAD_MORE_MIN) {
         return RANK_BROAD;
     }
@@ -449,7 +585,7 @@ static void judge(struct tally_finding *out, const struct count *count)
     struct choice choice = {.finding = out};
 
     for (unsigned fact = VOTE_KIND_FAILED; fact <= VERY_SLOW; fact++) {
-        const struct group *all = fact >= SLOW ? &times : &answers;
+        const struct group *all = is_about_speed(fact) ? &times : &answers;
         if (is_finding(count, all, fact)) {
             const struct group *worst = find_worst(count, TESTED, fact, 0);
             if (worst != NULL) {
@@ -464,7 +600,7 @@ static void judge(struct tally_finding *out, const struct count *count)
         }
     }
 
-    out->is_early = out->is_question && is_too_early_to_ask(count, out);
+    out->is_early = out->is_question && out->kind != VOTE_KIND_NOT_REDIRECTED && is_too_early_to_ask(count, out);
 }
 
 static bool is_regression_tolerated(const struct count *count, const struct group *group)
@@ -472,14 +608,15 @@ static bool is_regression_tolerated(const struct count *count, const struct grou
     const struct comparison_tolerance tolerance = count->question->tolerance;
     const struct vote *vote = &group->votes->regression;
     if (vote->kind != VOTE_KIND_FAILED) {
-        return vote->time_ms < tolerance.latency_ms || !is_judged(count, group, SLOW);
+        return vote->time_ms < tolerance.latency_ms || !is_judged(count, group->name, SLOW);
     }
 
     const struct tally_share failed = share_of(group, EVER, true, VOTE_KIND_FAILED);
-    return failed.bad < tolerance.failures * failed.all || !is_judged(count, group, VOTE_KIND_FAILED);
+    return failed.bad < tolerance.failures * failed.all || !is_judged(count, group->name, VOTE_KIND_FAILED);
 }
 
-/* A regression has hit too few users for a finding, so it is only a question. */
+/* A regression has hit too few users for a finding, so it is only a question. At 100 %, it does not count,
+ * because an outage of both builds looks the same. */
 static void ask_about_regression(struct tally_finding *out, const struct count *count)
 {
     for (const struct group *group = count->groups; group < count->groups + count->len; group++) {
@@ -510,6 +647,41 @@ static void explain(struct tally_finding *out, const struct count *count, unsign
     if (worst != NULL) {
         describe(out, worst, worst, EVER, fact);
     }
+}
+
+/* ---- the votes since a suspicion ---- */
+
+/* Counts the votes for the finding again, from these rounds on. That overwrites what `count` has for the second test. */
+static void count_since(struct tally_share out[2], struct count *count, const struct tally_finding *suspected,
+                        unsigned current_round, unsigned target_round)
+{
+    const unsigned fact = suspected->is_very_slow ? VERY_SLOW : (unsigned)suspected->kind;
+    struct group counted = {.name = ""};
+
+    for (struct group *group = count->groups; group < count->groups + count->len; group++) {
+        group->since[false] = current_round;
+        group->since[true] = target_round;
+        if (strcmp(group->name, suspected->endpoint.text) == 0) {
+            counted = *group;
+            count_slots(&counted);
+        }
+    }
+    if (suspected->endpoint.text[0] == '\0') {
+        counted = count_all(count, NULL, is_about_speed(fact));
+    }
+
+    out[false] = share_of(&counted, STEP, false, fact);
+    out[true] = share_of(&counted, STEP, true, fact);
+}
+
+static void count_fresh(struct tally_fresh *out, struct count *count, const struct vote_suspicion *suspicion)
+{
+    const struct tally_finding *suspected = &suspicion->finding;
+    const unsigned control_round = suspicion->control_round > 0 ? suspicion->control_round : suspicion->round;
+
+    count_since(out->in_round, count, suspected, suspicion->round, suspicion->round);
+    count_since(out->with_control, count, suspected, control_round, control_round + 1);
+    out->is_accepted = !is_judged(count, suspected->endpoint.text, suspected->kind);
 }
 
 /* ---- the table ---- */
@@ -572,9 +744,13 @@ void tally_make(struct vote_tally *out, const struct votes *votes, const struct 
     qsort(out->rows, out->count, sizeof out->rows[0], compare_rows);
 
     judge(&out->finding, &count);
-    if (out->finding.verdict == COMPARISON_TOO_FEW) {
+    if (!tally_has_found(&out->finding) && !is_last_step(&count)) {
         ask_about_regression(&out->finding, &count);
     }
     explain(&out->most_failed, &count, VOTE_KIND_FAILED);
     explain(&out->most_slowed, &count, SLOW);
+
+    if (is_last_step(&count) && tally_has_found(&question->suspicion->finding)) {
+        count_fresh(&out->fresh, &count, question->suspicion);
+    }
 }

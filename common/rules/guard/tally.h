@@ -5,8 +5,16 @@
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "rules/guard/votes.h"
 
+/* The target's share of bad votes must be larger by this much. So a fault that only a few of many users have is no
+ * finding. */
+#define TALLY_MORE_MIN 0.25
+
+/* At 100 %, a build needs this many fresh votes to prove anything. So one user neither blames nor excuses the target. */
+enum { TALLY_FRESH_MIN = 3 };
+
 struct tally_question {
     uint8_t step;
+    const struct vote_suspicion *suspicion; /* NULL below 100 %; otherwise the finding only raises a suspicion */
     struct comparison_tolerance tolerance;
     struct endpoint_list tolerated;
     Quark__Version__V1__EndpointFinding *const *accepted; /* the findings that an operator has accepted */
@@ -43,6 +51,7 @@ struct tally_finding {
     struct endpoint_name endpoint;
     uint32_t type;  /* as in votes_endpoint; for all endpoints together, that of the worst endpoint */
     bool is_method; /* comes from the same endpoint as `type` */
+    bool is_very_slow;
     bool is_question;
     bool is_early;               /* more votes may turn the question into a finding about all endpoints */
     struct tally_share sides[2]; /* by is_target */
@@ -50,14 +59,34 @@ struct tally_finding {
     char text[ENDPOINT_NAME_MAX + 200];
 };
 
+static inline bool tally_has_found(const struct tally_finding *finding)
+{
+    return finding->verdict != COMPARISON_TOO_FEW;
+}
+
 /* An early question waits, but no step ends without it. */
 static inline bool tally_stops(const struct tally_finding *finding, bool is_time_over)
 {
-    return finding->verdict != COMPARISON_TOO_FEW && (is_time_over || !finding->is_early);
+    return tally_has_found(finding) && (is_time_over || !finding->is_early);
 }
+
+/* The state of vote_suspicion.h, as in the contract's StepState. */
+struct vote_suspicion {
+    struct tally_finding finding; /* without a finding, the target is not suspected */
+    uint8_t round;                /* at first, the index of the step */
+    uint8_t control_round;        /* the round of the control's first vote; 0: no finished round had one */
+};
+
+/* The votes for the endpoint of a suspicion since it began. Arrays are by is_target. */
+struct tally_fresh {
+    struct tally_share in_round[2];
+    struct tally_share with_control[2]; /* all of the control, and the target's after control_round */
+    bool is_accepted;                   /* an operator has accepted the finding, or tolerates the endpoint */
+};
 
 struct vote_tally {
     struct tally_finding finding;
+    struct tally_fresh fresh;
     /* If the sums of calls show failures or slowness, these name the endpoint that explains them best. */
     struct tally_finding most_failed;
     struct tally_finding most_slowed;

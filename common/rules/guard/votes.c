@@ -76,8 +76,11 @@ static void add_vote(struct votes_endpoint *endpoint, const struct votes_report 
     struct votes_slot *slot = &endpoint->sides[report->is_target].slots[vote->slot];
     const uint8_t time = report->is_cold || !vote_is_served(vote->kind) ? 0 : class_of(vote->time_ms);
     /* With pins, a later step gives the target more users who have just arrived. They get other answers than users who
-     * have logged in, so only the first answers in the whole rollout are comparable. */
-    const uint8_t kind = report->has_pins && slot->kind != 0 ? slot->kind : (uint8_t)vote->kind;
+     * have logged in, so only the first answers in the whole rollout are comparable. But the rounds of a suspicion must
+     * show who fails now. */
+    const bool has_failure = slot->kind == VOTE_KIND_FAILED || vote->kind == VOTE_KIND_FAILED;
+    const bool keeps_kind = report->has_pins && slot->kind != 0 && !(report->is_further_round && has_failure);
+    const uint8_t kind = keeps_kind ? slot->kind : (uint8_t)vote->kind;
 
     const unsigned warming = vote->is_warming ? VOTES_WARMING : 0;
     const struct votes_slot before = *slot;

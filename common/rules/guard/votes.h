@@ -43,7 +43,7 @@ static inline bool vote_is_served(enum proto_vote_kind kind)
 
 /* The answers of one slot. The layout is that of CountedVotes in exchange.proto. All zero: the slot has no vote. */
 struct votes_slot {
-    uint8_t step;
+    uint8_t step;    /* each round of a vote_suspicion counts as a further step */
     uint8_t kind;    /* the vote: the kind of the slot's first answer in that step */
     uint8_t time;    /* the class of its first time; 0: it has none */
     uint8_t kinds;   /* 1 << kind for each of its answers in that step */
@@ -81,6 +81,7 @@ struct votes_report {
     bool is_target;
     bool is_cold; /* caches may be cold, so the times do not count */
     bool has_pins;
+    bool is_further_round; /* a vote_suspicion has begun the round in `step` */
     uint8_t step;
     uint64_t calls;
     const struct vote *votes; /* one with an unknown slot or kind is left out */

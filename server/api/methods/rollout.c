@@ -40,8 +40,9 @@ static void encode_packed(struct encoder *encoder, uint32_t field, const Protobu
 /* The suspicion, or else what stopped the rollout in this step; NULL: nothing speaks against the type. */
 static const comparison_message *find_finding(const rollout_message *rollout, const rollout_type_message *type)
 {
-    if (type->suspicion != NULL) {
-        return type->suspicion;
+    const comparison_message *suspicion = rollout_suspicion_of(rollout, type);
+    if (suspicion != NULL) {
+        return suspicion;
     }
 
     const comparison_message *decision = rollout->decision;

@@ -108,8 +108,7 @@ static void describe_suspicion(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_me
     const rollout_type_message *type = rollout->actor_types[view->plan.type];
     const char *calls = finding_words(rollout).calls;
     if (view->evidence->votes.flag == ROLLOUT_SUSPECTED) {
-        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "fresh %s: so far, %s", calls,
-                    view->evidence->votes.tally->finding.text);
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "fresh %s: so far, %s", calls, view->evidence->votes.finding->text);
         return;
     }
 

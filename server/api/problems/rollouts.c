@@ -147,10 +147,11 @@ static void find_suspicion(const struct subject *subject)
 {
     for (size_t i = 0; i < subject->rollout->n_actor_types; i++) {
         const rollout_type_message *type = subject->rollout->actor_types[i];
-        if (type->suspicion != NULL) {
+        const comparison_message *suspicion = rollout_suspicion_of(subject->rollout, type);
+        if (suspicion != NULL) {
             const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_SUSPECTED, SEVERITY_NOTICE);
             char calls[PART_MAX] = "";
-            describe_calls(calls, subject->rollout, type->actor_type, type->suspicion);
+            describe_calls(calls, subject->rollout, type->actor_type, suspicion);
             problems_add(subject->problems, &problem,
                          "%s is under suspicion (%s), and waits until fresh %s confirm this or clear it",
                          subject->title, calls, finding_words(subject->rollout).calls);

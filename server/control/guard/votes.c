@@ -1,7 +1,7 @@
 /* Keeps the votes of open rollouts, and says when they stop one.
  *
  * Proxies and silos send votes with their reports. The trackers merge their votes each second. rules/guard/tally.h
- * counts them.
+ * counts them. At 100 %, rules/guard/vote_suspicion.h judges them, and the record keeps its state for all trackers.
  *
  * A tracker publishes its votes in pages, and the numbers of calls apart from them. So a page stays the same while
  * users repeat their votes, and the store does not send it again.
@@ -13,10 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minmax.h"
+#include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
 #include "rules/guard/finding.h"
-#include "rules/guard/tally.h"
+#include "rules/guard/vote_suspicion.h"
 
 #define TALLY_EVERY_US INT64_C(250000)
 #define PROXY_REPORT_US INT64_C(1000000) /* the time that a proxy's report covers */
@@ -43,7 +45,10 @@ struct ballot_box {
     size_t count;
     bool has_changed; /* the votes or the record have changed since the last tally */
     int64_t may_tally_us;
-    int64_t found_us; /* since when the tally has had its finding */
+    int64_t found_us;                /* since when the tally has had its finding */
+    struct vote_suspicion suspicion; /* as in the record */
+    struct vote_suspicion judged;    /* what the votes have made of it */
+    struct vote_suspicion_memory memory;
 };
 
 static bool open_box(struct ballot *ballot)
@@ -59,15 +64,22 @@ static bool open_box(struct ballot *ballot)
     return true;
 }
 
+/* The round in which the slots vote now. Below 100 %, each step has only one. */
+static uint8_t round_of(const rollout_message *rollout)
+{
+    const step_state_message *step = rollout_step_state(rollout);
+    return (uint8_t)max_u32(rollout->step, step == NULL ? 0 : step->vote_round);
+}
+
 void ballot_set_rollout(struct ballot *ballot, const rollout_message *rollout)
 {
-    const uint32_t step_before = ballot->rollout != NULL ? ballot->rollout->step : rollout->step;
-    if (rollout->step != step_before) {
+    const uint8_t round_before = round_of(ballot->rollout != NULL ? ballot->rollout : rollout);
+    if (round_of(rollout) != round_before) {
         ballot->has_merged_all = false;
     }
 
-    /* After a loss of data, the step may go back. The votes of later steps would then keep new votes out. */
-    if (ballot->box != NULL && rollout->step < step_before) {
+    /* After a loss of data, the round may go back. The votes of later rounds would then keep new votes out. */
+    if (ballot->box != NULL && round_of(rollout) < round_before) {
         free(ballot->box);
         ballot->box = NULL;
     } else if (ballot->box != NULL) {
@@ -113,7 +125,8 @@ static void add_votes(struct ballot *ballot, struct votes_report report, int64_t
 
     report.votes = votes;
     report.calls = calls->calls;
-    report.step = (uint8_t)ballot->rollout->step;
+    report.step = round_of(ballot->rollout);
+    report.is_further_round = report.step > ballot->rollout->step;
     report.is_cold = began_us < ballot->cold.since_us + ballot->cold.time_us;
     votes_add(&ballot->box->votes, &report);
 }
@@ -278,7 +291,7 @@ static size_t encode_votes_page(void *data, struct encoder *encoder)
     return page;
 }
 
-/* Leaves out the votes of a step that this tracker has not reached. It merges all pages again in that step. */
+/* Leaves out the votes of a round that this tracker has not reached. It merges all pages again in that round. */
 static void merge_endpoint(struct ballot *ballot, const struct wire_field *fields)
 {
     const qvt_slice text = fields[COUNTED_VOTES_FIELD_ENDPOINT].bytes;
@@ -308,7 +321,7 @@ static void merge_endpoint(struct ballot *ballot, const struct wire_field *field
         for (size_t at = 0; at + ENCODED_SLOT_BYTES <= slots.len; at += ENCODED_SLOT_BYTES) {
             struct votes_slot slot;
             memcpy(&slot, slots.data + at + 2, sizeof slot);
-            if (slot.step <= ballot->rollout->step) {
+            if (slot.step <= round_of(ballot->rollout)) {
                 remote.sides[side].slots[read_uint16(slots.data + at) % VOTES_SLOTS] = slot;
             }
         }
@@ -455,6 +468,39 @@ static finding_message *find_accepted(const comparison_message *resumed)
     return verdict == COMPARISON_SLOWER ? &slow : NULL;
 }
 
+static bool is_in_last_step(const rollout_message *rollout)
+{
+    return rollout_next_basis_points(rollout) == 0;
+}
+
+/* Leaves out a suspicion of a kind that only a newer tracker knows. */
+static void read_suspicion(struct vote_suspicion *out, const rollout_message *rollout)
+{
+    const comparison_message *recorded = rollout_vote_suspicion(rollout);
+    *out = (struct vote_suspicion){.round = round_of(rollout)};
+    if (recorded == NULL || recorded->votes == NULL || (unsigned)recorded->votes->kind >= VOTE_KIND_ARRAY_SIZE) {
+        return;
+    }
+
+    const finding_message *votes = recorded->votes;
+    out->control_round = (uint8_t)rollout->step_state->control_round;
+    out->finding = (struct tally_finding){
+        .verdict = (enum comparison_verdict)recorded->verdict,
+        .kind = (enum proto_vote_kind)votes->kind,
+        .is_very_slow = votes->very_slow != 0,
+        .is_question = votes->question != 0,
+        .sides = {{votes->current_bad, votes->current_votes}, {votes->target_bad, votes->target_votes}},
+        .slow_above_ms = (uint32_t)recorded->slow_above_ms};
+    utf8_format(out->finding.endpoint.text, sizeof out->finding.endpoint.text, "%s", votes->endpoint);
+    utf8_format(out->finding.text, sizeof out->finding.text, "%s", votes->text);
+
+    for (uint32_t i = 0; i < rollout->n_actor_types; i++) {
+        if (strcmp(rollout->actor_types[i]->actor_type, recorded->actor_type) == 0) {
+            out->finding.type = i;
+        }
+    }
+}
+
 static void make_tally(struct ballot_box *box, const rollout_message *rollout)
 {
     const step_state_message *step = rollout_step_state(rollout);
@@ -473,8 +519,10 @@ static void make_tally(struct ballot_box *box, const rollout_message *rollout)
         }
     }
 
+    read_suspicion(&box->suspicion, rollout);
     tally_make(&box->tally, &box->votes,
                &(struct tally_question){.step = (uint8_t)rollout->step,
+                                        .suspicion = is_in_last_step(rollout) ? &box->suspicion : NULL,
                                         .tolerance = rollout_read_tolerance(rollout),
                                         .tolerated = rollout_tolerated_endpoints(rollout),
                                         .accepted = accepted,
@@ -507,15 +555,38 @@ static unsigned flag_finding(const struct ballot_box *box, const struct ballot_q
     return box->tally.finding.is_question ? ROLLOUT_QUESTIONED : ROLLOUT_OUTVOTED;
 }
 
+static void judge_last_step(struct rollout_votes *out, struct ballot_box *box, const rollout_message *rollout,
+                            const struct ballot_question *question)
+{
+    const struct vote_suspicion_question asked = {.tally = &box->tally,
+                                                  .now_us = question->now_us,
+                                                  .settle_us = question->settle_us,
+                                                  .tolerated_failures = rollout_read_tolerance(rollout).failures,
+                                                  .is_fallback_worse = question->is_fallback_worse,
+                                                  .is_frozen = (int)rollout->state == ROLLOUT_STATE_FROZEN};
+    box->judged = box->suspicion;
+    const enum verdict_move move = vote_suspicion_judge(&box->judged, &box->memory, &asked);
+
+    /* A cleared suspicion holds the step until the record has lost it. By then, the other endpoints were judged. */
+    out->finding = move == VERDICT_CLEARS ? &box->suspicion.finding : &box->judged.finding;
+    if (move == VERDICT_FINDS) {
+        out->flag = out->finding->is_question ? ROLLOUT_QUESTIONED : ROLLOUT_OUTVOTED;
+    } else if (tally_has_found(out->finding)) {
+        out->flag = ROLLOUT_SUSPECTED;
+        out->next_suspicion = move == VERDICT_STAYS ? NULL : &box->judged;
+    }
+}
+
 struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_question *question)
 {
+    /* After a restart, the record's suspicion must be judged even if nobody votes. */
     const rollout_message *rollout = ballot->rollout;
-    struct ballot_box *box = ballot->box;
-    if (box == NULL) {
+    if (ballot->box == NULL && (rollout_vote_suspicion(rollout) == NULL || !open_box(ballot))) {
         return (struct rollout_votes){.endpoints = rollout->endpoints, .count = rollout->n_endpoints};
     }
 
-    const struct tally_finding *finding = &box->tally.finding;
+    struct ballot_box *box = ballot->box;
+    struct tally_finding *finding = &box->tally.finding;
     if (box->has_changed && (question->needs_newest || question->now_us >= box->may_tally_us)) {
         const enum comparison_verdict before = finding->verdict;
         make_tally(box, rollout);
@@ -527,8 +598,12 @@ struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_que
         box->has_changed = false;
     }
 
-    /* At 100 %, the current build votes only for moments. An outage of both builds would look like a fault of the
-     * target. */
-    const bool counts = tally_stops(finding, question->is_time_over) && rollout_next_basis_points(rollout) != 0;
-    return (struct rollout_votes){&box->tally, counts ? flag_finding(box, question) : 0, box->table, box->count};
+    struct rollout_votes votes = {
+        .tally = &box->tally, .finding = finding, .endpoints = box->table, .count = box->count};
+    if (is_in_last_step(rollout)) {
+        judge_last_step(&votes, box, rollout, question);
+    } else if (tally_stops(finding, question->is_time_over)) {
+        votes.flag = flag_finding(box, question);
+    }
+    return votes;
 }

@@ -15,7 +15,7 @@ struct ballot {
     bool is_open; /* the target has silos and a share, so both builds can vote */
     struct verdict_cold cold;
     struct ballot_box *box; /* NULL until the first vote */
-    bool has_merged_all;    /* it has merged all pages of the other trackers in this step */
+    bool has_merged_all;    /* it has merged all pages of the other trackers in this round */
 };
 
 struct ballots {

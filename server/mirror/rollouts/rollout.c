@@ -140,6 +140,21 @@ uint32_t rollout_control_basis_points(const rollout_message *rollout)
     return step->control_basis_points;
 }
 
+const comparison_message *rollout_vote_suspicion(const rollout_message *rollout)
+{
+    const step_state_message *step = rollout_step_state(rollout);
+    return step == NULL ? NULL : step->vote_suspicion;
+}
+
+const comparison_message *rollout_suspicion_of(const rollout_message *rollout, const rollout_type_message *type)
+{
+    const comparison_message *of_votes = rollout_vote_suspicion(rollout);
+    if (type->suspicion != NULL || of_votes == NULL || (int)rollout->state == ROLLOUT_STATE_FROZEN) {
+        return type->suspicion;
+    }
+    return strcmp(of_votes->actor_type, type->actor_type) == 0 ? of_votes : NULL;
+}
+
 uint32_t rollout_next_basis_points(const rollout_message *rollout)
 {
     return rollout->step + 1 < rollout->n_steps ? rollout->steps[rollout->step + 1]->basis_points : 0;
@@ -470,7 +485,11 @@ static bool stays_suspected(const rollout_message *rollout, const struct rollout
             return true;
         }
     }
-    return false;
+
+    if (evidence->votes.next_suspicion != NULL) {
+        return tally_has_found(&evidence->votes.next_suspicion->finding);
+    }
+    return rollout_vote_suspicion(rollout) != NULL;
 }
 
 static void mark_votes(struct rollout_view *view, const rollout_message *rollout, const struct rollout_votes *votes)
@@ -481,8 +500,9 @@ static void mark_votes(struct rollout_view *view, const rollout_message *rollout
     }
 
     if (votes->flag != 0) {
-        view->types[votes->tally->finding.type].flags |= votes->flag;
+        view->types[votes->finding->type].flags |= votes->flag;
     }
+    view->needs_update |= votes->next_suspicion != NULL;
 }
 
 qvt_status rollout_view_init(struct rollout_view *view, const struct registry *registry, const rollout_message *rollout,
@@ -502,7 +522,7 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     rollout_read_types(registry, rollout, view->types);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         view->types[i].flags |= crashes;
-        if (rollout->actor_types[i]->suspicion != NULL) {
+        if (rollout_suspicion_of(rollout, rollout->actor_types[i]) != NULL) {
             view->types[i].flags |= ROLLOUT_SUSPECTED;
         }
         if (evidence != NULL) {

@@ -78,6 +78,12 @@ uint32_t rollout_basis_points(const rollout_message *rollout);
 /* The share that the current version has got back as a control in the step of 100 %; 0: none. */
 uint32_t rollout_control_basis_points(const rollout_message *rollout);
 
+/* The contract's StepState.vote_suspicion, or NULL. */
+const comparison_message *rollout_vote_suspicion(const rollout_message *rollout);
+
+/* The suspicion against the type's calls, or else that against its votes, or NULL. In a frozen rollout, the decision takes the place of the second. */
+const comparison_message *rollout_suspicion_of(const rollout_message *rollout, const rollout_type_message *type);
+
 /* Whether the step needs an approval that nobody has given. */
 bool rollout_lacks_approval(const rollout_message *rollout);
 
@@ -158,10 +164,12 @@ struct rollout_type_evidence {
 };
 
 struct rollout_votes {
-    struct vote_tally *tally; /* NULL: the tracker knows no votes */
-    unsigned flag;            /* what the tally's finding means now: ROLLOUT_OUTVOTED, QUESTIONED, SUSPECTED, or 0 */
-    endpoint_message **endpoints; /* the worst first */
+    struct vote_tally *tally;      /* NULL: the tracker knows no votes */
+    struct tally_finding *finding; /* what the flag is about */
+    unsigned flag;                 /* what the finding means now: ROLLOUT_OUTVOTED, QUESTIONED, SUSPECTED, or 0 */
+    endpoint_message **endpoints;  /* the worst first */
     size_t count;
+    struct vote_suspicion *next_suspicion; /* what the record should have; NULL: it stays as it is */
 };
 
 /* The silos of the target that have not passed the check of a proxy yet. */

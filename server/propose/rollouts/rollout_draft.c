@@ -170,6 +170,7 @@ void rollout_draft_set_state(struct rollout_draft *edit, enum proto_rollout_stat
     }
     if (!rollout_is_open(state)) {
         edit->rollout->tester_token = edit->nothing;
+        edit->step_state.vote_suspicion = NULL;
     }
 }
 

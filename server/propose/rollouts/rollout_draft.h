@@ -66,7 +66,7 @@ bool rollout_draft_replaces(const struct rollout_draft *edit, uint64_t number);
 /* The number of a new rollout or rollback: higher than any before. */
 uint64_t rollout_draft_next_number(const struct rollout_draft *edit);
 
-/* Sets the state. Drops the suspicions unless the state is RUNNING or PAUSED. */
+/* Sets the state. Drops the suspicions of calls unless the state is RUNNING or PAUSED, and that of votes unless it is open. */
 void rollout_draft_set_state(struct rollout_draft *edit, enum proto_rollout_state state);
 
 /* Begins the step with this index. If there is no such step, the rollout is complete and its target version becomes

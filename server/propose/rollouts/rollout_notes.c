@@ -320,7 +320,8 @@ static qvt_status set_votes(struct rollout_draft *edit, comparison_message *comp
                                      .current_bad = found->sides[false].bad,
                                      .current_votes = found->sides[false].all,
                                      .text = found->text,
-                                     .question = found->is_question};
+                                     .question = found->is_question,
+                                     .very_slow = found->is_very_slow};
     comparison->votes = copy_message(edit, &message.base);
     return comparison->votes == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
@@ -340,10 +341,47 @@ static qvt_status explain_sums(struct rollout_draft *edit, comparison_message *s
     return set_votes(edit, sums, found);
 }
 
+static struct comparison votes_as_calls(const struct tally_finding *found)
+{
+    struct comparison calls = {.verdict = found->verdict,
+                               .target_calls = found->sides[true].all,
+                               .current_calls = found->sides[false].all,
+                               .slow_above_ms = found->slow_above_ms};
+
+    if (found->kind == VOTE_KIND_SLOW) {
+        calls.target_slow = found->sides[true].bad;
+        calls.current_slow = found->sides[false].bad;
+    } else {
+        calls.target_failed = found->sides[true].bad;
+        calls.current_failed = found->sides[false].bad;
+    }
+    return calls;
+}
+
+static qvt_status record_vote_suspicion(struct rollout_draft *edit, struct vote_suspicion *suspicion)
+{
+    step_state_message *step = &edit->step_state;
+    const comparison_message *before = step->vote_suspicion;
+    step->vote_round = suspicion->round;
+    step->control_round = suspicion->control_round;
+    step->vote_suspicion = NULL;
+    if (!tally_has_found(&suspicion->finding)) {
+        return QVT_OK;
+    }
+
+    const struct comparison votes = votes_as_calls(&suspicion->finding);
+    QVT_TRY(set_comparison(edit, &step->vote_suspicion, suspicion->finding.type, &votes));
+    step->vote_suspicion->revision = before != NULL ? before->revision : edit->draft->change.position.revision;
+    return set_votes(edit, step->vote_suspicion, &suspicion->finding);
+}
+
 qvt_status rollout_record_suspicions(struct rollout_draft *edit, const struct rollout_view *view)
 {
     const struct rollout_evidence *evidence = view->evidence;
     edit->step_state.control_basis_points = view->control_basis_points;
+    if (evidence->votes.next_suspicion != NULL) {
+        QVT_TRY(record_vote_suspicion(edit, evidence->votes.next_suspicion));
+    }
 
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         rollout_type_message *type = edit->rollout->actor_types[i];
@@ -377,32 +415,15 @@ qvt_status rollout_record_finding(struct rollout_draft *edit, size_t type, const
     return set_comparison(edit, &edit->rollout->decision, type, finding);
 }
 
-static struct comparison votes_as_calls(const struct tally_finding *found)
-{
-    struct comparison calls = {.verdict = found->verdict,
-                               .target_calls = found->sides[true].all,
-                               .current_calls = found->sides[false].all,
-                               .slow_above_ms = found->slow_above_ms};
-
-    if (found->kind == VOTE_KIND_SLOW) {
-        calls.target_slow = found->sides[true].bad;
-        calls.current_slow = found->sides[false].bad;
-    } else {
-        calls.target_failed = found->sides[true].bad;
-        calls.current_failed = found->sides[false].bad;
-    }
-    return calls;
-}
-
 qvt_status rollout_record_objection(struct rollout_draft *edit, const struct rollout_view *view)
 {
     const struct rollout_plan *plan = &view->plan;
     const struct verdict *verdict = &view->evidence->types[plan->type].verdict;
     struct vote_tally *tally = view->evidence->votes.tally;
     if (plan->objection == ROLLOUT_OUTVOTED || plan->objection == ROLLOUT_QUESTIONED) {
-        const struct comparison votes = votes_as_calls(&tally->finding);
+        const struct comparison votes = votes_as_calls(view->evidence->votes.finding);
         QVT_TRY(rollout_record_finding(edit, plan->type, &votes));
-        return set_votes(edit, edit->rollout->decision, &tally->finding);
+        return set_votes(edit, edit->rollout->decision, view->evidence->votes.finding);
     }
 
     struct comparison finding = plan->objection == ROLLOUT_WORSE ? verdict->reason : verdict->step;

@@ -6,8 +6,7 @@
 #include <stdio.h>
 
 #include "base/text_hash.h"
-#include "rules/guard/tally.h"
-#include "rules/guard/verdict.h"
+#include "rules/guard/vote_suspicion.h"
 #include "rules/guard/voter.h"
 #include "rules/rollouts/rollout.h"
 
@@ -67,6 +66,8 @@ struct release {
     struct voter_process processes[2]; /* by is_target */
     struct votes votes;
     struct vote_tally tally;
+    struct vote_suspicion suspicion;
+    struct vote_suspicion_memory suspicion_memory;
     struct verdict_counts counts;
     struct verdict_memory memory;
     struct verdict_question question;
@@ -185,7 +186,7 @@ static void take_baseline(struct release *release)
     }
 }
 
-static void judge_votes(struct release *release)
+static void add_votes(struct release *release)
 {
     const bool is_cold = (release->now_s - REPORT_S) * SECOND_US < release->cold.since_us + release->cold.time_us;
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
@@ -194,7 +195,7 @@ static void judge_votes(struct release *release)
             const struct votes_report report = {endpoint_table_name(&release->voter.table, i),
                                                 .is_target = side == 1,
                                                 .is_cold = is_cold,
-                                                .step = release->step,
+                                                .step = release->suspicion.round,
                                                 .calls = batch->calls,
                                                 .votes = batch->votes,
                                                 .count = batch->count,
@@ -204,11 +205,30 @@ static void judge_votes(struct release *release)
             }
         }
     }
-    /* Votes make no finding at 100 %. To save time, a step that waits counts them only every 30 s. */
-    if (release->step < STEP_COUNT - 1 &&
-        (release->question.step_us < STEP_S * SECOND_US || release->now_s % 30 == 0)) {
-        tally_make(&release->tally, &release->votes, &(struct tally_question){.step = release->step});
+}
+
+/* Returns the finding that stops the release, or NULL. */
+static const struct tally_finding *judge_votes(struct release *release)
+{
+    struct vote_tally *tally = &release->tally;
+    add_votes(release);
+
+    if (release->step == STEP_COUNT - 1) {
+        struct vote_suspicion *suspicion = &release->suspicion;
+        const struct vote_suspicion_question question = {.tally = tally, .now_us = release->now_s * SECOND_US};
+        enum verdict_move move;
+        do { /* a tracker judges again after each change of the record */
+            tally_make(tally, &release->votes, &(struct tally_question){.step = release->step, .suspicion = suspicion});
+            move = vote_suspicion_judge(suspicion, &release->suspicion_memory, &question);
+        } while (move == VERDICT_SUSPECTS || move == VERDICT_CLEARS);
+        return move == VERDICT_FINDS ? &suspicion->finding : NULL;
     }
+
+    /* To save time, a step that waits counts the votes only every 30 s. */
+    if (release->question.step_us <= STEP_S * SECOND_US || release->now_s % 30 == 0) {
+        tally_make(tally, &release->votes, &(struct tally_question){.step = release->step});
+    }
+    return tally_stops(&tally->finding, release->question.step_us >= STEP_S * SECOND_US) ? &tally->finding : NULL;
 }
 
 static struct verdict judge_sums(struct release *release, const struct comparison_calls sums[2])
@@ -223,7 +243,7 @@ static struct verdict judge_sums(struct release *release, const struct compariso
     question->now_us = now_us;
     question->step_us += interval_us;
     const struct verdict verdict = verdict_make(&release->memory, question);
-    const bool suspects = verdict.move == VERDICT_SUSPECTS, is_last = release->step == STEP_COUNT - 1;
+    const bool suspects = verdict.move == VERDICT_SUSPECTS;
     if (suspects) {
         verdict_begin_suspicion(&release->memory, now_us);
     } else if (verdict.move == VERDICT_CLEARS) {
@@ -232,9 +252,7 @@ static struct verdict judge_sums(struct release *release, const struct compariso
         return verdict;
     }
     question->suspicion = suspects ? verdict.reason : (struct comparison){.target_calls = 0};
-    question->asks_control = suspects && is_last;
     release->suspected_us = suspects ? now_us : INT64_MAX;
-    release->cold.since_us = is_last ? now_us : release->cold.since_us;
     release->counts.doubted = release->counts.fresh = (struct comparison_sides){.target = {.ok = 0}};
     return verdict;
 }
@@ -251,14 +269,18 @@ static enum outcome finish_step(struct release *release, bool awaits_votes)
         }
         struct comparison_calls sums[2] = {{.ok = 0}};
         serve_requests(release, question->basis_points / (question->asks_control ? 2 : 1), sums);
-        if (release->has_votes) {
-            judge_votes(release);
-        }
         const struct verdict verdict = judge_sums(release, sums);
-        if (verdict.move == VERDICT_FINDS || tally_stops(&tally->finding, question->step_us >= STEP_S * SECOND_US)) {
-            return verdict.move != VERDICT_FINDS && tally->finding.is_question ? OUTCOME_ASKED : OUTCOME_ROLLED_BACK;
+        const struct tally_finding *found = release->has_votes ? judge_votes(release) : NULL;
+        if (verdict.move == VERDICT_FINDS || found != NULL) {
+            return verdict.move != VERDICT_FINDS && found->is_question ? OUTCOME_ASKED : OUTCOME_ROLLED_BACK;
         }
-        release->is_held = release->suspected_us != INT64_MAX || verdict.is_harmed || verdict.is_silent;
+
+        const bool is_suspected = release->suspected_us != INT64_MAX || tally_has_found(&release->suspicion.finding);
+        if (release->step == STEP_COUNT - 1 && question->asks_control != is_suspected) {
+            release->question.asks_control = is_suspected;
+            release->cold.since_us = question->now_us;
+        }
+        release->is_held = is_suspected || verdict.is_harmed || verdict.is_silent;
     }
     return OUTCOME_COMPLETED;
 }
@@ -266,7 +288,7 @@ static enum outcome finish_step(struct release *release, bool awaits_votes)
 /* Plays the step, unless the release has ended `before`. */
 static enum outcome play_step(struct release *release, uint8_t step, enum outcome before)
 {
-    release->step = step;
+    release->step = release->suspicion.round = step;
     release->cold = (struct verdict_cold){release->question.cold_us, release->now_s * SECOND_US};
     verdict_add_step(&release->past, &release->carried, &release->counts.step);
     verdict_begin_step(&release->memory, &release->carried, release->cold.since_us);

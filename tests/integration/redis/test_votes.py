@@ -57,16 +57,49 @@ class TestVotes(VotesCase):
         self.beat_both(failed=100)
         self.assert_runs_on()
 
-    def test_votes_stop_nothing_at_0_or_100_percent_or_for_another_rollout(self):
+    def test_votes_stop_nothing_at_0_percent_or_for_another_rollout(self):
         self.begin([step(0, approval=True), step(50), step(100)])
         self.report(both("POST /pay", 500))
         self.control("ADVANCE")
         self.report(both("POST /pay", 500), votedRollout=2)
         self.assert_runs_on()
         self.assertEqual(1, len(self.progress()["endpoints"]))
-        self.control("ADVANCE")
-        self.report(both("POST /pay", 500))
+
+    def step_state(self):
+        return self.ask("GET", f"{TYPE}/rollout")["rollout"]["stepState"]
+
+    def test_at_100_percent_a_control_at_another_tracker_confirms_the_votes(self):
+        redis = self.use(RedisServer())
+        self.begin([step(100)], redis.url, onBadVersion="BAD_VERSION_ACTION_FREEZE")
+        control, target = both("POST /pay", 500)
+        self.report([control, target])
+        until(lambda: self.step_state().get("controlBasisPoints") == 5000)
+        self.assertEqual("fresh requests: so far, " + PAY_FAILS, self.progress()["waitsFor"])
+
+        first, second = self.server, self.start(harness.LONG_LEASES, store=redis.url)
+
+        def vote():
+            self.server = second
+            self.report([control], proxyId=2)
+            self.server = first
+            self.report([target])
+
+        until(lambda: vote() or "controlRound" in self.step_state())
+        self.assertEqual(PAY_FAILS, self.until_state("FROZEN", vote)["decision"]["votes"]["text"])
+
+        self.control("RESUME")
+        until(lambda: "controlBasisPoints" not in self.step_state())
         self.assert_runs_on()
+
+    def test_a_suspicion_of_votes_outlasts_a_restart_until_good_votes_clear_it(self):
+        self.begin([step(100, "2s")], self.sqlite())
+        self.report(both("POST /pay", 500))
+        until(lambda: "voteSuspicion" in self.step_state())
+        self.server.restart(crash=True)
+        until(lambda: self.beat_both() or self.progress()["waitsFor"] == "fresh requests: so far, " + PAY_FAILS)
+
+        self.report(both("POST /pay"))
+        self.until_state("COMPLETED")
 
     def test_a_fix_is_not_stopped_while_the_current_build_fails_more(self):
         self.begin()

@@ -180,6 +180,53 @@ static void with_pins_the_logins_of_a_later_step_are_no_finding(void)
     CU_ASSERT_STRING_EQUAL(finding(), "");
 }
 
+static void a_post_that_no_longer_redirects_is_a_question(void)
+{
+    static char name[] = "POST /login", *names[] = {name};
+    Quark__Version__V1__EndpointFinding accepted = {.endpoint = name,
+                                                    .kind = QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_NOT_REDIRECTED};
+    begin();
+    answer(name, OLD, 2, 200, 20); /* they mistype first */
+    answer(name, OLD, 5, 302, 20);
+    answer(name, NEW, 3, 200, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+
+    answer(name, NEW, 4, 200, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "POST /login no longer redirected for 4 of 4 users, against 0 of 5");
+    CU_ASSERT(tally.finding.is_question && tally_stops(&tally.finding, false));
+
+    question =
+        (struct tally_question){.accepted = (Quark__Version__V1__EndpointFinding *[]){&accepted}, .accepted_count = 1};
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+    question = (struct tally_question){.tolerated = {names, 1}};
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+}
+
+static void mistyped_passwords_and_lost_logins_are_no_finding(void)
+{
+    begin();
+    answer("POST /login", OLD, 60, 302, 20);
+    answer("POST /login", NEW, 10, 200, 20);
+    answer("POST /login", NEW, 7, 302, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+
+    /* All users of the current build were logged out, and most have logged in again. */
+    answer("POST /save", OLD, 60, 302, 20);
+    answer("POST /save", OLD, 40, 200, 20);
+    answer("POST /save", NEW, 60, 200, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+}
+
+static void a_get_and_a_removed_post_need_not_redirect(void)
+{
+    begin();
+    answer("GET /home", OLD, 60, 302, 20);
+    answer("GET /home", NEW, 60, 200, 20);
+    answer("POST /poll", OLD, 60, 302, 20);
+    answer("POST /poll", NEW, 60, 410, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+}
+
 static void trackers_merge_votes_without_counting_twice(void)
 {
     static struct votes_endpoint told;
@@ -225,5 +272,8 @@ SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_fou
            SUITE_CASE(an_outage_is_no_finding_although_the_current_build_voted_before_it),
            SUITE_CASE(new_and_mended_endpoints_are_no_finding), SUITE_CASE(tolerate_holds_for_votes),
            SUITE_CASE(with_pins_the_logins_of_a_later_step_are_no_finding),
+           SUITE_CASE(a_post_that_no_longer_redirects_is_a_question),
+           SUITE_CASE(mistyped_passwords_and_lost_logins_are_no_finding),
+           SUITE_CASE(a_get_and_a_removed_post_need_not_redirect),
            SUITE_CASE(trackers_merge_votes_without_counting_twice),
            SUITE_CASE(a_told_endpoint_replaces_only_one_with_fewer_voters))

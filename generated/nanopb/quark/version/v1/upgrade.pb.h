@@ -74,7 +74,9 @@ typedef enum _quark_version_v1_VoteKind {
     /* The status 200 without a body. */
     quark_version_v1_VoteKind_VOTE_KIND_EMPTY = 6,
     /* Only in an EndpointFinding. */
-    quark_version_v1_VoteKind_VOTE_KIND_SLOW = 7
+    quark_version_v1_VoteKind_VOTE_KIND_SLOW = 7,
+    /* Only in an EndpointFinding: a POST that the current build answers with a redirect got a good answer without one. */
+    quark_version_v1_VoteKind_VOTE_KIND_NOT_REDIRECTED = 8
 } quark_version_v1_VoteKind;
 
 /* Where a drain is. */
@@ -294,6 +296,8 @@ typedef struct _quark_version_v1_EndpointFinding {
     pb_callback_t text;
     /* The change may be meant, so the rollout freezes, whatever `on_bad_version` says. */
     bool question;
+    /* The votes are slow by the second mark, which is four times as high as the first. */
+    bool very_slow;
 } quark_version_v1_EndpointFinding;
 
 /* The calls of one version in a comparison. */
@@ -421,6 +425,14 @@ typedef struct _quark_version_v1_StepState {
     /* The share that the current version has got back as a control, because of a suspicion in the step of 100 %. The target has
  so much less than its step. */
     uint32_t control_basis_points;
+    /* In the step of 100 %: the votes that speak against the target. The step waits until fresh votes confirm this or clear it. */
+    bool has_vote_suspicion;
+    quark_version_v1_Comparison vote_suspicion;
+    /* All slots vote again in each round. A step's first round has the step's index as its number, and `vote_suspicion` begins
+ further rounds. 0: it has begun none. */
+    uint32_t vote_round;
+    /* The round in which the control first voted for the endpoint of `vote_suspicion`. 0: it has not voted yet. */
+    uint32_t control_round;
 } quark_version_v1_StepState;
 
 /* Takes a service from one build to another, or actor types from one version to another, step by step. */
@@ -606,8 +618,8 @@ extern "C" {
 #define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_ANSWERS_DIFFER+1))
 
 #define _quark_version_v1_VoteKind_MIN quark_version_v1_VoteKind_VOTE_KIND_UNSPECIFIED
-#define _quark_version_v1_VoteKind_MAX quark_version_v1_VoteKind_VOTE_KIND_SLOW
-#define _quark_version_v1_VoteKind_ARRAYSIZE ((quark_version_v1_VoteKind)(quark_version_v1_VoteKind_VOTE_KIND_SLOW+1))
+#define _quark_version_v1_VoteKind_MAX quark_version_v1_VoteKind_VOTE_KIND_NOT_REDIRECTED
+#define _quark_version_v1_VoteKind_ARRAYSIZE ((quark_version_v1_VoteKind)(quark_version_v1_VoteKind_VOTE_KIND_NOT_REDIRECTED+1))
 
 #define _quark_version_v1_DrainPhase_MIN quark_version_v1_DrainPhase_DRAIN_PHASE_UNSPECIFIED
 #define _quark_version_v1_DrainPhase_MAX quark_version_v1_DrainPhase_DRAIN_PHASE_CANCELLED
@@ -658,12 +670,12 @@ extern "C" {
 #define quark_version_v1_Tolerance_init_default  {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_default {0, 0, 0, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_ComparedEndpoint_init_default {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_default, false, quark_version_v1_VoteCounts_init_default, 0, 0, 0}
-#define quark_version_v1_EndpointFinding_init_default {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_EndpointFinding_init_default {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ComparedCalls_init_default {0, 0, 0}
 #define quark_version_v1_Comparison_init_default {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_default, false, quark_version_v1_ComparedCalls_init_default, 0, 0}
 #define quark_version_v1_Crash_init_default      {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
-#define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_default, 0, 0}
 #define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0}
@@ -678,12 +690,12 @@ extern "C" {
 #define quark_version_v1_Tolerance_init_zero     {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_zero    {0, 0, 0, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_ComparedEndpoint_init_zero {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_zero, false, quark_version_v1_VoteCounts_init_zero, 0, 0, 0}
-#define quark_version_v1_EndpointFinding_init_zero {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_EndpointFinding_init_zero {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ComparedCalls_init_zero {0, 0, 0}
 #define quark_version_v1_Comparison_init_zero    {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_zero, false, quark_version_v1_ComparedCalls_init_zero, 0, 0}
 #define quark_version_v1_Crash_init_zero         {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
-#define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_zero, 0, 0}
 #define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
 
@@ -761,6 +773,7 @@ extern "C" {
 #define quark_version_v1_EndpointFinding_current_votes_tag 6
 #define quark_version_v1_EndpointFinding_text_tag 7
 #define quark_version_v1_EndpointFinding_question_tag 8
+#define quark_version_v1_EndpointFinding_very_slow_tag 9
 #define quark_version_v1_ComparedCalls_calls_tag 1
 #define quark_version_v1_ComparedCalls_failed_tag 2
 #define quark_version_v1_ComparedCalls_slow_tag  3
@@ -809,6 +822,9 @@ extern "C" {
 #define quark_version_v1_StepState_accepted_tag  5
 #define quark_version_v1_StepState_approved_tag  6
 #define quark_version_v1_StepState_control_basis_points_tag 30
+#define quark_version_v1_StepState_vote_suspicion_tag 31
+#define quark_version_v1_StepState_vote_round_tag 32
+#define quark_version_v1_StepState_control_round_tag 33
 #define quark_version_v1_Rollout_number_tag      1
 #define quark_version_v1_Rollout_target_version_tag 2
 #define quark_version_v1_Rollout_actor_types_tag 3
@@ -1040,7 +1056,8 @@ X(a, STATIC,   SINGULAR, UINT32,   target_votes,      4) \
 X(a, STATIC,   SINGULAR, UINT32,   current_bad,       5) \
 X(a, STATIC,   SINGULAR, UINT32,   current_votes,     6) \
 X(a, CALLBACK, SINGULAR, STRING,   text,              7) \
-X(a, STATIC,   SINGULAR, BOOL,     question,          8)
+X(a, STATIC,   SINGULAR, BOOL,     question,          8) \
+X(a, STATIC,   SINGULAR, BOOL,     very_slow,         9)
 #define quark_version_v1_EndpointFinding_CALLBACK pb_default_field_callback
 #define quark_version_v1_EndpointFinding_DEFAULT NULL
 
@@ -1091,11 +1108,15 @@ X(a, STATIC,   SINGULAR, BOOL,     passed,            3) \
 X(a, STATIC,   SINGULAR, UINT32,   basis_points,      4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  accepted,          5) \
 X(a, STATIC,   SINGULAR, BOOL,     approved,          6) \
-X(a, STATIC,   SINGULAR, UINT32,   control_basis_points,  30)
+X(a, STATIC,   SINGULAR, UINT32,   control_basis_points,  30) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  vote_suspicion,   31) \
+X(a, STATIC,   SINGULAR, UINT32,   vote_round,       32) \
+X(a, STATIC,   SINGULAR, UINT32,   control_round,    33)
 #define quark_version_v1_StepState_CALLBACK pb_default_field_callback
 #define quark_version_v1_StepState_DEFAULT NULL
 #define quark_version_v1_StepState_time_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_StepState_accepted_MSGTYPE quark_version_v1_Comparison
+#define quark_version_v1_StepState_vote_suspicion_MSGTYPE quark_version_v1_Comparison
 
 #define quark_version_v1_Rollout_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, UINT64,   number,            1) \

@@ -2340,7 +2340,7 @@ const ProtobufCMessageDescriptor quark__version__v1__compared_endpoint__descript
   (ProtobufCMessageInit) quark__version__v1__compared_endpoint__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__endpoint_finding__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__endpoint_finding__field_descriptors[9] =
 {
   {
     "endpoint",
@@ -2438,6 +2438,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__endpoint_finding__fiel
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "very_slow",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointFinding, very_slow),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__endpoint_finding__field_indices_by_name[] = {
   4,   /* field[4] = current_bad */
@@ -2448,11 +2460,12 @@ static const unsigned quark__version__v1__endpoint_finding__field_indices_by_nam
   2,   /* field[2] = target_bad */
   3,   /* field[3] = target_votes */
   6,   /* field[6] = text */
+  8,   /* field[8] = very_slow */
 };
 static const ProtobufCIntRange quark__version__v1__endpoint_finding__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__endpoint_finding__descriptor =
 {
@@ -2462,7 +2475,7 @@ const ProtobufCMessageDescriptor quark__version__v1__endpoint_finding__descripto
   "Quark__Version__V1__EndpointFinding",
   "quark.version.v1",
   sizeof(Quark__Version__V1__EndpointFinding),
-  8,
+  9,
   quark__version__v1__endpoint_finding__field_descriptors,
   quark__version__v1__endpoint_finding__field_indices_by_name,
   1,  quark__version__v1__endpoint_finding__number_ranges,
@@ -2830,7 +2843,7 @@ const ProtobufCMessageDescriptor quark__version__v1__crashes__descriptor =
   (ProtobufCMessageInit) quark__version__v1__crashes__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__step_state__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__step_state__field_descriptors[10] =
 {
   {
     "step",
@@ -2916,21 +2929,60 @@ static const ProtobufCFieldDescriptor quark__version__v1__step_state__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "vote_suspicion",
+    31,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepState, vote_suspicion),
+    &quark__version__v1__comparison__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "vote_round",
+    32,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepState, vote_round),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "control_round",
+    33,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__StepState, control_round),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__step_state__field_indices_by_name[] = {
   4,   /* field[4] = accepted */
   5,   /* field[5] = approved */
   3,   /* field[3] = basis_points */
   6,   /* field[6] = control_basis_points */
+  9,   /* field[9] = control_round */
   2,   /* field[2] = passed */
   0,   /* field[0] = step */
   1,   /* field[1] = time */
+  8,   /* field[8] = vote_round */
+  7,   /* field[7] = vote_suspicion */
 };
 static const ProtobufCIntRange quark__version__v1__step_state__number_ranges[2 + 1] =
 {
   { 1, 0 },
   { 30, 6 },
-  { 0, 7 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
 {
@@ -2940,7 +2992,7 @@ const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
   "Quark__Version__V1__StepState",
   "quark.version.v1",
   sizeof(Quark__Version__V1__StepState),
-  7,
+  10,
   quark__version__v1__step_state__field_descriptors,
   quark__version__v1__step_state__field_indices_by_name,
   2,  quark__version__v1__step_state__number_ranges,
@@ -3998,7 +4050,7 @@ const ProtobufCEnumDescriptor quark__version__v1__verdict__descriptor =
   quark__version__v1__verdict__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__vote_kind__enum_values_by_number[8] =
+static const ProtobufCEnumValue quark__version__v1__vote_kind__enum_values_by_number[9] =
 {
   { "VOTE_KIND_UNSPECIFIED", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED", 0 },
   { "VOTE_KIND_GOOD", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_GOOD", 1 },
@@ -4008,16 +4060,18 @@ static const ProtobufCEnumValue quark__version__v1__vote_kind__enum_values_by_nu
   { "VOTE_KIND_REDIRECTED", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_REDIRECTED", 5 },
   { "VOTE_KIND_EMPTY", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_EMPTY", 6 },
   { "VOTE_KIND_SLOW", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_SLOW", 7 },
+  { "VOTE_KIND_NOT_REDIRECTED", "QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_NOT_REDIRECTED", 8 },
 };
 static const ProtobufCIntRange quark__version__v1__vote_kind__value_ranges[] = {
-{0, 0},{0, 8}
+{0, 0},{0, 9}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__vote_kind__enum_values_by_name[8] =
+static const ProtobufCEnumValueIndex quark__version__v1__vote_kind__enum_values_by_name[9] =
 {
   { "VOTE_KIND_DROPPED", 3 },
   { "VOTE_KIND_EMPTY", 6 },
   { "VOTE_KIND_FAILED", 2 },
   { "VOTE_KIND_GOOD", 1 },
+  { "VOTE_KIND_NOT_REDIRECTED", 8 },
   { "VOTE_KIND_REDIRECTED", 5 },
   { "VOTE_KIND_REFUSED", 4 },
   { "VOTE_KIND_SLOW", 7 },
@@ -4030,9 +4084,9 @@ const ProtobufCEnumDescriptor quark__version__v1__vote_kind__descriptor =
   "VoteKind",
   "Quark__Version__V1__VoteKind",
   "quark.version.v1",
-  8,
+  9,
   quark__version__v1__vote_kind__enum_values_by_number,
-  8,
+  9,
   quark__version__v1__vote_kind__enum_values_by_name,
   1,
   quark__version__v1__vote_kind__value_ranges,

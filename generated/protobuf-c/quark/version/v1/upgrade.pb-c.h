@@ -143,7 +143,11 @@ typedef enum _Quark__Version__V1__VoteKind {
   /*
    * Only in an EndpointFinding.
    */
-  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_SLOW = 7
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_SLOW = 7,
+  /*
+   * Only in an EndpointFinding: a POST that the current build answers with a redirect got a good answer without one.
+   */
+  QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_NOT_REDIRECTED = 8
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__VOTE_KIND)
 } Quark__Version__V1__VoteKind;
 /*
@@ -684,10 +688,14 @@ struct  Quark__Version__V1__EndpointFinding
    * The change may be meant, so the rollout freezes, whatever `on_bad_version` says.
    */
   protobuf_c_boolean question;
+  /*
+   * The votes are slow by the second mark, which is four times as high as the first.
+   */
+  protobuf_c_boolean very_slow;
 };
 #define QUARK__VERSION__V1__ENDPOINT_FINDING__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__endpoint_finding__descriptor) \
-    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0 }
 
 
 /*
@@ -834,10 +842,23 @@ struct  Quark__Version__V1__StepState
    * so much less than its step.
    */
   uint32_t control_basis_points;
+  /*
+   * In the step of 100 %: the votes that speak against the target. The step waits until fresh votes confirm this or clear it.
+   */
+  Quark__Version__V1__Comparison *vote_suspicion;
+  /*
+   * All slots vote again in each round. A step's first round has the step's index as its number, and `vote_suspicion` begins
+   * further rounds. 0: it has begun none.
+   */
+  uint32_t vote_round;
+  /*
+   * The round in which the control first voted for the endpoint of `vote_suspicion`. 0: it has not voted yet.
+   */
+  uint32_t control_round;
 };
 #define QUARK__VERSION__V1__STEP_STATE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__step_state__descriptor) \
-    , 0, NULL, 0, 0, 0,NULL, 0, 0 }
+    , 0, NULL, 0, 0, 0,NULL, 0, 0, NULL, 0, 0 }
 
 
 /*

@@ -159,6 +159,7 @@ static const struct json_field quark_version_v1_endpoint_finding_fields[] = {
     {"currentVotes", ",\"currentVotes\":", NULL, NULL},
     {"text", ",\"text\":", NULL, NULL},
     {"question", ",\"question\":", NULL, NULL},
+    {"verySlow", ",\"verySlow\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_endpoint_finding_json_type = {
     &quark__version__v1__endpoint_finding__descriptor, quark_version_v1_endpoint_finding_fields, false, NULL, NULL};
@@ -211,6 +212,9 @@ static const struct json_field quark_version_v1_step_state_fields[] = {
     {"accepted", ",\"accepted\":", &quark_version_v1_comparison_json_type, NULL},
     {"approved", ",\"approved\":", NULL, NULL},
     {"controlBasisPoints", ",\"controlBasisPoints\":", NULL, NULL},
+    {"voteSuspicion", ",\"voteSuspicion\":", &quark_version_v1_comparison_json_type, NULL},
+    {"voteRound", ",\"voteRound\":", NULL, NULL},
+    {"controlRound", ",\"controlRound\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_step_state_json_type = {
     &quark__version__v1__step_state__descriptor, quark_version_v1_step_state_fields, false, NULL, NULL};

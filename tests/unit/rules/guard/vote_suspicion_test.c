@@ -1,0 +1,152 @@
+/* Plays the votes of small sites second by second, and looks at how the step of 100 % ends. */
+#include "rules/guard/vote_suspicion.h"
+
+#include <CUnit/CUnit.h>
+
+#include "tests/support/suite.h"
+
+#define SECOND_US INT64_C(1000000)
+
+enum { STEP_S = 20, NEVER_S = 400 };
+enum ending { COMPLETES, ASKS, STOPS, WAITS };
+
+/* Each user asks every 5 s. The control gets every second user. Times count from the start of the last step. */
+struct site {
+    unsigned users;
+    uint16_t status; /* the answer in the trouble; 200 is a slow one */
+    int until_s;     /* the end of the trouble; 0: it has none */
+    int control_from_s;
+    int restart_s; /* 0: the tracker does not restart */
+    bool is_shared;
+    bool has_pins;
+    bool has_single_step;
+    bool has_new_users; /* no user comes twice */
+    bool is_method;
+    bool is_fix;
+};
+
+static struct votes votes;
+static struct vote_tally tally;
+static struct vote_suspicion suspicion;
+static int now_s;
+static unsigned clearings;
+
+static void answer(const struct site *site, unsigned slot, bool is_target, bool is_bad)
+{
+    const uint16_t status = is_bad ? site->status : 200;
+    const struct vote vote = {(uint16_t)slot, status, is_bad ? 900 : 20, .kind = vote_kind_of(status, false)};
+    votes_add(&votes, &(struct votes_report){
+                          "PUT /save", .is_method = site->is_method, .is_target = is_target,
+                          .is_cold = suspicion.round > 1 &&
+                                     now_s<35, .has_pins = site->has_pins, .is_further_round = suspicion.round> 1,
+                          .step = suspicion.round, .calls = 1, .votes = &vote, .count = 1});
+}
+
+static void serve_second(const struct site *site)
+{
+    const bool has_control = tally_has_found(&suspicion.finding) && now_s >= site->control_from_s;
+    const bool has_trouble = site->until_s == 0 || now_s < site->until_s;
+    const unsigned first_slot = site->has_new_users ? (unsigned)now_s / 5 * site->users : 0;
+
+    for (unsigned user = (unsigned)now_s % 5; user < site->users; user += 5) {
+        const bool is_target = !has_control || user % 2 == 0;
+        answer(site, first_slot + user, is_target, has_trouble && (is_target || site->is_shared));
+    }
+}
+
+static enum ending play_site(struct site site)
+{
+    struct vote_suspicion_memory memory = {.round = 0};
+    memset(&votes, 0, sizeof votes);
+    suspicion = (struct vote_suspicion){.round = 0};
+    clearings = 0;
+    for (unsigned user = 0; !site.has_single_step && user < site.users; user++) {
+        answer(&site, user, false, false);
+    }
+
+    suspicion.round = 1;
+    for (now_s = 1; now_s < NEVER_S; now_s++) {
+        if (now_s == site.restart_s) {
+            memset(&votes, 0, sizeof votes);
+            memset(&memory, 0, sizeof memory);
+        }
+        serve_second(&site);
+
+        tally_make(&tally, &votes, &(struct tally_question){.step = 1, .suspicion = &suspicion});
+        const struct vote_suspicion_question question = {&tally, now_s * SECOND_US, .is_fallback_worse = site.is_fix};
+        const enum verdict_move move = vote_suspicion_judge(&suspicion, &memory, &question);
+        clearings += move == VERDICT_CLEARS;
+
+        if (move == VERDICT_FINDS) {
+            return suspicion.finding.is_question ? ASKS : STOPS;
+        }
+        if (move == VERDICT_STAYS && now_s >= STEP_S && !tally_has_found(&suspicion.finding)) {
+            return COMPLETES;
+        }
+    }
+    return WAITS;
+}
+
+static void the_control_confirms_a_fault_of_the_target(void)
+{
+    CU_ASSERT(play_site((struct site){7, .status = 500}) == STOPS && now_s < 30);
+    CU_ASSERT_STRING_EQUAL(suspicion.finding.endpoint.text, "PUT /save");
+    CU_ASSERT(play_site((struct site){7, 500, .has_single_step = true}) == STOPS);
+    CU_ASSERT(play_site((struct site){7, 500, .restart_s = 8}) == STOPS);
+    CU_ASSERT(play_site((struct site){20, .status = 200}) == STOPS && now_s >= 35);
+}
+
+static void without_a_control_the_rollout_asks_after_two_minutes(void)
+{
+    CU_ASSERT(play_site((struct site){7, 500, .control_from_s = NEVER_S}) == ASKS);
+    CU_ASSERT(now_s > 120 && now_s < 145);
+}
+
+static void a_shared_outage_holds_the_step_until_it_is_over(void)
+{
+    CU_ASSERT(play_site((struct site){7, 503, .is_shared = true}) == WAITS);
+
+    for (int until_s = 6; until_s < 200; until_s += until_s / 2) {
+        for (int kind = 0; kind < 3; kind++) {
+            const struct site site = {
+                10, 503, until_s, .is_shared = true, .has_pins = kind == 1, .has_new_users = kind == 2};
+            CU_ASSERT(play_site(site) == COMPLETES && clearings == 1);
+            CU_ASSERT(now_s > until_s && now_s < until_s + 50);
+        }
+    }
+}
+
+static void a_control_that_comes_after_the_outage_confirms_nothing(void)
+{
+    for (int until_s = 6; until_s < 22; until_s++) {
+        CU_ASSERT(play_site((struct site){40, 503, until_s, .control_from_s = until_s}) == COMPLETES);
+    }
+}
+
+static void a_trouble_that_ends_needs_no_control(void)
+{
+    CU_ASSERT(play_site((struct site){7, 500, .until_s = 30, .control_from_s = NEVER_S, .has_pins = true}) ==
+              COMPLETES);
+    CU_ASSERT_EQUAL(tally.rows[0].sides[true].of_kind[VOTE_KIND_FAILED], 0);
+}
+
+static void what_both_builds_refuse_or_have_always_failed_is_cleared(void)
+{
+    CU_ASSERT(play_site((struct site){20, 404, .is_shared = true}) == COMPLETES && clearings == 1);
+    CU_ASSERT(play_site((struct site){20, 500, .is_shared = true, .has_single_step = true}) == COMPLETES &&
+              clearings == 1);
+}
+
+static void a_fix_and_the_votes_of_actors_raise_no_suspicion(void)
+{
+    CU_ASSERT(play_site((struct site){20, 500, .is_fix = true}) == COMPLETES && now_s == STEP_S);
+    CU_ASSERT(play_site((struct site){20, 500, .is_method = true}) == COMPLETES && now_s == STEP_S);
+}
+
+SUITE_MAIN("rules/vote_suspicion", SUITE_CASE(the_control_confirms_a_fault_of_the_target),
+           SUITE_CASE(without_a_control_the_rollout_asks_after_two_minutes),
+           SUITE_CASE(a_shared_outage_holds_the_step_until_it_is_over),
+           SUITE_CASE(a_control_that_comes_after_the_outage_confirms_nothing),
+           SUITE_CASE(a_trouble_that_ends_needs_no_control),
+           SUITE_CASE(what_both_builds_refuse_or_have_always_failed_is_cleared),
+           SUITE_CASE(a_fix_and_the_votes_of_actors_raise_no_suspicion))
