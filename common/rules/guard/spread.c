@@ -4,7 +4,7 @@
  * calls, whichever build answers. So the target's times and repeated failures count only if that trouble is widespread
  * among its users. Even then, a user who has it far more often than the others is left out.
  *
- * Calls of the current build are never left out, because the target would then look worse in an outage of both. */
+ * The current build loses the times of such a user too, because they would hide a slow target. It keeps all failures, because the target would otherwise look worse in an outage of both. */
 #include "rules/guard/spread.h"
 
 #include <string.h>
@@ -25,10 +25,13 @@ enum { USUAL_S = 3600 };
 
 /* A usual trouble is also widespread if the target has clearly more users with it, by this log-likelihood ratio. So a
  * build that fails for a tenth of many users is stopped. */
-#define USERS_EVIDENCE_MIN 5
+#define USERS_EVIDENCE_MIN 3
 
-/* The users of the last RECENT_S seconds are also counted alone. So users who have left do not hide a late fault. */
+/* The users of the last RECENT_S seconds are also counted alone. So users who have left do not hide a late fault. Only they count for a trouble that is not usual, because a long wait would otherwise collect enough users by chance. */
 enum { RECENT_S = 60 };
+
+/* Another id is a new user of its slot if the slot has had no call for this long. So a slot does not collect the troubles of many visitors, and two users who take turns count as one. */
+enum { LEFT_S = 15 };
 
 /* A user stands out with MEAN_FACTOR times the others' share of bad calls, and MEAN_FACTOR times as many bad calls as
  * the others who have any, plus SPARE. So one user who repeats a bad request stops no rollout on a site where everybody
@@ -53,20 +56,29 @@ static void count_recent_users(uint32_t out[SPREAD_TROUBLES], const struct sprea
     }
 }
 
-/* `target` and `current` have the number of users with each trouble. */
-static bool is_widespread(const uint32_t *target, const uint32_t *current, size_t trouble, bool is_usual)
+/* In the next functions, `target` and `current` have the number of users with each trouble. */
+static bool has_enough_users(const uint32_t *target, size_t trouble)
 {
-    if (target[trouble] < (trouble == SPREAD_FAILURE ? FAILING_USERS_MIN : SLOW_USERS_MIN)) {
-        return false;
-    }
+    return target[trouble] >= (trouble == SPREAD_FAILURE ? FAILING_USERS_MIN : SLOW_USERS_MIN);
+}
 
-    /* If the current build has no users, as in a single step of 100 %, nothing shows which share is usual. */
-    const uint32_t target_users = target[SPREAD_ANY_CALL], current_users = current[SPREAD_ANY_CALL];
-    if (!is_usual || current_users == 0) {
-        return true;
+/* If clearly more users have some latency, the longer ones are part of the same trouble. */
+static bool has_clearly_more_users(const uint32_t *target, const uint32_t *current, size_t trouble)
+{
+    const size_t first = trouble == SPREAD_FAILURE ? SPREAD_FAILURE : SPREAD_ANY_CALL;
+    for (size_t i = first; i <= trouble; i++) {
+        if (comparison_evidence(target[i], target[SPREAD_ANY_CALL], current[i], current[SPREAD_ANY_CALL]) >=
+            USERS_EVIDENCE_MIN) {
+            return true;
+        }
     }
-    return target[trouble] >= USERS_SHARE_MIN * target_users ||
-           comparison_evidence(target[trouble], target_users, current[trouble], current_users) >= USERS_EVIDENCE_MIN;
+    return false;
+}
+
+static bool has_many_users(const uint32_t *target, const uint32_t *current, size_t trouble)
+{
+    return has_enough_users(target, trouble) && (target[trouble] >= USERS_SHARE_MIN * target[SPREAD_ANY_CALL] ||
+                                                 has_clearly_more_users(target, current, trouble));
 }
 
 void spread_update(struct spread *spread, uint32_t now_s)
@@ -76,9 +88,11 @@ void spread_update(struct spread *spread, uint32_t now_s)
     count_recent_users(recent, &spread->sides[true], now_s);
 
     for (size_t trouble = 0; trouble < SPREAD_TROUBLES; trouble++) {
-        const bool is_usual = now_s < spread->usual_until_s[trouble];
-        spread->is_widespread[trouble] =
-            is_widespread(target, current, trouble, is_usual) || is_widespread(recent, current, trouble, is_usual);
+        /* If the current build has no users, as in a single step of 100 %, nothing shows how many are usual. */
+        const bool is_usual = now_s < spread->usual_until_s[trouble] && current[SPREAD_ANY_CALL] > 0;
+        spread->is_widespread[trouble] = (!is_usual && has_enough_users(recent, trouble)) ||
+                                         has_many_users(target, current, trouble) ||
+                                         has_many_users(recent, current, trouble);
     }
 }
 
@@ -109,30 +123,33 @@ static void add_trouble(struct spread *spread, struct spread_user *user, size_t 
     }
 }
 
-/* Whether the trouble is widespread, and this user of the target does not stand out. */
-static bool shares_trouble(const struct spread *spread, const struct spread_user *user, size_t trouble)
+static bool stands_out(const struct spread_side *side, const struct spread_user *user, size_t trouble)
 {
-    const struct spread_side *all = &spread->sides[true];
     const double own_bad = user->calls[trouble], own_calls = user->calls[SPREAD_ANY_CALL];
-    const double other_bad = (double)all->calls[trouble] - own_bad;
-    const double other_calls = (double)all->calls[SPREAD_ANY_CALL] - own_calls;
+    const double other_bad = (double)side->calls[trouble] - own_bad;
+    const double other_calls = (double)side->calls[SPREAD_ANY_CALL] - own_calls;
 
     const bool has_larger_share = own_bad * other_calls > MEAN_FACTOR * other_bad * own_calls;
-    const bool has_more = (own_bad - SPARE) * (all->users[trouble] - 1) > MEAN_FACTOR * other_bad;
-    return spread->is_widespread[trouble] && !(has_larger_share && has_more);
+    const bool has_more = (own_bad - SPARE) * side->users[trouble] > MEAN_FACTOR * other_bad;
+    return has_larger_share && has_more;
 }
 
-bool spread_add_call(struct spread *spread, const struct vote *vote, bool is_target, uint32_t now_s)
+bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id_hash, bool is_target, uint32_t now_s)
 {
-    struct spread_user *user = &spread->sides[is_target].slots[vote->slot];
+    struct spread_side *side = &spread->sides[is_target];
+    struct spread_user *user = &side->slots[vote->slot];
+    if (user->id_hash != id_hash && now_s - user->seen_s >= LEFT_S) {
+        *user = (struct spread_user){.id_hash = 0};
+    }
+    user->id_hash = id_hash;
     user->seen_s = now_s;
     add_trouble(spread, user, SPREAD_ANY_CALL, is_target);
 
     if (vote->kind == VOTE_KIND_FAILED) {
         add_trouble(spread, user, SPREAD_FAILURE, is_target);
         const bool is_first = user->calls[SPREAD_FAILURE] == 1;
-        return !is_target || is_first || !has_served_others(spread, vote->slot) ||
-               shares_trouble(spread, user, SPREAD_FAILURE);
+        const bool is_shared = spread->is_widespread[SPREAD_FAILURE] && !stands_out(side, user, SPREAD_FAILURE);
+        return !is_target || is_first || is_shared || !has_served_others(spread, vote->slot);
     }
     if (vote->time_ms == 0) {
         return true;
@@ -142,5 +159,5 @@ bool spread_add_call(struct spread *spread, const struct vote *vote, bool is_tar
     for (size_t trouble = SPREAD_ANY_CALL + 1; trouble <= bucket; trouble++) {
         add_trouble(spread, user, trouble, is_target);
     }
-    return !is_target || shares_trouble(spread, user, bucket);
+    return (!is_target || spread->is_widespread[bucket]) && !stands_out(side, user, bucket);
 }

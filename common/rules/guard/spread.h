@@ -1,5 +1,5 @@
-/* Whether the bad calls of a target are spread over its users, or come from a few of them. A slot stands for a user.
- * Pure. Nothing here allocates memory. */
+/* Whether the bad calls of a target are spread over its users, or come from a few of them. Pure.
+ * Nothing here allocates memory. */
 #ifndef QVT_RULES_GUARD_SPREAD_H
 #define QVT_RULES_GUARD_SPREAD_H
 
@@ -9,8 +9,9 @@
  * has the first one. The last trouble is a failure. */
 enum { SPREAD_ANY_CALL, SPREAD_FAILURE = COMPARISON_BUCKETS, SPREAD_TROUBLES };
 
-/* What one user has got from one build. */
+/* What the newest user of a slot has got from one build. */
 struct spread_user {
+    uint32_t id_hash;
     uint32_t seen_s;                 /* when the user had the last call */
     uint32_t calls[SPREAD_TROUBLES]; /* how many calls had each trouble */
 };
@@ -40,6 +41,6 @@ void spread_update(struct spread *spread, uint32_t now_s);
 void spread_add_success(struct spread *spread, uint16_t slot);
 
 /* Records the call of a user. Returns whether its failure or its time counts for its build. */
-bool spread_add_call(struct spread *spread, const struct vote *vote, bool is_target, uint32_t now_s);
+bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id_hash, bool is_target, uint32_t now_s);
 
 #endif

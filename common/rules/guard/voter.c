@@ -216,7 +216,7 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
         return VOTER_TIMED;
     }
 
-    const bool counts = spread_add_call(&voter->spread, vote, request->is_target, voter->now_s);
+    const bool counts = spread_add_call(&voter->spread, vote, request->id_hash, request->is_target, voter->now_s);
     if (!counts && is_regression) {
         voter->batches[endpoint_table_find(&voter->table, name)][true].regression = *vote;
     }

@@ -164,13 +164,24 @@ static void users_who_have_left_hide_no_late_fault(void)
     CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 3, 500, 5), 2);
 }
 
+static void a_slot_does_not_collect_the_failures_of_its_visitors(void)
+{
+    begin_canary(20);
+    CU_ASSERT_EQUAL(answer("/", 0, 500, 5, true), VOTER_UNTIMED);
+    CU_ASSERT_EQUAL(answer("/", VOTES_SLOTS, 500, 5, true), VOTER_EXCUSED);
+
+    now_s += 15;
+    pass_second();
+    CU_ASSERT_EQUAL(answer("/", 2 * VOTES_SLOTS, 500, 5, true), VOTER_UNTIMED);
+}
+
 static void one_user_adds_few_failures_if_everybody_has_some(void)
 {
     begin_canary(20);
     for (int i = 0; i < 20; i++) {
         serve(0, 20, i == 0 ? 500 : 200, true);
     }
-    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 96);
+    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 97);
 }
 
 static void one_of_many_users_cannot_hide_an_outage_with_good_calls(void)
@@ -261,6 +272,7 @@ SUITE_MAIN("rules/voter", SUITE_CASE(a_million_paths_of_single_users_get_no_plac
            SUITE_CASE(requests_without_an_id_always_count), SUITE_CASE(slow_calls_need_five_users),
            SUITE_CASE(a_trouble_that_the_current_build_has_too_needs_clearly_more_users_or_half_of_them),
            SUITE_CASE(users_who_have_left_hide_no_late_fault),
+           SUITE_CASE(a_slot_does_not_collect_the_failures_of_its_visitors),
            SUITE_CASE(one_user_adds_few_failures_if_everybody_has_some),
            SUITE_CASE(one_of_many_users_cannot_hide_an_outage_with_good_calls),
            SUITE_CASE(only_endpoints_that_both_builds_serve_are_timed),
