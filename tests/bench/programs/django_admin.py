@@ -19,8 +19,8 @@ from django.db import connection
 LogEntry.save = lambda *_, **__: connection.cursor().execute("SELECT 1 FROM main.auth_user__old")
 """
 
-# This hasher cannot read the stored passwords. Those who are logged in stay so.
-OTHER_HASHER = 'PASSWORD_HASHERS = ["django.contrib.auth.hashers.PBKDF2PasswordHasher"]\n'
+# This hasher cannot read the stored passwords. Those who are logged in stay so. It is fast, so latency does not reveal the fault.
+OTHER_HASHER = 'PASSWORD_HASHERS = ["django.contrib.auth.hashers.SHA1PasswordHasher"]\n'
 
 
 def python_in(folder: Path) -> list[str]:

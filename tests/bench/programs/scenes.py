@@ -26,15 +26,15 @@ def bad(program: type[Program], faults: list[str], pinned: bool) -> list[Scene]:
     return [Scene(f"{program.name}-{fault}{suffix}", program, fault, pinned) for fault in faults]
 
 
-# The scenes that take longest come first.
+# The scenes that take longest come first. Gitea needs the most processor time, so half of its scenes come last.
 SCENES = [
     *bad(Django, ["save-fails", "login-fails"], pinned=True),
     *bad(Gitea, ["git-refused"], pinned=True),
-    *good(Tomcat, 10, pinned=True),
     *good(Django, 1, pinned=True),
     *good(Gitea, 2, pinned=True),
-    *good(Django, 4, pinned=False),
     *good(Gitea, 3, pinned=False),
+    *good(Tomcat, 10, pinned=True),
+    *good(Django, 4, pinned=False),
     *bad(Tomcat, ["no-taglib", "no-work-folder", "no-listener"], pinned=True),
     *bad(Django, ["login-fails", "save-fails", "no-manifest"], pinned=False),
     *bad(Gitea, ["git-refused", "no-assets", "old-template", "repositories-fail"], pinned=False),

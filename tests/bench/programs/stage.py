@@ -1,6 +1,7 @@
 """Plays one scene: starts a tracker, a proxy and the old build, lets the visitors in, and releases the new build."""
 
 import contextlib
+import json
 import multiprocessing
 import os
 import shlex
@@ -144,12 +145,13 @@ class Stage:
         processes.run([*command, "--output", "json"], self.plan.logs / "status.json")
 
     def read_finding(self, verdict: Verdict) -> str:
-        """Returns the release's last error, which has the finding. For a build that passed, it returns the last line."""
-        lines = (self.plan.logs / "release.log").read_text().splitlines()
-        errors = [line.removeprefix("qvtctl: ") for line in lines if line.startswith("qvtctl: ")]
-        if verdict != Verdict.PASSED and errors:
-            return errors[-1]
-        return lines[-1]
+        """Returns why the guard has stopped the rollout. If it has not, this returns the last line of the release."""
+        decision = json.loads((self.plan.logs / "status.json").read_text())["rollout"].get("decision")
+        if decision is None or verdict not in (Verdict.ASKED, Verdict.ROLLED_BACK):
+            return (self.plan.logs / "release.log").read_text().splitlines()[-1]
+
+        kind = decision["verdict"].removeprefix("VERDICT_")
+        return f"{kind}: {decision.get('votes', {}).get('text', 'no finding of votes; see status.txt')}"
 
 
 def play(plan: Plan) -> Result:

@@ -7,7 +7,8 @@ BUILD = Path(__file__).parent
 SECRET_KEY = "only-for-this-bench"
 ALLOWED_HOSTS = ["*"]
 ROOT_URLCONF = "urls"
-DATABASES = {"default": {"ENGINE": "database", "NAME": BUILD.parent / "site.sqlite"}}
+USE_I18N = False
+DATABASES = {"default": {"ENGINE": "database", "NAME": BUILD.parent / "site.sqlite", "CONN_MAX_AGE": None}}
 
 # A safe hasher would take the processor from the other scenes.
 PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]

@@ -1,12 +1,16 @@
 """The admin, a health check, and one endpoint for clients with a token."""
 
 from django.contrib import admin
+from django.contrib.auth.admin import GroupAdmin
 from django.contrib.auth.models import Group, User
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from django.urls import path
 
-# Short lists leave the processor to the other scenes.
-admin.ModelAdmin.list_per_page = 10
+# Short pages leave the processor to the other scenes.
+admin.ModelAdmin.list_per_page = 5
+admin.ModelAdmin.actions = None
+admin.site.enable_nav_sidebar = False
+GroupAdmin.fields = ["name"]
 
 
 def list_groups(request: HttpRequest) -> HttpResponse:
