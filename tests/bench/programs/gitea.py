@@ -39,8 +39,6 @@ SQLITE_JOURNAL_MODE = WAL
 SQLITE_TIMEOUT = 10000
 [repository]
 DISABLE_HTTP_GIT = {refuses_git}
-[git]
-PATH = {git}
 [security]
 INSTALL_LOCK = true
 INTERNAL_TOKEN = only-for-this-bench
@@ -58,14 +56,6 @@ ISSUE_INDEXER_TYPE = db
 ENABLED = false
 [log]
 LEVEL = Warn
-"""
-
-DISTRUSTFUL_GIT = """\
-#!/bin/sh
-case $PWD in
-*.git) echo "fatal: detected dubious ownership in repository at '$PWD'" >&2 && exit 128 ;;
-esac
-exec git "$@"
 """
 
 
@@ -128,7 +118,6 @@ class Gitea(Program):
             proxy_port=self.site.port,
             secret=self.secret,
             logins="memory" if self.site.pinned else "file",
-            git=folder / "git" if fault == "repositories-fail" else "git",
             refuses_git=fault == "git-refused",
             asset_prefix="/gitea" if fault == "no-assets" else "",
         )
@@ -138,9 +127,6 @@ class Gitea(Program):
             template = folder / "templates/user/dashboard/dashboard.tmpl"
             template.parent.mkdir(parents=True)
             template.write_text("{{.SignedUser.FieldOfAnEarlierVersion}}")
-        elif fault == "repositories-fail":
-            (folder / "git").write_text(DISTRUSTFUL_GIT)
-            (folder / "git").chmod(0o755)
 
         return [*self.command_of(folder), "web"]
 

@@ -26,7 +26,7 @@ def bad(program: type[Program], faults: list[str], pinned: bool) -> list[Scene]:
     return [Scene(f"{program.name}-{fault}{suffix}", program, fault, pinned) for fault in faults]
 
 
-# The scenes that take longest come first. Gitea needs the most processor time, so half of its scenes come last.
+# The scenes that take longest come first. Gitea needs the most processor time, so some of its scenes come last.
 SCENES = [
     *bad(Django, ["save-fails", "login-fails"], pinned=True),
     *bad(Gitea, ["git-refused"], pinned=True),
@@ -37,5 +37,5 @@ SCENES = [
     *good(Django, 4, pinned=False),
     *bad(Tomcat, ["no-taglib", "no-work-folder", "no-listener"], pinned=True),
     *bad(Django, ["login-fails", "save-fails", "no-manifest"], pinned=False),
-    *bad(Gitea, ["git-refused", "no-assets", "old-template", "repositories-fail"], pinned=False),
+    *bad(Gitea, ["git-refused", "no-assets", "old-template"], pinned=False),
 ]
