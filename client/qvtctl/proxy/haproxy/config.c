@@ -80,6 +80,8 @@ static void print_global(const struct printing *printing)
 
     if (config->is_run) {
         print_limits(out, config);
+        /* A new silo gets visitors only after its first check. In the user's own HAProxy, this line would change the checks of other backends too. */
+        fputs("    max-spread-checks 50ms\n", out);
     } else {
         fprintf(
             out,
