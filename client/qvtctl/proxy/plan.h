@@ -29,7 +29,8 @@ struct proxy_plan {
     qvt_answer answer;    /* names the snapshot that the routes came from */
     bool is_from_tracker; /* false: there is no snapshot to acknowledge */
     uint32_t unserved_slots;
-    uint32_t serving_count; /* the silos with has_slots */
+    uint32_t serving_count;  /* the silos with has_slots */
+    uint32_t starting_count; /* the other silos that are starting, and have failed a check */
     bool has_homes, has_pins;
     bool awaits_starts;    /* the proxy keeps visitors from silos that are starting */
     bool lacks_checks;     /* the first check of a new silo has no result yet */

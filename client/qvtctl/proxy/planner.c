@@ -212,6 +212,12 @@ static void count_slots(struct proxy_plan *plan, const struct choice_server *ser
             plan->servers[slot->servers[0]].has_slots = true;
         }
     }
+
+    for (uint16_t i = 0; i < plan->server_count; i++) {
+        if (servers[i].is_starting && servers[i].is_failing && !plan->servers[i].has_slots) {
+            plan->starting_count++;
+        }
+    }
 }
 
 /* Returns false if the tracker has not sent the routes. */

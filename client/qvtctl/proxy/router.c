@@ -11,6 +11,7 @@
 
 #include <inttypes.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -152,6 +153,7 @@ static void make_plan(struct router *router)
     router->is_plan_due = false;
 
     if (plan != NULL) {
+        router->is_log_due |= router->plan != NULL && router->plan->starting_count != plan->starting_count;
         plan_free(router->plan);
         router->plan = plan;
         roster_forget_usage(&router->roster);
@@ -181,9 +183,14 @@ static void log_routes(struct router *router, const struct driver_news *news)
     router->is_log_due |= news->is_changed;
     if ((router->is_log_due && !has_moves(plan) && !news->awaits_checks) || news->was_empty ||
         router->failure.status != QVT_OK) {
-        report_notice("HAProxy has the routes of %s: revision %" PRIu64 ", silos %u, slots without a silo %u",
-                      router->driver.config->actor_type, plan->answer.position.revision, plan->serving_count,
-                      plan->unserved_slots);
+        char starting[sizeof "; 4294967295 of these silos still starting"] = "";
+        if (plan->starting_count > 0) {
+            snprintf(starting, sizeof starting, "; %u of these silos still starting", plan->starting_count);
+        }
+
+        report_notice("HAProxy has the routes of %s: revision %" PRIu64 ", silos %u, slots without a silo %u%s",
+                      router->driver.config->actor_type, plan->answer.position.revision,
+                      plan->serving_count + plan->starting_count, plan->unserved_slots, starting);
         router->is_log_due = false;
     }
     qvt_error_clear(&router->failure);

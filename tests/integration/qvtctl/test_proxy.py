@@ -140,10 +140,11 @@ class Calls(ProxyCase):
 class Requests(ProxyCase):
     def test_a_refused_request_goes_to_the_next_silo_and_has_the_proxys_headers(self):
         self.begin(flags=["--header=qvt-actor", "--cookie=visitor"])
-        for name in "ab":
-            self.offer(name, harness.free_port())
+        dying = [self.add(name) for name in "ab"]
         self.add("c")
         self.route().until_says("silos 3,")
+        for service in dying:
+            service.close()
         self.assertEqual({"c"}, set(self.places().values()))
         with Caller(self.port) as caller:
             for key in KEYS:

@@ -55,6 +55,7 @@ class Starting(ProxyCase):
         router = self.start_router()
         new = self.join("new")
         self.until_check_fails(serving={"old"})
+        router.until_says("1 of these silos still starting")
 
         self.assertEqual(DONE, router.stop())
         self.haproxy.reload()
