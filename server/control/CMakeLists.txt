@@ -25,5 +25,6 @@ qvt_library(qvt_control
         rollouts/actor_type.c
         rollouts/builds.c
         rollouts/cut_off.c
+        rollouts/earlier_wait.c
         rollouts/rollout.c
     LINK qvt_replica qvt_store qvt_propose qvt_rules qvt_messages qvt_base)

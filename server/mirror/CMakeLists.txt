@@ -20,6 +20,7 @@ qvt_library(qvt_mirror
         guard/silo_notes.c
         homes/homes.c
         rollouts/claim.c
+        rollouts/ended_pins.c
         rollouts/lineup.c
         rollouts/owner.c
         rollouts/ready.c

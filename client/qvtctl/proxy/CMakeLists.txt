@@ -5,6 +5,7 @@ target_sources(qvtctl_commands PRIVATE
     keepers.c
     known.c
     known_file.c
+    moved_users.c
     pins.c
     plan.c
     planner.c

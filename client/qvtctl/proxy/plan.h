@@ -60,7 +60,8 @@ struct proxy_plan {
         bool is_starting, is_taken_out; /* as in the message ProxiedCalls */
         enum side side;
         enum pin_rule pins;
-        bool takes_pins; /* neither `pins` nor a drain has ended the server's pins */
+        bool takes_pins;     /* neither `pins` nor a drain has ended the server's pins */
+        bool has_ended_pins; /* a rollout has turned PINS_HOLD into PINS_FOLLOW_BUILD */
     } servers[PLAN_SERVERS_MAX];
 };
 

@@ -99,6 +99,7 @@ static Quark__Version__V1__Vote *describe_vote(struct arena *memory, const struc
     out->status = vote->status;
     out->time_ms = vote->time_ms;
     out->warming = vote->is_warming;
+    out->may_lack_login = vote->may_lack_login;
     return out;
 }
 
@@ -107,10 +108,9 @@ static char *copy_name(struct arena *memory, const char *name)
     return memcpy(command_alloc(memory, strlen(name) + 1), name, strlen(name) + 1);
 }
 
-static endpoint_calls *describe_batch(struct arena *memory, const struct voter *voter, size_t index, bool is_target)
+static endpoint_calls *describe_batch(struct arena *memory, const struct voter_batch *batch, const char *name,
+                                      bool is_target)
 {
-    const struct voter_batch *batch = &voter->batches[index][is_target];
-    const char *name = endpoint_table_name(&voter->table, index);
     endpoint_calls *calls = command_alloc(memory, sizeof *calls);
     quark__version__v1__endpoint_calls__init(calls);
     calls->endpoint = copy_name(memory, name);
@@ -127,19 +127,29 @@ static endpoint_calls *describe_batch(struct arena *memory, const struct voter *
     return calls;
 }
 
+static endpoint_calls **describe_batches(struct arena *memory, const struct endpoint_table *table,
+                                         struct voter_batch batches[ENDPOINT_COUNT][2], size_t *count)
+{
+    endpoint_calls **list = command_alloc(memory, sizeof(endpoint_calls *) * 2 * ENDPOINT_COUNT);
+    for (size_t index = 0; index < ENDPOINT_COUNT; index++) {
+        for (int is_target = 0; is_target <= 1; is_target++) {
+            const struct voter_batch *batch = &batches[index][is_target];
+            if (batch->calls > 0 || batch->regression.kind != 0) {
+                list[(*count)++] = describe_batch(memory, batch, endpoint_table_name(table, index), is_target);
+            }
+        }
+    }
+    return list;
+}
+
 /* If the report is lost, the slots vote with their next answers. */
 static void add_votes(report_request *request, struct arena *memory, struct voter *voter)
 {
     request->voted_rollout = voter->rollout;
     request->failing_endpoint = copy_name(memory, voter->failing.text);
-    request->endpoints = command_alloc(memory, sizeof(endpoint_calls *) * 2 * ENDPOINT_COUNT);
-    for (size_t index = 0; index < ENDPOINT_COUNT; index++) {
-        for (int is_target = 0; is_target <= 1; is_target++) {
-            if (voter->batches[index][is_target].calls > 0) {
-                request->endpoints[request->n_endpoints++] = describe_batch(memory, voter, index, is_target);
-            }
-        }
-    }
+    request->endpoints = describe_batches(memory, &voter->table, voter->batches, &request->n_endpoints);
+    request->earlier_endpoints =
+        describe_batches(memory, &voter->table, voter->earlier_batches, &request->n_earlier_endpoints);
     voter_clear_batches(voter);
 }
 
@@ -305,9 +315,10 @@ static bool update_entry(struct roster_entry *entry, const proxied_silo *silo)
 {
     const bool is_same = entry->is_draining == silo->draining && entry->is_rolled_back == silo->rolled_back &&
                          entry->holds_moves == silo->holds_moves && entry->holds_drain == silo->holds_drain &&
-                         entry->keeps_pins == silo->keeps_pins;
+                         entry->keeps_pins == silo->keeps_pins && entry->has_ended_pins == silo->pins_ended;
 
     entry->keeps_pins = silo->keeps_pins;
+    entry->has_ended_pins = silo->pins_ended;
     entry->is_draining = silo->draining;
     entry->is_rolled_back = silo->rolled_back;
     entry->holds_moves = silo->holds_moves;
@@ -370,6 +381,7 @@ bool reporter_apply_answer(struct reporter *reporter, struct roster *roster)
     const Quark__Version__V1__ReportProxyResponse *answer = (const void *)call->answer;
     reporter->denied_ms = 0;
     reporter->warned = QVT_OK;
+    roster->moved.have_pins_ended = answer->users_moved;
     roster->voter.tolerated = keep_tolerated(reporter, answer->tolerated_endpoints, answer->n_tolerated_endpoints);
     return update_roster(reporter, roster, answer->silos, answer->n_silos);
 }

@@ -174,6 +174,9 @@ static void update_pins(struct roster_entry *const *entries, struct proxy_plan *
         entry->is_idle &= entry->is_unused == was_unused;
         plan->is_translated &= plan->servers[i].takes_pins == entry->takes_pins;
         plan->servers[i].takes_pins = entry->takes_pins;
+
+        plan->is_translated &= plan->servers[i].has_ended_pins == entry->has_ended_pins;
+        plan->servers[i].has_ended_pins = entry->has_ended_pins;
     }
 }
 
@@ -224,6 +227,7 @@ void roster_apply_plan(struct roster *roster, struct proxy_plan *plan, bool may_
     }
 
     update_pins(entries, plan);
+    moved_users_apply_plan(&roster->moved, plan);
     roster->now_s = roster_seconds(now_ms);
     voter_update(&roster->voter, plan->rollout, plan->target_slots * ROLLOUT_BASIS_POINTS_ALL / QVT_ROUTES_SLOTS,
                  roster->now_s);

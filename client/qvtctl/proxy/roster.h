@@ -2,6 +2,7 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_ROSTER_H
 #define QVT_CLIENT_QVTCTL_PROXY_ROSTER_H
 
+#include "client/qvtctl/proxy/moved_users.h"
 #include "client/qvtctl/proxy/plan.h"
 #include "rules/guard/voter.h"
 
@@ -25,6 +26,7 @@ struct roster_entry {
     bool has_passed;                  /* this incarnation has passed a check */
     int64_t entered_ms;               /* when a plan first had this incarnation */
     bool keeps_pins;                  /* the tracker says that the silo's drain waits for pinned users */
+    bool has_ended_pins;              /* the tracker says that the pins hold only for the slots of the silo's build */
     bool takes_pins;                  /* as in plan_server */
     bool is_connected;                /* the silo has an open request or stream; known only with pins */
     bool is_unused;                   /* no slot and no pin leads to the silo, so it stays idle; set only with pins */
@@ -33,7 +35,7 @@ struct roster_entry {
     bool cuts_requests;               /* the silo's stop is short of time, so the proxy cuts its long requests */
     bool is_routed;                   /* the plan sends requests to the silo */
     bool is_idle;                     /* the silo was seen without open requests since the plan last changed */
-    bool is_cleared;                  /* the silo was rolled back, and then seen idle with this map */
+    bool is_cleared;                  /* roster_closes_streams is true, and the silo was seen idle with this map */
     int64_t open;                     /* the silo's open requests; valid only while they are being counted */
     int64_t moving_ms;                /* when a slot was last seen moving away from the silo; 0: never */
     int64_t needed_ms;                /* when the silo was last in the plan, or not idle */
@@ -56,6 +58,7 @@ struct roster {
     bool is_new;         /* the trackers may not know the proxy yet, so it holds slots that do not move too */
     bool has_issued_ids; /* without pins: a silo has answered with a new id */
     bool is_cut_off;     /* no tracker has answered for some seconds */
+    struct moved_users moved;
     struct voter voter;
     uint32_t now_s;                          /* the time of the last roster_apply_plan */
     uint32_t dropped_s[2][QVT_ROUTES_SLOTS]; /* by is_target: when each slot last had a dropped stream; 0: never */
@@ -79,6 +82,12 @@ uint32_t roster_busy_slots(const struct roster_entry *entry, int64_t now_ms);
 
 /* Whether the target has dropped the streams of far more of its slots than the current build, in the last minute. */
 bool roster_target_drops_streams(const struct roster *roster, const struct proxy_plan *plan, int64_t now_ms);
+
+/* Whether the proxy closes the silo's streams when their slot has left the silo's build. */
+static inline bool roster_closes_streams(const struct roster_entry *entry)
+{
+    return entry->is_rolled_back || entry->has_ended_pins;
+}
 
 static inline uint32_t roster_seconds(int64_t now_ms)
 {

@@ -331,6 +331,30 @@ static void show_progress(struct release *release, const struct build_state *own
     }
 }
 
+/* The tracker keeps the time, so that the pins end in time even if this command is interrupted. A tracker of an earlier
+ * release refuses the action as invalid, and does not wait for pinned users. */
+static void send_drain_time(struct release *release, const struct build_state *own)
+{
+    struct session *session = release->waiting.session;
+    if (release->drain_time == NULL || !own->is_target || release->timed_rollout == release->seen.service->rollout) {
+        return;
+    }
+
+    Quark__Version__V1__ControlRolloutRequest *request = ask_new_request(session, &command_rollout_advance.rpc);
+    request->actor_type = release->service;
+    request->version = release->build;
+    request->action = QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_SET_DRAIN_TIME;
+    request->drain_time = release->drain_time;
+    (void)ask_tracker(session, &command_rollout_advance.rpc, &request->base);
+
+    if (session->error.status == QVT_PERMISSION_DENIED) {
+        report_notice("warning: --drain-time does not limit the wait for pinned users: %s", session->error.message);
+    }
+    if (!session_is_unreachable(session->error.status)) {
+        release->timed_rollout = release->seen.service->rollout;
+    }
+}
+
 static enum exit_code follow_rollout(struct release *release)
 {
     release->patient_since_ms = session_now_ms();
@@ -357,6 +381,7 @@ static enum exit_code follow_rollout(struct release *release)
         }
 
         show_progress(release, &own, lack);
+        send_drain_time(release, &own);
         EXIT_TRY(ask_for_rollout(release, &own));
         waiting_pause();
     }
@@ -399,6 +424,40 @@ static enum exit_code start(struct release *release)
     return EXIT_DONE;
 }
 
+/* Testers do not count. Without a rollout, as for a first build, the tracker has counted nothing. */
+static bool has_served_requests(const struct sighting *seen)
+{
+    const rollout_message *rollout = seen->answer != NULL ? seen->answer->rollout : NULL;
+    for (size_t i = 0; rollout != NULL && i < rollout->n_actor_types; i++) {
+        for (size_t step = 0; step < rollout->actor_types[i]->n_steps; step++) {
+            const Quark__Version__V1__CallSum *calls = rollout->actor_types[i]->steps[step]->target;
+            if (calls != NULL && calls->ok > 0) {
+                return true;
+            }
+        }
+    }
+
+    /* Votes reach the tracker some seconds before the calls. */
+    for (size_t i = 0; rollout != NULL && i < rollout->n_endpoints; i++) {
+        const Quark__Version__V1__VoteCounts *votes = rollout->endpoints[i]->target;
+        if (votes != NULL && votes->votes > votes->failed) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum exit_code finish_winner(struct release *release, struct losers *others)
+{
+    const bool has_served = has_served_requests(&release->seen);
+    EXIT_TRY(finish(release, others, true));
+
+    if (!has_served) {
+        release_print(release, "build %s has served no request that the guard could judge", release->build);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code run(struct session *session, const struct invocation *invocation)
 {
     struct release *release = invocation->options;
@@ -417,7 +476,7 @@ static enum exit_code run(struct session *session, const struct invocation *invo
     EXIT_TRY(start(release));
     enum exit_code result = follow_rollout(release);
     if (result == EXIT_DONE) {
-        result = finish(release, &others, true);
+        result = finish_winner(release, &others);
     } else if (result == EXIT_FROZEN) {
         release->platform->show_log(release);
     }

@@ -53,6 +53,7 @@ struct release {
     struct waiting waiting;
     enum build_checks checks; /* for the release's own build */
     bool has_printed_lack;
+    uint64_t timed_rollout;   /* the number of the rollout that has got --drain-time, or 0 */
     bool has_skipped;         /* the tracker has answered the request to skip the steps */
     int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */
     /* These three are valid until the next release_look. */
@@ -72,7 +73,7 @@ struct release {
 #define RELEASE_STOP_FLAGS                                                                                             \
     {"--keep", NULL, "leave the old build running as a standby", RELEASE_OPTION(BOOL, keep)},                          \
     {                                                                                                                  \
-        "--drain-time", "DURATION", "how long a drain may take (60s, or longer with pinned users)",                    \
+        "--drain-time", "DURATION", "how long a drain (60s), or the wait for pinned users (30m), may take",            \
             RELEASE_OPTION(MESSAGE, drain_time)                                                                        \
     }
 #define RELEASE_SERVICE_FLAG                                                                                           \

@@ -440,7 +440,8 @@ static struct drain_view view_drain(struct wrapper *wrapper)
 {
     const struct handover *handover = wrapper->options->handover;
     const struct member *member = &wrapper->member;
-    const bool lookout_sees_drain = (handover != NULL || lookout_pins(wrapper->options->lookout).is_taken) &&
+    const bool has_had_pins = wrapper->pin_wait.used_ms != 0 || lookout_pins(wrapper->options->lookout).is_taken;
+    const bool lookout_sees_drain = (handover != NULL || has_had_pins) &&
                                     lookout_summary(wrapper->options->lookout, wrapper->now_ms - 1000).is_draining;
     const bool drains =
         wrapper->stage == DRAINING ||

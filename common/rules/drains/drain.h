@@ -13,6 +13,12 @@
 /* A silo with this label keeps its pins in a drain, until it ends them with DrainSilo. */
 #define DRAIN_LABEL_HOLD_PINS "qvt/hold-pins"
 
+/* A silo waits for its pinned users at most for the first time, and until none has come for the second time. If its
+ * times differ from these defaults, it has them in the labels. */
+enum { DRAIN_PINNED_TIMEOUT_MS = 30 * 60000, DRAIN_PIN_IDLE_MS = 5 * 60000 };
+#define DRAIN_LABEL_TIMEOUT "qvt/drain-timeout"
+#define DRAIN_LABEL_PIN_IDLE "qvt/pin-idle"
+
 /* Whether the silo drains now: the drain has begun and not ended. */
 static inline bool drain_runs(enum proto_drain_phase phase)
 {

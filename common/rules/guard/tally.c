@@ -61,10 +61,6 @@
 /* An endpoint is named as the cause of bad sums only above this log-likelihood ratio. This changes no verdict. */
 #define EXPLAINS_MIN 2
 
-/* An endpoint can be unseen only if it has this share of the current build's calls. So no step waits for the votes of a
- * rare endpoint. */
-#define BUSY_SHARE 0.01
-
 /* ---- types ---- */
 
 /* What is true of a slot's vote. The numbers between VOTED and VERY_SLOW are the contract's VoteKind. POSTED: the
@@ -703,7 +699,7 @@ static struct tally_row make_row(const struct count *count, const struct group *
                             .is_tolerated = endpoint_is_listed(count->question->tolerated, group->name)};
     utf8_format(row.endpoint.text, sizeof row.endpoint.text, "%s", group->name);
 
-    const bool is_busy = (double)group->votes->sides[false].calls >= BUSY_SHARE * current_calls &&
+    const bool is_busy = (double)group->votes->sides[false].calls >= VOTES_BUSY_SHARE * current_calls &&
                          row.sides[false].votes >= COMPARISON_BAD_MIN && strcmp(group->name, ENDPOINT_OTHER_NAME) != 0;
     row.is_unseen = is_busy && !row.is_tolerated && row.sides[true].votes < VOTES_ENOUGH;
 

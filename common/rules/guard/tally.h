@@ -35,6 +35,7 @@ struct tally_row {
     struct tally_side sides[2]; /* by is_target */
     uint32_t slow_above_ms;
     bool is_unseen;
+    bool is_unseen_for_earlier_users;
     bool is_tolerated;
     double evidence; /* against the target */
 };

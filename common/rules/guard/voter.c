@@ -35,6 +35,7 @@ enum { SERVED_PATHS_MAX = VOTER_PATHS / 16 };
 void voter_clear_batches(struct voter *voter)
 {
     memset(voter->batches, 0, sizeof voter->batches);
+    memset(voter->earlier_batches, 0, sizeof voter->earlier_batches);
 }
 
 void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, uint32_t now_s)
@@ -80,6 +81,7 @@ static size_t use_name(struct voter *voter, const char *name, uint16_t slot, boo
     }
     if (is_new) {
         memset(voter->batches[index], 0, sizeof voter->batches[index]);
+        memset(voter->earlier_batches[index], 0, sizeof voter->earlier_batches[index]);
     }
     return index;
 }
@@ -88,7 +90,10 @@ static void cast_vote(struct voter *voter, const char *name, const struct voter_
 {
     const uint16_t slot = request->vote.slot;
     const uint8_t bit = (uint8_t)(1u << slot % 8);
-    struct voter_batch *batch = &voter->batches[use_name(voter, name, slot, request->has_token)][request->is_target];
+    const size_t index = use_name(voter, name, slot, request->has_token);
+
+    struct voter_batch *sides = request->is_of_earlier_user ? voter->earlier_batches[index] : voter->batches[index];
+    struct voter_batch *batch = &sides[request->is_target];
     batch->calls++;
     if (batch->count < VOTES_REPORTED_MAX && (batch->voted[slot / 8] & bit) == 0) {
         batch->voted[slot / 8] |= bit;
@@ -97,6 +102,15 @@ static void cast_vote(struct voter *voter, const char *name, const struct voter_
 
     if (request->has_id) {
         voter->busy_until_s[slot] = voter->now_s + BUSY_S;
+    }
+}
+
+void voter_cast_vote(struct voter *voter, const struct voter_request *request)
+{
+    if (request->has_id) {
+        struct endpoint_name name;
+        endpoint_fold(&name, request->method, request->path);
+        cast_vote(voter, name.text, request);
     }
 }
 

@@ -28,6 +28,7 @@ struct voter_calls {
 struct voter {
     struct endpoint_table table;
     struct voter_batch batches[ENDPOINT_COUNT][2];
+    struct voter_batch earlier_batches[ENDPOINT_COUNT][2];
     struct endpoint_list tolerated; /* borrowed; the owner sets it */
     uint64_t rollout;
     struct endpoint_name failing; /* as the contract's ReportProxyRequest.failing_endpoint */
@@ -70,12 +71,16 @@ struct voter_request {
     bool is_target;
     uint32_t id_hash;              /* tells the users of one slot apart */
     struct voter_process *process; /* the one that has answered */
+    bool is_of_earlier_user;       /* earlier_votes.h */
 };
 
 /* How the request counts in the sums of calls. */
 enum voter_use { VOTER_TIMED, VOTER_UNTIMED, VOTER_EXCUSED };
 
 enum voter_use voter_count_request(struct voter *voter, const struct voter_request *answered);
+
+/* Only casts the vote, for a request that the sums of calls leave out. */
+void voter_cast_vote(struct voter *voter, const struct voter_request *request);
 
 /* Empties the batches, after they have gone into a report. */
 void voter_clear_batches(struct voter *voter);

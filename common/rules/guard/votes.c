@@ -84,9 +84,38 @@ static void add_vote(struct votes_endpoint *endpoint, const struct votes_report 
 
     const unsigned warming = vote->is_warming ? VOTES_WARMING : 0;
     const struct votes_slot before = *slot;
-    join_slot(slot, (struct votes_slot){report->step, kind, time, (uint8_t)(1u << vote->kind | warming), time});
+    join_slot(slot, (struct votes_slot){report->step, kind, time, (uint8_t)(1u << vote->kind | warming), {time}});
     if (report->is_target && memcmp(slot, &before, sizeof before) != 0) {
         endpoint->statuses[vote->kind] = vote->status;
+    }
+}
+
+/* An earlier user votes with the newest answer, because the first ones may come before a new login. The first answer of
+ * the target is in doubt even after a login, because the user may send a form of the old build. */
+static void add_earlier_vote(struct votes_endpoint *endpoint, const struct votes_report *report,
+                             const struct vote *vote)
+{
+    struct votes_slot *slot = &endpoint->earlier[report->is_target].slots[vote->slot];
+    const struct votes_slot before = *slot;
+    if (slot->step != report->step) {
+        *slot = (struct votes_slot){.step = report->step};
+    }
+
+    slot->kind = (uint8_t)vote->kind;
+    slot->kinds = (uint8_t)((slot->kinds & ~VOTES_IN_DOUBT) | 1u << vote->kind);
+    if (report->is_target && (vote->may_lack_login || before.kind == 0)) {
+        slot->kinds |= VOTES_IN_DOUBT;
+    }
+    if (!report->is_cold && vote_is_served(vote->kind)) {
+        join_time(slot,
+                  (struct votes_slot){.time = class_of(vote->time_ms), .kinds = vote->is_warming ? VOTES_WARMING : 0});
+    }
+
+    if (memcmp(slot, &before, sizeof before) != 0 && slot->changes < UINT8_MAX) {
+        slot->changes++;
+        if (report->is_target) {
+            endpoint->statuses[vote->kind] = vote->status;
+        }
     }
 }
 
@@ -99,13 +128,20 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     struct votes_endpoint *endpoint = &votes->endpoints[endpoint_table_find(&votes->table, report->endpoint)];
     endpoint->type = report->type;
     endpoint->is_method = report->is_method;
-    endpoint->sides[report->is_target].calls += min_u64(report->calls, UINT32_MAX);
+    votes->has_earlier_users |= report->is_of_earlier_users;
+    struct votes_side *sides = report->is_of_earlier_users ? endpoint->earlier : endpoint->sides;
+    sides[report->is_target].calls += min_u64(report->calls, UINT32_MAX);
     if (report->regression.kind == VOTE_KIND_FAILED || (is_answer(report->regression.kind) && !report->is_cold)) {
         endpoint->regression = report->regression;
     }
 
     for (size_t i = 0; i < report->count; i++) {
-        if (report->votes[i].slot < VOTES_SLOTS && is_answer(report->votes[i].kind)) {
+        if (report->votes[i].slot >= VOTES_SLOTS || !is_answer(report->votes[i].kind)) {
+            continue;
+        }
+        if (report->is_of_earlier_users) {
+            add_earlier_vote(endpoint, report, &report->votes[i]);
+        } else {
             add_vote(endpoint, report, &report->votes[i]);
         }
     }
@@ -122,9 +158,23 @@ static void merge_side(struct votes_side *side, const struct votes_side *remote)
     }
 }
 
+static void merge_earlier_side(struct votes *votes, struct votes_side *side, const struct votes_side *remote)
+{
+    side->calls = max_u64(remote->calls, side->calls);
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        const struct votes_slot own = side->slots[i], other = remote->slots[i];
+        const bool is_newer = other.step > own.step || (other.step == own.step && other.changes > own.changes);
+        if (is_answer(other.kind) && is_newer) {
+            side->slots[i] = other;
+            votes->has_earlier_users = true;
+        }
+    }
+}
+
 static bool has_voted(const struct votes_endpoint *endpoint, size_t slot)
 {
-    return endpoint->sides[false].slots[slot].kind != 0 || endpoint->sides[true].slots[slot].kind != 0;
+    return endpoint->sides[false].slots[slot].kind != 0 || endpoint->sides[true].slots[slot].kind != 0 ||
+           endpoint->earlier[false].slots[slot].kind != 0 || endpoint->earlier[true].slots[slot].kind != 0;
 }
 
 static size_t count_voters(const struct votes_endpoint *endpoint)
@@ -170,6 +220,8 @@ void votes_merge(struct votes *votes, const char *name, const struct votes_endpo
     }
     merge_side(&endpoint->sides[false], &remote->sides[false]);
     merge_side(&endpoint->sides[true], &remote->sides[true]);
+    merge_earlier_side(votes, &endpoint->earlier[false], &remote->earlier[false]);
+    merge_earlier_side(votes, &endpoint->earlier[true], &remote->earlier[true]);
 }
 
 size_t votes_count_served(const struct votes_side *side)

@@ -11,6 +11,10 @@ enum {
     VOTES_REPORTED_MAX = 128 /* for one endpoint and build, in one report */
 };
 
+/* An endpoint can be unseen only if it has this share of the current build's calls. So no step waits for the votes of a
+ * rare endpoint. */
+#define VOTES_BUSY_SHARE 0.01
+
 /* A busy endpoint with fewer votes of the target is unseen, because a fault may need this many to make a finding. */
 enum { VOTES_ENOUGH = 15 };
 
@@ -25,6 +29,7 @@ struct vote {
     uint32_t time_ms;
     enum proto_vote_kind kind;
     bool is_warming;
+    bool may_lack_login;
 };
 
 /* The kind of an HTTP answer that has come whole. */
@@ -43,12 +48,18 @@ static inline bool vote_is_served(enum proto_vote_kind kind)
 
 /* The answers of one slot. The layout is that of CountedVotes in exchange.proto. All zero: the slot has no vote. */
 struct votes_slot {
-    uint8_t step;    /* each round of a vote_suspicion counts as a further step */
-    uint8_t kind;    /* the vote: the kind of the slot's first answer in that step */
-    uint8_t time;    /* the class of its first time; 0: it has none */
-    uint8_t kinds;   /* 1 << kind for each of its answers in that step */
-    uint8_t slowest; /* the class of its longest time */
+    uint8_t step;  /* each round of a vote_suspicion counts as a further step */
+    uint8_t kind;  /* the vote: the kind of the slot's first answer in that step */
+    uint8_t time;  /* the class of its first time; 0: it has none */
+    uint8_t kinds; /* 1 << kind for each of its answers in that step */
+    union {
+        uint8_t slowest; /* the class of its longest time */
+        uint8_t changes; /* for earlier users: how often the vote has changed, so that trackers agree on the newest */
+    };
 };
+
+/* A further bit of an earlier user's `kinds`: a lost login may explain the vote. */
+#define VOTES_IN_DOUBT (1u << 7)
 
 /* The shortest time of a class. */
 uint64_t votes_least_ms(uint8_t time);
@@ -63,14 +74,16 @@ struct votes_endpoint {
     bool is_method; /* silos vote for it, and no proxy */
     /* for each kind, the HTTP status of the target's last answer that changed a slot */
     uint16_t statuses[VOTE_KIND_ARRAY_SIZE];
-    struct votes_side sides[2]; /* by is_target */
-    struct vote regression;     /* the last one that a proxy has reported to this tracker; the kind 0: none */
+    struct votes_side sides[2];   /* by is_target */
+    struct votes_side earlier[2]; /* the same for the users of earlier_votes.h */
+    struct vote regression;       /* the last one that a proxy has reported to this tracker; the kind 0: none */
 };
 
 /* Start from all zero. */
 struct votes {
     struct endpoint_table table;
     struct votes_endpoint endpoints[ENDPOINT_COUNT];
+    bool has_earlier_users;
 };
 
 /* What a proxy or a silo reports of one endpoint. */
@@ -82,6 +95,7 @@ struct votes_report {
     bool is_cold; /* caches may be cold, so the times do not count */
     bool has_pins;
     bool is_further_round; /* a vote_suspicion has begun the round in `step` */
+    bool is_of_earlier_users;
     uint8_t step;
     uint64_t calls;
     const struct vote *votes; /* one with an unknown slot or kind is left out */

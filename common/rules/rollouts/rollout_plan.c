@@ -126,6 +126,9 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (question->is_held) {
         return ROLLOUT_WAITS_FOR_HOLDER;
     }
+    if (question->awaits_earlier_users) {
+        return ROLLOUT_WAITS_FOR_EARLIER_USERS;
+    }
 
     const bool expects_calls = question->step_basis_points > 0;
     if (expects_calls && find_flagged(question, ROLLOUT_SILENT, plan)) {

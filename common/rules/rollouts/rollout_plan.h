@@ -70,6 +70,7 @@ struct rollout_plan_question {
     bool lacks_type;            /* the target lacks an actor type that callers still use */
     bool shares_address;        /* calls for the target may reach another build */
     bool lacks_votes;           /* the step still waits for the votes of a busy endpoint */
+    bool awaits_earlier_users;  /* rules/rollouts/earlier_wait.h */
     bool is_asking;             /* a question has frozen the rollout */
     bool one_way;
     bool require_comparison;
@@ -100,7 +101,8 @@ enum rollout_wait {
     ROLLOUT_WAITS_FOR_ANSWERS,     /* the target is silent */
     ROLLOUT_WAITS_FOR_CALLERS,     /* callers still use a type that the target lacks */
     ROLLOUT_WAITS_FOR_COMPARISON,
-    ROLLOUT_WAITS_FOR_VOTES, /* this wait ends by itself */
+    ROLLOUT_WAITS_FOR_VOTES,         /* this wait ends by itself */
+    ROLLOUT_WAITS_FOR_EARLIER_USERS, /* so does this one */
     ROLLOUT_WAITS_FOR_APPROVAL,
     ROLLOUT_WAITS_FOR_RESUME,  /* it is paused */
     ROLLOUT_WAITS_FOR_OPERATOR /* it is frozen */
@@ -113,6 +115,7 @@ static inline bool rollout_may_stall(enum rollout_wait wait)
     case ROLLOUT_WAITS_FOR_NOTHING:
     case ROLLOUT_WAITS_FOR_TIME:
     case ROLLOUT_WAITS_FOR_VOTES:
+    case ROLLOUT_WAITS_FOR_EARLIER_USERS:
     case ROLLOUT_WAITS_FOR_APPROVAL:
     case ROLLOUT_WAITS_FOR_RESUME:
     case ROLLOUT_WAITS_FOR_OPERATOR: return false;

@@ -6,6 +6,7 @@
 #include "rules/homes/home.h"
 #include "server/mirror/drains/drain.h"
 #include "server/mirror/homes/homes.h"
+#include "server/mirror/rollouts/ended_pins.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/mirror/rollouts/type_state.h"
 #include "server/record/message_time.h"
@@ -150,6 +151,7 @@ static void encode_silo(struct read *read, uint64_t incarnation, const char *act
         encode_use(read, actor_type, silo);
     }
     encode_uint(encoder, PROXIED_SILO_FIELD_KEEPS_PINS, keeps_pins(read, silo, actor_type));
+    encode_uint(encoder, PROXIED_SILO_FIELD_PINS_ENDED, registry_rollout_ends_pins(read->registry, silo));
     if (shows_use && silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
         encode_pinned_users(read, actor_type, silo);
     }
@@ -165,13 +167,14 @@ static qvt_status check_count(size_t count, size_t most, const char *field, qvt_
 }
 
 /* A newer proxy may send kinds that this tracker does not know. Such votes are only left out. */
-static qvt_status check_votes(const Quark__Version__V1__EndpointCalls *calls, size_t index, qvt_error *error)
+static qvt_status check_votes(const Quark__Version__V1__EndpointCalls *calls, const char *list, size_t index,
+                              qvt_error *error)
 {
     char field[QVT_ERROR_FIELD_MAX];
-    (void)utf8_format(field, sizeof field, "endpoints[%zu].endpoint", index);
+    (void)utf8_format(field, sizeof field, "%s[%zu].endpoint", list, index);
     QVT_TRY(rollout_check_endpoint(calls->endpoint, field, error));
 
-    (void)utf8_format(field, sizeof field, "endpoints[%zu].votes", index);
+    (void)utf8_format(field, sizeof field, "%s[%zu].votes", list, index);
     for (size_t i = 0; i < calls->n_votes; i++) {
         if (calls->votes[i]->slot >= VOTES_SLOTS || calls->votes[i]->status > 999) {
             return qvt_error_field(error, field,
@@ -182,6 +185,16 @@ static qvt_status check_votes(const Quark__Version__V1__EndpointCalls *calls, si
     return check_count(calls->n_votes, VOTES_REPORTED_MAX, field, error);
 }
 
+static qvt_status check_endpoints(Quark__Version__V1__EndpointCalls *const *endpoints, size_t count, const char *list,
+                                  qvt_error *error)
+{
+    QVT_TRY(check_count(count, (size_t)2 * ENDPOINT_COUNT, list, error));
+    for (size_t i = 0; i < count; i++) {
+        QVT_TRY(check_votes(endpoints[i], list, i, error));
+    }
+    return QVT_OK;
+}
+
 static qvt_status check_report(const proxy_report *report, qvt_error *error)
 {
     QVT_TRY(validate_actor_type(qvt_slice_text(report->actor_type), "actor_type", error));
@@ -190,10 +203,8 @@ static qvt_status check_report(const proxy_report *report, qvt_error *error)
     }
     QVT_TRY(check_count(report->n_silos, PROXY_SILOS_MAX, "silos", error));
 
-    QVT_TRY(check_count(report->n_endpoints, (size_t)2 * ENDPOINT_COUNT, "endpoints", error));
-    for (size_t i = 0; i < report->n_endpoints; i++) {
-        QVT_TRY(check_votes(report->endpoints[i], i, error));
-    }
+    QVT_TRY(check_endpoints(report->endpoints, report->n_endpoints, "endpoints", error));
+    QVT_TRY(check_endpoints(report->earlier_endpoints, report->n_earlier_endpoints, "earlier_endpoints", error));
     if (report->failing_endpoint[0] != '\0') {
         QVT_TRY(rollout_check_endpoint(report->failing_endpoint, "failing_endpoint", error));
     }
@@ -218,6 +229,8 @@ static qvt_status report_proxy(struct read *read, const void *message, qvt_error
         struct calls *calls = controller_calls(read->cluster->controller);
         const rollout_message *rollout = ballots_add_proxy_votes(&calls->ballots, report);
         calls->has_changed = true;
+        encode_uint(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_USERS_MOVED,
+                    rollout != NULL && rollout_has_moved_users(rollout));
         for (size_t i = 0; rollout != NULL && i < rollout_tolerated_endpoints(rollout).count; i++) {
             encode_text(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_TOLERATED_ENDPOINTS,
                         rollout->tolerate->endpoints[i]);

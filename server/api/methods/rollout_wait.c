@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/finding.h"
@@ -155,6 +156,34 @@ static void describe_harm(char *out, const rollout_message *rollout, const struc
     }
 }
 
+static void describe_earlier_users(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
+                                   const struct rollout_view *view)
+{
+    const struct earlier_wait *wait = &view->evidence->earlier;
+    if (wait->state == EARLIER_USERS_UNSPECIFIED) {
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "earlier users: their next requests show which endpoints are busy");
+        return;
+    }
+    if (wait->lacks_proxy) {
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "earlier users: their pins cannot end, because no proxy reports");
+        return;
+    }
+
+    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                "earlier users: they are pinned to the old build for at most %" PRId64
+                " s more. Their endpoints have not been seen at build %s",
+                (longer_of(wait->left_us, 0) + 999999) / 1000000, rollout_words(rollout, NULL).target);
+
+    const struct rollout_votes *votes = &view->evidence->votes;
+    const char *separator = ":";
+    for (size_t i = 0; i < votes->count; i++) {
+        if (votes->endpoints[i]->unseen_for_earlier_users) {
+            (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, "%s %s", separator, votes->endpoints[i]->endpoint);
+            separator = ",";
+        }
+    }
+}
+
 static const char *explain_silence(const rollout_message *rollout)
 {
     if (rollout->proxied) {
@@ -221,6 +250,7 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
                     calls);
         break;
     case ROLLOUT_WAITS_FOR_VOTES: describe_unseen(out, rollout, view); break;
+    case ROLLOUT_WAITS_FOR_EARLIER_USERS: describe_earlier_users(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_APPROVAL:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "approval: step %" PRIu32 " ends when somebody approves it",
                     rollout->step + 1);
@@ -243,7 +273,7 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
     const struct rollout_words words = find_frozen_words(rollout, view);
     const qvt_slice owner = qvt_slice_text(words.owner);
 
-    if (view->plan.waits_for == ROLLOUT_WAITS_FOR_CALLERS) {
+    if (view->plan.waits_for == ROLLOUT_WAITS_FOR_CALLERS || view->plan.waits_for == ROLLOUT_WAITS_FOR_EARLIER_USERS) {
         const struct advice advance = {"rollout advance", .arguments = {owner}};
         advice_append_within(encoder, "; ", &advance, cluster, " completes it all the same");
     } else if (view->plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL && view->question.basis_points == 0) {
@@ -280,6 +310,7 @@ static enum proto_rollout_wait find_kind(enum rollout_wait wait)
     case ROLLOUT_WAITS_FOR_CALLERS: return ROLLOUT_WAIT_CALLERS;
     case ROLLOUT_WAITS_FOR_COMPARISON: return ROLLOUT_WAIT_COMPARISON;
     case ROLLOUT_WAITS_FOR_VOTES: return ROLLOUT_WAIT_VOTES;
+    case ROLLOUT_WAITS_FOR_EARLIER_USERS: return ROLLOUT_WAIT_EARLIER_USERS;
     case ROLLOUT_WAITS_FOR_APPROVAL: return ROLLOUT_WAIT_APPROVAL;
     case ROLLOUT_WAITS_FOR_RESUME: return ROLLOUT_WAIT_RESUME;
     case ROLLOUT_WAITS_FOR_OPERATOR: return ROLLOUT_WAIT_OPERATOR;

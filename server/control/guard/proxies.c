@@ -322,8 +322,8 @@ static void ignore_outcome(void *data, qvt_status status)
 qvt_status proxies_add_report(struct proxies *proxies, const proxy_report *report, qvt_error *error)
 {
     proxy_report without_votes = *report;
-    without_votes.n_endpoints = 0;
-    without_votes.endpoints = NULL;
+    without_votes.n_endpoints = without_votes.n_earlier_endpoints = 0;
+    without_votes.endpoints = without_votes.earlier_endpoints = NULL;
 
     forget_silent(proxies);
     const qvt_status status = keep_report(proxies, &without_votes, now_us(proxies), true);

@@ -17,6 +17,7 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
+#include "rules/guard/earlier_votes.h"
 #include "rules/guard/finding.h"
 #include "rules/guard/vote_suspicion.h"
 
@@ -40,6 +41,8 @@ struct shown_row {
 struct ballot_box {
     struct votes votes;
     struct vote_tally tally;
+    struct earlier_tally earlier;
+    enum earlier_phase phase;
     struct shown_row rows[ENDPOINT_COUNT];
     endpoint_message *table[ENDPOINT_COUNT]; /* each is in `rows` or in the record */
     size_t count;
@@ -103,7 +106,8 @@ static struct vote read_vote(const Quark__Version__V1__Vote *vote)
                          .status = (uint16_t)vote->status,
                          .time_ms = vote->time_ms,
                          .kind = (enum proto_vote_kind)vote->kind,
-                         .is_warming = vote->warming};
+                         .is_warming = vote->warming,
+                         .may_lack_login = vote->may_lack_login};
 }
 
 static void add_votes(struct ballot *ballot, struct votes_report report, int64_t began_us, const endpoint_calls *calls)
@@ -131,6 +135,16 @@ static void add_votes(struct ballot *ballot, struct votes_report report, int64_t
     votes_add(&ballot->box->votes, &report);
 }
 
+static void add_endpoints(struct ballot *ballot, struct votes_report from, int64_t began_us,
+                          endpoint_calls *const *endpoints, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        from.endpoint = endpoints[i]->endpoint;
+        from.is_target = endpoints[i]->target;
+        add_votes(ballot, from, began_us, endpoints[i]);
+    }
+}
+
 /* Two services may have a type in common. The report's number then chooses between their rollouts. */
 const rollout_message *ballots_add_proxy_votes(struct ballots *ballots, const proxy_report *report)
 {
@@ -152,11 +166,9 @@ const rollout_message *ballots_add_proxy_votes(struct ballots *ballots, const pr
             from.type++;
         }
 
-        for (size_t i = 0; i < report->n_endpoints; i++) {
-            from.endpoint = report->endpoints[i]->endpoint;
-            from.is_target = report->endpoints[i]->target;
-            add_votes(ballot, from, began_us, report->endpoints[i]);
-        }
+        add_endpoints(ballot, from, began_us, report->endpoints, report->n_endpoints);
+        from.is_of_earlier_users = true;
+        add_endpoints(ballot, from, began_us, report->earlier_endpoints, report->n_earlier_endpoints);
         break;
     }
     return found;
@@ -232,9 +244,24 @@ static void encode_calls(void *data, struct encoder *encoder)
             encode_identity(encoder, ballot->rollout, name, endpoint);
             encode_uint(encoder, COUNTED_VOTES_FIELD_CURRENT_CALLS, endpoint->sides[false].calls);
             encode_uint(encoder, COUNTED_VOTES_FIELD_TARGET_CALLS, endpoint->sides[true].calls);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_EARLIER_CURRENT_CALLS, endpoint->earlier[false].calls);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_EARLIER_TARGET_CALLS, endpoint->earlier[true].calls);
             encode_end(encoder, VOTES_FIELD_ENDPOINTS, offset);
         }
     }
+}
+
+static void encode_slots(struct encoder *encoder, uint32_t field, const struct votes_side *side)
+{
+    const size_t offset = encode_begin(encoder);
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        const struct votes_slot *slot = &side->slots[i];
+        if (slot->kind != 0) {
+            put_uint16(encoder, (uint16_t)i);
+            encode_raw(encoder, qvt_slice_make(slot, sizeof *slot));
+        }
+    }
+    encode_end(encoder, field, offset);
 }
 
 static void encode_endpoint(struct encoder *encoder, const rollout_message *rollout, const char *name,
@@ -248,15 +275,8 @@ static void encode_endpoint(struct encoder *encoder, const rollout_message *roll
     encode_identity(encoder, rollout, name, endpoint);
 
     for (uint32_t side = 0; side < 2; side++) {
-        const size_t slots_offset = encode_begin(encoder);
-        for (size_t i = 0; i < VOTES_SLOTS; i++) {
-            const struct votes_slot *slot = &endpoint->sides[side].slots[i];
-            if (slot->kind != 0) {
-                put_uint16(encoder, (uint16_t)i);
-                encode_raw(encoder, qvt_slice_make(slot, sizeof *slot));
-            }
-        }
-        encode_end(encoder, COUNTED_VOTES_FIELD_CURRENT_SLOTS + side, slots_offset);
+        encode_slots(encoder, COUNTED_VOTES_FIELD_CURRENT_SLOTS + side, &endpoint->sides[side]);
+        encode_slots(encoder, COUNTED_VOTES_FIELD_EARLIER_CURRENT_SLOTS + side, &endpoint->earlier[side]);
     }
     encode_end(encoder, VOTES_FIELD_ENDPOINTS, offset);
 }
@@ -292,6 +312,17 @@ static size_t encode_votes_page(void *data, struct encoder *encoder)
 }
 
 /* Leaves out the votes of a round that this tracker has not reached. It merges all pages again in that round. */
+static void read_slots(struct votes_side *out, const struct ballot *ballot, qvt_slice slots)
+{
+    for (size_t at = 0; at + ENCODED_SLOT_BYTES <= slots.len; at += ENCODED_SLOT_BYTES) {
+        struct votes_slot slot;
+        memcpy(&slot, slots.data + at + 2, sizeof slot);
+        if (slot.step <= round_of(ballot->rollout)) {
+            out->slots[read_uint16(slots.data + at) % VOTES_SLOTS] = slot;
+        }
+    }
+}
+
 static void merge_endpoint(struct ballot *ballot, const struct wire_field *fields)
 {
     const qvt_slice text = fields[COUNTED_VOTES_FIELD_ENDPOINT].bytes;
@@ -316,15 +347,10 @@ static void merge_endpoint(struct ballot *ballot, const struct wire_field *field
     }
 
     for (size_t side = 0; side < 2; side++) {
-        const qvt_slice slots = fields[COUNTED_VOTES_FIELD_CURRENT_SLOTS + side].bytes;
         remote.sides[side].calls = fields[COUNTED_VOTES_FIELD_CURRENT_CALLS + side].value;
-        for (size_t at = 0; at + ENCODED_SLOT_BYTES <= slots.len; at += ENCODED_SLOT_BYTES) {
-            struct votes_slot slot;
-            memcpy(&slot, slots.data + at + 2, sizeof slot);
-            if (slot.step <= round_of(ballot->rollout)) {
-                remote.sides[side].slots[read_uint16(slots.data + at) % VOTES_SLOTS] = slot;
-            }
-        }
+        remote.earlier[side].calls = fields[COUNTED_VOTES_FIELD_EARLIER_CURRENT_CALLS + side].value;
+        read_slots(&remote.sides[side], ballot, fields[COUNTED_VOTES_FIELD_CURRENT_SLOTS + side].bytes);
+        read_slots(&remote.earlier[side], ballot, fields[COUNTED_VOTES_FIELD_EARLIER_CURRENT_SLOTS + side].bytes);
     }
 
     votes_merge(&ballot->box->votes, name.text, &remote);
@@ -349,7 +375,7 @@ static struct ballot *find_ballot(const struct ballots *ballots, const struct wi
  * that gave their endpoint a place. */
 static void merge_value(const struct ballots *ballots, const struct store_value *value)
 {
-    struct wire_field field, fields[COUNTED_VOTES_FIELD_TARGET_CALLS + 1];
+    struct wire_field field, fields[COUNTED_VOTES_FIELD_EARLIER_TARGET_CALLS + 1];
     for (qvt_slice rest = value->value; wire_next(&rest, &field);) {
         if (field.number != VOTES_FIELD_ENDPOINTS ||
             !wire_read_fields(field.bytes, fields, sizeof fields / sizeof fields[0])) {
@@ -357,8 +383,9 @@ static void merge_value(const struct ballots *ballots, const struct store_value 
         }
 
         struct ballot *ballot = find_ballot(ballots, fields);
-        const bool has_calls =
-            fields[COUNTED_VOTES_FIELD_CURRENT_CALLS].value > 0 || fields[COUNTED_VOTES_FIELD_TARGET_CALLS].value > 0;
+        const bool has_calls = fields[COUNTED_VOTES_FIELD_CURRENT_CALLS].value > 0 ||
+                               fields[COUNTED_VOTES_FIELD_TARGET_CALLS].value > 0 ||
+                               fields[COUNTED_VOTES_FIELD_EARLIER_CURRENT_CALLS].value > 0;
         if (ballot != NULL && (has_calls || !value->is_repeated || !ballot->has_merged_all)) {
             merge_endpoint(ballot, fields);
         }
@@ -415,6 +442,7 @@ static endpoint_message *show_row(struct shown_row *room, struct tally_row *row)
                                        .current = &room->sides[false],
                                        .slow_above_ms = row->slow_above_ms,
                                        .unseen = row->is_unseen,
+                                       .unseen_for_earlier_users = row->is_unseen_for_earlier_users,
                                        .tolerated = row->is_tolerated};
     return &room->message;
 }
@@ -520,13 +548,14 @@ static void make_tally(struct ballot_box *box, const rollout_message *rollout)
     }
 
     read_suspicion(&box->suspicion, rollout);
-    tally_make(&box->tally, &box->votes,
-               &(struct tally_question){.step = (uint8_t)rollout->step,
-                                        .suspicion = is_in_last_step(rollout) ? &box->suspicion : NULL,
-                                        .tolerance = rollout_read_tolerance(rollout),
-                                        .tolerated = rollout_tolerated_endpoints(rollout),
-                                        .accepted = accepted,
-                                        .accepted_count = count});
+    earlier_votes_tally(&box->tally, &box->earlier, &box->votes,
+                        &(struct tally_question){.step = (uint8_t)rollout->step,
+                                                 .suspicion = is_in_last_step(rollout) ? &box->suspicion : NULL,
+                                                 .tolerance = rollout_read_tolerance(rollout),
+                                                 .tolerated = rollout_tolerated_endpoints(rollout),
+                                                 .accepted = accepted,
+                                                 .accepted_count = count},
+                        box->phase);
 }
 
 static bool is_current_failing(const struct vote_tally *tally)
@@ -577,6 +606,17 @@ static void judge_last_step(struct rollout_votes *out, struct ballot_box *box, c
     }
 }
 
+static void update_phase(struct ballot_box *box, const rollout_message *rollout, bool is_time_over)
+{
+    enum earlier_phase phase = EARLIER_PINNED;
+    if (rollout_has_moved_users(rollout)) {
+        phase = is_time_over ? EARLIER_SETTLED : EARLIER_LOGGING_IN;
+    }
+
+    box->has_changed |= phase != box->phase;
+    box->phase = phase;
+}
+
 struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_question *question)
 {
     /* After a restart, the record's suspicion must be judged even if nobody votes. */
@@ -587,6 +627,7 @@ struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_que
 
     struct ballot_box *box = ballot->box;
     struct tally_finding *finding = &box->tally.finding;
+    update_phase(box, rollout, question->is_time_over);
     if (box->has_changed && (question->needs_newest || question->now_us >= box->may_tally_us)) {
         const enum comparison_verdict before = finding->verdict;
         make_tally(box, rollout);
@@ -598,8 +639,12 @@ struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_que
         box->has_changed = false;
     }
 
-    struct rollout_votes votes = {
-        .tally = &box->tally, .finding = finding, .endpoints = box->table, .count = box->count};
+    struct rollout_votes votes = {.tally = &box->tally,
+                                  .finding = finding,
+                                  .endpoints = box->table,
+                                  .count = box->count,
+                                  .fails_earlier_users = box->earlier.has_outage,
+                                  .moved_users = box->earlier.moved_users};
     if (is_in_last_step(rollout)) {
         judge_last_step(&votes, box, rollout, question);
     } else if (tally_stops(finding, question->is_time_over)) {

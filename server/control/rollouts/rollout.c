@@ -16,6 +16,7 @@
 #include "server/mirror/drains/drain.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/control/rollouts/cut_off.h"
+#include "server/control/rollouts/earlier_wait.h"
 #include "server/control/guard/fallback.h"
 #include "server/control/guard/starting.h"
 
@@ -51,6 +52,7 @@ struct measure {
     struct position head;      /* the mirror's head when the measure got the record */
     struct calls_step step;
     struct ballot ballot;
+    struct earlier_memory earlier;
     struct rollout_evidence evidence;
     bool time_runs;
     bool may_step;            /* replica_may_step when the clock last advanced */
@@ -216,6 +218,7 @@ static void measure_update(struct measure *measure, struct image *image)
     const rollout_message *before = image_message(old), *rollout = image_message(image);
     bool is_new_step = rollout->step != before->step;
     bool has_crashed = count_crashed(rollout) != count_crashed(before);
+    bool has_moved = rollout_has_moved_users(rollout) != rollout_has_moved_users(before);
     const struct position *head = registry_head(registry_of(measure));
     bool is_new_history = strcmp(head->store_id, measure->head.store_id) != 0;
 
@@ -232,10 +235,11 @@ static void measure_update(struct measure *measure, struct image *image)
         }
     }
 
-    if (is_new_step || has_crashed || is_new_history || rollout_recorded_us(rollout) > measure->evidence.time_us) {
+    if (is_new_step || has_crashed || has_moved || is_new_history ||
+        rollout_recorded_us(rollout) > measure->evidence.time_us) {
         measure->evidence.time_us = rollout_recorded_us(rollout);
     }
-    if (is_new_step || rollout_basis_points(rollout) != rollout_basis_points(before)) {
+    if (is_new_step || has_moved || rollout_basis_points(rollout) != rollout_basis_points(before)) {
         measure->waits_since_us = INT64_MAX;
         cool_down(measure);
     }
@@ -492,12 +496,13 @@ static bool is_note_due(const struct measure *measure)
            (unchanged_us >= tenth_us || unchanged_us >= NOTE_EVERY_MAX_US);
 }
 
-/* Judges the calls, and returns the evidence for a rollout_witness. NULL: the batch of a command has changed the step
- * or the crashes, and the measure does not know that yet. */
+/* Judges the calls, and returns the evidence for a rollout_witness. NULL: the batch of a command has changed the step,
+ * the crashes or the pins, and the measure does not know that yet. */
 static const struct rollout_evidence *measure_evidence(struct measure *measure, const rollout_message *rollout,
                                                        bool needs_newest)
 {
-    if (rollout->step != measure->step.step || count_crashed(rollout) != count_crashed(rollout_of(measure))) {
+    if (rollout->step != measure->step.step || count_crashed(rollout) != count_crashed(rollout_of(measure)) ||
+        rollout_has_moved_users(rollout) != rollout_has_moved_users(rollout_of(measure))) {
         return NULL;
     }
 
@@ -515,6 +520,8 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
     }
     judge_fallback(measure);
     judge_votes(measure, needs_newest);
+    measure->evidence.earlier =
+        earlier_wait_judge(&measure->earlier, measure->proxies, rollout, &measure->evidence, measure->counted_us);
     return &measure->evidence;
 }
 
@@ -577,7 +584,8 @@ static qvt_status measure_view(struct measure *measure, struct rollout_view *vie
     /* A deployment may start the next silo only when an old one has lost its pinned users. */
     const bool awaits_pins = view->plan.waits_for == ROLLOUT_WAITS_FOR_SILOS &&
                              registry_service_awaits_pins(registry_of(measure), qvt_slice_text(rollout->service));
-    if (awaits_pins || !rollout_may_stall(view->plan.waits_for)) {
+    const bool may_stall = rollout_may_stall(view->plan.waits_for) || measure->evidence.earlier.lacks_proxy;
+    if (awaits_pins || !may_stall) {
         measure->waits_since_us = INT64_MAX;
     } else if (measure->waits_since_us == INT64_MAX) {
         measure->waits_since_us = measure->counted_us;

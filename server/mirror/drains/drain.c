@@ -2,6 +2,7 @@
 
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "rules/address.h"
+#include "server/mirror/rollouts/ended_pins.h"
 #include "server/mirror/state.h"
 #include "server/record/message_time.h"
 
@@ -55,7 +56,8 @@ enum proto_drain_pins registry_drain_pins(const struct registry *registry, const
     }
 
     const struct registry_drain drain = registry_drain(registry, silo->id);
-    if (!drain_has_silo(&drain, silo) || !silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
+    if (!drain_has_silo(&drain, silo) || !silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS) ||
+        registry_rollout_ends_pins(registry, silo)) {
         return DRAIN_PINS_ENDED;
     }
     return drain.pins == DRAIN_PINS_UNSPECIFIED ? DRAIN_PINS_KEPT : drain.pins;

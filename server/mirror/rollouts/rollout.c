@@ -112,7 +112,12 @@ const step_state_message *rollout_step_state(const rollout_message *rollout)
 
 int64_t rollout_step_us(const rollout_message *rollout)
 {
-    return rollout->skipped ? 0 : duration_us(rollout->steps[rollout->step]->time);
+    if (rollout->skipped) {
+        return 0;
+    }
+
+    const int64_t least_us = rollout_has_moved_users(rollout) ? EARLIER_STEP_MIN_US : 0;
+    return longer_of(duration_us(rollout->steps[rollout->step]->time), least_us);
 }
 
 int64_t rollout_recorded_us(const rollout_message *rollout)
@@ -447,6 +452,7 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
         .is_starting = evidence != NULL && evidence->starting.offers > 0,
         .lacks_approval = rollout_lacks_approval(rollout),
         .lacks_type = evidence != NULL && evidence->lacked_type.len > 0,
+        .awaits_earlier_users = evidence != NULL && evidence->earlier.holds_step,
         .is_asking = finding_asks(rollout),
         .one_way = rollout->one_way != 0,
         .require_comparison = rollout->require_comparison != 0,
@@ -471,6 +477,10 @@ static bool has_unrecorded_calls(const rollout_message *rollout, const struct ro
 static bool is_time_to_record(const rollout_message *rollout, const struct rollout_evidence *evidence)
 {
     int64_t noted_us = rollout_recorded_us(rollout), step_us = rollout_step_us(rollout);
+    if (rollout_awaits_users(rollout)) {
+        step_us = evidence->time_us + evidence->earlier.left_us;
+    }
+
     return (evidence->is_note_due && has_unrecorded_calls(rollout, evidence)) ||
            (noted_us < step_us &&
             (evidence->time_us >= step_us || evidence->time_us - noted_us >= rollout_record_every_us(rollout)));
@@ -533,6 +543,7 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     if (evidence != NULL) {
         mark_votes(view, rollout, &evidence->votes);
         view->needs_update |= evidence->is_proxied && !rollout->proxied;
+        view->needs_update |= (int)evidence->earlier.state != (int)rollout->earlier_users;
     }
 
     if (view->question.has_passed || view->question.left_us <= 0) {

@@ -7,6 +7,7 @@
 #include "rules/guard/crashes.h"
 #include "rules/guard/endpoint.h"
 #include "rules/guard/verdict.h"
+#include "rules/rollouts/earlier_wait.h"
 #include "rules/rollouts/rollout_plan.h"
 #include "server/mirror/guard/silo_notes.h"
 #include "server/mirror/rollouts/owner.h"
@@ -106,6 +107,18 @@ bool rollout_has_accepted_crashes(const rollout_message *rollout);
 /* Whether this step waits for the votes of busy endpoints. */
 bool rollout_requires_votes(const rollout_message *rollout);
 
+/* Whether the last step waits for the earlier users. Its recorded time then includes that wait. */
+static inline bool rollout_awaits_users(const rollout_message *rollout)
+{
+    return (int)rollout->earlier_users == EARLIER_USERS_AWAITED;
+}
+
+/* Whether the last step has ended the pins of the old silos. */
+static inline bool rollout_has_moved_users(const rollout_message *rollout)
+{
+    return (int)rollout->earlier_users == EARLIER_USERS_MOVED;
+}
+
 /* ---- calls and crashes ---- */
 
 /* The calls of a version in the last 10 minutes. */
@@ -170,6 +183,8 @@ struct rollout_votes {
     endpoint_message **endpoints;  /* the worst first */
     size_t count;
     struct vote_suspicion *next_suspicion; /* what the record should have; NULL: it stays as it is */
+    bool fails_earlier_users;              /* their votes show an outage of the current build */
+    uint32_t moved_users;                  /* as in the contract's Rollout */
 };
 
 /* The silos of the target that have not passed the check of a proxy yet. */
@@ -192,6 +207,7 @@ struct rollout_evidence {
     bool is_proxied;
     struct rollout_starting starting;
     struct rollout_votes votes;
+    struct earlier_wait earlier;
     struct rollout_type_evidence *types; /* one for each of the rollout's types */
 };
 

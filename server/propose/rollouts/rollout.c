@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
+#include "rules/drains/drain.h"
 #include "rules/guard/finding.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/propose/command_functions.h"
@@ -283,6 +284,9 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
     case ACTION(PAUSE):
         rollout_draft_set_state(edit, ROLLOUT_STATE_PAUSED);
         return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_PAUSED, out);
+    case ACTION(SET_DRAIN_TIME):
+        rollout->drain_time = request->drain_time;
+        return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_NOTED, out);
     case ACTION(APPROVE): return approve_step(edit, out);
     case ACTION(FREEZE): return freeze_by_hand(edit, type, request->why, out);
     default: return resume_or_advance(edit, action, out);
@@ -301,20 +305,31 @@ static bool names_target_of_type(const struct registry *registry, const control_
            (own == NULL || !rollout_target_is(own, own->actor_types[0], version));
 }
 
+static bool is_drain_time(const Google__Protobuf__Duration *time)
+{
+    return time != NULL && time->seconds >= 0 && time->seconds <= DRAIN_TIMEOUT_MAX_S && time->nanos >= 0 &&
+           time->nanos <= 999999999 && duration_us(time) > 0;
+}
+
 /* Validates the request. *owner is the service or the actor type that it means. */
 static qvt_status check_control(const struct registry *registry, const control_request *request, struct owner *owner,
                                 qvt_error *error)
 {
     int action = (int)request->action;
     QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
-    if (action < ACTION(PAUSE) || action > ACTION(PREVIEW_FREEZE)) {
+    if (action < ACTION(PAUSE) || action > ACTION(SET_DRAIN_TIME)) {
         return qvt_error_field(
             error, "action",
-            "must be PAUSE, RESUME, ADVANCE, ROLL_BACK, APPROVE, FREEZE, or a preview such as PREVIEW_ROLLBACK, got %d",
+            "must be PAUSE, RESUME, ADVANCE, ROLL_BACK, APPROVE, FREEZE, SET_DRAIN_TIME, or a preview such as "
+            "PREVIEW_ROLLBACK, got %d",
             action);
     }
     if (action == ACTION(FREEZE) && request->why[0] == '\0') {
         return qvt_error_field(error, "why", "missing: a freeze needs a reason");
+    }
+    if (action == ACTION(SET_DRAIN_TIME) && !is_drain_time(request->drain_time)) {
+        return qvt_error_field(error, "drain_time", "must be more than 0, and at most %" PRId64 " s",
+                               DRAIN_TIMEOUT_MAX_S);
     }
 
     QVT_TRY(registry_resolve_owner(registry, qvt_slice_text(request->actor_type), owner, error));
@@ -412,7 +427,7 @@ static qvt_status apply_plan(struct rollout_draft *edit, const struct rollout_vi
     struct rollout_evidence evidence = *view->evidence;
     /* Progress is stored often, so it includes the table of endpoints only if a restarted tracker needs that table to
  * go on waiting. */
-    if (plan->next == ROLLOUT_STAYS && !rollout_requires_votes(edit->rollout)) {
+    if (plan->next == ROLLOUT_STAYS && !rollout_requires_votes(edit->rollout) && !evidence.earlier.holds_step) {
         evidence.votes.count = 0;
     }
 
@@ -432,6 +447,7 @@ static qvt_status apply_plan(struct rollout_draft *edit, const struct rollout_vi
         edit->step_state.passed = true;
         edit->step_state.basis_points = plan->basis_points;
     }
+    rollout_record_earlier_users(edit, evidence.earlier.state);
     QVT_TRY(rollout_record_suspicions(edit, view));
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_NOTED, out);
 }

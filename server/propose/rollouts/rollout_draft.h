@@ -177,6 +177,9 @@ QVT_MUST_CHECK qvt_status rollout_accept_votes(struct rollout_draft *edit);
  * rollout_record_step. */
 QVT_MUST_CHECK qvt_status rollout_record_unseen(struct rollout_draft *edit);
 
+/* Call this after rollout_record_step. If the pins end now, the step's time begins again. */
+void rollout_record_earlier_users(struct rollout_draft *edit, enum proto_earlier_users state);
+
 /* ---- permissions ---- */
 
 /* Checks that the caller may start and control the rollouts of the owner. PERMISSION_DENIED. */

@@ -237,7 +237,11 @@ qvt_status rollout_record_step(struct rollout_draft *edit, const struct rollout_
         return QVT_OK;
     }
 
-    int64_t step_us = rollout_step_us(edit->rollout);
+    int64_t step_us = INT64_MAX;
+    if (!rollout_awaits_users(edit->rollout)) {
+        step_us = rollout_step_us(edit->rollout);
+    }
+
     const Google__Protobuf__Duration target_run = duration_of(evidence->target_run_us);
     const Google__Protobuf__Duration current_run = duration_of(evidence->current_run_us);
     edit->step_time = duration_of(shorter_of(evidence->time_us, step_us));
@@ -251,11 +255,22 @@ qvt_status rollout_record_step(struct rollout_draft *edit, const struct rollout_
         QVT_TRY(record_calls(edit, edit->rollout->actor_types[i], &evidence->types[i].calls));
     }
 
+    if (rollout_has_moved_users(edit->rollout)) {
+        edit->rollout->moved_users = max_u32(edit->rollout->moved_users, evidence->votes.moved_users);
+    }
     edit->rollout->proxied |= evidence->is_proxied;
     if (evidence->votes.count == 0) {
         return QVT_OK;
     }
     return record_endpoints(edit, &evidence->votes);
+}
+
+void rollout_record_earlier_users(struct rollout_draft *edit, enum proto_earlier_users state)
+{
+    if (state == EARLIER_USERS_MOVED && !rollout_has_moved_users(edit->rollout)) {
+        edit->step_time = duration_of(0);
+    }
+    edit->rollout->earlier_users = (Quark__Version__V1__EarlierUsers)state;
 }
 
 /* ---- what was not seen ---- */
@@ -268,6 +283,26 @@ static bool is_unseen(const rollout_type_message *type)
     return comparison_count(&past.steps.target) == 0 &&
            comparison_count(&past.baseline) + comparison_count(&past.steps.current) + past.steps.current.left_out >=
                BUSY_CALLS_MIN;
+}
+
+/* Earlier users reach the target only in the last step, so their endpoints are added when that ends. */
+static qvt_status add_unseen_of_earlier_users(struct rollout_draft *edit)
+{
+    rollout_message *rollout = edit->rollout;
+    for (size_t i = 0; i < rollout->n_endpoints; i++) {
+        const struct endpoint_list known = {rollout->unseen_endpoints, rollout->n_unseen_endpoints};
+        const endpoint_message *row = rollout->endpoints[i];
+        if (!row->unseen_for_earlier_users || endpoint_is_listed(known, row->endpoint)) {
+            continue;
+        }
+
+        rollout->unseen_endpoints = rollout_draft_grow(edit, rollout->unseen_endpoints, known.count);
+        if (rollout->unseen_endpoints == NULL) {
+            return QVT_NO_MEMORY;
+        }
+        rollout->unseen_endpoints[rollout->n_unseen_endpoints++] = row->endpoint;
+    }
+    return QVT_OK;
 }
 
 qvt_status rollout_record_unseen(struct rollout_draft *edit)
@@ -288,6 +323,10 @@ qvt_status rollout_record_unseen(struct rollout_draft *edit)
                 names[rollout->n_unseen_endpoints++] = rollout->endpoints[i]->endpoint;
             }
         }
+    }
+
+    if (next == 0) {
+        QVT_TRY(add_unseen_of_earlier_users(edit));
     }
 
     rollout->unseen_types = names + rollout->n_endpoints;

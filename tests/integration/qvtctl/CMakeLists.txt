@@ -34,6 +34,9 @@ qvt_script_test(integration_qvtctl_endpoints
 qvt_script_test(integration_qvtctl_pin_guard
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_pin_guard.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_earlier_users
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_earlier_users.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_services
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_services.py"
     LABELS integration)

@@ -40,7 +40,7 @@ class Reports(GuardCase):
         until(lambda: self.server.curl("GET", "/v1/services").json["services"])  # Redis first gets a higher format
         self.report("old")
 
-    def report(self, silo_id, placed=0, own=(0, 0), **sums):
+    def report(self, silo_id, placed=0, own=(0, 0), more=None, **sums):
         """Adds pairs of good and failed calls to the proxy's sums. Then the silo sends a heartbeat."""
         silo = self.silos.setdefault(silo_id, self.server.curl("GET", f"/v1/silos/{silo_id}").json["silo"])
         calls = silo.setdefault("calls", {"incarnation": silo["incarnation"], "placed": 0, "busySlots": 500})
@@ -49,7 +49,7 @@ class Reports(GuardCase):
             calls.setdefault(name, collections.Counter()).update(ok=ok, failed=failed)
         self.reports += 1
         body = {"proxyId": 1, "report": self.reports, "pins": self.pins, "silos": [it["calls"] for it in self.silos.values()]}
-        self.assertEqual(200, self.server.curl("POST", PROXIES, body).status)
+        self.assertEqual(200, self.server.curl("POST", PROXIES, body | (more or {})).status)
         self.heartbeat(self.server, silo_id, calls=[{"actorType": "Order", "version": "1.0.0", "ok": own[0], "failed": own[1]}])
 
     def until_waits_for(self, words):
@@ -90,6 +90,21 @@ class Reports(GuardCase):
         self.assertRegex(self.ctl("rollout", "status", "Order"), r"share of newcomers +100%\nshare of requests +25%")
         self.until_waits_for("approv")
 
+    def test_a_second_tracker_goes_on_with_the_wait_for_earlier_users(self):
+        redis = self.enterContext(RedisServer())
+        self.begin("100%:1s", store=redis.url)
+        self.silos["old"]["calls"].update(takesPins=True, pinIdle="1s")
+        self.report("old")
+        self.deploy("new")
+        saves = {"endpoint": "POST /save", "calls": 9, "votes": [{"slot": n, "kind": "VOTE_KIND_GOOD"} for n in range(9)]}
+        votes = {"votedRollout": self.status()["rollout"]["number"], "earlierEndpoints": [saves]}
+        until(lambda: self.report("new", more=votes) or float(self.status()["rollout"]["stepState"]["time"][:-1]) > 4)
+
+        self.server.kill()
+        self.server = self.serve(harness.LONG_LEASES, store=redis.url)
+        until(lambda: self.report("new") or "POST /save" in self.progress("waitsFor"))
+        self.assertRegex(self.progress("waitsFor"), r"at most 17([0-8]\d|9[0-7]) s more")
+
     def test_failures_of_earlier_users_do_not_excuse_a_bad_target(self):
         self.begin("50%:1h,100%")
         self.report("old", placed=10, totals=(500, 500))
@@ -115,7 +130,7 @@ class Reports(GuardCase):
 
 
 class Haproxy(GuardCase):
-    def test_a_release_completes_while_all_users_stay_on_the_old_build(self):
+    def test_advance_completes_a_release_while_all_users_stay_on_the_old_build(self):
         self.begin(flags=["--pin"])
         self.ctl("policy", "set", "Order", "--steps=50%:2s,100%:2s")
         self.deploy("old", address="127.0.0.1", port=self.service("old").port)
@@ -129,7 +144,10 @@ class Haproxy(GuardCase):
 
         click("old")
         self.deploy("new", address="127.0.0.1", port=self.service("new").port)
-        until(lambda: click("old", "new") or self.status()["rollout"]["state"].endswith("COMPLETED"))
+        until(lambda: click("old", "new") or self.progress("wait") == "ROLLOUT_WAIT_EARLIER_USERS")
+        self.ctl("rollout", "advance", "Order")
+        self.assertEqual(["GET /"], self.until_state("COMPLETED")["unseenEndpoints"])
+        click()
 
     def test_only_newcomers_are_compared_and_their_failures_stop_the_build(self):
         self.begin(flags=["--pin"])

@@ -149,11 +149,12 @@ class Story:
         self.start_silos("new", "new-1", "new-2", "new-3")
         self.add_users_until_used("new-1", "new-2", "new-3")
         self.ctl("rollout", "approve", "site")
-        self.ctl("rollout", "wait", "site", "new", "--for=1m")
+        until(lambda: any(words in self.ctl("rollout", "status", "site") for words in ("COMPLETED", "earlier users")))
         for silo in ("old-2", "old-3"):
             self.processes[silo].terminate()
         self.see_users_off("old-2", "old-3")
         self.wait_for_end("old-2", "old-3")
+        self.ctl("rollout", "wait", "site", "new", "--for=1m")
         self.assertEqual({"new-1", "new-2", "new-3"}, self.tell_users("look"))
 
 

@@ -18,6 +18,7 @@ qvt_test(rules_voter_test SOURCES guard/voter_test.c LINK test_support qvt_guard
 qvt_test(rules_vote_suspicion_test SOURCES guard/vote_suspicion_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_tally_test SOURCES guard/tally_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_finding_test SOURCES guard/finding_test.c LINK test_support qvt_guard_rules qvt_messages)
+qvt_test(rules_earlier_users_test SOURCES guard/earlier_users_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_verdict_silence_test SOURCES guard/verdict_silence_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_quiet_test SOURCES guard/verdict_quiet_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_verdict_pins_test SOURCES guard/verdict_pins_test.c LINK test_support qvt_guard_rules)

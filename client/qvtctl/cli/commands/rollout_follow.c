@@ -529,8 +529,8 @@ void waiting_show_progress(struct waiting *waiting, const struct sighting *sight
     struct table line = TABLE_INIT(1);
 
     if (rollout != NULL) {
-        snprintf(progress_key, sizeof progress_key, "%" PRIu64 " %u %d", rollout->number, (unsigned)rollout->step,
-                 answer->progress != NULL ? (int)answer->progress->wait : -1);
+        snprintf(progress_key, sizeof progress_key, "%" PRIu64 " %u %d %d", rollout->number, (unsigned)rollout->step,
+                 (int)rollout->earlier_users, answer->progress != NULL ? (int)answer->progress->wait : -1);
     } else {
         snprintf(progress_key, sizeof progress_key, "%.40s", sighting->why_not);
     }

@@ -528,6 +528,17 @@ static void add_warnings(struct table *table, const rollout_answer *answer)
     }
 }
 
+static void add_moved_users(struct table *table, const rollout_message *rollout)
+{
+    if (rollout->moved_users > 0) {
+        table_add(table, "pins");
+        table_add_format(table, "about %" PRIu32 " %s lost their pin", rollout->moved_users,
+                         rollout->moved_users == 1 ? "user" : "users");
+    } else if (rollout->earlier_users == QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_MOVED) {
+        table_add_pair(table, "pins", "the last step has ended those of the old build");
+    }
+}
+
 enum exit_code rollout_show_status(const rollout_answer *answer, const char *actor_type)
 {
     const rollout_message *rollout = answer->rollout;
@@ -563,6 +574,7 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
         table_add(&table, words.calls);
         table_add_format(&table, "nothing was compared: one of the versions had fewer than 200 %s", words.calls);
     }
+    add_moved_users(&table, rollout);
     rollout_add_unseen(&table, rollout);
     add_warnings(&table, answer);
 

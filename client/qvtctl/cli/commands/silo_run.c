@@ -112,11 +112,19 @@ static const char *find_fault(const silo_info *silo, const struct run_options *g
     return NULL;
 }
 
+static qvt_label make_time_label(struct arena *memory, const char *key, const Google__Protobuf__Duration *time)
+{
+    const size_t size = sizeof "4294967295ms";
+    char *text = command_alloc(memory, size);
+    snprintf(text, size, "%ums", (unsigned)command_milliseconds(time, 0));
+    return (qvt_label){key, text};
+}
+
 static qvt_silo_options describe_silo(struct arena *memory, const silo_info *info, const struct run_options *given)
 {
     qvt_silo_options silo = QVT_SILO_OPTIONS_INIT;
     qvt_actor_version *versions = command_alloc(memory, info->n_actor_type_versions * sizeof *versions);
-    qvt_label *labels = command_alloc(memory, (info->n_labels + 2) * sizeof *labels);
+    qvt_label *labels = command_alloc(memory, (info->n_labels + 3) * sizeof *labels);
 
     for (size_t i = 0; i < info->n_actor_type_versions; i++) {
         versions[i].actor_type = info->actor_type_versions[i]->key;
@@ -136,6 +144,12 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
 
     if (!given->homed) {
         labels[silo.label_count++] = (qvt_label){DRAIN_LABEL_HOLD_PINS, "true"};
+        if (given->drain_timeout != NULL) {
+            labels[silo.label_count++] = make_time_label(memory, DRAIN_LABEL_TIMEOUT, given->drain_timeout);
+        }
+        if (given->pin_idle != NULL) {
+            labels[silo.label_count++] = make_time_label(memory, DRAIN_LABEL_PIN_IDLE, given->pin_idle);
+        }
     }
     if (given->give != NULL) {
         labels[silo.label_count++] = (qvt_label){HOME_LABEL_HOLD_MOVES, "true"};
@@ -281,8 +295,8 @@ static enum exit_code run(const struct invocation *invocation)
         .interval_ms = command_milliseconds(given->interval, 1000),
         .check_timeout_ms = command_milliseconds(given->check_timeout, 5000),
         .drain_timeout_ms = command_milliseconds(given->drain_timeout, 60000),
-        .pinned_timeout_ms = command_milliseconds(given->drain_timeout, 30 * 60000),
-        .pin_idle_ms = command_milliseconds(given->pin_idle, 5 * 60000),
+        .pinned_timeout_ms = command_milliseconds(given->drain_timeout, DRAIN_PINNED_TIMEOUT_MS),
+        .pin_idle_ms = command_milliseconds(given->pin_idle, DRAIN_PIN_IDLE_MS),
     };
     struct member_options *member = &options.member;
 

@@ -311,6 +311,9 @@ void affinity_print_answer_rules(FILE *out, const struct haproxy_config *config,
     }
 
     if (config->has_pins) {
+        fputs("    http-response set-var(txn.qvt_user) var(txn.qvt_user),concat(" HAPROXY_USER_COOKIE ") "
+              "if { res.fhdr(set-cookie) -m found } has_pin !tester\n",
+              out);
         print_pin_writing(out, config, map);
     }
     if (config->cookie != NULL || reads_own_pin(config)) {

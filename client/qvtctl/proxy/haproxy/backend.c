@@ -104,7 +104,7 @@ static void write_pins(struct buf *lines, const struct proxy_plan *plan)
         if (each->takes_pins) {
             need_memory(buf_printf(lines, "%" PRIx64 "/%012" PRIx64 " %s\n", each->build, each->tag, each->name) ==
                         QVT_OK);
-            if (each->pins == PINS_HOLD) {
+            if (each->pins == PINS_HOLD && !each->has_ended_pins) {
                 need_memory(buf_printf(lines, "%012" PRIx64 " %s\n", each->tag, each->name) == QVT_OK);
             }
         }

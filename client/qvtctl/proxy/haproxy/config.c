@@ -92,9 +92,9 @@ static void print_global(const struct printing *printing)
     }
 
     const bool pins_by_prefix = config->pins_by_header || config->pin_cookie != NULL;
-    fprintf(out, "    setenv %s" HAPROXY_AFFINITY " '%s;%s;%s'\n", names->variable,
+    fprintf(out, "    setenv %s" HAPROXY_AFFINITY " '%s;%s;%s;%s'\n", names->variable,
             config->pins_by_cookie ? "cookie" : "", pins_by_prefix ? "header" : "",
-            haproxy_config_has_rooms(config) ? "rooms" : "");
+            haproxy_config_has_rooms(config) ? "rooms" : "", config->pins_by_header ? "ids" : "");
 }
 
 /* ---- frontends ---- */

@@ -190,6 +190,7 @@ static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, str
         out->is_changed |= worker->is_changed;
     }
     plan->is_translated = driver->has_routes = driver->has_applied = true;
+    roster->moved.logins_change_ids = newest->pins_ids;
     out->was_empty = newest->was_empty;
 
     if (newest->printed_by == PRINTED_BY_0_4 && session_now_ms() >= driver->checks_due_ms) {

@@ -33,9 +33,11 @@
 #define HAPROXY_USER_NEW "new"       /* the answer has the user's first pin */
 #define HAPROXY_USER_BROKEN "broken" /* the request's pin did not hold */
 #define HAPROXY_USER_ISSUED "issued" /* without pins: the silo has answered with a new id */
+#define HAPROXY_USER_COOKIE "+"      /* a suffix: the request had a pin, and the answer sets a cookie of the program */
 
 /* A second environment variable has this suffix. Its value has `cookie` if pins travel in the proxy's cookie,
- * `header` if they are prefixes in a header or a cookie of the program, and `rooms`. */
+ * `header` if they are prefixes in a header or a cookie of the program, `rooms`, and `ids` if they are prefixes of the
+ * ids. */
 #define HAPROXY_AFFINITY "_AFFINITY"
 
 /* The servers of the configuration. */

@@ -28,6 +28,8 @@ struct attempt {
     bool has_id;        /* the client has sent an id or a pin */
     bool has_token;     /* it has sent neither, but an Authorization header */
     bool is_last_there; /* if this try has failed, the next one goes to another silo */
+    bool sets_cookie;   /* as in moved_request */
+    enum moved_user moved;
 };
 
 enum {
@@ -79,14 +81,31 @@ static bool is_pinned(const struct attempt *attempt)
     return attempt->user[0] >= '0' && attempt->user[0] <= '9';
 }
 
-static bool is_uncompared(const struct attempt *attempt)
+static bool is_tester(const struct attempt *attempt)
 {
-    return strcmp(attempt->user, HAPROXY_USER_TESTER) == 0 || strcmp(attempt->user, HAPROXY_USER_BROKEN) == 0;
+    return strcmp(attempt->user, HAPROXY_USER_TESTER) == 0;
 }
 
-static bool is_earlier_user(const struct attempt *attempt, uint64_t rollout)
+static bool has_broken_pin(const struct attempt *attempt)
 {
-    return is_pinned(attempt) && rollout != 0 && strtoull(attempt->user, NULL, 10) != rollout;
+    return strcmp(attempt->user, HAPROXY_USER_BROKEN) == 0;
+}
+
+static bool has_earlier_pin(const struct attempt *attempt, uint64_t rollout)
+{
+    return is_pinned(attempt) && attempt->moved == USER_HAS_NOT_MOVED && rollout != 0 &&
+           strtoull(attempt->user, NULL, 10) != rollout;
+}
+
+static enum moved_user follow_user(struct roster *roster, const struct roster_entry *entry,
+                                   const struct attempt *attempt)
+{
+    const struct moved_request request = {.slot = (uint16_t)attempt->slot,
+                                          .side = entry->side,
+                                          .is_pinned = is_pinned(attempt),
+                                          .has_broken_pin = has_broken_pin(attempt),
+                                          .sets_cookie = attempt->sets_cookie};
+    return moved_users_add_request(&roster->moved, &request);
 }
 
 /* ---- votes ---- */
@@ -112,6 +131,7 @@ static struct vote vote_of(const struct attempt *attempt, bool is_failure)
     if (!is_failure && attempt->silo_ms >= 0) {
         vote.time_ms = (uint32_t)longer_of(attempt->silo_ms, 1);
     }
+    vote.may_lack_login = attempt->moved == USER_MAY_LACK_LOGIN;
     return vote;
 }
 
@@ -120,26 +140,35 @@ static struct vote vote_of(const struct attempt *attempt, bool is_failure)
 static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entry, const struct attempt *attempt,
                                 bool is_failure)
 {
-    if (attempt->path == NULL || entry->side == SIDE_NONE || is_uncompared(attempt) ||
-        is_earlier_user(attempt, roster->voter.rollout) || attempt->ending[1] == 'C' || is_ended_by(attempt, "K") ||
-        (attempt->answer_ms < 0 && !is_failure)) {
+    if (attempt->path == NULL || entry->side == SIDE_NONE || is_tester(attempt) || attempt->ending[1] == 'C' ||
+        is_ended_by(attempt, "K") || (attempt->answer_ms < 0 && !is_failure)) {
         return VOTER_TIMED;
     }
 
     const bool has_voted = attempt->is_stream && attempt->total_ms >= LONG_STREAM_MS && !is_failure;
+    const bool is_left_out = has_earlier_pin(attempt, roster->voter.rollout),
+               has_moved = attempt->moved != USER_HAS_NOT_MOVED;
     const struct voter_request request = {.method = qvt_slice_text(attempt->method),
                                           .path = qvt_slice_text(attempt->path),
                                           .vote = vote_of(attempt, is_failure),
                                           .has_id = attempt->has_id && !has_voted,
                                           .has_token = attempt->has_token && !has_voted,
+                                          .is_of_earlier_user = is_left_out || has_moved,
                                           .is_target = entry->side == SIDE_TARGET,
                                           .id_hash = (uint32_t)attempt->id_hash,
                                           .process = &entry->process};
+    if (is_left_out) {
+        voter_cast_vote(&roster->voter, &request);
+        return VOTER_TIMED;
+    }
 
     if ((request.has_id || request.has_token) && request.vote.kind == VOTE_KIND_DROPPED) {
         roster->dropped_s[request.is_target][attempt->voter] = roster->now_s;
     }
-    return voter_count_request(&roster->voter, &request);
+
+    /* Users who have moved all log in at once, and call other pages than newcomers. So only their votes have times. */
+    const enum voter_use use = voter_count_request(&roster->voter, &request);
+    return has_moved && use != VOTER_EXCUSED ? VOTER_UNTIMED : use;
 }
 
 /* ---- sums ---- */
@@ -148,15 +177,15 @@ static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entr
 static struct comparison_calls *choose_sum(struct roster_entry *entry, const struct attempt *attempt,
                                            const struct proxy_plan *plan, int64_t now_ms)
 {
-    if (is_uncompared(attempt)) {
+    if (is_tester(attempt)) {
         return &entry->uncompared;
     }
-    if (is_earlier_user(attempt, plan->rollout)) {
+    if (has_earlier_pin(attempt, plan->rollout)) {
         return &entry->earlier_users;
     }
 
     entry->called_s[attempt->slot] = roster_seconds(now_ms);
-    if (plan->has_pins && !is_pinned(attempt)) {
+    if (plan->has_pins && !is_pinned(attempt) && !has_broken_pin(attempt)) {
         entry->placed++;
     }
     return &entry->totals;
@@ -187,16 +216,15 @@ static void count_request(struct roster *roster, struct roster_entry *entry, con
         entry->hung_ms = now_ms;
     }
 
-    if (plan->has_pins &&
-        (is_pinned(attempt) || is_uncompared(attempt) || strcmp(attempt->user, HAPROXY_USER_NEW) == 0)) {
+    if (plan->has_pins && (is_pinned(attempt) || is_tester(attempt) || has_broken_pin(attempt) ||
+                           strcmp(attempt->user, HAPROXY_USER_NEW) == 0)) {
         entry->pinned_ms = now_ms;
     }
 }
 
 /* If another server got the request, the chosen one has refused it. The next try has a line of its own. A build that a
  * slot has left is blamed only for the requests that it would have got. */
-static void count_attempt(const struct attempt *attempt, const struct proxy_plan *plan, struct roster *roster,
-                          int64_t now_ms)
+static void count_attempt(struct attempt *attempt, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms)
 {
     struct roster_entry *entry = roster_find(roster, attempt->chosen);
     if (entry == NULL || plan == NULL || attempt->slot < 0 || attempt->slot >= (long)QVT_ROUTES_SLOTS) {
@@ -210,6 +238,7 @@ static void count_attempt(const struct attempt *attempt, const struct proxy_plan
         return;
     }
 
+    attempt->moved = follow_user(roster, entry, attempt);
     count_request(roster, entry, attempt, plan, now_ms);
     roster->has_issued_ids |= strcmp(attempt->user, HAPROXY_USER_ISSUED) == 0;
 
@@ -218,7 +247,7 @@ static void count_attempt(const struct attempt *attempt, const struct proxy_plan
         return;
     }
     struct roster_entry *left = roster_find(roster, plan->servers[blamed].name);
-    if (left != NULL && left != entry && !is_pinned(attempt) && !is_uncompared(attempt)) {
+    if (left != NULL && left != entry && !is_pinned(attempt) && !is_tester(attempt) && !has_broken_pin(attempt)) {
         add_call(choose_sum(left, attempt, plan, now_ms), true, -1);
     }
 }
@@ -252,9 +281,13 @@ static void read_voter(struct attempt *out, char *const *fields, char *path, con
         *escape = '%';
     }
     out->path = path;
+
+    char *suffix = fields[0] + strcspn(fields[0], HAPROXY_USER_COOKIE);
+    out->sets_cookie = *suffix != '\0' || strcmp(fields[0], HAPROXY_USER_NEW) == 0;
+    *suffix = '\0';
     out->user = fields[0];
     out->id_hash = number_of(fields[1]);
-    out->has_id = is_pinned(out) || (out->id_hash > 0 && number_of(fields[2]) < 0);
+    out->has_id = is_pinned(out) || has_broken_pin(out) || (out->id_hash > 0 && number_of(fields[2]) < 0);
 
     const char *slash = strchr(fields[2], '/');
     out->voter = out->slot;
@@ -271,6 +304,7 @@ void requests_vote_for_stream(const struct requests *requests, struct roster *ro
     char *fields[4];
     if (entry != NULL && split(details, '|', fields, 4)) {
         read_voter(&attempt, fields, fields[3], &requests->secret);
+        attempt.moved = follow_user(roster, entry, &attempt);
         (void)cast_vote(roster, entry, &attempt, false);
     }
 }

@@ -190,7 +190,7 @@ static bool must_close(const struct survey *survey, const struct plan_slot *slot
     if (slot->is_held && !survey->roster->is_new) {
         return true;
     }
-    if (entry != NULL && entry->is_rolled_back && (first == NULL || first->build != entry->build)) {
+    if (entry != NULL && roster_closes_streams(entry) && (first == NULL || first->build != entry->build)) {
         return true;
     }
     if (entry != NULL && entry->is_draining && entry->is_unused && entry->pinned_ms != 0) {
@@ -325,7 +325,7 @@ qvt_status usage_survey(struct worker *newest, const struct proxy_plan *plan, st
 
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->is_idle = roster->entries[i]->open <= 0;
-        roster->entries[i]->is_cleared = roster->entries[i]->is_idle && roster->entries[i]->is_rolled_back;
+        roster->entries[i]->is_cleared = roster->entries[i]->is_idle && roster_closes_streams(roster->entries[i]);
     }
     return QVT_OK;
 }
@@ -366,7 +366,7 @@ bool usage_is_wanted(const struct worker *newest, const struct proxy_plan *plan,
     for (size_t i = 0; i < roster->count; i++) {
         const struct roster_entry *entry = roster->entries[i];
         is_wanted |= entry->is_draining && !entry->takes_pins && !(entry->is_unused && entry->is_idle);
-        is_wanted |= entry->is_rolled_back && !entry->is_cleared;
+        is_wanted |= roster_closes_streams(entry) && !entry->is_cleared;
     }
     for (const struct plan_slot *slot = plan->slots; slot < plan->slots + QVT_ROUTES_SLOTS; slot++) {
         is_wanted |= slot->is_held || (slot->move != 0 && slot->count == 0);

@@ -85,6 +85,7 @@ static qvt_status read_flags(struct worker *worker, const struct haproxy_names *
     const char *words = worker->printed_by == PRINTED_BY_0_4 ? worker->socket.answer : "";
     worker->has_pins = strstr(words, "cookie") != NULL || strstr(words, "header") != NULL;
     worker->has_rooms = strstr(words, "rooms") != NULL;
+    worker->pins_ids = strstr(words, "ids") != NULL;
     worker->pins_everybody = strstr(words, "cookie") != NULL && !worker->has_rooms;
     return QVT_OK;
 }

@@ -31,7 +31,7 @@ struct worker {
     char map[80]; /* how commands name the map */
     char fallback[HAPROXY_NAME_MAX + 1];
     char server_options[2 * HAPROXY_OPTIONS_MAX];
-    bool has_pins, pins_everybody, has_rooms; /* only the configuration decides these */
+    bool has_pins, pins_everybody, pins_ids, has_rooms; /* only the configuration decides these */
 
     /* backend_apply sets these. */
     struct buf lines;  /* the plan as a map; clear it when the plan changes */

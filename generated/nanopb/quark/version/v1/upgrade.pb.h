@@ -79,6 +79,15 @@ typedef enum _quark_version_v1_VoteKind {
     quark_version_v1_VoteKind_VOTE_KIND_NOT_REDIRECTED = 8
 } quark_version_v1_VoteKind;
 
+/* What the last step does about users who were pinned to the old silos before the rollout. */
+typedef enum _quark_version_v1_EarlierUsers {
+    quark_version_v1_EarlierUsers_EARLIER_USERS_UNSPECIFIED = 0,
+    /* The step waits for them when its time is over. */
+    quark_version_v1_EarlierUsers_EARLIER_USERS_AWAITED = 1,
+    /* Their pins have ended, and the step's time has begun again. */
+    quark_version_v1_EarlierUsers_EARLIER_USERS_MOVED = 2
+} quark_version_v1_EarlierUsers;
+
 /* Where a drain is. */
 typedef enum _quark_version_v1_DrainPhase {
     quark_version_v1_DrainPhase_DRAIN_PHASE_UNSPECIFIED = 0,
@@ -280,6 +289,8 @@ typedef struct _quark_version_v1_ComparedEndpoint {
     bool unseen;
     /* `tolerate` names it. */
     bool tolerated;
+    /* Users who were pinned before the rollout keep it busy, and the target has given too few users the same answers. */
+    bool unseen_for_earlier_users;
 } quark_version_v1_ComparedEndpoint;
 
 /* Votes that speak against the target. */
@@ -532,6 +543,13 @@ typedef struct _quark_version_v1_Rollout {
     /* Only in a request: `require_comparison`, if its value false overrides the policy. In JSON, writing the value is enough. */
     bool has_zero_keys;
     google_protobuf_FieldMask zero_keys;
+    /* Output only. */
+    quark_version_v1_EarlierUsers earlier_users;
+    /* Output only: about how many users have reached the target after the last step ended their pins. */
+    uint32_t moved_users;
+    /* Output only: how long the last step waits for earlier users, from SET_DRAIN_TIME. Absent: the old silos' own limit holds. */
+    bool has_drain_time;
+    google_protobuf_Duration drain_time;
     /* Output only: the most silos of the target that were ready at a time. Their successors get these places, also in a pause. */
     uint32_t admitted;
     /* Output only: by an operator's order, the steps take no time and need no approval. */
@@ -621,6 +639,10 @@ extern "C" {
 #define _quark_version_v1_VoteKind_MAX quark_version_v1_VoteKind_VOTE_KIND_NOT_REDIRECTED
 #define _quark_version_v1_VoteKind_ARRAYSIZE ((quark_version_v1_VoteKind)(quark_version_v1_VoteKind_VOTE_KIND_NOT_REDIRECTED+1))
 
+#define _quark_version_v1_EarlierUsers_MIN quark_version_v1_EarlierUsers_EARLIER_USERS_UNSPECIFIED
+#define _quark_version_v1_EarlierUsers_MAX quark_version_v1_EarlierUsers_EARLIER_USERS_MOVED
+#define _quark_version_v1_EarlierUsers_ARRAYSIZE ((quark_version_v1_EarlierUsers)(quark_version_v1_EarlierUsers_EARLIER_USERS_MOVED+1))
+
 #define _quark_version_v1_DrainPhase_MIN quark_version_v1_DrainPhase_DRAIN_PHASE_UNSPECIFIED
 #define _quark_version_v1_DrainPhase_MAX quark_version_v1_DrainPhase_DRAIN_PHASE_CANCELLED
 #define _quark_version_v1_DrainPhase_ARRAYSIZE ((quark_version_v1_DrainPhase)(quark_version_v1_DrainPhase_DRAIN_PHASE_CANCELLED+1))
@@ -652,6 +674,7 @@ extern "C" {
 
 #define quark_version_v1_Rollout_state_ENUMTYPE quark_version_v1_RolloutState
 #define quark_version_v1_Rollout_on_bad_version_ENUMTYPE quark_version_v1_BadVersionAction
+#define quark_version_v1_Rollout_earlier_users_ENUMTYPE quark_version_v1_EarlierUsers
 
 #define quark_version_v1_Drain_phase_ENUMTYPE quark_version_v1_DrainPhase
 #define quark_version_v1_Drain_pins_ENUMTYPE quark_version_v1_DrainPins
@@ -669,14 +692,14 @@ extern "C" {
 #define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}, 0}
 #define quark_version_v1_Tolerance_init_default  {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_default {0, 0, 0, 0, 0, 0, 0, 0, 0}
-#define quark_version_v1_ComparedEndpoint_init_default {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_default, false, quark_version_v1_VoteCounts_init_default, 0, 0, 0}
+#define quark_version_v1_ComparedEndpoint_init_default {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_default, false, quark_version_v1_VoteCounts_init_default, 0, 0, 0, 0}
 #define quark_version_v1_EndpointFinding_init_default {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ComparedCalls_init_default {0, 0, 0}
 #define quark_version_v1_Comparison_init_default {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_default, false, quark_version_v1_ComparedCalls_init_default, 0, 0}
 #define quark_version_v1_Crash_init_default      {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_default, 0, 0}
-#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_default, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -689,14 +712,14 @@ extern "C" {
 #define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}, 0}
 #define quark_version_v1_Tolerance_init_zero     {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_zero    {0, 0, 0, 0, 0, 0, 0, 0, 0}
-#define quark_version_v1_ComparedEndpoint_init_zero {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_zero, false, quark_version_v1_VoteCounts_init_zero, 0, 0, 0}
+#define quark_version_v1_ComparedEndpoint_init_zero {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_zero, false, quark_version_v1_VoteCounts_init_zero, 0, 0, 0, 0}
 #define quark_version_v1_EndpointFinding_init_zero {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ComparedCalls_init_zero {0, 0, 0}
 #define quark_version_v1_Comparison_init_zero    {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_zero, false, quark_version_v1_ComparedCalls_init_zero, 0, 0}
 #define quark_version_v1_Crash_init_zero         {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_zero, 0, 0}
-#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
@@ -765,6 +788,7 @@ extern "C" {
 #define quark_version_v1_ComparedEndpoint_slow_above_ms_tag 4
 #define quark_version_v1_ComparedEndpoint_unseen_tag 5
 #define quark_version_v1_ComparedEndpoint_tolerated_tag 6
+#define quark_version_v1_ComparedEndpoint_unseen_for_earlier_users_tag 7
 #define quark_version_v1_EndpointFinding_endpoint_tag 1
 #define quark_version_v1_EndpointFinding_kind_tag 2
 #define quark_version_v1_EndpointFinding_target_bad_tag 3
@@ -865,6 +889,9 @@ extern "C" {
 #define quark_version_v1_Rollout_proxied_tag     38
 #define quark_version_v1_Rollout_step_time_tag   40
 #define quark_version_v1_Rollout_zero_keys_tag   41
+#define quark_version_v1_Rollout_earlier_users_tag 42
+#define quark_version_v1_Rollout_moved_users_tag 43
+#define quark_version_v1_Rollout_drain_time_tag  44
 #define quark_version_v1_Rollout_admitted_tag    60
 #define quark_version_v1_Rollout_skipped_tag     61
 #define quark_version_v1_Rollout_service_deleted_tag 62
@@ -1042,7 +1069,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  target,            2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  current,           3) \
 X(a, STATIC,   SINGULAR, UINT32,   slow_above_ms,     4) \
 X(a, STATIC,   SINGULAR, BOOL,     unseen,            5) \
-X(a, STATIC,   SINGULAR, BOOL,     tolerated,         6)
+X(a, STATIC,   SINGULAR, BOOL,     tolerated,         6) \
+X(a, STATIC,   SINGULAR, BOOL,     unseen_for_earlier_users,   7)
 #define quark_version_v1_ComparedEndpoint_CALLBACK pb_default_field_callback
 #define quark_version_v1_ComparedEndpoint_DEFAULT NULL
 #define quark_version_v1_ComparedEndpoint_target_MSGTYPE quark_version_v1_VoteCounts
@@ -1159,6 +1187,9 @@ X(a, CALLBACK, REPEATED, STRING,   unseen_types,     37) \
 X(a, STATIC,   SINGULAR, BOOL,     proxied,          38) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  step_time,        40) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  zero_keys,        41) \
+X(a, STATIC,   SINGULAR, UENUM,    earlier_users,    42) \
+X(a, STATIC,   SINGULAR, UINT32,   moved_users,      43) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  drain_time,       44) \
 X(a, STATIC,   SINGULAR, UINT32,   admitted,         60) \
 X(a, STATIC,   SINGULAR, BOOL,     skipped,          61) \
 X(a, STATIC,   SINGULAR, BOOL,     service_deleted,  62) \
@@ -1183,6 +1214,7 @@ X(a, STATIC,   SINGULAR, UINT32,   actor_types_left_out,  70)
 #define quark_version_v1_Rollout_accepted_findings_MSGTYPE quark_version_v1_EndpointFinding
 #define quark_version_v1_Rollout_step_time_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_Rollout_zero_keys_MSGTYPE google_protobuf_FieldMask
+#define quark_version_v1_Rollout_drain_time_MSGTYPE google_protobuf_Duration
 
 #define quark_version_v1_Drain_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           1) \

@@ -228,7 +228,9 @@ typedef enum _quark_version_v1_RolloutWait {
     /* With `require_comparison`: a busy endpoint has too few votes of the target. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_VOTES = 16,
     /* A silo of the target has not passed the check of a proxy yet. */
-    quark_version_v1_RolloutWait_ROLLOUT_WAIT_START = 17
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_START = 17,
+    /* Users are still pinned to the old silos, and their busy endpoints have not been seen on the target. */
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_EARLIER_USERS = 18
 } quark_version_v1_RolloutWait;
 
 typedef enum _quark_version_v1_TrafficPeriod {
@@ -258,7 +260,9 @@ typedef enum _quark_version_v1_RolloutAction {
     /* The same for ADVANCE. */
     quark_version_v1_RolloutAction_ROLLOUT_ACTION_PREVIEW_ADVANCE = 8,
     /* The same for FREEZE. It needs no `why`. */
-    quark_version_v1_RolloutAction_ROLLOUT_ACTION_PREVIEW_FREEZE = 9
+    quark_version_v1_RolloutAction_ROLLOUT_ACTION_PREVIEW_FREEZE = 9,
+    /* Sets the rollout's `drain_time`. */
+    quark_version_v1_RolloutAction_ROLLOUT_ACTION_SET_DRAIN_TIME = 10
 } quark_version_v1_RolloutAction;
 
 typedef enum _quark_version_v1_BuildAction {
@@ -501,6 +505,8 @@ typedef struct _quark_version_v1_Vote {
     uint32_t time_ms;
     /* The process that answered still warms up, as in ProxiedCalls. */
     bool warming;
+    /* Only in `earlier_endpoints`: the user has lost a pin, and this build has set no cookie for the user since. */
+    bool may_lack_login;
 } quark_version_v1_Vote;
 
 /* The calls of one endpoint since the last report. */
@@ -1388,6 +1394,9 @@ typedef struct _quark_version_v1_ControlRolloutRequest {
     pb_callback_t version;
     /* For a rollback: the target keeps the actors that the other builds cannot carry within `max_load`. */
     bool gradually;
+    /* For SET_DRAIN_TIME: at most a day. */
+    bool has_drain_time;
+    google_protobuf_Duration drain_time;
     pb_callback_t if_match;
     pb_callback_t request_id;
     pb_callback_t who;
@@ -2078,7 +2087,7 @@ typedef struct _quark_version_v1_ProxiedCalls {
     /* Not in `totals`: the calls of users who were pinned before the open rollout gave its target a share. */
     bool has_earlier_users;
     quark_version_v1_CallSum earlier_users;
-    /* Not in `totals` either: the calls of testers, and those whose pin has just broken. */
+    /* Not in `totals` either: the calls of testers. */
     bool has_uncompared;
     quark_version_v1_CallSum uncompared;
     /* How many calls of `totals` came without a pin, so that their slot chose the silo. Only with `ReportProxyRequest.pins`. */
@@ -2134,6 +2143,8 @@ typedef struct _quark_version_v1_ReportProxyRequest {
     pb_callback_t failing_endpoint;
     /* The revision of the proxy's routes. A later silo counts as starting until the proxy lists it. 0: the proxy never reports `starting`. */
     uint64_t checked_revision;
+    /* As `endpoints`, for the users who were pinned before the rollout, or who have lost their pin. */
+    pb_callback_t earlier_endpoints;
 } quark_version_v1_ReportProxyRequest;
 
 /* What the reports of the last 10 s say of a silo's pinned users. */
@@ -2186,6 +2197,8 @@ typedef struct _quark_version_v1_ProxiedSilo {
     bool starting;
     /* Only in GetProxies: some proxy reports it as taken out. */
     bool taken_out;
+    /* A rollout has ended the silo's pins. They hold only for the slots that its build has. */
+    bool pins_ended;
 } quark_version_v1_ProxiedSilo;
 
 typedef struct _quark_version_v1_ReportProxyResponse {
@@ -2199,6 +2212,8 @@ typedef struct _quark_version_v1_ReportProxyResponse {
     pb_callback_t silos;
     /* `tolerate.endpoints` of the type's open rollout. */
     pb_callback_t tolerated_endpoints;
+    /* That rollout has ended the pins of its earlier users. */
+    bool users_moved;
 } quark_version_v1_ReportProxyResponse;
 
 typedef struct _quark_version_v1_GetProxiesRequest {
@@ -2263,16 +2278,16 @@ extern "C" {
 #define _quark_version_v1_RestoreOutcome_ARRAYSIZE ((quark_version_v1_RestoreOutcome)(quark_version_v1_RestoreOutcome_RESTORE_OUTCOME_NOT_REGISTERED+1))
 
 #define _quark_version_v1_RolloutWait_MIN quark_version_v1_RolloutWait_ROLLOUT_WAIT_UNSPECIFIED
-#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_START
-#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_START+1))
+#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_EARLIER_USERS
+#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_EARLIER_USERS+1))
 
 #define _quark_version_v1_TrafficPeriod_MIN quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_UNSPECIFIED
 #define _quark_version_v1_TrafficPeriod_MAX quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_STOP
 #define _quark_version_v1_TrafficPeriod_ARRAYSIZE ((quark_version_v1_TrafficPeriod)(quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_STOP+1))
 
 #define _quark_version_v1_RolloutAction_MIN quark_version_v1_RolloutAction_ROLLOUT_ACTION_UNSPECIFIED
-#define _quark_version_v1_RolloutAction_MAX quark_version_v1_RolloutAction_ROLLOUT_ACTION_PREVIEW_FREEZE
-#define _quark_version_v1_RolloutAction_ARRAYSIZE ((quark_version_v1_RolloutAction)(quark_version_v1_RolloutAction_ROLLOUT_ACTION_PREVIEW_FREEZE+1))
+#define _quark_version_v1_RolloutAction_MAX quark_version_v1_RolloutAction_ROLLOUT_ACTION_SET_DRAIN_TIME
+#define _quark_version_v1_RolloutAction_ARRAYSIZE ((quark_version_v1_RolloutAction)(quark_version_v1_RolloutAction_ROLLOUT_ACTION_SET_DRAIN_TIME+1))
 
 #define _quark_version_v1_BuildAction_MIN quark_version_v1_BuildAction_BUILD_ACTION_UNSPECIFIED
 #define _quark_version_v1_BuildAction_MAX quark_version_v1_BuildAction_BUILD_ACTION_WITHDRAW_SKIP
@@ -2483,7 +2498,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_EndpointCalls_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_default}
-#define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0}
+#define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_default}
 #define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default, false, quark_version_v1_BuildClaim_init_default, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2552,7 +2567,7 @@ extern "C" {
 #define quark_version_v1_GetTrafficResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_ListRolloutsRequest_init_default {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListRolloutsResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_ControlRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ControlRolloutRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_BuildLoad_init_default  {{{NULL}, NULL}, _quark_version_v1_Standing_MIN, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ControlRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutState_MIN}
 #define quark_version_v1_ControlBuildRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_BuildAction_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2603,10 +2618,10 @@ extern "C" {
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0, 0, 0}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default}
-#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0}
-#define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0, 0}
+#define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_HeldIncarnation_init_zero {0, {{NULL}, NULL}, 0}
@@ -2622,7 +2637,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_EndpointCalls_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_zero}
-#define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0}
+#define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_zero}
 #define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2691,7 +2706,7 @@ extern "C" {
 #define quark_version_v1_GetTrafficResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_ListRolloutsRequest_init_zero {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListRolloutsResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_ControlRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ControlRolloutRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutAction_MIN, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_BuildLoad_init_zero     {{{NULL}, NULL}, _quark_version_v1_Standing_MIN, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ControlRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_RolloutState_MIN}
 #define quark_version_v1_ControlBuildRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_BuildAction_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2742,10 +2757,10 @@ extern "C" {
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0}
-#define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0, 0}
+#define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
 
@@ -2830,6 +2845,7 @@ extern "C" {
 #define quark_version_v1_Vote_status_tag         3
 #define quark_version_v1_Vote_time_ms_tag        4
 #define quark_version_v1_Vote_warming_tag        5
+#define quark_version_v1_Vote_may_lack_login_tag 6
 #define quark_version_v1_EndpointCalls_endpoint_tag 1
 #define quark_version_v1_EndpointCalls_votes_tag 2
 #define quark_version_v1_EndpointCalls_calls_tag 3
@@ -3195,6 +3211,7 @@ extern "C" {
 #define quark_version_v1_ControlRolloutRequest_action_tag 3
 #define quark_version_v1_ControlRolloutRequest_version_tag 4
 #define quark_version_v1_ControlRolloutRequest_gradually_tag 5
+#define quark_version_v1_ControlRolloutRequest_drain_time_tag 6
 #define quark_version_v1_ControlRolloutRequest_if_match_tag 11
 #define quark_version_v1_ControlRolloutRequest_request_id_tag 12
 #define quark_version_v1_ControlRolloutRequest_who_tag 13
@@ -3519,6 +3536,7 @@ extern "C" {
 #define quark_version_v1_ReportProxyRequest_endpoints_tag 11
 #define quark_version_v1_ReportProxyRequest_failing_endpoint_tag 12
 #define quark_version_v1_ReportProxyRequest_checked_revision_tag 13
+#define quark_version_v1_ReportProxyRequest_earlier_endpoints_tag 14
 #define quark_version_v1_PinnedUsers_taken_tag   1
 #define quark_version_v1_PinnedUsers_connected_tag 2
 #define quark_version_v1_PinnedUsers_idle_tag    3
@@ -3540,11 +3558,13 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_pinned_users_tag 11
 #define quark_version_v1_ProxiedSilo_starting_tag 12
 #define quark_version_v1_ProxiedSilo_taken_out_tag 13
+#define quark_version_v1_ProxiedSilo_pins_ended_tag 14
 #define quark_version_v1_ReportProxyResponse_position_tag 1
 #define quark_version_v1_ReportProxyResponse_cache_ttl_tag 2
 #define quark_version_v1_ReportProxyResponse_age_tag 3
 #define quark_version_v1_ReportProxyResponse_silos_tag 4
 #define quark_version_v1_ReportProxyResponse_tolerated_endpoints_tag 5
+#define quark_version_v1_ReportProxyResponse_users_moved_tag 6
 #define quark_version_v1_GetProxiesRequest_cluster_tag 1
 #define quark_version_v1_GetProxiesRequest_actor_type_tag 2
 #define quark_version_v1_GetProxiesRequest_incarnations_tag 3
@@ -3730,7 +3750,8 @@ X(a, STATIC,   SINGULAR, UINT32,   slot,              1) \
 X(a, STATIC,   SINGULAR, UENUM,    kind,              2) \
 X(a, STATIC,   SINGULAR, UINT32,   status,            3) \
 X(a, STATIC,   SINGULAR, UINT32,   time_ms,           4) \
-X(a, STATIC,   SINGULAR, BOOL,     warming,           5)
+X(a, STATIC,   SINGULAR, BOOL,     warming,           5) \
+X(a, STATIC,   SINGULAR, BOOL,     may_lack_login,    6)
 #define quark_version_v1_Vote_CALLBACK NULL
 #define quark_version_v1_Vote_DEFAULT NULL
 
@@ -4512,12 +4533,14 @@ X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
 X(a, STATIC,   SINGULAR, UENUM,    action,            3) \
 X(a, CALLBACK, SINGULAR, STRING,   version,           4) \
 X(a, STATIC,   SINGULAR, BOOL,     gradually,         5) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  drain_time,        6) \
 X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \
 X(a, CALLBACK, SINGULAR, STRING,   why,              14)
 #define quark_version_v1_ControlRolloutRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_ControlRolloutRequest_DEFAULT NULL
+#define quark_version_v1_ControlRolloutRequest_drain_time_MSGTYPE google_protobuf_Duration
 
 #define quark_version_v1_BuildLoad_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   name,              1) \
@@ -5148,12 +5171,14 @@ X(a, STATIC,   SINGULAR, UINT64,   rollout,           9) \
 X(a, STATIC,   SINGULAR, UINT64,   voted_rollout,    10) \
 X(a, CALLBACK, REPEATED, MESSAGE,  endpoints,        11) \
 X(a, CALLBACK, SINGULAR, STRING,   failing_endpoint,  12) \
-X(a, STATIC,   SINGULAR, UINT64,   checked_revision,  13)
+X(a, STATIC,   SINGULAR, UINT64,   checked_revision,  13) \
+X(a, CALLBACK, REPEATED, MESSAGE,  earlier_endpoints,  14)
 #define quark_version_v1_ReportProxyRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_ReportProxyRequest_DEFAULT NULL
 #define quark_version_v1_ReportProxyRequest_silos_MSGTYPE quark_version_v1_ProxiedCalls
 #define quark_version_v1_ReportProxyRequest_quiet_moves_MSGTYPE quark_version_v1_QuietMove
 #define quark_version_v1_ReportProxyRequest_endpoints_MSGTYPE quark_version_v1_EndpointCalls
+#define quark_version_v1_ReportProxyRequest_earlier_endpoints_MSGTYPE quark_version_v1_EndpointCalls
 
 #define quark_version_v1_PinnedUsers_FIELDLIST(X, a) \
 X(a, STATIC,   SINGULAR, BOOL,     taken,             1) \
@@ -5183,7 +5208,8 @@ X(a, CALLBACK, SINGULAR, STRING,   peer_certificate,   9) \
 X(a, STATIC,   SINGULAR, BOOL,     keeps_pins,       10) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  pinned_users,     11) \
 X(a, STATIC,   SINGULAR, BOOL,     starting,         12) \
-X(a, STATIC,   SINGULAR, BOOL,     taken_out,        13)
+X(a, STATIC,   SINGULAR, BOOL,     taken_out,        13) \
+X(a, STATIC,   SINGULAR, BOOL,     pins_ended,       14)
 #define quark_version_v1_ProxiedSilo_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedSilo_DEFAULT NULL
 #define quark_version_v1_ProxiedSilo_pinned_users_MSGTYPE quark_version_v1_PinnedUsers
@@ -5193,7 +5219,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, CALLBACK, REPEATED, MESSAGE,  silos,             4) \
-X(a, CALLBACK, REPEATED, STRING,   tolerated_endpoints,   5)
+X(a, CALLBACK, REPEATED, STRING,   tolerated_endpoints,   5) \
+X(a, STATIC,   SINGULAR, BOOL,     users_moved,       6)
 #define quark_version_v1_ReportProxyResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_ReportProxyResponse_DEFAULT NULL
 #define quark_version_v1_ReportProxyResponse_position_MSGTYPE quark_version_v1_Position
@@ -5635,7 +5662,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_QuietMove_size          17
 #define quark_version_v1_StatusCount_size        8
 #define quark_version_v1_TrafficPoint_size       36
-#define quark_version_v1_Vote_size               22
+#define quark_version_v1_Vote_size               24
 #define quark_version_v1_WatchEnd_size           0
 #define quark_version_v1_WatchProgress_size      24
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_BuildClaim_size)

@@ -2237,7 +2237,7 @@ const ProtobufCMessageDescriptor quark__version__v1__vote_counts__descriptor =
   (ProtobufCMessageInit) quark__version__v1__vote_counts__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__compared_endpoint__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__compared_endpoint__field_descriptors[7] =
 {
   {
     "endpoint",
@@ -2311,6 +2311,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__compared_endpoint__fie
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "unseen_for_earlier_users",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ComparedEndpoint, unseen_for_earlier_users),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__compared_endpoint__field_indices_by_name[] = {
   2,   /* field[2] = current */
@@ -2319,11 +2331,12 @@ static const unsigned quark__version__v1__compared_endpoint__field_indices_by_na
   1,   /* field[1] = target */
   5,   /* field[5] = tolerated */
   4,   /* field[4] = unseen */
+  6,   /* field[6] = unseen_for_earlier_users */
 };
 static const ProtobufCIntRange quark__version__v1__compared_endpoint__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__compared_endpoint__descriptor =
 {
@@ -2333,7 +2346,7 @@ const ProtobufCMessageDescriptor quark__version__v1__compared_endpoint__descript
   "Quark__Version__V1__ComparedEndpoint",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ComparedEndpoint),
-  6,
+  7,
   quark__version__v1__compared_endpoint__field_descriptors,
   quark__version__v1__compared_endpoint__field_indices_by_name,
   1,  quark__version__v1__compared_endpoint__number_ranges,
@@ -2999,7 +3012,7 @@ const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
   (ProtobufCMessageInit) quark__version__v1__step_state__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[44] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[47] =
 {
   {
     "number",
@@ -3482,6 +3495,42 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "earlier_users",
+    42,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, earlier_users),
+    &quark__version__v1__earlier_users__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "moved_users",
+    43,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, moved_users),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "drain_time",
+    44,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, drain_time),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "admitted",
     60,
     PROTOBUF_C_LABEL_NONE,
@@ -3534,18 +3583,21 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   28,   /* field[28] = absolute */
   34,   /* field[34] = accepted_findings */
   2,   /* field[2] = actor_types */
-  43,   /* field[43] = actor_types_left_out */
-  40,   /* field[40] = admitted */
+  46,   /* field[46] = actor_types_left_out */
+  43,   /* field[43] = admitted */
   21,   /* field[21] = automatic */
   7,   /* field[7] = changed_at */
   15,   /* field[15] = crashes */
   16,   /* field[16] = current_crashes */
   31,   /* field[31] = current_run_time */
   12,   /* field[12] = decision */
+  42,   /* field[42] = drain_time */
+  40,   /* field[40] = earlier_users */
   33,   /* field[33] = endpoints */
   19,   /* field[19] = etag */
   26,   /* field[26] = from_build */
   18,   /* field[18] = mod_revision */
+  41,   /* field[41] = moved_users */
   17,   /* field[17] = nothing_compared */
   0,   /* field[0] = number */
   11,   /* field[11] = on_bad_version */
@@ -3556,8 +3608,8 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   10,   /* field[10] = require_comparison */
   13,   /* field[13] = rolled_back_as */
   24,   /* field[24] = service */
-  42,   /* field[42] = service_deleted */
-  41,   /* field[41] = skipped */
+  45,   /* field[45] = service_deleted */
+  44,   /* field[44] = skipped */
   6,   /* field[6] = started_at */
   5,   /* field[5] = state */
   4,   /* field[4] = step */
@@ -3580,9 +3632,9 @@ static const ProtobufCIntRange quark__version__v1__rollout__number_ranges[4 + 1]
 {
   { 1, 0 },
   { 40, 38 },
-  { 60, 40 },
-  { 70, 43 },
-  { 0, 44 }
+  { 60, 43 },
+  { 70, 46 },
+  { 0, 47 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
 {
@@ -3592,7 +3644,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   "Quark__Version__V1__Rollout",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Rollout),
-  44,
+  47,
   quark__version__v1__rollout__field_descriptors,
   quark__version__v1__rollout__field_indices_by_name,
   4,  quark__version__v1__rollout__number_ranges,
@@ -4090,6 +4142,36 @@ const ProtobufCEnumDescriptor quark__version__v1__vote_kind__descriptor =
   quark__version__v1__vote_kind__enum_values_by_name,
   1,
   quark__version__v1__vote_kind__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__earlier_users__enum_values_by_number[3] =
+{
+  { "EARLIER_USERS_UNSPECIFIED", "QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_UNSPECIFIED", 0 },
+  { "EARLIER_USERS_AWAITED", "QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_AWAITED", 1 },
+  { "EARLIER_USERS_MOVED", "QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_MOVED", 2 },
+};
+static const ProtobufCIntRange quark__version__v1__earlier_users__value_ranges[] = {
+{0, 0},{0, 3}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__earlier_users__enum_values_by_name[3] =
+{
+  { "EARLIER_USERS_AWAITED", 1 },
+  { "EARLIER_USERS_MOVED", 2 },
+  { "EARLIER_USERS_UNSPECIFIED", 0 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__earlier_users__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.EarlierUsers",
+  "EarlierUsers",
+  "Quark__Version__V1__EarlierUsers",
+  "quark.version.v1",
+  3,
+  quark__version__v1__earlier_users__enum_values_by_number,
+  3,
+  quark__version__v1__earlier_users__enum_values_by_name,
+  1,
+  quark__version__v1__earlier_users__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
 static const ProtobufCEnumValue quark__version__v1__drain_phase__enum_values_by_number[9] =

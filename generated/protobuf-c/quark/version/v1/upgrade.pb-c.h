@@ -151,6 +151,21 @@ typedef enum _Quark__Version__V1__VoteKind {
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__VOTE_KIND)
 } Quark__Version__V1__VoteKind;
 /*
+ * What the last step does about users who were pinned to the old silos before the rollout.
+ */
+typedef enum _Quark__Version__V1__EarlierUsers {
+  QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_UNSPECIFIED = 0,
+  /*
+   * The step waits for them when its time is over.
+   */
+  QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_AWAITED = 1,
+  /*
+   * Their pins have ended, and the step's time has begun again.
+   */
+  QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_MOVED = 2
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__EARLIER_USERS)
+} Quark__Version__V1__EarlierUsers;
+/*
  * Where a drain is.
  */
 typedef enum _Quark__Version__V1__DrainPhase {
@@ -656,10 +671,14 @@ struct  Quark__Version__V1__ComparedEndpoint
    * `tolerate` names it.
    */
   protobuf_c_boolean tolerated;
+  /*
+   * Users who were pinned before the rollout keep it busy, and the target has given too few users the same answers.
+   */
+  protobuf_c_boolean unseen_for_earlier_users;
 };
 #define QUARK__VERSION__V1__COMPARED_ENDPOINT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__compared_endpoint__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0 }
 
 
 /*
@@ -1030,6 +1049,18 @@ struct  Quark__Version__V1__Rollout
    */
   protobuf_c_boolean proxied;
   /*
+   * Output only.
+   */
+  Quark__Version__V1__EarlierUsers earlier_users;
+  /*
+   * Output only: about how many users have reached the target after the last step ended their pins.
+   */
+  uint32_t moved_users;
+  /*
+   * Output only: how long the last step waits for earlier users, from SET_DRAIN_TIME. Absent: the old silos' own limit holds.
+   */
+  Google__Protobuf__Duration *drain_time;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -1041,7 +1072,7 @@ struct  Quark__Version__V1__Rollout
 };
 #define QUARK__VERSION__V1__ROLLOUT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0,NULL, 0, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0,NULL, 0, QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_UNSPECIFIED, 0, NULL, 0, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -1591,6 +1622,7 @@ extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_state__descr
 extern const ProtobufCEnumDescriptor    quark__version__v1__bad_version_action__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__verdict__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__vote_kind__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__earlier_users__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__drain_phase__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__drain_pins__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__build__descriptor;

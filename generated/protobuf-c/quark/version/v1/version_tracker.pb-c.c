@@ -7580,7 +7580,7 @@ const ProtobufCMessageDescriptor quark__version__v1__endpoint_calls__descriptor 
   (ProtobufCMessageInit) quark__version__v1__endpoint_calls__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptors[6] =
 {
   {
     "slot",
@@ -7642,9 +7642,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "may_lack_login",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Vote, may_lack_login),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__vote__field_indices_by_name[] = {
   1,   /* field[1] = kind */
+  5,   /* field[5] = may_lack_login */
   0,   /* field[0] = slot */
   2,   /* field[2] = status */
   3,   /* field[3] = time_ms */
@@ -7653,7 +7666,7 @@ static const unsigned quark__version__v1__vote__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__vote__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor =
 {
@@ -7663,7 +7676,7 @@ const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor =
   "Quark__Version__V1__Vote",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Vote),
-  5,
+  6,
   quark__version__v1__vote__field_descriptors,
   quark__version__v1__vote__field_indices_by_name,
   1,  quark__version__v1__vote__number_ranges,
@@ -13989,7 +14002,7 @@ const ProtobufCMessageDescriptor quark__version__v1__list_rollouts_response__des
   (ProtobufCMessageInit) quark__version__v1__list_rollouts_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__control_rollout_request__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__control_rollout_request__field_descriptors[10] =
 {
   {
     "cluster",
@@ -14052,6 +14065,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__control_rollout_reques
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "drain_time",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ControlRolloutRequest, drain_time),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "if_match",
     11,
     PROTOBUF_C_LABEL_NONE,
@@ -14104,18 +14129,19 @@ static const unsigned quark__version__v1__control_rollout_request__field_indices
   2,   /* field[2] = action */
   1,   /* field[1] = actor_type */
   0,   /* field[0] = cluster */
+  5,   /* field[5] = drain_time */
   4,   /* field[4] = gradually */
-  5,   /* field[5] = if_match */
-  6,   /* field[6] = request_id */
+  6,   /* field[6] = if_match */
+  7,   /* field[7] = request_id */
   3,   /* field[3] = version */
-  7,   /* field[7] = who */
-  8,   /* field[8] = why */
+  8,   /* field[8] = who */
+  9,   /* field[9] = why */
 };
 static const ProtobufCIntRange quark__version__v1__control_rollout_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 11, 5 },
-  { 0, 9 }
+  { 11, 6 },
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__control_rollout_request__descriptor =
 {
@@ -14125,7 +14151,7 @@ const ProtobufCMessageDescriptor quark__version__v1__control_rollout_request__de
   "Quark__Version__V1__ControlRolloutRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ControlRolloutRequest),
-  9,
+  10,
   quark__version__v1__control_rollout_request__field_descriptors,
   quark__version__v1__control_rollout_request__field_indices_by_name,
   2,  quark__version__v1__control_rollout_request__number_ranges,
@@ -19382,7 +19408,7 @@ const ProtobufCMessageDescriptor quark__version__v1__quiet_move__descriptor =
   (ProtobufCMessageInit) quark__version__v1__quiet_move__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[13] =
+static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[14] =
 {
   {
     "cluster",
@@ -19540,11 +19566,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "earlier_endpoints",
+    14,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__ReportProxyRequest, n_earlier_endpoints),
+    offsetof(Quark__Version__V1__ReportProxyRequest, earlier_endpoints),
+    &quark__version__v1__endpoint_calls__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__report_proxy_request__field_indices_by_name[] = {
   1,   /* field[1] = actor_type */
   12,   /* field[12] = checked_revision */
   0,   /* field[0] = cluster */
+  13,   /* field[13] = earlier_endpoints */
   10,   /* field[10] = endpoints */
   11,   /* field[11] = failing_endpoint */
   6,   /* field[6] = leaving */
@@ -19559,7 +19598,7 @@ static const unsigned quark__version__v1__report_proxy_request__field_indices_by
 static const ProtobufCIntRange quark__version__v1__report_proxy_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 13 }
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descriptor =
 {
@@ -19569,7 +19608,7 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descr
   "Quark__Version__V1__ReportProxyRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ReportProxyRequest),
-  13,
+  14,
   quark__version__v1__report_proxy_request__field_descriptors,
   quark__version__v1__report_proxy_request__field_indices_by_name,
   1,  quark__version__v1__report_proxy_request__number_ranges,
@@ -19705,7 +19744,7 @@ const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor =
   (ProtobufCMessageInit) quark__version__v1__pinned_users__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[13] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[14] =
 {
   {
     "incarnation",
@@ -19863,6 +19902,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "pins_ended",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, pins_ended),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] = {
   6,   /* field[6] = busy */
@@ -19874,6 +19925,7 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
   8,   /* field[8] = peer_certificate */
   7,   /* field[7] = peer_port */
   10,   /* field[10] = pinned_users */
+  13,   /* field[13] = pins_ended */
   2,   /* field[2] = rolled_back */
   5,   /* field[5] = routed */
   11,   /* field[11] = starting */
@@ -19882,7 +19934,7 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
 static const ProtobufCIntRange quark__version__v1__proxied_silo__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 13 }
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
 {
@@ -19892,14 +19944,14 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
   "Quark__Version__V1__ProxiedSilo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedSilo),
-  13,
+  14,
   quark__version__v1__proxied_silo__field_descriptors,
   quark__version__v1__proxied_silo__field_indices_by_name,
   1,  quark__version__v1__proxied_silo__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__proxied_silo__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_response__field_descriptors[5] =
+static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_response__field_descriptors[6] =
 {
   {
     "position",
@@ -19961,6 +20013,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_response_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "users_moved",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ReportProxyResponse, users_moved),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__report_proxy_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
@@ -19968,11 +20032,12 @@ static const unsigned quark__version__v1__report_proxy_response__field_indices_b
   0,   /* field[0] = position */
   3,   /* field[3] = silos */
   4,   /* field[4] = tolerated_endpoints */
+  5,   /* field[5] = users_moved */
 };
 static const ProtobufCIntRange quark__version__v1__report_proxy_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__report_proxy_response__descriptor =
 {
@@ -19982,7 +20047,7 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_response__desc
   "Quark__Version__V1__ReportProxyResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ReportProxyResponse),
-  5,
+  6,
   quark__version__v1__report_proxy_response__field_descriptors,
   quark__version__v1__report_proxy_response__field_indices_by_name,
   1,  quark__version__v1__report_proxy_response__number_ranges,
@@ -20530,7 +20595,7 @@ const ProtobufCEnumDescriptor quark__version__v1__restore_outcome__descriptor =
   quark__version__v1__restore_outcome__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[18] =
+static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[19] =
 {
   { "ROLLOUT_WAIT_UNSPECIFIED", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED", 0 },
   { "ROLLOUT_WAIT_NOTHING", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_NOTHING", 1 },
@@ -20550,17 +20615,19 @@ static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by
   { "ROLLOUT_WAIT_ADDRESS", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_ADDRESS", 15 },
   { "ROLLOUT_WAIT_VOTES", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_VOTES", 16 },
   { "ROLLOUT_WAIT_START", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_START", 17 },
+  { "ROLLOUT_WAIT_EARLIER_USERS", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_EARLIER_USERS", 18 },
 };
 static const ProtobufCIntRange quark__version__v1__rollout_wait__value_ranges[] = {
-{0, 0},{0, 18}
+{0, 0},{0, 19}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[18] =
+static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[19] =
 {
   { "ROLLOUT_WAIT_ADDRESS", 15 },
   { "ROLLOUT_WAIT_ANSWERS", 9 },
   { "ROLLOUT_WAIT_APPROVAL", 12 },
   { "ROLLOUT_WAIT_CALLERS", 10 },
   { "ROLLOUT_WAIT_COMPARISON", 11 },
+  { "ROLLOUT_WAIT_EARLIER_USERS", 18 },
   { "ROLLOUT_WAIT_FRESH_CALLS", 7 },
   { "ROLLOUT_WAIT_HEARTBEATS", 5 },
   { "ROLLOUT_WAIT_HOLDER", 6 },
@@ -20582,9 +20649,9 @@ const ProtobufCEnumDescriptor quark__version__v1__rollout_wait__descriptor =
   "RolloutWait",
   "Quark__Version__V1__RolloutWait",
   "quark.version.v1",
-  18,
+  19,
   quark__version__v1__rollout_wait__enum_values_by_number,
-  18,
+  19,
   quark__version__v1__rollout_wait__enum_values_by_name,
   1,
   quark__version__v1__rollout_wait__value_ranges,
@@ -20620,7 +20687,7 @@ const ProtobufCEnumDescriptor quark__version__v1__traffic_period__descriptor =
   quark__version__v1__traffic_period__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__rollout_action__enum_values_by_number[10] =
+static const ProtobufCEnumValue quark__version__v1__rollout_action__enum_values_by_number[11] =
 {
   { "ROLLOUT_ACTION_UNSPECIFIED", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_UNSPECIFIED", 0 },
   { "ROLLOUT_ACTION_PAUSE", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_PAUSE", 1 },
@@ -20632,11 +20699,12 @@ static const ProtobufCEnumValue quark__version__v1__rollout_action__enum_values_
   { "ROLLOUT_ACTION_PREVIEW_ROLLBACK", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_PREVIEW_ROLLBACK", 7 },
   { "ROLLOUT_ACTION_PREVIEW_ADVANCE", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_PREVIEW_ADVANCE", 8 },
   { "ROLLOUT_ACTION_PREVIEW_FREEZE", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_PREVIEW_FREEZE", 9 },
+  { "ROLLOUT_ACTION_SET_DRAIN_TIME", "QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_SET_DRAIN_TIME", 10 },
 };
 static const ProtobufCIntRange quark__version__v1__rollout_action__value_ranges[] = {
-{0, 0},{0, 10}
+{0, 0},{0, 11}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__rollout_action__enum_values_by_name[10] =
+static const ProtobufCEnumValueIndex quark__version__v1__rollout_action__enum_values_by_name[11] =
 {
   { "ROLLOUT_ACTION_ADVANCE", 3 },
   { "ROLLOUT_ACTION_APPROVE", 5 },
@@ -20647,6 +20715,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__rollout_action__enum_va
   { "ROLLOUT_ACTION_PREVIEW_ROLLBACK", 7 },
   { "ROLLOUT_ACTION_RESUME", 2 },
   { "ROLLOUT_ACTION_ROLL_BACK", 4 },
+  { "ROLLOUT_ACTION_SET_DRAIN_TIME", 10 },
   { "ROLLOUT_ACTION_UNSPECIFIED", 0 },
 };
 const ProtobufCEnumDescriptor quark__version__v1__rollout_action__descriptor =
@@ -20656,9 +20725,9 @@ const ProtobufCEnumDescriptor quark__version__v1__rollout_action__descriptor =
   "RolloutAction",
   "Quark__Version__V1__RolloutAction",
   "quark.version.v1",
-  10,
+  11,
   quark__version__v1__rollout_action__enum_values_by_number,
-  10,
+  11,
   quark__version__v1__rollout_action__enum_values_by_name,
   1,
   quark__version__v1__rollout_action__value_ranges,

@@ -550,7 +550,11 @@ typedef enum _Quark__Version__V1__RolloutWait {
   /*
    * A silo of the target has not passed the check of a proxy yet.
    */
-  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_START = 17
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_START = 17,
+  /*
+   * Users are still pinned to the old silos, and their busy endpoints have not been seen on the target.
+   */
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_EARLIER_USERS = 18
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_WAIT)
 } Quark__Version__V1__RolloutWait;
 typedef enum _Quark__Version__V1__TrafficPeriod {
@@ -602,7 +606,11 @@ typedef enum _Quark__Version__V1__RolloutAction {
   /*
    * The same for FREEZE. It needs no `why`.
    */
-  QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_PREVIEW_FREEZE = 9
+  QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_PREVIEW_FREEZE = 9,
+  /*
+   * Sets the rollout's `drain_time`.
+   */
+  QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_SET_DRAIN_TIME = 10
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_ACTION)
 } Quark__Version__V1__RolloutAction;
 typedef enum _Quark__Version__V1__BuildAction {
@@ -1042,10 +1050,14 @@ struct  Quark__Version__V1__Vote
    * The process that answered still warms up, as in ProxiedCalls.
    */
   protobuf_c_boolean warming;
+  /*
+   * Only in `earlier_endpoints`: the user has lost a pin, and this build has set no cookie for the user since.
+   */
+  protobuf_c_boolean may_lack_login;
 };
 #define QUARK__VERSION__V1__VOTE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__vote__descriptor) \
-    , 0, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0 }
+    , 0, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0, 0 }
 
 
 struct  Quark__Version__V1__HeartbeatRequest
@@ -2589,6 +2601,10 @@ struct  Quark__Version__V1__ControlRolloutRequest
    * For a rollback: the target keeps the actors that the other builds cannot carry within `max_load`.
    */
   protobuf_c_boolean gradually;
+  /*
+   * For SET_DRAIN_TIME: at most a day.
+   */
+  Google__Protobuf__Duration *drain_time;
   char *if_match;
   char *request_id;
   char *who;
@@ -2596,7 +2612,7 @@ struct  Quark__Version__V1__ControlRolloutRequest
 };
 #define QUARK__VERSION__V1__CONTROL_ROLLOUT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__control_rollout_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -3843,7 +3859,7 @@ struct  Quark__Version__V1__ProxiedCalls
    */
   Quark__Version__V1__CallSum *earlier_users;
   /*
-   * Not in `totals` either: the calls of testers, and those whose pin has just broken.
+   * Not in `totals` either: the calls of testers.
    */
   Quark__Version__V1__CallSum *uncompared;
   /*
@@ -3954,10 +3970,15 @@ struct  Quark__Version__V1__ReportProxyRequest
    * The revision of the proxy's routes. A later silo counts as starting until the proxy lists it. 0: the proxy never reports `starting`.
    */
   uint64_t checked_revision;
+  /*
+   * As `endpoints`, for the users who were pinned before the rollout, or who have lost their pin.
+   */
+  size_t n_earlier_endpoints;
+  Quark__Version__V1__EndpointCalls **earlier_endpoints;
 };
 #define QUARK__VERSION__V1__REPORT_PROXY_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__report_proxy_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0,NULL, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0,NULL, (char *)protobuf_c_empty_string, 0, 0,NULL }
 
 
 /*
@@ -4056,10 +4077,14 @@ struct  Quark__Version__V1__ProxiedSilo
    * Only in GetProxies: some proxy reports it as taken out.
    */
   protobuf_c_boolean taken_out;
+  /*
+   * A rollout has ended the silo's pins. They hold only for the slots that its build has.
+   */
+  protobuf_c_boolean pins_ended;
 };
 #define QUARK__VERSION__V1__PROXIED_SILO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_silo__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, 0, 0, 0 }
 
 
 struct  Quark__Version__V1__ReportProxyResponse
@@ -4078,10 +4103,14 @@ struct  Quark__Version__V1__ReportProxyResponse
    */
   size_t n_tolerated_endpoints;
   char **tolerated_endpoints;
+  /*
+   * That rollout has ended the pins of its earlier users.
+   */
+  protobuf_c_boolean users_moved;
 };
 #define QUARK__VERSION__V1__REPORT_PROXY_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__report_proxy_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL, 0,NULL }
+    , NULL, NULL, NULL, 0,NULL, 0,NULL, 0 }
 
 
 struct  Quark__Version__V1__GetProxiesRequest

@@ -146,6 +146,7 @@ static const struct json_field quark_version_v1_compared_endpoint_fields[] = {
     {"slowAboveMs", ",\"slowAboveMs\":", NULL, NULL},
     {"unseen", ",\"unseen\":", NULL, NULL},
     {"tolerated", ",\"tolerated\":", NULL, NULL},
+    {"unseenForEarlierUsers", ",\"unseenForEarlierUsers\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_compared_endpoint_json_type = {
     &quark__version__v1__compared_endpoint__descriptor, quark_version_v1_compared_endpoint_fields, false, NULL, NULL};
@@ -260,6 +261,9 @@ static const struct json_field quark_version_v1_rollout_fields[] = {
     {"proxied", ",\"proxied\":", NULL, NULL},
     {"stepTime", ",\"stepTime\":", &google_protobuf_duration_json_type, NULL},
     {"zeroKeys", ",\"zeroKeys\":", &google_protobuf_field_mask_json_type, NULL},
+    {"earlierUsers", ",\"earlierUsers\":", NULL, NULL},
+    {"movedUsers", ",\"movedUsers\":", NULL, NULL},
+    {"drainTime", ",\"drainTime\":", &google_protobuf_duration_json_type, NULL},
     {"admitted", ",\"admitted\":", NULL, NULL},
     {"skipped", ",\"skipped\":", NULL, NULL},
     {"serviceDeleted", ",\"serviceDeleted\":", NULL, NULL},

@@ -161,6 +161,7 @@ static const struct json_field quark_version_v1_vote_fields[] = {
     {"status", ",\"status\":", NULL, NULL},
     {"timeMs", ",\"timeMs\":", NULL, NULL},
     {"warming", ",\"warming\":", NULL, NULL},
+    {"mayLackLogin", ",\"mayLackLogin\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_vote_json_type = {
     &quark__version__v1__vote__descriptor, quark_version_v1_vote_fields, false, NULL, NULL};
@@ -850,6 +851,7 @@ static const struct json_field quark_version_v1_control_rollout_request_fields[]
     {"action", ",\"action\":", NULL, NULL},
     {"version", ",\"version\":", NULL, NULL},
     {"gradually", ",\"gradually\":", NULL, NULL},
+    {"drainTime", ",\"drainTime\":", &google_protobuf_duration_json_type, NULL},
     {"ifMatch", ",\"ifMatch\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},
@@ -1427,6 +1429,7 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
     {"endpoints", ",\"endpoints\":", &quark_version_v1_endpoint_calls_json_type, NULL},
     {"failingEndpoint", ",\"failingEndpoint\":", NULL, NULL},
     {"checkedRevision", ",\"checkedRevision\":", NULL, NULL},
+    {"earlierEndpoints", ",\"earlierEndpoints\":", &quark_version_v1_endpoint_calls_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};
@@ -1458,6 +1461,7 @@ static const struct json_field quark_version_v1_proxied_silo_fields[] = {
     {"pinnedUsers", ",\"pinnedUsers\":", &quark_version_v1_pinned_users_json_type, NULL},
     {"starting", ",\"starting\":", NULL, NULL},
     {"takenOut", ",\"takenOut\":", NULL, NULL},
+    {"pinsEnded", ",\"pinsEnded\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_silo_json_type = {
     &quark__version__v1__proxied_silo__descriptor, quark_version_v1_proxied_silo_fields, false, NULL, NULL};
@@ -1468,6 +1472,7 @@ static const struct json_field quark_version_v1_report_proxy_response_fields[] =
     {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
     {"silos", ",\"silos\":", &quark_version_v1_proxied_silo_json_type, NULL},
     {"toleratedEndpoints", ",\"toleratedEndpoints\":", NULL, NULL},
+    {"usersMoved", ",\"usersMoved\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_response_json_type = {
     &quark__version__v1__report_proxy_response__descriptor, quark_version_v1_report_proxy_response_fields, false, NULL, NULL};

@@ -1,0 +1,184 @@
+/* Copies the votes, and puts those of earlier users in the place of the newcomers' where they say more. tally.c judges
+ * that copy. Then the table gets the endpoints that the earlier users keep busy. */
+#include "rules/guard/earlier_votes.h"
+
+#include <math.h>
+
+#include "base/minmax.h"
+#include "base/utf8.h"
+
+/* The current build has an outage if this share of the earlier users' votes have failed. With a lower share, one broken
+ * page would let every release skip the wait for these users. */
+#define OUTAGE_SHARE 0.25
+
+static struct tally_side count_side(const struct votes_side *side)
+{
+    struct tally_side counts = {.votes = 0};
+    for (const struct votes_slot *slot = side->slots; slot < side->slots + VOTES_SLOTS; slot++) {
+        if (slot->kind != 0) {
+            counts.votes++;
+            counts.of_kind[slot->kind]++;
+        }
+    }
+    return counts;
+}
+
+static bool is_in_doubt(struct votes_slot slot, enum earlier_phase phase)
+{
+    return slot.kind != VOTE_KIND_FAILED && ((slot.kinds & VOTES_IN_DOUBT) != 0 || phase != EARLIER_SETTLED);
+}
+
+/* ---- the votes to compare ---- */
+
+/* A few visitors with the pins of an old release must not replace many newcomers. */
+static bool compares_earlier_users(const struct votes_endpoint *endpoint, enum earlier_phase phase)
+{
+    const uint32_t moved = count_side(&endpoint->earlier[true]).votes;
+    return moved > count_side(&endpoint->sides[true]).votes || (phase != EARLIER_PINNED && moved >= COMPARISON_BAD_MIN);
+}
+
+/* An answer in doubt only shows that the request has not failed. Without it, a few failures would be all the votes. */
+static struct votes_slot make_target_vote(struct votes_slot slot, enum earlier_phase phase)
+{
+    if (slot.kind == 0) {
+        return slot;
+    }
+
+    struct votes_slot vote = {slot.step, VOTE_KIND_GOOD, slot.time, slot.kinds & VOTES_WARMING, {slot.time}};
+    if (!is_in_doubt(slot, phase)) {
+        vote.kind = slot.kind;
+        vote.kinds |= (uint8_t)(1u << slot.kind);
+    }
+    return vote;
+}
+
+/* Earlier users did not log in during the rollout. For such an endpoint, the newcomers' votes for the current build
+ * stay. */
+static void put_earlier_users(struct votes_endpoint *endpoint, enum earlier_phase phase)
+{
+    const bool keeps_newcomers = count_side(&endpoint->earlier[false]).votes < COMPARISON_BAD_MIN;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        struct votes_slot current = endpoint->earlier[false].slots[i];
+        current.slowest = current.time;
+        if (current.kind != 0 || !keeps_newcomers) {
+            endpoint->sides[false].slots[i] = current;
+        }
+
+        endpoint->sides[true].slots[i] = make_target_vote(endpoint->earlier[true].slots[i], phase);
+    }
+}
+
+/* ---- what was not seen ---- */
+
+/* Newcomers who are only sent to the login do not show that a page works. So their answers count only if they are good,
+ * or of the kind that most earlier users get. */
+static bool is_seen(const struct votes_endpoint *endpoint, const struct tally_side *current, enum earlier_phase phase)
+{
+    uint32_t moved = 0, newcomers = 0;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        const struct votes_slot slot = endpoint->earlier[true].slots[i];
+        moved += slot.kind == VOTE_KIND_GOOD || (slot.kind != 0 && !is_in_doubt(slot, phase));
+
+        const uint8_t kind = endpoint->sides[true].slots[i].kind;
+        newcomers += kind == VOTE_KIND_GOOD || 2 * current->of_kind[kind] > current->votes;
+    }
+    return moved + newcomers >= VOTES_ENOUGH || moved >= current->votes;
+}
+
+static struct tally_row *find_or_add_row(struct vote_tally *tally, const char *name)
+{
+    for (struct tally_row *row = tally->rows; row < tally->rows + tally->count; row++) {
+        if (strcmp(row->endpoint.text, name) == 0) {
+            return row;
+        }
+    }
+
+    struct tally_row *row = &tally->rows[tally->count++];
+    utf8_format(row->endpoint.text, sizeof row->endpoint.text, "%s", name);
+    return row;
+}
+
+static void mark_unseen(struct vote_tally *tally, const struct votes *votes, struct endpoint_list tolerated,
+                        enum earlier_phase phase)
+{
+    double all_calls = 0;
+    for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
+        all_calls += (double)votes->endpoints[i].earlier[false].calls;
+    }
+
+    for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
+        const struct votes_endpoint *endpoint = &votes->endpoints[i];
+        const struct tally_side current = count_side(&endpoint->earlier[false]);
+        if (i == ENDPOINT_OTHER || current.votes < COMPARISON_BAD_MIN) {
+            continue;
+        }
+
+        struct tally_row *row = find_or_add_row(tally, endpoint_table_name(&votes->table, i));
+        if (row->sides[false].votes == 0) {
+            row->sides[false] = current;
+        }
+        row->is_tolerated = endpoint_is_listed(tolerated, row->endpoint.text);
+
+        /* requireComparison waits for is_unseen, and only newcomers can end that wait. */
+        row->is_unseen &= count_side(&endpoint->sides[false]).votes >= COMPARISON_BAD_MIN;
+
+        const bool is_busy = (double)endpoint->earlier[false].calls >= VOTES_BUSY_SHARE * all_calls;
+        row->is_unseen_for_earlier_users = is_busy && !row->is_tolerated && !is_seen(endpoint, &current, phase);
+    }
+}
+
+/* ---- all earlier users ---- */
+
+static bool has_outage(const struct votes *votes)
+{
+    uint32_t all = 0, failed = 0;
+    for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
+        const struct tally_side current = count_side(&votes->endpoints[i].earlier[false]);
+        all += current.votes;
+        failed += current.of_kind[VOTE_KIND_FAILED];
+    }
+    return failed >= COMPARISON_BAD_MIN && failed >= OUTAGE_SHARE * all;
+}
+
+static bool has_moved(const struct votes *votes, size_t slot)
+{
+    bool was_on_current = false, is_on_target = false;
+    for (const struct votes_endpoint *each = votes->endpoints; each < votes->endpoints + ENDPOINT_COUNT; each++) {
+        was_on_current |= each->earlier[false].slots[slot].kind != 0 || each->sides[false].slots[slot].kind != 0;
+        is_on_target |= each->earlier[true].slots[slot].kind != 0;
+    }
+    return was_on_current && is_on_target;
+}
+
+/* Users share slots, so this estimates their number from the share of the slots without one (linear counting). */
+static uint32_t estimate_moved_users(const struct votes *votes)
+{
+    uint32_t empty = 0;
+    for (size_t slot = 0; slot < VOTES_SLOTS; slot++) {
+        empty += !has_moved(votes, slot);
+    }
+    return (uint32_t)lround(VOTES_SLOTS * log((double)VOTES_SLOTS / max_u32(empty, 1)));
+}
+
+void earlier_votes_tally(struct vote_tally *out, struct earlier_tally *earlier, const struct votes *votes,
+                         const struct tally_question *question, enum earlier_phase phase)
+{
+    if (!votes->has_earlier_users) {
+        earlier->has_outage = false;
+        earlier->moved_users = 0;
+        tally_make(out, votes, question);
+        return;
+    }
+
+    earlier->compared = *votes;
+    for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
+        if (compares_earlier_users(&votes->endpoints[i], phase)) {
+            put_earlier_users(&earlier->compared.endpoints[i], phase);
+        }
+    }
+    tally_make(out, &earlier->compared, question);
+
+    mark_unseen(out, votes, question->tolerated, phase);
+    earlier->has_outage = has_outage(votes);
+    earlier->moved_users = estimate_moved_users(votes);
+}

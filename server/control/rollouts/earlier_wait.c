@@ -1,0 +1,107 @@
+#include "server/control/rollouts/earlier_wait.h"
+
+#include "base/amount.h"
+#include "base/minmax.h"
+#include "base/utf8.h"
+#include "rules/drains/drain.h"
+#include "server/mirror/homes/homes.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+
+static int64_t read_time_label_us(const struct registry_silo *silo, const char *key, uint64_t default_ms)
+{
+    qvt_slice value;
+    uint64_t ms;
+    if (!registry_silo_label(silo, qvt_slice_text(key), &value) || !amount_read_duration(UTF8_SHORT(value), &ms)) {
+        ms = default_ms;
+    }
+    return (int64_t)ms * 1000;
+}
+
+static void remember_silo(struct earlier_memory *memory, const struct registry_silo *silo,
+                          const Quark__Version__V1__ProxiedCalls *calls, int64_t now_us)
+{
+    const int64_t idle_us = read_time_label_us(silo, DRAIN_LABEL_PIN_IDLE, DRAIN_PIN_IDLE_MS);
+    const int64_t limit_us = read_time_label_us(silo, DRAIN_LABEL_TIMEOUT, DRAIN_PINNED_TIMEOUT_MS);
+    memory->idle_us = longer_of(memory->idle_us, idle_us);
+    memory->limit_us = longer_of(memory->limit_us, limit_us);
+
+    if (calls->pin_idle != NULL) {
+        const int64_t used_us = now_us - longer_of(duration_us(calls->pin_idle), 0);
+        memory->used_until_us = later_of(memory->used_until_us, used_us + idle_us);
+    }
+}
+
+/* Returns whether the proxy sends pinned users to some old silo. */
+static bool remember_report(struct earlier_memory *memory, const struct registry *registry,
+                            const rollout_message *rollout, const proxy_report *report, int64_t now_us)
+{
+    bool holds_pins = false;
+    for (size_t i = 0; report->pins && i < report->n_silos; i++) {
+        const struct registry_silo *silo = registry_silo_with(registry, report->silos[i]->incarnation);
+        if (silo == NULL || !report->silos[i]->takes_pins) {
+            continue;
+        }
+
+        const struct rollout_place place = registry_rollout_place(registry, silo, qvt_slice_text(report->actor_type));
+        if (place.side == ROLLOUT_SIDE_CURRENT && place.rollout->number == rollout->number) {
+            remember_silo(memory, silo, report->silos[i], now_us);
+            holds_pins = true;
+        }
+    }
+    return holds_pins;
+}
+
+static int64_t find_limit_us(const struct earlier_memory *memory, const rollout_message *rollout)
+{
+    if (rollout->drain_time != NULL) {
+        return duration_us(rollout->drain_time);
+    }
+    return memory->limit_us > 0 ? memory->limit_us : DRAIN_PINNED_TIMEOUT_MS * INT64_C(1000);
+}
+
+static int64_t sum_earlier_steps_us(const rollout_message *rollout)
+{
+    int64_t sum_us = 0;
+    for (size_t i = 0; i < rollout->step; i++) {
+        if (rollout->steps[i]->basis_points > 0) {
+            sum_us += duration_us(rollout->steps[i]->time);
+        }
+    }
+    return sum_us;
+}
+
+struct earlier_wait earlier_wait_judge(struct earlier_memory *memory, const struct proxies *proxies,
+                                       const rollout_message *rollout, const struct rollout_evidence *evidence,
+                                       int64_t now_us)
+{
+    const struct registry *registry = replica_registry(proxies->exchange.replica);
+    struct earlier_question question = {.recorded = (enum proto_earlier_users)rollout->earlier_users};
+    if (!rollout_has_service(rollout) || rollout->skipped || rollout_next_basis_points(rollout) != 0) {
+        return earlier_wait_decide(&question);
+    }
+
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const proxy_report *report;
+        size_t cursor = 0;
+        while ((report = proxies_next(proxies, rollout->actor_types[i]->actor_type, &cursor)) != NULL) {
+            question.has_proxies = true;
+            question.holds_pins |= remember_report(memory, registry, rollout, report, now_us);
+        }
+    }
+    for (size_t i = 0; i < evidence->votes.count; i++) {
+        question.has_unseen |= evidence->votes.endpoints[i]->unseen_for_earlier_users != 0;
+    }
+
+    /* Missing reports show neither that the users have left, nor that their pins have ended. */
+    if (question.has_unseen && (!question.has_proxies || evidence->lacks_reports)) {
+        memory->used_until_us = now_us + longer_of(memory->idle_us, PROXY_SILENT_US);
+        question.holds_pins = true;
+    }
+
+    question.is_used = now_us < memory->used_until_us;
+    question.is_fix = evidence->is_fallback_worse || evidence->votes.fails_earlier_users;
+    question.voted_us = sum_earlier_steps_us(rollout) + evidence->time_us;
+    question.waited_us = evidence->time_us - rollout_step_us(rollout);
+    question.limit_us = find_limit_us(memory, rollout);
+    return earlier_wait_decide(&question);
+}
