@@ -1,5 +1,8 @@
 #!/usr/bin/python3
-"""Follows docs/tasks/compose.md with a shop whose image has no shell, while visitors log in and buy."""
+"""Follows docs/tasks/compose.md with a shop whose image has no shell, while visitors log in and buy.
+
+The shop keeps its logins in memory, and has no cookie of its own. So the test adds pins as docs/tasks/memory.md says.
+"""
 
 import http.client
 import os
@@ -15,6 +18,8 @@ from pathlib import Path
 from project import COMPOSE, ROOT, TAG, docker, run, until
 
 NAME = f"qvt-test-{os.getpid()}"
+ADD_PINS = (("--cookie visitor", "--cookie visitor --pin"), ("stop_grace_period: 150s", "stop_grace_period: 31m"),
+            ("--, /shop", "--pin-idle, 5s, --, /shop"))
 SHOP = """#!/usr/bin/python3
 import http.server, os, signal, uuid
 if "DEAF" in os.environ:
@@ -89,9 +94,10 @@ class Release(unittest.TestCase):
             self.addCleanup(docker, "rmi", "-f", f"{NAME}:{version}")
         page = (ROOT / "docs/tasks/compose.md").read_text()
         for old, new in ((r"shop:(\d)", rf"{NAME}:\1"), (":latest", f":{TAG}"), (r"127.0.0.1:\d+:", "127.0.0.1::"),
-                         ("docker compose", " ".join(COMPOSE)), ("idle, 20s", "idle, 5s"), ("30s,100%:10s", "4s,100%:1s"),
-                         ("--insecure", "--insecure --cache-ttl 1s")):
-            page = re.sub(old, new, page)
+                         ("docker compose", " ".join(COMPOSE)), ("30s,100%:10s", "4s,100%:1s"),
+                         ("--insecure", "--insecure --cache-ttl 1s"), *ADD_PINS):
+            page, count = re.subn(old, new, page)
+            self.assertGreater(count, 0, f"the page lacks {old}")
         file, self.start, self.upgrade = re.findall(r"(?ms)^```\w+\n(.*?)^```", page)
         self.file = self.folder / "compose.yaml"
         self.file.write_text(file)

@@ -77,8 +77,6 @@ class Tours(Reader):
 
     def test_the_proxy_in_production_and_the_way_out(self):
         first_step = read("start/web-service.md").partition("## 2.")[0]
-        # This page's proxies pin their visitors, for whom the silo would wait five minutes when it stops.
-        first_step = first_step.replace("--service shop", "--service shop --pin-idle 2s")
         self.follow(re.sub(r"(?m)^(qvtctl route|sleep).*\n", "", first_step))
         self.repeat_until("qvtctl silo list", "ACTIVE")
         self.succeed("openssl req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout - >site.pem")

@@ -168,11 +168,11 @@ class Logins(Story):
 
 
 class ExpressSession(Logins, Site):
-    program, proxy_flags = "express_session", ["--pin"]
+    program, proxy_flags = "express_session", ["--cookie=visitor", "--pin-cookie=connect.sid"]
 
 
 class SocketIo(Logins, Site):
-    program, proxy_flags = "socket_io", ["--pin"]
+    program, proxy_flags = "socket_io", ["--cookie=visitor", "--pin"]
     # A WebSocket ends with the process that carries it. So WebSockets go through the reload, and only polls through the restart.
     balancer_rule = "use-server reloaded if { req.hdr(upgrade) -m found }"
 
