@@ -225,6 +225,36 @@ class Endpoints(GuardCase):
         rollout = self.until_stopped("ROLLED_BACK", lambda: [post(user, "/checkout") for user in users])
         self.assertIn("POST /checkout answered 502", rollout)
 
+    def test_one_failing_user_only_asks_and_only_where_the_old_build_has_served_that_user(self):
+        self.start()
+        for user in USERS * 3:
+            self.get(user, "/export")
+        self.release()
+        self.new.update({"/export": bodiless(500), "/unknown": bodiless(500)})
+        self.places(USERS)
+
+        rollout = self.until_stopped("FROZEN", lambda: [self.get(self.users["new"][0], path) for path in ("/unknown", "/export")])
+        self.assertIn("GET /export answered 500 again and again", rollout)
+        self.assertEqual(1, self.compared("target")[1])
+
+        self.ctl("rollout", "resume", "Order")
+        until(lambda: [self.get(user, "/later") for user in USERS] and self.votes("GET /later"))
+        self.assertIn("RUNNING", self.status()["rollout"]["state"])
+
+    def test_a_step_that_waits_for_both_builds_names_the_path_that_has_stopped_working(self):
+        def crawl(*paths):
+            with Caller(self.port) as crawler:
+                return [crawler.get(path) for path in paths * 50]
+
+        self.start()
+        until(lambda: crawl("/", "/archive") and self.heartbeat(self.server, "old")
+              and re.search(r'"ok": "\d{3}', json.dumps(self.server.curl("GET", "/v1/actor-types/Order/traffic").json)))
+        self.release()
+        for answers in (self.old, self.new):
+            answers.update({"/archive": bodiless(500), "/never": bodiless(500)})
+        until(lambda: crawl("/", "/archive", "/never", "/never") and self.beat()
+              or "Both fail at GET /archive" in self.progress("waitsFor"))
+
     def test_a_removed_endpoint_asks_once_and_a_tolerated_one_never(self):
         self.start(endpoints=["/known"])
         self.release()
