@@ -611,8 +611,7 @@ static bool is_regression_tolerated(const struct count *count, const struct grou
     return failed.bad < tolerance.failures * failed.all || !is_judged(count, group->name, VOTE_KIND_FAILED);
 }
 
-/* A regression has hit too few users for a finding, so it is only a question. At 100 %, it does not count,
- * because an outage of both builds looks the same. */
+/* A regression has hit too few users for a finding, so it is only a question. */
 static void ask_about_regression(struct tally_finding *out, const struct count *count)
 {
     for (const struct group *group = count->groups; group < count->groups + count->len; group++) {
@@ -740,8 +739,9 @@ void tally_make(struct vote_tally *out, const struct votes *votes, const struct 
     qsort(out->rows, out->count, sizeof out->rows[0], compare_rows);
 
     judge(&out->finding, &count);
+    ask_about_regression(&out->regression, &count);
     if (!tally_has_found(&out->finding) && !is_last_step(&count)) {
-        ask_about_regression(&out->finding, &count);
+        out->finding = out->regression;
     }
     explain(&out->most_failed, &count, VOTE_KIND_FAILED);
     explain(&out->most_slowed, &count, SLOW);

@@ -185,8 +185,11 @@ enum verdict_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct 
         return begin_round(suspicion);
     }
 
-    if (!is_suspected) {
-        return VERDICT_STAYS;
+    if (is_suspected) {
+        return judge_fresh_votes(suspicion, memory, question);
     }
-    return judge_fresh_votes(suspicion, memory, question);
+
+    /* One user is too few for a control, so a regression asks at once. */
+    suspicion->finding = question->tally->regression;
+    return tally_has_found(&suspicion->finding) ? VERDICT_FINDS : VERDICT_STAYS;
 }

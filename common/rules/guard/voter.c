@@ -86,14 +86,19 @@ static size_t use_name(struct voter *voter, const char *name, uint16_t slot, boo
     return index;
 }
 
+static struct voter_batch *batch_of(struct voter *voter, size_t index, const struct voter_request *request)
+{
+    struct voter_batch *sides = request->is_of_earlier_user ? voter->earlier_batches[index] : voter->batches[index];
+    return &sides[request->is_target];
+}
+
 static void cast_vote(struct voter *voter, const char *name, const struct voter_request *request)
 {
     const uint16_t slot = request->vote.slot;
     const uint8_t bit = (uint8_t)(1u << slot % 8);
     const size_t index = use_name(voter, name, slot, request->has_token);
 
-    struct voter_batch *sides = request->is_of_earlier_user ? voter->earlier_batches[index] : voter->batches[index];
-    struct voter_batch *batch = &sides[request->is_target];
+    struct voter_batch *batch = batch_of(voter, index, request);
     batch->calls++;
     if (batch->count < VOTES_REPORTED_MAX && (batch->voted[slot / 8] & bit) == 0) {
         batch->voted[slot / 8] |= bit;
@@ -102,15 +107,6 @@ static void cast_vote(struct voter *voter, const char *name, const struct voter_
 
     if (request->has_id) {
         voter->busy_until_s[slot] = voter->now_s + BUSY_S;
-    }
-}
-
-void voter_cast_vote(struct voter *voter, const struct voter_request *request)
-{
-    if (request->has_id) {
-        struct endpoint_name name;
-        endpoint_fold(&name, request->method, request->path);
-        cast_vote(voter, name.text, request);
     }
 }
 
@@ -232,7 +228,7 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
 
     const bool counts = spread_add_call(&voter->spread, vote, request->id_hash, request->is_target, voter->now_s);
     if (!counts && is_regression) {
-        voter->batches[endpoint_table_find(&voter->table, name)][true].regression = *vote;
+        batch_of(voter, endpoint_table_find(&voter->table, name), request)->regression = *vote;
     }
 
     if (!counts && vote->kind == VOTE_KIND_FAILED) {
@@ -245,6 +241,21 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
 }
 
 /* ---- requests ---- */
+
+static size_t path_of(const struct endpoint_name *name)
+{
+    return text_hash(name->text, strlen(name->text)) % VOTER_PATHS;
+}
+
+void voter_cast_vote(struct voter *voter, const struct voter_request *request)
+{
+    if (request->has_id) {
+        struct endpoint_name name;
+        endpoint_fold(&name, request->method, request->path);
+        cast_vote(voter, name.text, request);
+        (void)compare_with_history(voter, request, path_of(&name));
+    }
+}
 
 static enum voter_use choose_use(struct voter *voter, struct voter_request request, const struct endpoint_name *name,
                                  size_t path)
@@ -273,7 +284,7 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
     struct voter_request request = *answered;
     struct endpoint_name name;
     endpoint_fold(&name, request.method, request.path);
-    const size_t path = text_hash(name.text, strlen(name.text)) % VOTER_PATHS;
+    const size_t path = path_of(&name);
 
     allow_for_warming(&request, path);
     if (request.has_id || request.has_token) {

@@ -119,6 +119,13 @@ static void add_earlier_vote(struct votes_endpoint *endpoint, const struct votes
     }
 }
 
+/* After a suspicion, the trouble may be that of both builds, and the control decides. */
+static bool has_regression(const struct votes_report *report)
+{
+    const enum proto_vote_kind kind = report->regression.kind;
+    return is_answer(kind) && (kind == VOTE_KIND_FAILED || !report->is_cold) && !report->is_further_round;
+}
+
 void votes_add(struct votes *votes, const struct votes_report *report)
 {
     for (size_t i = 0; i < report->count; i++) {
@@ -131,7 +138,7 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     votes->has_earlier_users |= report->is_of_earlier_users;
     struct votes_side *sides = report->is_of_earlier_users ? endpoint->earlier : endpoint->sides;
     sides[report->is_target].calls += min_u64(report->calls, UINT32_MAX);
-    if (report->regression.kind == VOTE_KIND_FAILED || (is_answer(report->regression.kind) && !report->is_cold)) {
+    if (has_regression(report)) {
         endpoint->regression = report->regression;
     }
 

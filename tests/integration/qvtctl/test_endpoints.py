@@ -247,8 +247,9 @@ class Endpoints(GuardCase):
                 return [crawler.get(path) for path in paths * 50]
 
         self.start()
+        metric = r'qvt_actor_calls_total\{.*"ok"\} \d{3}'
         until(lambda: crawl("/", "/archive") and self.heartbeat(self.server, "old")
-              and re.search(r'"ok": "\d{3}', json.dumps(self.server.curl("GET", "/v1/actor-types/Order/traffic").json)))
+              and re.search(metric, self.server.curl("GET", "/metrics").body))
         self.release()
         for answers in (self.old, self.new):
             answers.update({"/archive": bodiless(500), "/never": bodiless(500)})
