@@ -37,6 +37,10 @@
 #define NOBODY_REDIRECTED_MIN 4
 #define NOBODY_REDIRECTED_EVIDENCE 6
 
+/* If the target refuses everybody at an endpoint, this many users are enough whom the current build still serves. A
+ * site may have only five git clients. Test: a_few_tokens_that_only_the_target_refuses_are_a_question. */
+#define REFUSED_ONLY_BY_TARGET_MIN 4
+
 /* Harm counts as broad if this many bad votes, and this difference of shares, remain without the worst endpoint. So one
  * busy endpoint that changes on purpose rolls nothing back. Test: harm_to_all_endpoints_is_no_question. */
 #define BROAD_BAD_MIN 2
@@ -401,6 +405,23 @@ static bool differs_enough(const struct count *count, const struct group *group,
            (is_about_speed(fact) || excess > count->question->tolerance.failures);
 }
 
+/* A client with a token asks both builds in turn. If only the target refuses it, its token is not the cause. */
+static bool is_refused_only_by_target(const struct votes_endpoint *votes)
+{
+    unsigned users = 0;
+    for (size_t i = 0; i < VOTES_SLOTS; i++) {
+        const struct votes_slot current = votes->sides[false].slots[i], target = votes->sides[true].slots[i];
+        if ((target.kinds & VOTES_SERVED) != 0) {
+            return false;
+        }
+
+        const bool is_still_served =
+            current.kinds != 0 && (current.kinds & ~VOTES_SERVED) == 0 && current.step >= target.step;
+        users += is_still_served && target.kind == VOTE_KIND_REFUSED;
+    }
+    return users >= REFUSED_ONLY_BY_TARGET_MIN;
+}
+
 /* Whether chance hardly explains the target's bad votes. */
 static bool has_evidence(const struct count *count, const struct group *group, unsigned fact)
 {
@@ -408,6 +429,10 @@ static bool has_evidence(const struct count *count, const struct group *group, u
     const double evidence = evidence_of(group, TESTED, fact), needed = COMPARISON_EVIDENCE + log((double)count->len);
     if (fact == NOT_REDIRECTED && bad == group->counts[TESTED][true][POSTED]) {
         return bad >= NOBODY_REDIRECTED_MIN && evidence >= NOBODY_REDIRECTED_EVIDENCE;
+    }
+    if (fact == VOTE_KIND_REFUSED && group->votes != NULL && !group->votes->is_method &&
+        is_refused_only_by_target(group->votes)) {
+        return true;
     }
     if (bad < COMPARISON_BAD_MIN) {
         return false;

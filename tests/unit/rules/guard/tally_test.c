@@ -110,6 +110,21 @@ static void a_regression_is_a_question_unless_it_is_tolerated(void)
     CU_ASSERT_STRING_EQUAL(finding(), "");
 }
 
+static void a_few_tokens_that_only_the_target_refuses_are_a_question(void)
+{
+    begin();
+    answer("GET /refs", OLD, 5, 200, 20);
+    answer("GET /refs", NEW, 3, 403, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+
+    answer("GET /refs", NEW, 4, 403, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "GET /refs answered 403 for 4 of 4 users, against 0 of 5");
+    CU_ASSERT(tally.finding.is_question);
+
+    answer("GET /refs", OLD, 1, 403, 20);
+    CU_ASSERT_STRING_EQUAL(finding(), "");
+}
+
 static void harm_to_all_endpoints_is_no_question(void)
 {
     begin();
@@ -267,6 +282,7 @@ SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_fou
            SUITE_CASE(one_refused_endpoint_is_a_question_until_it_is_accepted),
            SUITE_CASE(a_process_that_warms_up_may_take_100_ms_more_until_it_is_warm),
            SUITE_CASE(a_regression_is_a_question_unless_it_is_tolerated),
+           SUITE_CASE(a_few_tokens_that_only_the_target_refuses_are_a_question),
            SUITE_CASE(harm_to_all_endpoints_is_no_question),
            SUITE_CASE(a_question_waits_a_little_for_the_other_endpoints),
            SUITE_CASE(an_outage_is_no_finding_although_the_current_build_voted_before_it),
