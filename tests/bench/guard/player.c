@@ -195,6 +195,7 @@ static void add_votes(struct release *release)
             const struct votes_report report = {endpoint_table_name(&release->voter.table, i),
                                                 .is_target = side == 1,
                                                 .is_cold = is_cold,
+                                                .is_further_round = release->suspicion.round > release->step,
                                                 .step = release->suspicion.round,
                                                 .calls = batch->calls,
                                                 .votes = batch->votes,

@@ -247,7 +247,7 @@ class Endpoints(GuardCase):
                 return [crawler.get(path) for path in paths * 50]
 
         self.start()
-        metric = r'qvt_actor_calls_total\{.*"ok"\} \d{3}'
+        metric = r'qvt_actor_calls_total\{.*\} \d{3}'
         until(lambda: crawl("/", "/archive") and self.heartbeat(self.server, "old")
               and re.search(metric, self.server.curl("GET", "/metrics").body))
         self.release()

@@ -23,6 +23,7 @@ struct site {
     bool has_new_users; /* no user comes twice */
     bool is_method;
     bool is_fix;
+    bool has_regression;
 };
 
 static struct votes votes;
@@ -35,10 +36,11 @@ static void answer(const struct site *site, unsigned slot, bool is_target, bool 
 {
     const uint16_t status = is_bad ? site->status : 200;
     const struct vote vote = {(uint16_t)slot, status, is_bad ? 900 : 20, .kind = vote_kind_of(status, false)};
+    const bool is_further_round = suspicion.round > 1, is_cold = is_further_round && now_s < 35;
     votes_add(&votes, &(struct votes_report){
-                          "PUT /save", .is_method = site->is_method, .is_target = is_target,
-                          .is_cold = suspicion.round > 1 &&
-                                     now_s<35, .has_pins = site->has_pins, .is_further_round = suspicion.round> 1,
+                          "PUT /save", .is_method = site->is_method, .is_target = is_target, .is_cold = is_cold,
+                          .has_pins = site->has_pins, .is_further_round = is_further_round,
+                          .regression = site->has_regression && is_bad ? vote : (struct vote){.slot = 0},
                           .step = suspicion.round, .calls = 1, .votes = &vote, .count = 1});
 }
 
@@ -96,6 +98,12 @@ static void the_control_confirms_a_fault_of_the_target(void)
     CU_ASSERT(play_site((struct site){20, .status = 200}) == STOPS && now_s >= 35);
 }
 
+static void one_user_asks_only_with_a_regression(void)
+{
+    CU_ASSERT(play_site((struct site){1, .status = 500}) == COMPLETES);
+    CU_ASSERT(play_site((struct site){1, 500, .has_regression = true}) == ASKS);
+}
+
 static void without_a_control_the_rollout_asks_after_two_minutes(void)
 {
     CU_ASSERT(play_site((struct site){7, 500, .control_from_s = NEVER_S}) == ASKS);
@@ -144,6 +152,7 @@ static void a_fix_and_the_votes_of_actors_raise_no_suspicion(void)
 }
 
 SUITE_MAIN("rules/vote_suspicion", SUITE_CASE(the_control_confirms_a_fault_of_the_target),
+           SUITE_CASE(one_user_asks_only_with_a_regression),
            SUITE_CASE(without_a_control_the_rollout_asks_after_two_minutes),
            SUITE_CASE(a_shared_outage_holds_the_step_until_it_is_over),
            SUITE_CASE(a_control_that_comes_after_the_outage_confirms_nothing),
