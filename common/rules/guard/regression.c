@@ -41,6 +41,7 @@ void regressions_add_current(struct regressions *regressions, const struct regre
         *history = (struct regression_history){.key = key};
     }
     history->bad = 0;
+    regressions->failed_s = call->vote.kind == VOTE_KIND_FAILED ? call->now_s : 0;
 
     if (is_bad(history, &call->vote)) {
         history->good = 0;
@@ -70,7 +71,9 @@ bool regressions_add_target(struct regressions *regressions, const struct regres
     }
 
     /* If the current build has had the trouble too, the count begins again. */
-    if (history->bad == 0 || regressions->troubled_s[call->endpoint % REGRESSION_ENDPOINTS] >= history->bad_since_s) {
+    const uint32_t troubled_s =
+        max_u32(regressions->troubled_s[call->endpoint % REGRESSION_ENDPOINTS], regressions->failed_s);
+    if (history->bad == 0 || troubled_s >= history->bad_since_s) {
         history->bad = 0;
         history->bad_since_s = call->now_s;
     }

@@ -96,6 +96,11 @@ void spread_update(struct spread *spread, uint32_t now_s)
     }
 }
 
+bool spread_has_many_failures(const struct spread *spread)
+{
+    return spread->is_widespread[SPREAD_FAILURE];
+}
+
 /* ---- calls ---- */
 
 void spread_add_success(struct spread *spread, uint16_t slot)

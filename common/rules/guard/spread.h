@@ -37,6 +37,9 @@ void spread_reset(struct spread *spread);
 /* Decides anew which troubles are widespread. Call it about once a second in a rollout. */
 void spread_update(struct spread *spread, uint32_t now_s);
 
+/* Whether the target fails for more than a few users. */
+bool spread_has_many_failures(const struct spread *spread);
+
 /* Records that the target has served a request, with or without an id. */
 void spread_add_success(struct spread *spread, uint16_t slot);
 

@@ -227,7 +227,9 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
     }
 
     const bool counts = spread_add_call(&voter->spread, vote, request->id_hash, request->is_target, voter->now_s);
-    if (!counts && is_regression) {
+
+    /* If many users have failures, the sums and the votes decide. They can tell an outage of both builds. */
+    if (is_regression && !counts && !spread_has_many_failures(&voter->spread)) {
         batch_of(voter, endpoint_table_find(&voter->table, name), request)->regression = *vote;
     }
 
