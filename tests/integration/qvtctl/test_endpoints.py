@@ -159,7 +159,7 @@ class Endpoints(GuardCase):
         until(lambda: "GET /second" in self.table())
         self.assertEqual({"GET /second", "other"}, set(self.table()))
 
-    def test_with_pins_only_newcomers_vote(self):
+    def test_with_pins_earlier_users_vote_and_testers_do_not(self):
         self.start("--pin")
         earlier = [browser for browser in (Browser(self.port) for _ in range(10)) if browser.get()]
         self.release()
@@ -170,8 +170,8 @@ class Endpoints(GuardCase):
             browser.cookies = dict.fromkeys(browser.cookies, "0" * 12)
             browser.get("/broken")
             browser.get("/placed")
-        until(lambda: "GET /placed" in self.table())
-        self.assertEqual({"GET /placed", "other"}, set(self.table()))
+        until(lambda: {"GET /earlier", "GET /placed"} <= set(self.table()))
+        self.assertNotIn("GET /tester", self.table())
 
     def test_a_token_votes_on_both_builds_and_the_log_cannot_tell_tokens_apart(self):
         self.start("--pin", "--cookie=visitor", "--access-log=-")

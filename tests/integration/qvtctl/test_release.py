@@ -61,7 +61,9 @@ class Case(Reader):
     def win(self, build, flags=""):
         self.begin(build, flags)
         self.succeed("qvtctl rollout approve shop")
-        return self.end(0, build)
+        output = self.end(0, build)
+        self.assertIn(f"build {build} has served no request", output.splitlines()[-1])
+        return output
 
     def begin_long_drain(self, flags=""):
         self.begin("b", flags)
