@@ -49,7 +49,8 @@ static Quark__Version__V1__CallSum *describe_calls(struct arena *memory, const s
     return sum;
 }
 
-static proxied_calls *describe_silo(struct arena *memory, const struct roster_entry *entry, int64_t now_ms)
+static proxied_calls *describe_silo(struct arena *memory, const struct voter *voter, const struct roster_entry *entry,
+                                    int64_t now_ms)
 {
     proxied_calls *calls = command_alloc(memory, sizeof *calls);
     quark__version__v1__proxied_calls__init(calls);
@@ -60,7 +61,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct roster_en
     calls->uncompared = describe_calls(memory, &entry->uncompared);
     calls->excused = describe_calls(memory, &entry->excused);
     calls->placed = entry->placed;
-    calls->warming = entry->side == SIDE_TARGET && voter_is_warming(&entry->process);
+    calls->warming = entry->side == SIDE_TARGET && voter_is_warming(voter, &entry->process);
 
     calls->takes_pins = entry->takes_pins;
     calls->connected = entry->takes_pins && entry->is_connected;
@@ -171,7 +172,7 @@ static void send_report(struct reporter *reporter, struct roster *roster, const 
     request->silos = command_alloc(memory, (roster->count + 1) * sizeof(proxied_calls *));
     for (size_t i = 0; i < roster->count; i++) {
         if (roster->entries[i]->incarnation != 0) {
-            request->silos[request->n_silos++] = describe_silo(memory, roster->entries[i], now_ms);
+            request->silos[request->n_silos++] = describe_silo(memory, &roster->voter, roster->entries[i], now_ms);
         }
     }
 

@@ -6,6 +6,7 @@
 #include "rules/guard/voter.h"
 
 #include "base/text_hash.h"
+#include "rules/rollouts/rollout.h"
 
 /* ---- thresholds; their tests are in voter_test.c ---- */
 
@@ -15,6 +16,10 @@ enum { NAME_USERS_MIN = 3 };
 
 /* A process warms up until it has had this many calls. So a JVM that still interprets its code is not found slower. */
 enum { WARM_CALLS = 1000 };
+
+/* At 100 %, the target has all the load, and is compared with earlier times. Tomcat needs about this many calls until it
+ * passes that on a busy machine. */
+enum { WARM_CALLS_IN_LAST_STEP = 10000 };
 
 /* Busy users are limited only if MANY_USERS slots have had a request in the last BUSY_S seconds. Otherwise a small site
  * would have too few calls for a comparison. */
@@ -49,6 +54,7 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
         voter->knows_past = voter->served_paths[false] > 0;
         voter->failing.text[0] = '\0';
         voter->failing_lead = 0;
+        voter->is_last_step = false;
         spread_reset(&voter->spread);
     }
     if (rollout != voter->rollout || basis_points != voter->basis_points) {
@@ -67,6 +73,7 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
 
     voter->rollout = rollout;
     voter->basis_points = basis_points;
+    voter->is_last_step |= basis_points == ROLLOUT_BASIS_POINTS_ALL;
     voter->now_s = now_s;
 }
 
@@ -161,13 +168,13 @@ static bool has_never_worked(const struct voter *voter, size_t path)
 
 /* ---- processes that warm up ---- */
 
-bool voter_is_warming(const struct voter_process *process)
+bool voter_is_warming(const struct voter *voter, const struct voter_process *process)
 {
-    return process->calls < WARM_CALLS;
+    return process->calls < (voter->is_last_step ? WARM_CALLS_IN_LAST_STEP : WARM_CALLS);
 }
 
 /* The first answer for an endpoint gets no time, because the process may load or compile the page for it. */
-static void allow_for_warming(struct voter_request *request, size_t path)
+static void allow_for_warming(const struct voter *voter, struct voter_request *request, size_t path)
 {
     struct voter_process *process = request->process;
     uint8_t *answered = &process->has_answered[path % VOTER_PROCESS_PATHS / 8];
@@ -176,7 +183,7 @@ static void allow_for_warming(struct voter_request *request, size_t path)
     if ((*answered & bit) == 0) {
         request->vote.time_ms = 0;
     }
-    request->vote.is_warming = request->is_target && voter_is_warming(process);
+    request->vote.is_warming = request->is_target && voter_is_warming(voter, process);
 
     *answered |= bit;
     process->calls++;
@@ -288,7 +295,7 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
     endpoint_fold(&name, request.method, request.path);
     const size_t path = path_of(&name);
 
-    allow_for_warming(&request, path);
+    allow_for_warming(voter, &request, path);
     if (request.has_id || request.has_token) {
         cast_vote(voter, name.text, &request);
     }

@@ -35,6 +35,7 @@ struct voter {
 
     /* Private. */
     uint32_t basis_points;
+    bool is_last_step;               /* the target has had 100 %. A control may have lowered its share since */
     uint8_t served[2][VOTER_PATHS];  /* how often the build has served the endpoints with this hash */
     uint32_t served_paths[2];        /* how many of these numbers are not 0 */
     bool has_failed[2][VOTER_PATHS]; /* the build has failed an endpoint with this hash in the rollout */
@@ -59,7 +60,7 @@ struct voter_process {
 };
 
 /* Whether the process has had too few calls to be as fast as it can be. */
-bool voter_is_warming(const struct voter_process *process);
+bool voter_is_warming(const struct voter *voter, const struct voter_process *process);
 
 /* A request that the guard compares. Without a rollout, all count as answered by the current build. */
 struct voter_request {

@@ -162,7 +162,7 @@ static void serve_requests(struct release *release, uint32_t basis_points, struc
     for (; release->next < traffic->count && traffic->items[release->next].time_s < release->now_s; release->next++) {
         serve_request(release, basis_points, sums);
     }
-    if (release->has_votes && voter_is_warming(&release->processes[true])) {
+    if (release->has_votes && voter_is_warming(&release->voter, &release->processes[true])) {
         sums[true] = comparison_allow_warming(&sums[true]);
     }
 }
