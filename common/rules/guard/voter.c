@@ -17,9 +17,8 @@ enum { NAME_USERS_MIN = 3 };
 /* A process warms up until it has had this many calls. So a JVM that still interprets its code is not found slower. */
 enum { WARM_CALLS = 1000 };
 
-/* At 100 %, the target has all the load, and is compared with earlier times. Tomcat needs about this many calls until it
- * passes that on a busy machine. */
-enum { WARM_CALLS_IN_LAST_STEP = 10000 };
+/* When the last step ends the pins, the target gets nearly all its load at once, and is compared with earlier times. Tomcat needs about this many calls until it passes that on a busy machine. */
+enum { WARM_CALLS_AFTER_MOVE = 10000 };
 
 /* Busy users are limited only if MANY_USERS slots have had a request in the last BUSY_S seconds. Otherwise a small site
  * would have too few calls for a comparison. */
@@ -54,7 +53,7 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
         voter->knows_past = voter->served_paths[false] > 0;
         voter->failing.text[0] = '\0';
         voter->failing_lead = 0;
-        voter->is_last_step = false;
+        voter->has_moved_users = false;
         spread_reset(&voter->spread);
     }
     if (rollout != voter->rollout || basis_points != voter->basis_points) {
@@ -73,7 +72,6 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
 
     voter->rollout = rollout;
     voter->basis_points = basis_points;
-    voter->is_last_step |= basis_points == ROLLOUT_BASIS_POINTS_ALL;
     voter->now_s = now_s;
 }
 
@@ -170,7 +168,7 @@ static bool has_never_worked(const struct voter *voter, size_t path)
 
 bool voter_is_warming(const struct voter *voter, const struct voter_process *process)
 {
-    return process->calls < (voter->is_last_step ? WARM_CALLS_IN_LAST_STEP : WARM_CALLS);
+    return process->calls < (voter->has_moved_users ? WARM_CALLS_AFTER_MOVE : WARM_CALLS);
 }
 
 /* The first answer for an endpoint gets no time, because the process may load or compile the page for it. */
@@ -295,6 +293,9 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
     endpoint_fold(&name, request.method, request.path);
     const size_t path = path_of(&name);
 
+    if (request.is_of_earlier_user && request.is_target && voter->basis_points == ROLLOUT_BASIS_POINTS_ALL) {
+        voter->has_moved_users = true;
+    }
     allow_for_warming(voter, &request, path);
     if (request.has_id || request.has_token) {
         cast_vote(voter, name.text, &request);

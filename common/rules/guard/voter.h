@@ -35,7 +35,7 @@ struct voter {
 
     /* Private. */
     uint32_t basis_points;
-    bool is_last_step;               /* the target has had 100 %. A control may have lowered its share since */
+    bool has_moved_users;            /* users who have lost their pin have come to the target at 100 % */
     uint8_t served[2][VOTER_PATHS];  /* how often the build has served the endpoints with this hash */
     uint32_t served_paths[2];        /* how many of these numbers are not 0 */
     bool has_failed[2][VOTER_PATHS]; /* the build has failed an endpoint with this hash in the rollout */

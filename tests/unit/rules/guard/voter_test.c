@@ -204,7 +204,7 @@ static void only_endpoints_that_both_builds_serve_are_timed(void)
     CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/", 50, 200, 5), 100);
 }
 
-static void a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_in_the_last_step(void)
+static void a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_after_pins_end(void)
 {
     begin_rollout(3);
     CU_ASSERT_EQUAL(answer("/", -1, 200, 400, true), VOTER_UNTIMED);
@@ -218,6 +218,10 @@ static void a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_i
     CU_ASSERT_EQUAL(answer("/rare", -1, 200, 400, true), VOTER_TIMED);
 
     voter_update(&voter, 1, 10000, ++now_s);
+    CU_ASSERT(!voter_is_warming(&voter, &processes[true]));
+    voter_count_request(&voter,
+                        &(struct voter_request){qvt_slice_text("GET"), qvt_slice_text("/"), .is_of_earlier_user = true,
+                                                .is_target = true, .process = &processes[true]});
     pass_second(); /* a control has half of the users */
     CU_ASSERT(voter_is_warming(&voter, &processes[true]));
 }
@@ -280,7 +284,7 @@ SUITE_MAIN("rules/voter", SUITE_CASE(a_million_paths_of_single_users_get_no_plac
            SUITE_CASE(one_user_adds_few_failures_if_everybody_has_some),
            SUITE_CASE(one_of_many_users_cannot_hide_an_outage_with_good_calls),
            SUITE_CASE(only_endpoints_that_both_builds_serve_are_timed),
-           SUITE_CASE(a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_in_the_last_step),
+           SUITE_CASE(a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_after_pins_end),
            SUITE_CASE(failures_of_both_builds_count_and_get_a_name_if_the_endpoint_has_worked),
            SUITE_CASE(a_regression_needs_a_user_whom_the_current_build_has_served_well),
            SUITE_CASE(a_regression_must_last_while_the_current_build_works))
