@@ -236,10 +236,20 @@ export const moreTypes = ({ actorTypes, actorTypesLeftOut = 0, service }) => !se
 /** @param {Rollout} rollout */
 export const isStopped = rollout => ['frozen', 'rolled back'].includes(words(rollout.state));
 
+/** At most one suspicion for each type: that of its calls, or else that of the votes at 100 %. @param {Rollout} rollout */
+export function openSuspicions(rollout) {
+  const ofVotes = isStopped(rollout) ? undefined : stepStateOf(rollout)?.voteSuspicion;
+  return rollout.actorTypes.flatMap(({ actorType, suspicion }) => {
+    if (suspicion) return [{ ...suspicion, actorType }];
+    return ofVotes && ofVotes.actorType === actorType ? [{ ...ofVotes, actorType }] : [];
+  });
+}
+
 /** The type whose calls have stopped the rollout, or else one that is under suspicion. @param {Rollout} rollout */
 export function blamedType(rollout) {
   const isFinding = isStopped(rollout) && findingKindOf(rollout.decision?.verdict)?.fault;
-  return isFinding ? rollout.decision?.actorType : rollout.actorTypes.find(type => type.suspicion && isOpen(rollout))?.actorType;
+  if (isFinding) return rollout.decision?.actorType;
+  return isOpen(rollout) ? openSuspicions(rollout)[0]?.actorType : undefined;
 }
 
 /** Names the target, such as `orders e4f5a6b` or `OrderActor 2.0.0 and 199 more types`. It names the type that failed. @param {Rollout} rollout */

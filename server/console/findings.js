@@ -1,5 +1,5 @@
 // What speaks against the target of a rollout, in words.
-import { nounOf, targetOf } from './cluster.js';
+import { nounOf, openSuspicions, targetOf } from './cluster.js';
 import { findingKindOf } from './finding_kinds.js';
 import { count, firstFew, number, percent, worded } from './format.js';
 
@@ -41,5 +41,7 @@ export function decisionOf(rollout) {
 }
 
 /** @param {Rollout} rollout */
-export const suspicionsOf = rollout => firstFew(rollout.actorTypes.flatMap(({ actorType, suspicion }) => suspicion
-  ? `${describeCalls(rollout, { ...suspicion, actorType })} The step waits until fresh ${worded(rollout, 'calls')} confirm this or clear it.` : []));
+export const suspicionsOf = rollout => firstFew(openSuspicions(rollout).map(suspicion => {
+  const evidence = countsVotes(suspicion) ? `${suspicion.votes?.text}.` : describeCalls(rollout, suspicion);
+  return `${evidence} The step waits until fresh ${worded(rollout, 'calls')} confirm this or clear it.`;
+}));

@@ -1,6 +1,7 @@
 // A rollout in brief: what it releases, its state and its steps. Many views show this.
 import {
-  basisPointsOf, blamedType, isOpen, lacksApproval, moreTypes, progressOf, realShareOf, serviceNamed, standingIn, stepStateOf, targetOf, waitsForApproval,
+  basisPointsOf, blamedType, isOpen, lacksApproval, moreTypes, openSuspicions, progressOf, realShareOf, serviceNamed, standingIn, stepStateOf,
+  targetOf, waitsForApproval,
 } from './cluster.js';
 import { h } from './dom.js';
 import { duration, percent, stepLength, worded, words } from './format.js';
@@ -32,7 +33,7 @@ export const shareNow = rollout => percent(realShareOf(rollout) ?? basisPointsOf
 /** @param {Rollout} rollout */
 export const badges = rollout => [badge(rollout.undone ? 'undone' : words(rollout.state)), isOpen(rollout) && [
   rollout.automatic && badge('started automatically'),
-  progressOf(rollout)?.stalled && badge('stalled'), rollout.actorTypes.some(type => type.suspicion) && badge('under suspicion'),
+  progressOf(rollout)?.stalled && badge('stalled'), openSuspicions(rollout).length > 0 && badge('under suspicion'),
   waitsForApproval(rollout) && badge('waits for approval')]];
 
 /** @param {Rollout} rollout */
