@@ -285,6 +285,30 @@ static bool is_unseen(const rollout_type_message *type)
                BUSY_CALLS_MIN;
 }
 
+/* At 100 %, the guard judges the votes for requests, such as GET /cart, but not those for methods. */
+static bool was_seen_in_last_step(const rollout_message *rollout, const char *endpoint)
+{
+    const bool is_request = strstr(endpoint, " /") != NULL;
+    for (size_t i = 0; is_request && i < rollout->n_endpoints; i++) {
+        const endpoint_message *row = rollout->endpoints[i];
+        if (strcmp(row->endpoint, endpoint) == 0) {
+            return row->target != NULL && row->target->votes >= VOTES_ENOUGH;
+        }
+    }
+    return false;
+}
+
+static void remove_seen_endpoints(rollout_message *rollout)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < rollout->n_unseen_endpoints; i++) {
+        if (!was_seen_in_last_step(rollout, rollout->unseen_endpoints[i])) {
+            rollout->unseen_endpoints[kept++] = rollout->unseen_endpoints[i];
+        }
+    }
+    rollout->n_unseen_endpoints = kept;
+}
+
 /* Earlier users reach the target only in the last step, so their endpoints are added when that ends. */
 static qvt_status add_unseen_of_earlier_users(struct rollout_draft *edit)
 {
@@ -326,6 +350,7 @@ qvt_status rollout_record_unseen(struct rollout_draft *edit)
     }
 
     if (next == 0) {
+        remove_seen_endpoints(rollout);
         QVT_TRY(add_unseen_of_earlier_users(edit));
     }
 

@@ -530,7 +530,8 @@ typedef struct _quark_version_v1_Rollout {
     pb_callback_t endpoints;
     /* Output only: findings that an operator has accepted by resuming. They do not stop this rollout again. */
     pb_callback_t accepted_findings;
-    /* Output only: endpoints that were `unseen` when the last step below 100 % ended. */
+    /* Output only: endpoints that were `unseen` when the last step below 100 % ended. At the end of the rollout, the list
+ loses the requests that got enough votes at 100 %, and gains those that are `unseen_for_earlier_users`. */
     pb_callback_t unseen_endpoints;
     /* Output only, if a service's rollout has completed: types that were busy on the old build and had no call on the target. */
     pb_callback_t unseen_types;

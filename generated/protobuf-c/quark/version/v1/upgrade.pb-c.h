@@ -1035,7 +1035,8 @@ struct  Quark__Version__V1__Rollout
   size_t n_accepted_findings;
   Quark__Version__V1__EndpointFinding **accepted_findings;
   /*
-   * Output only: endpoints that were `unseen` when the last step below 100 % ended.
+   * Output only: endpoints that were `unseen` when the last step below 100 % ended. At the end of the rollout, the list
+   * loses the requests that got enough votes at 100 %, and gains those that are `unseen_for_earlier_users`.
    */
   size_t n_unseen_endpoints;
   char **unseen_endpoints;
