@@ -4,7 +4,8 @@
  * calls, whichever build answers. So the target's times and repeated failures count only if that trouble is widespread
  * among its users. Even then, a user who has it far more often than the others is left out.
  *
- * The current build loses the times of such a user too, because they would hide a slow target. It keeps all failures, because the target would otherwise look worse in an outage of both. */
+ * The current build loses the times of such a user too, because they would hide a slow target. It keeps all
+ * failures, because the target would otherwise look worse in an outage of both. */
 #include "rules/guard/spread.h"
 
 #include <string.h>
@@ -27,10 +28,13 @@ enum { USUAL_S = 3600 };
  * build that fails for a tenth of many users is stopped. */
 #define USERS_EVIDENCE_MIN 3
 
-/* The users of the last RECENT_S seconds are also counted alone. So users who have left do not hide a late fault. Only they count for a trouble that is not usual, because a long wait would otherwise collect enough users by chance. */
+/* The users of the last RECENT_S seconds are also counted alone. So users who have left do not hide a late fault.
+ * Only they count for a trouble that is not usual, because a long wait would otherwise collect enough users by
+ * chance. */
 enum { RECENT_S = 60 };
 
-/* Another id is a new user of its slot if the slot has had no call for this long. So a slot does not collect the troubles of many visitors, and two users who take turns count as one. */
+/* Another id is a new user of its slot if the slot has had no call for this long. So a slot does not collect the
+ * troubles of many visitors, and two users who take turns count as one. */
 enum { LEFT_S = 15 };
 
 /* A user stands out with MEAN_FACTOR times the others' share of bad calls, and MEAN_FACTOR times as many bad calls as
