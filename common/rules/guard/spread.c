@@ -79,10 +79,15 @@ static bool has_clearly_more_users(const uint32_t *target, const uint32_t *curre
     return false;
 }
 
+static bool has_half_of_users(const uint32_t *target, size_t trouble)
+{
+    return has_enough_users(target, trouble) && target[trouble] >= USERS_SHARE_MIN * target[SPREAD_ANY_CALL];
+}
+
 static bool has_many_users(const uint32_t *target, const uint32_t *current, size_t trouble)
 {
-    return has_enough_users(target, trouble) && (target[trouble] >= USERS_SHARE_MIN * target[SPREAD_ANY_CALL] ||
-                                                 has_clearly_more_users(target, current, trouble));
+    return has_half_of_users(target, trouble) ||
+           (has_enough_users(target, trouble) && has_clearly_more_users(target, current, trouble));
 }
 
 void spread_update(struct spread *spread, uint32_t now_s)
@@ -90,6 +95,7 @@ void spread_update(struct spread *spread, uint32_t now_s)
     const uint32_t *current = spread->sides[false].users, *target = spread->sides[true].users;
     uint32_t recent[SPREAD_TROUBLES] = {0};
     count_recent_users(recent, &spread->sides[true], now_s);
+    spread->may_be_outage = recent[SPREAD_FAILURE] >= COMPARISON_BAD_MIN || has_half_of_users(recent, SPREAD_FAILURE);
 
     for (size_t trouble = 0; trouble < SPREAD_TROUBLES; trouble++) {
         /* If the current build has no users, as in a single step of 100 %, nothing shows how many are usual. */
@@ -98,11 +104,6 @@ void spread_update(struct spread *spread, uint32_t now_s)
                                          has_many_users(target, current, trouble) ||
                                          has_many_users(recent, current, trouble);
     }
-}
-
-bool spread_has_many_failures(const struct spread *spread)
-{
-    return spread->is_widespread[SPREAD_FAILURE];
 }
 
 /* ---- calls ---- */

@@ -23,8 +23,11 @@ struct spread_side {
     uint32_t users[SPREAD_TROUBLES];
 };
 
-/* Private; start from all zero. Times are seconds of a steady clock. */
+/* Start from all zero. Times are seconds of a steady clock. */
 struct spread {
+    bool may_be_outage; /* so many of the target's recent users have failures */
+
+    /* Private. */
     struct spread_side sides[2]; /* by is_target */
     bool is_widespread[SPREAD_TROUBLES];
     uint32_t usual_until_s[SPREAD_TROUBLES]; /* until then, the trouble counts as one that the current build has too */
@@ -36,9 +39,6 @@ void spread_reset(struct spread *spread);
 
 /* Decides anew which troubles are widespread. Call it about once a second in a rollout. */
 void spread_update(struct spread *spread, uint32_t now_s);
-
-/* Whether the target fails for more than a few users. */
-bool spread_has_many_failures(const struct spread *spread);
 
 /* Records that the target has served a request, with or without an id. */
 void spread_add_success(struct spread *spread, uint16_t slot);

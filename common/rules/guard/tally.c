@@ -657,6 +657,9 @@ static void ask_about_regression(struct tally_finding *out, const struct count *
         append_fault(out, vote->status);
         utf8_append(out->text, sizeof out->text,
                     " again and again for a user whom the current build served well there");
+        if (is_other) {
+            utf8_append(out->text, sizeof out->text, "; an access log has the path");
+        }
         return;
     }
 }

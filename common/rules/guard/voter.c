@@ -233,8 +233,9 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
 
     const bool counts = spread_add_call(&voter->spread, vote, request->id_hash, request->is_target, voter->now_s);
 
-    /* If many users have failures, the sums and the votes decide. They can tell an outage of both builds. */
-    if (is_regression && !counts && !spread_has_many_failures(&voter->spread)) {
+    /* If many users have the trouble, the sums and the votes decide. They can tell an outage of both builds. */
+    const bool is_of_few_users = vote->kind == VOTE_KIND_FAILED ? !voter->spread.may_be_outage : !counts;
+    if (is_regression && is_of_few_users) {
         batch_of(voter, endpoint_table_find(&voter->table, name), request)->regression = *vote;
     }
 

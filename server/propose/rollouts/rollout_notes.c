@@ -292,7 +292,7 @@ static bool was_seen_in_last_step(const rollout_message *rollout, const char *en
     for (size_t i = 0; is_request && i < rollout->n_endpoints; i++) {
         const endpoint_message *row = rollout->endpoints[i];
         if (strcmp(row->endpoint, endpoint) == 0) {
-            return row->target != NULL && row->target->votes >= VOTES_ENOUGH;
+            return row->target != NULL && row->target->votes >= VOTES_ENOUGH && !row->unseen_for_earlier_users;
         }
     }
     return false;

@@ -264,6 +264,15 @@ static void a_regression_needs_a_user_whom_the_current_build_has_served_well(voi
     CU_ASSERT(!has_regression(VOTES_SLOTS, 5, 500, 0));
 }
 
+static void failures_are_a_regression_for_up_to_four_users(void)
+{
+    for (int users = 4; users <= 5; users++) {
+        CU_ASSERT(!has_regression(0, 5, 200, 5));
+        count_uses(VOTER_UNTIMED, "/", users, 500, 0);
+        CU_ASSERT_EQUAL(voter.batches[0][true].regression.kind != 0, users == 4);
+    }
+}
+
 static void a_regression_must_last_while_the_current_build_works(void)
 {
     CU_ASSERT(!has_regression(0, 5, 200, 5));
@@ -287,4 +296,5 @@ SUITE_MAIN("rules/voter", SUITE_CASE(a_million_paths_of_single_users_get_no_plac
            SUITE_CASE(a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_after_pins_end),
            SUITE_CASE(failures_of_both_builds_count_and_get_a_name_if_the_endpoint_has_worked),
            SUITE_CASE(a_regression_needs_a_user_whom_the_current_build_has_served_well),
+           SUITE_CASE(failures_are_a_regression_for_up_to_four_users),
            SUITE_CASE(a_regression_must_last_while_the_current_build_works))

@@ -2103,7 +2103,7 @@ typedef struct _quark_version_v1_ProxiedCalls {
  often than the others. The buckets also have the latencies that `totals` leaves out. */
     bool has_excused;
     quark_version_v1_CallSum excused;
-    /* The silo is of the target, and has had fewer than 1,000 calls. It is slow only if it also takes 100 ms more. */
+    /* The silo is of the target, and has had too few calls to be warm. It is slow only if it also takes 100 ms more. */
     bool warming;
     /* The silo has never passed the proxy's check, so other servers get its visitors. This ends 5 minutes after its registration. */
     bool starting;

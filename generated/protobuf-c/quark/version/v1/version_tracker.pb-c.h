@@ -3884,7 +3884,7 @@ struct  Quark__Version__V1__ProxiedCalls
    */
   Quark__Version__V1__CallSum *excused;
   /*
-   * The silo is of the target, and has had fewer than 1,000 calls. It is slow only if it also takes 100 ms more.
+   * The silo is of the target, and has had too few calls to be warm. It is slow only if it also takes 100 ms more.
    */
   protobuf_c_boolean warming;
   /*
