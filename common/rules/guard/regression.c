@@ -21,6 +21,9 @@ enum { SLOWER_TIMES = 2, SLOWER_BY_MS = COMPARISON_WARMING_MS };
  * has time to show at the current build. */
 enum { LASTING_S = 15 };
 
+/* If the current build's newest answer has failed, it counts as failing for this long. On a quiet site, an outage of both builds may show there only once a minute. */
+enum { FAILING_S = 60 };
+
 static uint32_t key_of(const struct regression_call *call)
 {
     return (uint32_t)text_mix(text_mix(call->user, 1), call->endpoint);
@@ -41,7 +44,7 @@ void regressions_add_current(struct regressions *regressions, const struct regre
         *history = (struct regression_history){.key = key};
     }
     history->bad = 0;
-    regressions->failed_s = call->vote.kind == VOTE_KIND_FAILED ? call->now_s : 0;
+    regressions->fails_until_s = call->vote.kind == VOTE_KIND_FAILED ? call->now_s + FAILING_S : 0;
 
     if (is_bad(history, &call->vote)) {
         history->good = 0;
@@ -72,7 +75,7 @@ bool regressions_add_target(struct regressions *regressions, const struct regres
 
     /* If the current build has had the trouble too, the count begins again. */
     const uint32_t troubled_s =
-        max_u32(regressions->troubled_s[call->endpoint % REGRESSION_ENDPOINTS], regressions->failed_s);
+        max_u32(regressions->troubled_s[call->endpoint % REGRESSION_ENDPOINTS], regressions->fails_until_s);
     if (history->bad == 0 || troubled_s >= history->bad_since_s) {
         history->bad = 0;
         history->bad_since_s = call->now_s;

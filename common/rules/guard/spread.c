@@ -37,6 +37,9 @@ enum { RECENT_S = 60 };
  * troubles of many visitors, and two users who take turns count as one. */
 enum { LEFT_S = 15 };
 
+/* If the target has served nobody for this long, two users with failures may be the first ones of an outage. */
+enum { SERVING_S = 10 };
+
 /* A user stands out with MEAN_FACTOR times the others' share of bad calls, and MEAN_FACTOR times as many bad calls as
  * the others who have any, plus SPARE. So one user who repeats a bad request stops no rollout on a site where everybody
  * has a bad call now and then. */
@@ -90,12 +93,20 @@ static bool has_many_users(const uint32_t *target, const uint32_t *current, size
            (has_enough_users(target, trouble) && has_clearly_more_users(target, current, trouble));
 }
 
+static bool may_be_outage(const struct spread *spread, const uint32_t *recent, uint32_t now_s)
+{
+    if (spread->served_slots[0] == 0 || recent[SPREAD_FAILURE] >= COMPARISON_BAD_MIN) {
+        return true;
+    }
+    return has_half_of_users(recent, SPREAD_FAILURE) ||
+           (has_enough_users(recent, SPREAD_FAILURE) && now_s >= spread->serves_until_s);
+}
+
 void spread_update(struct spread *spread, uint32_t now_s)
 {
     const uint32_t *current = spread->sides[false].users, *target = spread->sides[true].users;
     uint32_t recent[SPREAD_TROUBLES] = {0};
     count_recent_users(recent, &spread->sides[true], now_s);
-    spread->may_be_outage = recent[SPREAD_FAILURE] >= COMPARISON_BAD_MIN || has_half_of_users(recent, SPREAD_FAILURE);
 
     for (size_t trouble = 0; trouble < SPREAD_TROUBLES; trouble++) {
         /* If the current build has no users, as in a single step of 100 %, nothing shows how many are usual. */
@@ -104,12 +115,15 @@ void spread_update(struct spread *spread, uint32_t now_s)
                                          has_many_users(target, current, trouble) ||
                                          has_many_users(recent, current, trouble);
     }
+    spread->may_be_outage = may_be_outage(spread, recent, now_s);
 }
 
 /* ---- calls ---- */
 
-void spread_add_success(struct spread *spread, uint16_t slot)
+void spread_add_success(struct spread *spread, uint16_t slot, uint32_t now_s)
 {
+    spread->serves_until_s = now_s + SERVING_S;
+
     if (spread->served_slots[0] == 0) {
         spread->served_slots[0] = slot + 1u;
     } else if (spread->served_slots[1] == 0 && spread->served_slots[0] != slot + 1u) {

@@ -25,12 +25,13 @@ struct spread_side {
 
 /* Start from all zero. Times are seconds of a steady clock. */
 struct spread {
-    bool may_be_outage; /* so many of the target's recent users have failures */
+    bool may_be_outage; /* the target's failures are not just those of a few users */
 
     /* Private. */
     struct spread_side sides[2]; /* by is_target */
     bool is_widespread[SPREAD_TROUBLES];
     uint32_t usual_until_s[SPREAD_TROUBLES]; /* until then, the trouble counts as one that the current build has too */
+    uint32_t serves_until_s;                 /* until then, the target counts as serving */
     uint32_t served_slots[2]; /* the first two slots that the target has served, each plus 1; 0: none yet */
 };
 
@@ -41,7 +42,7 @@ void spread_reset(struct spread *spread);
 void spread_update(struct spread *spread, uint32_t now_s);
 
 /* Records that the target has served a request, with or without an id. */
-void spread_add_success(struct spread *spread, uint16_t slot);
+void spread_add_success(struct spread *spread, uint16_t slot, uint32_t now_s);
 
 /* Records the call of a user. Returns whether its failure or its time counts for its build. */
 bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id_hash, bool is_target, uint32_t now_s);

@@ -308,7 +308,7 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
     if (request.vote.kind == VOTE_KIND_FAILED) {
         voter->has_failed[request.is_target][path] = true;
     } else if (request.is_target) {
-        spread_add_success(&voter->spread, request.vote.slot);
+        spread_add_success(&voter->spread, request.vote.slot, voter->now_s);
     }
     return choose_use(voter, request, &name, path);
 }

@@ -266,9 +266,12 @@ static void a_regression_needs_a_user_whom_the_current_build_has_served_well(voi
 
 static void failures_are_a_regression_for_up_to_four_users(void)
 {
-    for (int users = 4; users <= 5; users++) {
+    for (unsigned users = 4; users <= 5; users++) {
         CU_ASSERT(!has_regression(0, 5, 200, 5));
-        count_uses(VOTER_UNTIMED, "/", users, 500, 0);
+        for (int i = 0; i < 10; i++) {
+            serve(0, users, 500, true);
+            serve(10, 1, 200, true);
+        }
         CU_ASSERT_EQUAL(voter.batches[0][true].regression.kind != 0, users == 4);
     }
 }
