@@ -2145,6 +2145,10 @@ typedef struct _quark_version_v1_ReportProxyRequest {
     uint64_t checked_revision;
     /* As `endpoints`, for the users who were pinned before the rollout, or who have lost their pin. */
     pb_callback_t earlier_endpoints;
+    /* With `leaving`: the proxy got a signal to stop, and has ended its HAProxy. So it sends no more requests to any silo. */
+    bool stopped;
+    /* The proxy checks each silo every second, on a new connection that carries at most so many bytes to the silo. 0: not known. */
+    uint32_t check_bytes;
 } quark_version_v1_ReportProxyRequest;
 
 /* What the reports of the last 10 s say of a silo's pinned users. */
@@ -2168,6 +2172,10 @@ typedef struct _quark_version_v1_PinnedUsers {
     /* The rest of the drain's time, if that is fixed. */
     bool has_drain_left;
     google_protobuf_Duration drain_left;
+    /* The last proxy has reported `stopped`, and so has each other one that no later proxy has replaced. */
+    bool proxies_stopped;
+    /* The highest `check_bytes` of the proxies that pin users. 0: one of them does not know it, or none reports. */
+    uint32_t check_bytes;
 } quark_version_v1_PinnedUsers;
 
 /* What proxies and a silo must know of each other. */
@@ -2618,8 +2626,8 @@ extern "C" {
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0, 0, 0}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default, 0, 0}
 #define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0, 0}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
@@ -2757,8 +2765,8 @@ extern "C" {
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
-#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero, 0, 0}
 #define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0, 0}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
@@ -3537,6 +3545,8 @@ extern "C" {
 #define quark_version_v1_ReportProxyRequest_failing_endpoint_tag 12
 #define quark_version_v1_ReportProxyRequest_checked_revision_tag 13
 #define quark_version_v1_ReportProxyRequest_earlier_endpoints_tag 14
+#define quark_version_v1_ReportProxyRequest_stopped_tag 15
+#define quark_version_v1_ReportProxyRequest_check_bytes_tag 16
 #define quark_version_v1_PinnedUsers_taken_tag   1
 #define quark_version_v1_PinnedUsers_connected_tag 2
 #define quark_version_v1_PinnedUsers_idle_tag    3
@@ -3545,6 +3555,8 @@ extern "C" {
 #define quark_version_v1_PinnedUsers_lacks_reports_tag 6
 #define quark_version_v1_PinnedUsers_drain_tag   7
 #define quark_version_v1_PinnedUsers_drain_left_tag 8
+#define quark_version_v1_PinnedUsers_proxies_stopped_tag 9
+#define quark_version_v1_PinnedUsers_check_bytes_tag 10
 #define quark_version_v1_ProxiedSilo_incarnation_tag 1
 #define quark_version_v1_ProxiedSilo_draining_tag 2
 #define quark_version_v1_ProxiedSilo_rolled_back_tag 3
@@ -5172,7 +5184,9 @@ X(a, STATIC,   SINGULAR, UINT64,   voted_rollout,    10) \
 X(a, CALLBACK, REPEATED, MESSAGE,  endpoints,        11) \
 X(a, CALLBACK, SINGULAR, STRING,   failing_endpoint,  12) \
 X(a, STATIC,   SINGULAR, UINT64,   checked_revision,  13) \
-X(a, CALLBACK, REPEATED, MESSAGE,  earlier_endpoints,  14)
+X(a, CALLBACK, REPEATED, MESSAGE,  earlier_endpoints,  14) \
+X(a, STATIC,   SINGULAR, BOOL,     stopped,          15) \
+X(a, STATIC,   SINGULAR, UINT32,   check_bytes,      16)
 #define quark_version_v1_ReportProxyRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_ReportProxyRequest_DEFAULT NULL
 #define quark_version_v1_ReportProxyRequest_silos_MSGTYPE quark_version_v1_ProxiedCalls
@@ -5188,7 +5202,9 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  report_age,        4) \
 X(a, STATIC,   SINGULAR, UINT64,   proxies_digest,    5) \
 X(a, STATIC,   SINGULAR, BOOL,     lacks_reports,     6) \
 X(a, STATIC,   SINGULAR, UENUM,    drain,             7) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  drain_left,        8)
+X(a, STATIC,   OPTIONAL, MESSAGE,  drain_left,        8) \
+X(a, STATIC,   SINGULAR, BOOL,     proxies_stopped,   9) \
+X(a, STATIC,   SINGULAR, UINT32,   check_bytes,      10)
 #define quark_version_v1_PinnedUsers_CALLBACK NULL
 #define quark_version_v1_PinnedUsers_DEFAULT NULL
 #define quark_version_v1_PinnedUsers_idle_MSGTYPE google_protobuf_Duration
@@ -5657,7 +5673,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_UnregisterSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #define quark_version_v1_UpdateSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #endif
-#define quark_version_v1_PinnedUsers_size        91
+#define quark_version_v1_PinnedUsers_size        99
 #define quark_version_v1_ProblemCount_size       10
 #define quark_version_v1_QuietMove_size          17
 #define quark_version_v1_StatusCount_size        8

@@ -19408,7 +19408,7 @@ const ProtobufCMessageDescriptor quark__version__v1__quiet_move__descriptor =
   (ProtobufCMessageInit) quark__version__v1__quiet_move__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[14] =
+static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__field_descriptors[16] =
 {
   {
     "cluster",
@@ -19578,9 +19578,34 @@ static const ProtobufCFieldDescriptor quark__version__v1__report_proxy_request__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "stopped",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ReportProxyRequest, stopped),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "check_bytes",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ReportProxyRequest, check_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__report_proxy_request__field_indices_by_name[] = {
   1,   /* field[1] = actor_type */
+  15,   /* field[15] = check_bytes */
   12,   /* field[12] = checked_revision */
   0,   /* field[0] = cluster */
   13,   /* field[13] = earlier_endpoints */
@@ -19593,12 +19618,13 @@ static const unsigned quark__version__v1__report_proxy_request__field_indices_by
   3,   /* field[3] = report */
   8,   /* field[8] = rollout */
   4,   /* field[4] = silos */
+  14,   /* field[14] = stopped */
   9,   /* field[9] = voted_rollout */
 };
 static const ProtobufCIntRange quark__version__v1__report_proxy_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 14 }
+  { 0, 16 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descriptor =
 {
@@ -19608,14 +19634,14 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descr
   "Quark__Version__V1__ReportProxyRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ReportProxyRequest),
-  14,
+  16,
   quark__version__v1__report_proxy_request__field_descriptors,
   quark__version__v1__report_proxy_request__field_indices_by_name,
   1,  quark__version__v1__report_proxy_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__report_proxy_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__pinned_users__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__pinned_users__field_descriptors[10] =
 {
   {
     "taken",
@@ -19713,21 +19739,47 @@ static const ProtobufCFieldDescriptor quark__version__v1__pinned_users__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "proxies_stopped",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, proxies_stopped),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "check_bytes",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, check_bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__pinned_users__field_indices_by_name[] = {
+  9,   /* field[9] = check_bytes */
   1,   /* field[1] = connected */
   6,   /* field[6] = drain */
   7,   /* field[7] = drain_left */
   2,   /* field[2] = idle */
   5,   /* field[5] = lacks_reports */
   4,   /* field[4] = proxies_digest */
+  8,   /* field[8] = proxies_stopped */
   3,   /* field[3] = report_age */
   0,   /* field[0] = taken */
 };
 static const ProtobufCIntRange quark__version__v1__pinned_users__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor =
 {
@@ -19737,7 +19789,7 @@ const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor =
   "Quark__Version__V1__PinnedUsers",
   "quark.version.v1",
   sizeof(Quark__Version__V1__PinnedUsers),
-  8,
+  10,
   quark__version__v1__pinned_users__field_descriptors,
   quark__version__v1__pinned_users__field_indices_by_name,
   1,  quark__version__v1__pinned_users__number_ranges,

@@ -3975,10 +3975,18 @@ struct  Quark__Version__V1__ReportProxyRequest
    */
   size_t n_earlier_endpoints;
   Quark__Version__V1__EndpointCalls **earlier_endpoints;
+  /*
+   * With `leaving`: the proxy got a signal to stop, and has ended its HAProxy. So it sends no more requests to any silo.
+   */
+  protobuf_c_boolean stopped;
+  /*
+   * The proxy checks each silo every second, on a new connection that carries at most so many bytes to the silo. 0: not known.
+   */
+  uint32_t check_bytes;
 };
 #define QUARK__VERSION__V1__REPORT_PROXY_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__report_proxy_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0,NULL, (char *)protobuf_c_empty_string, 0, 0,NULL }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0,NULL, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0 }
 
 
 /*
@@ -4019,10 +4027,18 @@ struct  Quark__Version__V1__PinnedUsers
    * The rest of the drain's time, if that is fixed.
    */
   Google__Protobuf__Duration *drain_left;
+  /*
+   * The last proxy has reported `stopped`, and so has each other one that no later proxy has replaced.
+   */
+  protobuf_c_boolean proxies_stopped;
+  /*
+   * The highest `check_bytes` of the proxies that pin users. 0: one of them does not know it, or none reports.
+   */
+  uint32_t check_bytes;
 };
 #define QUARK__VERSION__V1__PINNED_USERS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__pinned_users__descriptor) \
-    , 0, 0, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, NULL }
+    , 0, 0, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, NULL, 0, 0 }
 
 
 /*

@@ -1430,6 +1430,8 @@ static const struct json_field quark_version_v1_report_proxy_request_fields[] = 
     {"failingEndpoint", ",\"failingEndpoint\":", NULL, NULL},
     {"checkedRevision", ",\"checkedRevision\":", NULL, NULL},
     {"earlierEndpoints", ",\"earlierEndpoints\":", &quark_version_v1_endpoint_calls_json_type, NULL},
+    {"stopped", ",\"stopped\":", NULL, NULL},
+    {"checkBytes", ",\"checkBytes\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_report_proxy_request_json_type = {
     &quark__version__v1__report_proxy_request__descriptor, quark_version_v1_report_proxy_request_fields, false, NULL, NULL};
@@ -1443,6 +1445,8 @@ static const struct json_field quark_version_v1_pinned_users_fields[] = {
     {"lacksReports", ",\"lacksReports\":", NULL, NULL},
     {"drain", ",\"drain\":", NULL, NULL},
     {"drainLeft", ",\"drainLeft\":", &google_protobuf_duration_json_type, NULL},
+    {"proxiesStopped", ",\"proxiesStopped\":", NULL, NULL},
+    {"checkBytes", ",\"checkBytes\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_pinned_users_json_type = {
     &quark__version__v1__pinned_users__descriptor, quark_version_v1_pinned_users_fields, false, NULL, NULL};
