@@ -74,6 +74,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct voter *vo
     calls->idle = entry->is_idle;
     calls->starting = entry->is_starting;
     calls->taken_out = entry->is_taken_out;
+    calls->failing = entry->health == HEALTH_FAILING;
     return calls;
 }
 

@@ -19137,7 +19137,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[15] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[16] =
 {
   {
     "incarnation",
@@ -19319,12 +19319,25 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "failing",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, failing),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[] = {
   2,   /* field[2] = busy_slots */
   10,   /* field[10] = connected */
   5,   /* field[5] = earlier_users */
   11,   /* field[11] = excused */
+  15,   /* field[15] = failing */
   4,   /* field[4] = idle */
   0,   /* field[0] = incarnation */
   9,   /* field[9] = pin_idle */
@@ -19340,7 +19353,7 @@ static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[]
 static const ProtobufCIntRange quark__version__v1__proxied_calls__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 15 }
+  { 0, 16 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
 {
@@ -19350,7 +19363,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
   "Quark__Version__V1__ProxiedCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedCalls),
-  15,
+  16,
   quark__version__v1__proxied_calls__field_descriptors,
   quark__version__v1__proxied_calls__field_indices_by_name,
   1,  quark__version__v1__proxied_calls__number_ranges,

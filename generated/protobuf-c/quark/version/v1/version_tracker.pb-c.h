@@ -3895,10 +3895,14 @@ struct  Quark__Version__V1__ProxiedCalls
    * The silo fails the proxy's check, and another server passes.
    */
   protobuf_c_boolean taken_out;
+  /*
+   * The silo fails the proxy's check, whether or not another server passes.
+   */
+  protobuf_c_boolean failing;
 };
 #define QUARK__VERSION__V1__PROXIED_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_calls__descriptor) \
-    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0, NULL, 0, 0, 0 }
+    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0, NULL, 0, 0, 0, 0 }
 
 
 /*

@@ -1404,6 +1404,7 @@ static const struct json_field quark_version_v1_proxied_calls_fields[] = {
     {"warming", ",\"warming\":", NULL, NULL},
     {"starting", ",\"starting\":", NULL, NULL},
     {"takenOut", ",\"takenOut\":", NULL, NULL},
+    {"failing", ",\"failing\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_calls_json_type = {
     &quark__version__v1__proxied_calls__descriptor, quark_version_v1_proxied_calls_fields, false, NULL, NULL};
