@@ -372,10 +372,16 @@ static void check_begin(struct upgrade_judge *judge, const struct change *change
     }
 }
 
-/* Rule: each phase of a drain is entered once, in order. A drain that was put back begins again when its silo registers. */
+/* Rule: each phase of a drain is entered once, in order. A drain that was put back begins again when its silo registers.
+ * One that has timed out may still become EMPTY. */
 static void check_phase(struct upgrade_judge *judge, const struct registry_drain *before,
                         const struct registry_drain *after)
 {
+    if (before->incarnation == after->incarnation && before->phase == DRAIN_PHASE_TIMED_OUT &&
+        after->phase == DRAIN_PHASE_EMPTY) {
+        return;
+    }
+
     bool goes_on = before->incarnation == after->incarnation && drain_is_open(before->phase);
     bool begins = after->phase == DRAIN_PHASE_QUEUED || after->phase == DRAIN_PHASE_ANNOUNCED;
     bool is_marked = before->phase == DRAIN_PHASE_QUEUED && after->phase == DRAIN_PHASE_QUEUED &&

@@ -82,6 +82,7 @@ ALLOWED = {
     ("server/control/rollouts/actor_type.c", "orphaned_left_us"): AGE,
     ("server/control/rollouts/actor_type.c", "look_at_shares"): AGE,
     ("server/control/drains/drain.c", "announced_us"): AGE,
+    ("server/control/drains/drain.c", "end_stuck_drain"): TOLD,
     ("server/control/drains/acks.c", "put_time"): TOLD,
     ("server/control/drains/acks.c", "read_time"): TOLD,
     ("server/control/guard/proxies.c", "encode_proxy_report"): TOLD,

@@ -3,6 +3,7 @@
  * The tracker keeps the drains that have not ended. A queued drain begins when there is room, and when the stop
  * check allows it with the callers of all trackers. Then the drain waits until callers no longer hold old answers
  * (acks.h), and until the silo is empty or its time is over. The steps that are due go into one command.
+ * A drain that has timed out still becomes EMPTY if its silo reports later that it is empty.
  *
  * Every tracker does this, and the log accepts each step once. A failed command is tried again after a second. No
  * drain begins while the store may have lost a decision. Only a forced one begins while the other trackers cannot be
@@ -466,7 +467,9 @@ static void collect_steps(struct drains *drains, bool knows_all_callers, int64_t
     drains->is_waiting = false;
 
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
-        if (open->drain.phase != DRAIN_PHASE_QUEUED) {
+        if (open->drain.phase == DRAIN_PHASE_TIMED_OUT) {
+            add_step(steps, open, DRAIN_PHASE_EMPTY); /* see end_stuck_drain */
+        } else if (open->drain.phase != DRAIN_PHASE_QUEUED) {
             running++;
             drains->is_waiting = drains->is_waiting || open->drain.phase == DRAIN_PHASE_ANNOUNCED;
             drains->next_us = earlier_of(drains->next_us, judge_running_drain(drains, open, now_us, steps));
@@ -540,11 +543,26 @@ int64_t drains_fixed_left_us(const struct drains *drains, qvt_slice silo_id)
     return left_us(drains, open);
 }
 
+/* The silo of a drain that has timed out is empty now. The drain joins the open ones until its step to EMPTY is
+ * written. A drain may time out while callers still have the silo in their caches. A later heartbeat ends it then. */
+static void end_stuck_drain(struct drains *drains, const struct registry_drain *drain)
+{
+    const int64_t age_us = longer_of(store_wall_us(drains->store) - drain->announced_at_us, drain->timeout_us);
+    const bool is_unreachable = age_us >= (int64_t)drains->acks.source.cache_ttl_ms * 1000;
+
+    if (is_unreachable && add_open(&drains->open, drain, false) == QVT_OK) {
+        drains->next_us = INT64_MIN;
+    }
+}
+
 struct drains_answer drains_on_heartbeat(struct drains *drains, const struct registry_silo *silo, bool is_empty)
 {
     struct open_drain *open = open_drains_find(&drains->open, silo->id);
     if (open == NULL || open->drain.phase == DRAIN_PHASE_QUEUED) {
         struct registry_drain last = registry_drain(replica_registry(drains->replica), silo->id);
+        if (open == NULL && is_empty && drain_is_stuck(&last, silo)) {
+            end_stuck_drain(drains, &last);
+        }
         return (struct drains_answer){last.incarnation == silo->incarnation ? last.phase : DRAIN_PHASE_UNSPECIFIED, 0};
     }
 
