@@ -321,14 +321,16 @@ class Release(LongCase):
         self.assertEqual(len(self.kubelet.find(*OLD_READY)), self.replicas)
         self.expect_all(OLD)
 
-    def test_pods_that_do_not_come_up_fail_it_and_the_next_run_goes_on(self):
+    def test_pods_that_do_not_come_up_are_taken_back_and_the_next_apply_works(self):
         self.begin()
         self.kubelet.starts_pods = False
         with self.release(NEW, 1, "--start-timeout=15s") as job:
             pass
         self.assertIn("has not come up", job.log.read_text())
         self.assertEqual(self.kubelet.count(), {OLD_READY: 2})
+        self.expect_deployed(OLD)
         self.kubelet.starts_pods = True
+        self.deploy(NEW)
         self.shell(RELEASE)
         self.expect_all(NEW)
 
@@ -345,11 +347,23 @@ class Release(LongCase):
         self.begin(LONG)
         self.write("bin/kubectl", """#!/bin/sh
             PATH=${PATH#*:}
-            [ "$1" != logs ] || kubectl set image deployment/orders orders=shop/orders:fix
+            case " $* " in *" logs "*) kubectl set image deployment/orders orders=shop/orders:fix ;; esac
             exec kubectl "$@" """).chmod(0o700)
         self.deploy(BROKEN)
         self.assertIn("stays as it is", self.shell(f"PATH=$PWD/bin:$PATH {RELEASE}", 21))
         self.expect_deployed("fix")
+
+    def test_the_undo_goes_to_the_context_with_which_the_release_began(self):
+        self.begin_until(AT_HALF, 0.5)
+        self.shell('cp "$KUBECONFIG" own-config')
+        self.kubelet.environment["KUBECONFIG"] = f"{self.folder}/own-config"
+        with self.kubelet.job(RELEASE, 21) as job:
+            self.expect_text(job, "approv")
+            self.shell("""kubectl config set-context --current --namespace=default
+                kubectl config set-context other --cluster=test --user=nobody
+                kubectl config use-context other
+                qvtctl rollout rollback orders""")
+        self.expect_deployed(OLD)
 
     def test_a_freeze_and_the_end_of_its_time_undo_nothing(self):
         self.begin()
@@ -425,7 +439,7 @@ class Release(LongCase):
         allow("get", "deployments,pods,pods/log")
         allow("list", "replicasets,pods")
         allow("get", "replicasets")
-        self.assertRegex(self.shell(release, 21), "(?s)the kubelet was asked.*cannot patch")
+        self.assertRegex(self.shell(release, 21), "(?s)the kubelet was asked.*cannot patch.*is not done")
         self.expect_deployed(BROKEN)
         allow("patch", "deployments")
         self.assertNotIn("forbidden", self.shell(release, 21))

@@ -2,6 +2,7 @@
 target_sources(qvtctl_commands PRIVATE
     checks.c
     compose.c
+    failure.c
     kubernetes.c
     losers.c
     release.c

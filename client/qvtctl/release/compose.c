@@ -10,7 +10,6 @@
 #include <xxhash.h>
 
 #include "base/minmax.h"
-#include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/release.h"
 #include "rules/rollouts/build_key.h"
 
@@ -84,7 +83,8 @@ static enum exit_code find_image(struct compose *self, const struct document_nod
     char unnamed[512];
     const char *image = document_text(service, "image"), *project = document_text(file, "name");
     if (image[0] == '\0' && project[0] == '\0') {
-        return report(EXIT_USAGE, "service %s needs `image:` beside `build:` with this version of Compose", self->name);
+        return failure_add(self->release.failure, EXIT_USAGE,
+                           "service %s needs `image:` beside `build:` with this version of Compose", self->name);
     }
 
     if (image[0] == '\0') {
@@ -185,11 +185,12 @@ static enum exit_code prepare(struct release *release)
     EXIT_TRY(tool_read(&self->compose, WORDS("--profile", "*", "config"), &file));
     const struct document_node *service = document_find(document_find(file, "services"), self->name);
     if (service == NULL || self->name[0] == '\0') {
-        return report(EXIT_NOT_FOUND, "the Compose file has no service '%s'", self->name);
+        failure_advise(release->failure, "take a name from `docker compose config --services`");
+        return failure_add(release->failure, EXIT_NOT_FOUND, "the Compose file has no service '%s'", self->name);
     }
 
     if (find_fault(service) != NULL) {
-        return report(EXIT_USAGE, "service %s %s", self->name, find_fault(service));
+        return failure_add(release->failure, EXIT_USAGE, "service %s %s", self->name, find_fault(service));
     }
 
     release_name_service(release, document_text(service, "environment QVT_SERVICE"), release->invocation->argument);
@@ -405,6 +406,7 @@ static enum exit_code run(const struct invocation *invocation)
                                              .start_stopped = start_stopped,
                                              .show_log = show_log,
                                              .stop = stop,
+                                             .stop_name = "docker stop",
                                              .finish = finish};
     return release_run(invocation, &platform);
 }

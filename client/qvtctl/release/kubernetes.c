@@ -1,16 +1,28 @@
 /* qvtctl release kubernetes: follows what `kubectl apply` has begun, and takes a rejected build back.
  *
  * The build is the pod-template-hash of the ReplicaSet that has the Deployment's revision. The Deployment starts and
- * stops all pods, and the readiness of the silos tells it when. */
+ * stops all pods, and the readiness of the silos tells it when.
+ *
+ * A release may take hours, and the user may turn kubectl to another cluster meanwhile. So each call names the context
+ * and the namespace with which the release began. */
 #include <ctype.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/release.h"
 
 #define HASH_FIELD "metadata.labels['pod-template-hash']"
 #define REVISION "metadata annotations deployment.kubernetes.io/revision"
+
+enum {
+    QUICK_CALL_MS = 30000,    /* a kubectl that hangs must not block the next try */
+    UNDO_PATIENCE_MS = 30000, /* enough for a restart of the API server; a missing right still fails soon */
+    UNDO_TRIES_MIN = 3,       /* one try that hangs uses all that time */
+    UNDO_PAUSE_S = 2
+};
 
 struct kubernetes {
     struct release release;
@@ -19,8 +31,21 @@ struct kubernetes {
     char *name;
     const char *container; /* the container that runs the silo */
     const char *revision;  /* the Deployment's revision that has the release's build */
+    const char *uid;       /* tells the Deployment from one of the same name in another cluster */
     struct tool kubectl;
 };
+
+/* Returns a copy for calls that the release repeats if they fail. Their answers live only until the next look, because
+ * a release may ask for days. */
+static struct kubernetes copy_for_try(const struct kubernetes *self, struct failure *failure)
+{
+    struct kubernetes copy = *self;
+    copy.kubectl.memory = &self->release.waiting.session->memory;
+    copy.kubectl.failure = failure;
+    copy.kubectl.timeout_ms = shorter_of(self->kubectl.timeout_ms, QUICK_CALL_MS);
+    copy.kubectl.timeout_name = "the time for one try";
+    return copy;
+}
 
 static enum exit_code get_deployment(const struct kubernetes *self, const struct document_node **out)
 {
@@ -63,16 +88,18 @@ static enum exit_code get_observed(const struct kubernetes *self, const struct d
     for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;; waiting_pause()) {
         EXIT_TRY(get_deployment(self, out));
         if (has_text(*out, "spec paused", "true")) {
-            return report(EXIT_REFUSED, "deployment %s is paused; `kubectl rollout resume` lets it go on", self->name);
+            failure_advise(self->kubectl.failure, "run `kubectl rollout resume deployment/%s`, and then `%s` again",
+                           self->name, self->release.command);
+            return failure_add(self->kubectl.failure, EXIT_REFUSED, "deployment %s is paused", self->name);
         }
 
         if (is_observed(*out)) {
             return EXIT_DONE;
         }
         if (session_now_ms() >= end_ms) {
-            return report(EXIT_REFUSED,
-                          "Kubernetes has made no pod from the template of deployment %s within --start-timeout",
-                          self->name);
+            return failure_add(self->kubectl.failure, EXIT_REFUSED,
+                               "Kubernetes has made no pod from the template of deployment %s within %s", self->name,
+                               self->kubectl.timeout_name);
         }
     }
 }
@@ -99,25 +126,53 @@ static enum exit_code find_container(struct kubernetes *self, const struct docum
             return EXIT_DONE;
         }
     }
-    return report(EXIT_REFUSED, "no container of deployment %s takes QVT_BUILD from the field " HASH_FIELD, self->name);
+    return failure_add(self->kubectl.failure, EXIT_REFUSED,
+                       "no container of deployment %s takes QVT_BUILD from the field " HASH_FIELD, self->name);
 }
 
-static enum exit_code find_build(struct kubernetes *self)
+/* Returns the build of one of the Deployment's revisions, or NULL. */
+static char *build_of_revision(const struct kubernetes *self, const struct document_node *sets, const char *revision)
 {
-    const struct document_node *deployment, *sets;
-    EXIT_TRY(get_observed(self, &deployment));
-    EXIT_TRY(find_container(self, deployment));
-    EXIT_TRY(list_replica_sets(self, &sets));
-
-    self->revision = document_text(deployment, REVISION);
     for (const struct document_node *set = document_first(sets, ""); set != NULL; set = set->next) {
-        if (has_text(set, "owner", self->name) && has_text(set, "revision", self->revision)) {
-            self->release.build = document_text(set, "build");
-            return EXIT_DONE;
+        if (has_text(set, "owner", self->name) && has_text(set, "revision", revision)) {
+            return document_text(set, "build");
         }
     }
+    return NULL;
+}
 
-    return report(EXIT_REFUSED, "deployment %s has no ReplicaSet of its revision %s", self->name, self->revision);
+static enum exit_code find_build(struct kubernetes *self, const struct document_node *deployment)
+{
+    const struct document_node *sets;
+    EXIT_TRY(list_replica_sets(self, &sets));
+
+    self->uid = document_text(deployment, "metadata uid");
+    self->revision = document_text(deployment, REVISION);
+    self->release.build = build_of_revision(self, sets, self->revision);
+    if (self->release.build == NULL) {
+        return failure_add(self->kubectl.failure, EXIT_REFUSED, "deployment %s has no ReplicaSet of its revision %s",
+                           self->name, self->revision);
+    }
+    return EXIT_DONE;
+}
+
+/* Sets up kubectl, and gets the Deployment. In a pod, kubectl may have no context, and uses the pod's account. */
+static enum exit_code open_deployment(struct kubernetes *self, const struct document_node **out)
+{
+    self->kubectl = release_tool(&self->release, "kubectl");
+    tool_add(&self->kubectl, WORDS("kubectl"));
+    if (command_or_empty(self->context)[0] == '\0') {
+        self->context = tool_read_line(&self->kubectl, WORDS("config", "current-context"));
+    }
+    tool_add_flag(&self->kubectl, "--namespace", self->namespace);
+    tool_add_flag(&self->kubectl, "--context", self->context);
+
+    EXIT_TRY(get_observed(self, out));
+    if (command_or_empty(self->namespace)[0] == '\0' && !has_text(*out, "metadata namespace", "")) {
+        self->namespace = document_text(*out, "metadata namespace");
+        tool_add_flag(&self->kubectl, "--namespace", self->namespace);
+    }
+    return EXIT_DONE;
 }
 
 static enum exit_code prepare(struct release *release)
@@ -127,23 +182,26 @@ static enum exit_code prepare(struct release *release)
     const bool has_kind = slash != NULL && strncmp(argument, "deploy", strlen("deploy")) == 0;
     self->name = has_kind ? slash + 1 : argument;
     if (!isalnum((unsigned char)self->name[0]) || strchr(self->name, '/') != NULL) {
-        return report(EXIT_USAGE, "'%s' is no name of a Deployment", UTF8_SHORT_TEXT(argument));
+        return failure_add(release->failure, EXIT_USAGE, "'%s' is no name of a Deployment", UTF8_SHORT_TEXT(argument));
     }
 
-    self->kubectl = release_tool(release, "kubectl");
-    tool_add(&self->kubectl, WORDS("kubectl"));
-    tool_add_flag(&self->kubectl, "--namespace", self->namespace);
-    tool_add_flag(&self->kubectl, "--context", self->context);
-    return find_build(self);
+    const struct document_node *deployment;
+    EXIT_TRY(open_deployment(self, &deployment));
+    EXIT_TRY(find_container(self, deployment));
+    return find_build(self, deployment);
 }
 
-/* The answer lives only until the next look, because a release may ask for days. */
 static bool is_replaced(struct release *release)
 {
-    struct kubernetes self = *(struct kubernetes *)release;
+    struct failure failure = {.reason = ""};
+    const struct kubernetes self = copy_for_try((struct kubernetes *)release, &failure);
     const struct document_node *deployment;
-    self.kubectl.memory = &release->waiting.session->memory;
-    return get_deployment(&self, &deployment) == EXIT_DONE && !has_text(deployment, REVISION, self.revision);
+
+    if (get_deployment(&self, &deployment) != EXIT_DONE) {
+        report_notice("warning: %s", failure.reason);
+        return false;
+    }
+    return !has_text(deployment, REVISION, self.revision) || !has_text(deployment, "metadata uid", self.uid);
 }
 
 static void show_log(struct release *release)
@@ -155,28 +213,106 @@ static void show_log(struct release *release)
     tool_show_log(&self->kubectl, WORDS("logs", set, "--container", self->container, "--tail", LOG_LINES), set);
 }
 
+/* ---- the undo ---- */
+
+/* Returns the ReplicaSet of the build that is current at the tracker, or NULL. */
+static const struct document_node *find_current_set(const struct kubernetes *self, const struct document_node *sets)
+{
+    for (const struct document_node *set = document_first(sets, ""); set != NULL; set = set->next) {
+        if (has_text(set, "owner", self->name) &&
+            release_find(&self->release, document_text(set, "build")).is_current) {
+            return set;
+        }
+    }
+    return NULL;
+}
+
+/* The Deployment has another revision. That is the undo if it has the current build, because an earlier try may have
+ * lost only its answer. */
+static enum exit_code judge_new_revision(const struct kubernetes *self, const struct document_node *deployment)
+{
+    const struct document_node *sets;
+    EXIT_TRY(list_replica_sets(self, &sets));
+
+    const char *build = build_of_revision(self, sets, document_text(deployment, REVISION));
+    if (build != NULL && release_find(&self->release, build).is_current) {
+        return EXIT_DONE;
+    }
+    failure_advise(self->kubectl.failure, "follow that change with `%s`", self->release.command);
+    return failure_add(self->kubectl.failure, EXIT_REPLACED,
+                       "somebody has changed deployment %s again, so it stays as it is", self->name);
+}
+
 /* A plain undo could deploy another rejected build, so this names the revision. */
-static enum exit_code undo_rollout(struct kubernetes *self)
+static enum exit_code go_back_to(const struct kubernetes *self, const struct document_node *set)
+{
+    const struct document_node *deployment;
+    const char *revision = document_text(set, "revision");
+    failure_advise(
+        self->kubectl.failure,
+        "run `%s` again, or `kubectl rollout undo deployment %s --to-revision %s --context=%s --namespace=%s`",
+        self->release.command, self->name, revision, command_or_empty(self->context),
+        command_or_empty(self->namespace));
+
+    release_print(&self->release, "going back to build %s", document_text(set, "build"));
+    EXIT_TRY(tool_run(&self->kubectl, WORDS("rollout", "undo", "deployment", self->name, "--to-revision", revision)));
+
+    EXIT_TRY(get_observed(self, &deployment));
+    if (has_text(deployment, REVISION, self->revision)) {
+        return failure_add(self->kubectl.failure, EXIT_REFUSED, "kubectl has not changed the Deployment");
+    }
+    return EXIT_DONE;
+}
+
+/* EXIT_REFUSED: another try may succeed. */
+static enum exit_code try_undo(const struct kubernetes *self)
 {
     const struct document_node *deployment, *sets;
     EXIT_TRY(list_replica_sets(self, &sets));
     EXIT_TRY(get_observed(self, &deployment));
+    if (!has_text(deployment, "metadata uid", self->uid)) {
+        return failure_add(self->kubectl.failure, EXIT_REPLACED,
+                           "kubectl now shows another Deployment of that name, which stays as it is");
+    }
     if (!has_text(deployment, REVISION, self->revision)) {
-        return report(EXIT_REPLACED, "somebody has changed deployment %s again, so it stays as it is", self->name);
+        return judge_new_revision(self, deployment);
     }
 
-    for (const struct document_node *set = document_first(sets, ""); set != NULL; set = set->next) {
-        if (has_text(set, "owner", self->name) &&
-            release_find(&self->release, document_text(set, "build")).is_current) {
-            release_print(&self->release, "going back to build %s", document_text(set, "build"));
-            return tool_run(&self->kubectl, WORDS("rollout", "undo", "deployment", self->name, "--to-revision",
-                                                  document_text(set, "revision")));
-        }
+    const struct document_node *set = find_current_set(self, sets);
+    if (set == NULL) {
+        failure_advise(self->kubectl.failure, "deploy that build or a fix with `kubectl apply`, and run `%s` again",
+                       self->release.command);
+        return failure_add(self->kubectl.failure, EXIT_NOT_FOUND,
+                           "deployment %s has no revision with the current build", self->name);
     }
-
-    return report(EXIT_REFUSED, "deployment %s has no revision with the current build; apply that build, or a fix",
-                  self->name);
+    return go_back_to(self, set);
 }
+
+static enum exit_code undo_rollout(const struct kubernetes *self)
+{
+    const struct release *release = &self->release;
+    const int64_t end_ms = session_now_ms() + command_milliseconds(release->start_timeout, UNDO_PATIENCE_MS);
+
+    for (unsigned tries = 1;; tries++) {
+        struct failure failure = {.reason = ""};
+        const struct kubernetes copy = copy_for_try(self, &failure);
+        const enum exit_code code = try_undo(&copy);
+        if (code == EXIT_DONE) {
+            return EXIT_DONE;
+        }
+
+        if (code != EXIT_REFUSED || (tries >= UNDO_TRIES_MIN && session_now_ms() >= end_ms)) {
+            failure_advise(release->failure, "%s", failure.advice);
+            return failure_add(release->failure, code, "the undo of deployment %s is not done: %s", self->name,
+                               failure.reason);
+        }
+
+        report_notice("warning: qvtctl tries the undo again, because %s", failure.reason);
+        (void)sleep(UNDO_PAUSE_S);
+    }
+}
+
+/* ---- the end of the release ---- */
 
 /* `kubectl rollout status` would fail after a rollout that took longer than progressDeadlineSeconds. */
 static enum exit_code wait_for_pods(const struct kubernetes *self)
@@ -191,13 +327,17 @@ static enum exit_code wait_for_pods(const struct kubernetes *self)
             revision = document_text(deployment, REVISION);
         }
         if (!has_text(deployment, REVISION, revision)) {
-            return report(EXIT_REPLACED, "a later release has changed deployment %s", self->name);
+            return failure_add(self->kubectl.failure, EXIT_REPLACED, "a later release has changed deployment %s",
+                               self->name);
         }
         if (is_complete(deployment)) {
             return EXIT_DONE;
         }
     }
-    return report(EXIT_REFUSED, "not all pods of deployment %s have become ready within --start-timeout", self->name);
+
+    failure_advise(self->kubectl.failure, "find the cause with `kubectl describe deployment %s`", self->name);
+    return failure_add(self->kubectl.failure, EXIT_REFUSED,
+                       "not all pods of deployment %s have become ready within --start-timeout", self->name);
 }
 
 static enum exit_code finish(struct release *release, bool has_won)

@@ -3,18 +3,26 @@
 
 #include <string.h>
 
+#include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 #define PHASE(name) QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_##name
 
-enum { SHARE_PATIENCE_MS = 20000 };
+enum {
+    SHARE_PATIENCE_MS = 20000, /* a build may keep its share for so long, while a silo of the current one restarts */
+    STUCK_PATIENCE_MS = 4000,  /* the tracker needs some seconds to learn that the last request of a silo has ended */
+    SILENCE_MS = 5000, /* a killed silo stays registered, but a running one sends a heartbeat within this time */
+    STOP_PATIENCE_MS = SILENCE_MS + 1000 /* --stop may only send a signal, and the program needs time to end */
+};
 
 struct loser {
     const char *name;
     bool drains;
     bool has_printed_wait;
+    const silo_message *stuck_silo; /* its drain has timed out; NULL: none. Valid until the next look */
+    bool is_stopped;
     bool is_done;
 };
 
@@ -89,6 +97,19 @@ static enum exit_code begin_drain(struct release *release, const silo_message *s
     return release_write(release, &DRAIN, &request->base);
 }
 
+/* A drain that has timed out becomes EMPTY when its silo is. That may take hours, so it is left to a later run. */
+static enum exit_code keep_stuck_loser(struct release *release, const struct loser *loser)
+{
+    const silo_message *silo = loser->stuck_silo;
+    failure_advise(release->failure,
+                   "when `qvtctl drain status %s` shows EMPTY, run `%s` again, or stop the silo yourself",
+                   UTF8_WORD(qvt_slice_text(silo->silo_id)), release->command);
+    return failure_add(release->failure, EXIT_REFUSED,
+                       "build %s keeps running, because the drain of %s has not ended within --drain-time: the silo "
+                       "still has slots, actors or open requests, or its --on-drain has not passed",
+                       loser->name, silo->silo_id);
+}
+
 /* Clears *is_empty unless the silo has drained. */
 static enum exit_code drain_silo(struct release *release, struct loser *loser, const silo_message *silo, bool *is_empty)
 {
@@ -96,15 +117,15 @@ static enum exit_code drain_silo(struct release *release, struct loser *loser, c
     const Quark__Version__V1__DrainPhase phase = drain != NULL ? drain->phase : PHASE(UNSPECIFIED);
     *is_empty &= is_draining(silo) && phase == PHASE(EMPTY);
 
+    if (session_is_unreachable(release->waiting.session->error.status)) {
+        return release_handle_failed_call(release);
+    }
     if (is_draining(silo) && phase == PHASE(TIMED_OUT)) {
-        return report(EXIT_REFUSED,
-                      "build %s keeps running, because the drain of %s has not ended within --drain-time; "
-                      "stop the silo yourself, or cancel its drain and try again",
-                      loser->name, silo->silo_id);
+        loser->stuck_silo = silo;
     }
     if (!is_draining(silo) && phase == PHASE(CANCELLED) && loser->drains) {
-        return report(EXIT_REFUSED, "build %s keeps running, because the drain of %s was cancelled", loser->name,
-                      silo->silo_id);
+        return failure_add(release->failure, EXIT_REFUSED,
+                           "build %s keeps running, because the drain of %s was cancelled", loser->name, silo->silo_id);
     }
 
     if (drain != NULL && drain->waits_for[0] != '\0' && !loser->has_printed_wait) {
@@ -142,6 +163,7 @@ static enum exit_code drain_and_stop(struct release *release, struct loser *lose
 
     if (is_empty) {
         EXIT_TRY(release->platform->stop(release, loser->name));
+        loser->is_stopped = true;
     }
     release->patient_since_ms = session_now_ms();
     return EXIT_DONE;
@@ -192,6 +214,7 @@ static enum exit_code advance_loser(struct release *release, struct loser *loser
 {
     const struct build_state build = release_find(release, loser->name);
     const char *need = find_need(release, &build);
+    loser->stuck_silo = NULL;
     if (need == NULL && !is_standby(release, &build)) {
         return drain_and_stop(release, loser, &build);
     }
@@ -205,7 +228,7 @@ static enum exit_code advance_loser(struct release *release, struct loser *loser
         release_print(release, "build %s stays as a standby", loser->name);
         loser->is_done = true;
     } else if (session_now_ms() - release->patient_since_ms >= SHARE_PATIENCE_MS) {
-        return report(EXIT_REFUSED, "build %s keeps running, because %s", loser->name, need);
+        return failure_add(release->failure, EXIT_REFUSED, "build %s keeps running, because %s", loser->name, need);
     }
     return EXIT_DONE;
 }
@@ -220,13 +243,18 @@ static enum exit_code check_winner(struct release *release)
 
     const struct build_state build = release_find(release, build_name(current));
     (void)losers_cancel_drains(release, &build);
-    return report(release->seen.is_rejected ? EXIT_ROLLED_BACK : EXIT_REPLACED,
-                  "build %s is current now, in place of %s", build_name(current), release->build);
+    if (release->seen.is_rejected) {
+        return release_fail_by_rollout(release, EXIT_ROLLED_BACK);
+    }
+    return failure_add(release->failure, EXIT_REPLACED, "build %s is current now, in place of %s", build_name(current),
+                       release->build);
 }
 
 enum exit_code losers_stop(struct release *release, struct losers *losers)
 {
     const bool has_won = release->seen.is_current;
+    enum exit_code result = EXIT_DONE;
+    int64_t busy_ms = session_now_ms(); /* when the release last worked on a loser that was not stuck */
     release->patient_since_ms = session_now_ms();
 
     for (size_t i = 0, left = losers->count; left > 0; i = (i + 1) % losers->count) {
@@ -240,16 +268,73 @@ enum exit_code losers_stop(struct release *release, struct losers *losers)
             EXIT_TRY(check_winner(release));
         }
         if (waiting_is_over(&release->waiting)) {
-            return report(EXIT_TIME_OVER, "the time is over, and build %s still runs; run this command again",
-                          loser->name);
+            return failure_add(release->failure, EXIT_TIME_OVER, "the time is over, and build %s still runs",
+                               loser->name);
         }
 
-        EXIT_TRY(advance_loser(release, loser, has_won));
+        enum exit_code code = advance_loser(release, loser, has_won);
+        if (loser->stuck_silo == NULL) {
+            busy_ms = session_now_ms();
+        } else if (code == EXIT_DONE && session_now_ms() - busy_ms >= STUCK_PATIENCE_MS) {
+            code = keep_stuck_loser(release, loser);
+        }
+
+        if (code == EXIT_REFUSED) {
+            loser->is_done = true;
+            result = code;
+        } else if (code != EXIT_DONE) {
+            return code;
+        }
+
         if (loser->is_done) {
             left--;
         } else {
             waiting_pause();
         }
     }
-    return EXIT_DONE;
+    return result;
+}
+
+/* ---- whether a stop has worked ---- */
+
+/* Returns a silo of the build that still sends heartbeats, or NULL. */
+static const silo_message *find_survivor(const struct release *release, const char *name)
+{
+    const struct build_state build = release_find(release, name);
+    for (size_t i = 0; i < build.silo_count; i++) {
+        const silo_message *silo = build.silos[i];
+        const int64_t silent_ms = (int64_t)command_milliseconds(silo->lease_ttl, 0) - silo->lease_remaining_ms;
+        if (!silo->suspect && silent_ms < SILENCE_MS) {
+            return silo;
+        }
+    }
+    return NULL;
+}
+
+/* The release has done its work, so it does not wait for a tracker here. */
+static void warn_of_survivor(struct release *release, const char *name, int64_t end_ms)
+{
+    for (; release_look_once(release) == QVT_OK; waiting_pause()) {
+        const silo_message *silo = find_survivor(release, name);
+        if (silo == NULL) {
+            return;
+        }
+
+        if (session_now_ms() >= end_ms) {
+            report_notice("warning: %s has not stopped build %s: its silo %s still runs after %d s",
+                          release->platform->stop_name, name, silo->silo_id, STOP_PATIENCE_MS / 1000);
+            return;
+        }
+    }
+    report_notice("warning: the tracker does not answer, so qvtctl cannot tell whether build %s has stopped", name);
+}
+
+void losers_warn_of_survivors(struct release *release, const struct losers *losers)
+{
+    const int64_t end_ms = session_now_ms() + STOP_PATIENCE_MS;
+    for (size_t i = 0; i < losers->count; i++) {
+        if (losers->items[i].is_stopped) {
+            warn_of_survivor(release, losers->items[i].name, end_ms);
+        }
+    }
 }

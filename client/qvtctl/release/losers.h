@@ -15,8 +15,11 @@ void losers_add(struct losers *losers, const struct release *release, const char
 struct losers losers_find_running(const struct release *release);
 
 /* Stops each build when it has no share and has drained. Returns EXIT_ROLLED_BACK or EXIT_REPLACED if the release's own
- * build stops being current meanwhile. Reports each failure. */
+ * build stops being current meanwhile. A build that must keep running fails the release, but the others still stop. */
 enum exit_code losers_stop(struct release *release, struct losers *losers);
+
+/* Waits some seconds for the silos of the stopped builds to end, and warns of those that go on. */
+void losers_warn_of_survivors(struct release *release, const struct losers *losers);
 
 /* Lets a build serve again if all its silos drain. If only some drain, an operator wants that, so the drains stay. */
 enum exit_code losers_cancel_drains(struct release *release, const struct build_state *build);

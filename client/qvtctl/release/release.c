@@ -35,7 +35,11 @@ void release_name_service(struct release *release, char *variable, char *name)
 
 struct tool release_tool(const struct release *release, const char *name)
 {
-    return (struct tool){.memory = release->memory, .name = name, .timeout_ms = start_timeout_ms(release)};
+    return (struct tool){.memory = release->memory,
+                         .failure = release->failure,
+                         .name = name,
+                         .timeout_ms = start_timeout_ms(release),
+                         .timeout_name = "--start-timeout"};
 }
 
 void release_print(const struct release *release, const char *format, ...)
@@ -80,22 +84,40 @@ static qvt_status list_silos(struct release *release)
 }
 
 /* The list of a large cluster is costly, so a release does without it while its rollout is open. */
-static qvt_status look_once(struct release *release)
+qvt_status release_look_once(struct release *release)
 {
     const bool is_first = !release->waiting.has_looked;
     release->silo_count = 0;
     QVT_TRY(waiting_look(&release->waiting, &release->seen));
 
-    if (!is_first && release_find(release, release->build).is_target) {
+    const struct build_state own = release_find(release, release->build);
+    release->has_had_silo |= own.record != NULL;
+    if (!is_first && own.is_target) {
         return QVT_OK;
     }
     return list_silos(release);
 }
 
+enum exit_code release_handle_failed_call(struct release *release)
+{
+    const qvt_error *error = &release->waiting.session->error;
+    const enum exit_code code = waiting_handle_failure(&release->waiting);
+    if (code == EXIT_DONE) {
+        return EXIT_DONE;
+    }
+
+    if (session_is_unreachable(error->status)) {
+        failure_advise(release->failure, "when `qvtctl status` gets an answer, run `%s` again", release->command);
+        return failure_add(release->failure, code, "no tracker has answered in time: %s", error->message);
+    }
+    return failure_add(release->failure, code, "the tracker has refused a call with %s: %s",
+                       qvt_status_name(error->status), error->message);
+}
+
 enum exit_code release_look(struct release *release)
 {
-    while (look_once(release) != QVT_OK) {
-        EXIT_TRY(waiting_handle_failure(&release->waiting));
+    while (release_look_once(release) != QVT_OK) {
+        EXIT_TRY(release_handle_failed_call(release));
         waiting_pause();
         release->patient_since_ms = session_now_ms();
     }
@@ -111,7 +133,7 @@ enum exit_code release_write(struct release *release, const struct rpc *rpc, Pro
     if (ask_tracker(session, rpc, request) != NULL || silo_is_gone(&session->error)) {
         return EXIT_DONE;
     }
-    return waiting_handle_failure(&release->waiting);
+    return release_handle_failed_call(release);
 }
 
 /* The tracker answers with the types in the order of their names. */
@@ -173,6 +195,7 @@ static enum exit_code skip_steps(struct release *release)
 
     if (code == EXIT_REFUSED && release->platform->stop == NULL) {
         report_notice("warning: the build will become current only when the later one is gone");
+        *release->failure = (struct failure){.reason = ""};
         return EXIT_DONE;
     }
     return code;
@@ -187,12 +210,12 @@ static enum exit_code start_rollout(struct release *release)
     return release_write(release, &command_rollout_start.rpc, request);
 }
 
-static enum exit_code report_later_rollout(const struct release *release)
+static enum exit_code yield_to_later_rollout(const struct release *release)
 {
-    return report(EXIT_REPLACED,
-                  "the rollout of a later build is open, so this release stops nothing; to go back to build %s, run "
-                  "`qvtctl rollout rollback %s` first",
-                  release->build, UTF8_WORD(qvt_slice_text(release->service)));
+    failure_advise(release->failure, "to go back to build %s, run `qvtctl rollout rollback %s` first", release->build,
+                   UTF8_WORD(qvt_slice_text(release->service)));
+    return failure_add(release->failure, EXIT_REPLACED,
+                       "the rollout of a later build is open, so this release stops nothing");
 }
 
 /* The tracker starts no rollout by itself for a proven build, or for silos that are left from an earlier try. */
@@ -222,9 +245,84 @@ static enum exit_code ask_for_rollout(struct release *release, const struct buil
         return EXIT_DONE;
     }
     if (service->rollout != 0) {
-        return report_later_rollout(release);
+        return yield_to_later_rollout(release);
     }
     return start_rollout(release);
+}
+
+/* ---- a build that does not come up ---- */
+
+static bool has_sound_silo(const struct build_state *build)
+{
+    for (size_t i = 0; i < build->silo_count; i++) {
+        if (build->silos[i]->status == STATUS(ACTIVE) && !build->silos[i]->suspect) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether some build has a share, and a silo that the proxies use. */
+static bool is_service_served(struct release *release)
+{
+    const service_message *service = release->seen.service;
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        const struct build_state build = release_find(release, build_name(service->builds[i]));
+        if (build.slots > 0 && build.eligible > 0 && has_sound_silo(&build) &&
+            release_read_checks(release, &build) == QVT_OK && release->checks == BUILD_PASSES) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Says why the release's own build must keep running. NULL: it may stop without a drain. This takes a new look, because
+ * a silo may have come while the log was printed. */
+static const char *why_keep_own_build(struct release *release)
+{
+    if (release_look_once(release) != QVT_OK) {
+        return "no tracker answers";
+    }
+    if (release->has_had_silo) {
+        return "the build has had a silo";
+    }
+    if (release->seen.service != NULL && release->seen.service->settling) {
+        return "the tracker has lost its data, and may not know all silos yet";
+    }
+    if (!is_service_served(release)) {
+        return "no other build serves";
+    }
+    return NULL;
+}
+
+static enum exit_code stop_without_drain(struct release *release)
+{
+    if (release->platform->stop == NULL) {
+        return release->platform->finish(release, false);
+    }
+
+    release_print(release, "stopping build %s", release->build);
+    return release->platform->stop(release, release->build);
+}
+
+/* Stops the release's own build at --start-timeout, if that is safe. Otherwise its supervisor may start it after a
+ * later release, and the tracker would take it for the newest build. Always returns EXIT_REFUSED. */
+static enum exit_code abandon_build(struct release *release)
+{
+    const char *why_keep = why_keep_own_build(release);
+    if (why_keep != NULL) {
+        failure_advise(release->failure, "fix the cause and run `%s` again, or stop the build yourself",
+                       release->command);
+        return failure_add(release->failure, EXIT_REFUSED, "nothing was stopped, because %s", why_keep);
+    }
+
+    if (stop_without_drain(release) != EXIT_DONE) {
+        return EXIT_REFUSED;
+    }
+
+    const char *repair = release->platform->start != NULL ? "fix the cause" : "apply a fix";
+    failure_advise(release->failure, "%s, and run `%s` again", repair, release->command);
+    return failure_add(release->failure, EXIT_REFUSED, "the build never had a silo, so it was stopped");
 }
 
 /* ---- following the rollout ---- */
@@ -249,7 +347,7 @@ static enum exit_code look_with_checks(struct release *release)
             return EXIT_DONE;
         }
 
-        EXIT_TRY(waiting_handle_failure(&release->waiting));
+        EXIT_TRY(release_handle_failed_call(release));
         waiting_pause();
     }
 }
@@ -299,17 +397,30 @@ static int64_t patience_ms(const struct release *release)
 static enum exit_code give_up(struct release *release, const char *lack)
 {
     const bool is_over = waiting_is_over(&release->waiting);
+    const enum exit_code code =
+        failure_add(release->failure, is_over ? EXIT_TIME_OVER : EXIT_REFUSED,
+                    "build %s of %s has not come up within %s: the tracker waits for %s", release->build,
+                    release->service, is_over ? "--for" : "--start-timeout", lack);
+
     release->platform->show_log(release);
-    return report(is_over ? EXIT_TIME_OVER : EXIT_REFUSED,
-                  "build %s of %s has not come up within %s, and nothing was stopped; the tracker waits for %s",
-                  release->build, release->service, is_over ? "--for" : "--start-timeout", lack);
+    if (is_over) {
+        return failure_add(release->failure, code, "nothing was stopped");
+    }
+    return abandon_build(release);
+}
+
+enum exit_code release_fail_by_rollout(struct release *release, enum exit_code code)
+{
+    char reason[WAITING_TEXT_MAX];
+    waiting_describe_failure(&release->waiting, &release->seen, reason);
+    return failure_add(release->failure, code, "%s", reason);
 }
 
 static enum exit_code ask_platform(struct release *release, const struct build_state *own)
 {
     const struct platform *platform = release->platform;
     if (platform->is_replaced != NULL && platform->is_replaced(release)) {
-        return report(EXIT_REPLACED, "a later release has replaced build %s", release->build);
+        return failure_add(release->failure, EXIT_REPLACED, "a later release has replaced build %s", release->build);
     }
     if (platform->start_stopped != NULL && own->is_current) {
         return platform->start_stopped(release);
@@ -366,8 +477,11 @@ static enum exit_code follow_rollout(struct release *release)
         const bool is_over = waiting_is_over(&release->waiting);
 
         if (result != EXIT_TIME_OVER || (is_over && lack == NULL)) {
-            (void)waiting_show_result(&release->waiting, &release->seen);
-            return result;
+            waiting_show_rollout(&release->waiting, &release->seen);
+            if (result == EXIT_DONE) {
+                return EXIT_DONE;
+            }
+            return release_fail_by_rollout(release, result);
         }
 
         if (looks % ASK_PLATFORM_EVERY == 0) {
@@ -392,13 +506,16 @@ static enum exit_code follow_rollout(struct release *release)
 static enum exit_code finish(struct release *release, struct losers *losers, bool has_won)
 {
     const struct platform *platform = release->platform;
+    enum exit_code code = EXIT_DONE;
     if (platform->stop != NULL) {
-        EXIT_TRY(losers_stop(release, losers));
+        code = losers_stop(release, losers);
     }
-    if (platform->finish != NULL) {
-        return platform->finish(release, has_won);
+    if (code == EXIT_DONE && platform->finish != NULL) {
+        code = platform->finish(release, has_won);
     }
-    return EXIT_DONE;
+
+    losers_warn_of_survivors(release, losers);
+    return code;
 }
 
 /* Returns EXIT_ROLLED_BACK even if the build cannot be stopped. */
@@ -406,8 +523,18 @@ static enum exit_code remove_own_build(struct release *release)
 {
     struct losers own = {.count = 0};
     losers_add(&own, release, release->build);
+
+    /* The drain may take minutes, so the user gets the reason now too. */
+    report_notice("%s", release->failure->reason);
     release->platform->show_log(release);
-    (void)finish(release, &own, false);
+
+    if (finish(release, &own, false) == EXIT_DONE) {
+        failure_advise(
+            release->failure,
+            "release a fix with `qvtctl %s`, or give this build another try with `qvtctl rollout start %s %s`",
+            release->invocation->command->words, UTF8_WORD(qvt_slice_text(release->service)),
+            UTF8_WORD(qvt_slice_text(release->build)));
+    }
     return EXIT_ROLLED_BACK;
 }
 
@@ -416,10 +543,17 @@ static enum exit_code start(struct release *release)
     if (release->platform->start == NULL || release->seen.is_rejected) {
         return EXIT_DONE;
     }
-    EXIT_TRY(release->platform->start(release));
+
+    const int64_t late_ms = session_now_ms() + start_timeout_ms(release);
+    const enum exit_code code = release->platform->start(release);
+    if (code != EXIT_DONE && session_now_ms() >= late_ms) {
+        release->platform->show_log(release);
+        return abandon_build(release);
+    }
+    EXIT_TRY(code);
 
     if (release->seen.is_current && release->seen.service != NULL && release->seen.service->rollout != 0) {
-        return report_later_rollout(release);
+        return yield_to_later_rollout(release);
     }
     return EXIT_DONE;
 }
@@ -452,9 +586,10 @@ static enum exit_code finish_winner(struct release *release, struct losers *othe
     const bool has_served = has_served_requests(&release->seen);
     EXIT_TRY(finish(release, others, true));
 
-    if (!has_served) {
-        release_print(release, "build %s has served no request that the guard could judge", release->build);
-    }
+    release_print(release, "build %s %s; `qvtctl services %s` shows what runs now", release->build,
+                  has_served ? "has passed, and is current"
+                             : "has served no request that the guard could judge, but is current",
+                  UTF8_WORD(qvt_slice_text(release->service)));
     return EXIT_DONE;
 }
 
@@ -465,7 +600,7 @@ static enum exit_code run(struct session *session, const struct invocation *invo
         (void *)request_new_message(release->memory, command_rollout_wait.rpc.request);
     request->actor_type = release->service;
     request->version = release->build;
-    waiting_init(&release->waiting, session, request, release->time);
+    waiting_init(&release->waiting, session, release->memory, request, release->time);
 
     EXIT_TRY(release_look(release));
     /* A build that starts after this moment belongs to a later release. */
@@ -488,25 +623,73 @@ static enum exit_code run(struct session *session, const struct invocation *invo
     return result;
 }
 
-enum exit_code release_run(const struct invocation *invocation, const struct platform *platform)
+static enum exit_code prepare_and_run(struct release *release)
 {
-    struct release *release = invocation->options;
     qvt_error error;
-    release->platform = platform;
-    release->invocation = invocation;
-    release->memory = invocation->memory;
-
-    EXIT_TRY(platform->prepare(release));
+    EXIT_TRY(release->platform->prepare(release));
     if (validate_service(qvt_slice_text(release->service), "SERVICE", &error) != QVT_OK ||
         validate_build_id(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {
-        (void)report_error(&error);
-        return EXIT_USAGE;
+        return failure_add(release->failure, EXIT_USAGE, "%s (field %s)", error.message, error.field);
     }
 
     /* main.c has already warned if the argument is an odd name. */
-    if (release->service != invocation->argument) {
+    if (release->service != release->invocation->argument) {
         report_odd_service(release->service);
     }
 
-    return session_run(invocation, run);
+    struct session session;
+    enum exit_code code = session_open(&session, release->invocation->settings);
+    if (code != EXIT_DONE) {
+        return failure_add(release->failure, code, "the endpoints, the token or the files for TLS cannot be used");
+    }
+
+    code = run(&session, release->invocation);
+    session_close(&session);
+    return code;
+}
+
+/* Advises the user after the results that another run of the release would not change. */
+static void advise_by_code(struct release *release, enum exit_code code)
+{
+    const char *service = UTF8_WORD(qvt_slice_text(command_or_empty(release->service)));
+    if (code == EXIT_USAGE) {
+        failure_advise(release->failure, "see `qvtctl %s --help`", release->invocation->command->words);
+    } else if (code == EXIT_REPLACED) {
+        failure_advise(release->failure, "follow the other build with `qvtctl rollout status %s`", service);
+    } else if (code == EXIT_FROZEN) {
+        failure_advise(release->failure,
+                       "run `qvtctl rollout resume %s` or `qvtctl rollout rollback %s`, and then `%s` again", service,
+                       service, release->command);
+    }
+}
+
+static void describe_command(const struct invocation *invocation, char out[RELEASE_COMMAND_MAX])
+{
+    (void)utf8_format(out, RELEASE_COMMAND_MAX, "qvtctl %s", invocation->command->words);
+    for (size_t i = 0; i < invocation->argument_count; i++) {
+        (void)utf8_append(out, RELEASE_COMMAND_MAX, " %s", UTF8_WORD(qvt_slice_text(invocation->arguments[i])));
+    }
+    (void)utf8_append(out, RELEASE_COMMAND_MAX, " ...");
+}
+
+enum exit_code release_run(const struct invocation *invocation, const struct platform *platform)
+{
+    struct release *release = invocation->options;
+    release->platform = platform;
+    release->invocation = invocation;
+    release->memory = invocation->memory;
+    release->failure = command_alloc(release->memory, sizeof *release->failure);
+    describe_command(invocation, release->command);
+    failure_report_signals(release->command);
+
+    const enum exit_code code = prepare_and_run(release);
+    if (code == EXIT_DONE) {
+        return EXIT_DONE;
+    }
+
+    if (release->failure->advice[0] == '\0') {
+        advise_by_code(release, code);
+    }
+    failure_report(release->failure, release->command);
+    return code;
 }

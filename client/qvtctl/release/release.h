@@ -10,9 +10,11 @@
 
 typedef Quark__Version__V1__SiloInfo silo_message;
 
+enum { RELEASE_COMMAND_MAX = 512 };
+
 struct release;
 
-/* A platform starts and stops the silos. Each function reports its own failure. Only `prepare` and `show_log` are
+/* A platform starts and stops the silos. A function that fails adds its reason to the release's failure. Only `prepare` and `show_log` are
  * required. */
 struct platform {
     /* Checks the input, and sets the release's service and build. */
@@ -27,7 +29,8 @@ struct platform {
     void (*show_log)(struct release *release);
     /* Stops a build that has drained. NULL: the platform replaces builds by itself. */
     enum exit_code (*stop)(struct release *release, const char *build);
-    /* Does the rest, after the build has become current or was rolled back. */
+    const char *stop_name; /* what warnings call `stop` */
+    /* Does the rest, after the build has become current, was rolled back, or was given up. */
     enum exit_code (*finish)(struct release *release, bool has_won);
 };
 
@@ -50,8 +53,11 @@ struct release {
     Google__Protobuf__Duration *drain_time;
     protobuf_c_boolean keep;
 
+    struct failure *failure;
+    char command[RELEASE_COMMAND_MAX]; /* for advice; "..." stands for the flags, which may have secrets */
     struct waiting waiting;
     enum build_checks checks; /* for the release's own build */
+    bool has_had_silo;        /* a look has shown the release's own build */
     bool has_printed_lack;
     uint64_t timed_rollout;   /* the number of the rollout that has got --drain-time, or 0 */
     bool has_skipped;         /* the tracker has answered the request to skip the steps */
@@ -92,6 +98,15 @@ struct tool release_tool(const struct release *release, const char *name);
 
 /* Prints a line of progress. */
 void release_print(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
+
+/* Asks once for the rollout, the service and its silos. */
+QVT_MUST_CHECK qvt_status release_look_once(struct release *release);
+
+/* Handles the failure of the session's last call. EXIT_DONE: the caller tries again. */
+enum exit_code release_handle_failed_call(struct release *release);
+
+/* Adds to the failure why the last look shows the build as not current, and returns the code. */
+enum exit_code release_fail_by_rollout(struct release *release, enum exit_code code);
 
 /* Asks for the rollout, the service and its silos, until a tracker answers or the time is over. */
 enum exit_code release_look(struct release *release);

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/release.h"
 #include "rules/rollouts/build_key.h"
 
@@ -30,8 +29,8 @@ static enum exit_code prepare(struct release *release)
     const struct invocation *invocation = release->invocation;
     if (invocation->argument_count != 2 || invocation->arguments[1][0] == '\0' ||
         command_or_empty(shell->start)[0] == '\0' || command_or_empty(shell->stop)[0] == '\0') {
-        return report(
-            EXIT_USAGE,
+        return failure_add(
+            release->failure, EXIT_USAGE,
             "release: give `compose SERVICE`, `kubernetes DEPLOYMENT`, or `SERVICE BUILD` with --start and --stop");
     }
 
@@ -72,7 +71,8 @@ static enum exit_code stop(struct release *release, const char *build)
 
 static enum exit_code run(const struct invocation *invocation)
 {
-    static const struct platform platform = {.prepare = prepare, .start = start, .show_log = show_log, .stop = stop};
+    static const struct platform platform = {
+        .prepare = prepare, .start = start, .show_log = show_log, .stop = stop, .stop_name = "--stop"};
     return release_run(invocation, &platform);
 }
 

@@ -3,6 +3,7 @@
 #define _GNU_SOURCE /* memfd_create */
 #include "client/qvtctl/release/tool.h"
 
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,19 +81,21 @@ static int execute(struct tool tool, const char *const *words, FILE *out, FILE *
     return TOO_LATE;
 }
 
-static enum exit_code report_end(const struct tool *tool, int code)
+static enum exit_code judge_end(const struct tool *tool, int code)
 {
     switch (code) {
     case 0: return EXIT_DONE;
-    case TOO_LATE: return report(EXIT_REFUSED, "%s has not ended within --start-timeout", tool->name);
-    case CANNOT_RUN: return report(EXIT_REFUSED, "%s cannot run; is the program in $PATH?", tool->name);
-    default: return report(EXIT_REFUSED, "%s has failed with the exit code %d", tool->name, code);
+    case TOO_LATE:
+        return failure_add(tool->failure, EXIT_REFUSED, "%s has not ended within %s", tool->name, tool->timeout_name);
+    case CANNOT_RUN:
+        return failure_add(tool->failure, EXIT_REFUSED, "%s cannot run; is the program in $PATH?", tool->name);
+    default: return failure_add(tool->failure, EXIT_REFUSED, "%s has failed with the exit code %d", tool->name, code);
     }
 }
 
 enum exit_code tool_run(const struct tool *tool, const char *const *words)
 {
-    return report_end(tool, execute(*tool, words, stderr, stderr));
+    return judge_end(tool, execute(*tool, words, stderr, stderr));
 }
 
 /* The file is in memory, because the output may have secrets. */
@@ -110,17 +113,35 @@ enum exit_code tool_read(const struct tool *tool, const char *const *words, cons
     struct document_node *documents = NULL;
     struct document_error error;
     FILE *file = new_file();
-    enum exit_code code = report_end(tool, execute(*tool, words, file, stderr));
+    enum exit_code code = judge_end(tool, execute(*tool, words, file, stderr));
 
     (void)fseek(file, 0, SEEK_SET);
     if (code == EXIT_DONE && !document_read(file, tool->memory, &documents, &error)) {
-        code =
-            report(EXIT_REFUSED, "cannot read the output of %s: line %zu: %s", tool->name, error.line, error.message);
+        code = failure_add(tool->failure, EXIT_REFUSED, "cannot read the output of %s: line %zu: %s", tool->name,
+                           error.line, error.message);
     }
 
     (void)fclose(file);
     *out = document_first(documents, "");
     return code;
+}
+
+char *tool_read_line(const struct tool *tool, const char *const *words)
+{
+    char *line = command_alloc(tool->memory, LINE_MAX);
+    FILE *out = new_file(), *errors = new_file();
+    const int code = execute(*tool, words, out, errors);
+
+    (void)fseek(out, 0, SEEK_SET);
+    const bool has_line = code == 0 && fgets(line, LINE_MAX, out) != NULL && line[0] != '\n';
+    (void)fclose(out);
+    (void)fclose(errors);
+    if (!has_line) {
+        return NULL;
+    }
+
+    line[strcspn(line, "\n")] = '\0';
+    return line;
 }
 
 bool tool_succeeds(const struct tool *tool, const char *const *words)

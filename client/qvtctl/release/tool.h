@@ -4,15 +4,18 @@
 
 #include "client/qvtctl/cli/command.h"
 #include "client/qvtctl/cli/document.h"
+#include "client/qvtctl/release/failure.h"
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define LOG_LINES "20"
 
 struct tool {
     struct arena *memory;
-    const char *name;   /* errors show this name, and never the words */
-    int64_t timeout_ms; /* the limit for each run */
-    char **words;       /* the command line of each run begins with these words */
+    struct failure *failure;  /* gets the reason if a run fails */
+    const char *name;         /* errors show this name, and never the words */
+    int64_t timeout_ms;       /* the limit for each run */
+    const char *timeout_name; /* what errors call that limit */
+    char **words;             /* the command line of each run begins with these words */
     size_t count;
 };
 
@@ -21,11 +24,14 @@ void tool_add(struct tool *tool, const char *const *words);
 /* Adds nothing if the value is NULL. */
 void tool_add_flag(struct tool *tool, const char *flag, const char *value);
 
-/* Runs the tool with further words. All its output goes to stderr. Returns EXIT_DONE, or reports the failure. */
+/* Runs the tool with further words. All its output goes to stderr. Returns EXIT_DONE, or adds to the failure. */
 enum exit_code tool_run(const struct tool *tool, const char *const *words);
 
 /* Like tool_run, but reads stdout as YAML or JSON. *out is NULL if the tool has printed nothing. */
 enum exit_code tool_read(const struct tool *tool, const char *const *words, const struct document_node **out);
+
+/* Returns the first line of the tool's stdout, and prints nothing. NULL: the tool has failed, or the line is empty. */
+char *tool_read_line(const struct tool *tool, const char *const *words);
 
 /* Runs the tool, and prints nothing. */
 bool tool_succeeds(const struct tool *tool, const char *const *words);

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""`qvtctl release` with --start and --stop. tests/docker has the releases with Compose and on Kubernetes."""
+"""`qvtctl release` with --start and --stop, and with a faulty kubectl. tests/docker has real Compose and Kubernetes."""
 
 import json
 import os
+import signal
 import subprocess
 from pathlib import Path
 
@@ -27,11 +28,40 @@ until qvtctl silo get "$QVT_BUILD-1" | grep -q DEAD; do sleep 0.1; done
 """
 QVTD = "qvtd --store sqlite:qvt.db --cache-ttl 100ms --lease-ttl 6s 2>qvtd.log & tracker=$!"
 
+# The Deployment is in the context `live` and the namespace `web`. It has build a, then b, and a again after an undo.
+# Each undo runs the next line of the file `undos`.
+KUBECTL = r"""#!/bin/sh
+read -r context namespace <kubeconfig
+while :; do
+    case $1 in --context) context=$2 ;; --namespace) namespace=$2 ;; *) break ;; esac
+    shift 2
+done
+[ "$context $namespace" = "live web" ] || { echo "$1 in $context $namespace" >>calls; exit 1; }
+
+[ -e undone ] && revision=3 revision_of_a=3 || revision=2 revision_of_a=1
+case "$1 $2" in
+"config current-context") echo "$context" ;;
+"get replicasets") echo "[{owner: shop, revision: $revision_of_a, build: a}, {owner: shop, revision: 2, build: b}]" ;;
+"get deployment") cat <<END ;;
+metadata: {namespace: web, generation: 1, annotations: {deployment.kubernetes.io/revision: $revision}}
+status: {observedGeneration: 1, replicas: 1, updatedReplicas: 1, availableReplicas: 1}
+spec:
+  replicas: 1
+  template: {spec: {containers: [{env: [{valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}}]}]}}
+END
+"rollout undo") echo "undo to $6" >>calls; next=$(head -n 1 undos); sed -i 1d undos; eval "$next" ;;
+esac
+"""
+
+
+def last_line(output):
+    return output.splitlines()[-1]
+
 
 class Case(Reader):
     def setUp(self):
         super().setUp()
-        for name, text in ("start", START), ("stop", STOP):
+        for name, text in ("start", START), ("stop", STOP), ("kubectl", KUBECTL):
             Path(self.folder, name).write_text(text)
             Path(self.folder, name).chmod(0o700)
         self.succeed(QVTD)
@@ -46,6 +76,7 @@ class Case(Reader):
     def release(self, code, build, flags="", **commands):
         result, output = self.type(self.command(build, flags, **commands))
         self.assertEqual(code, result, output)
+        self.assertIn("`qvtctl ", last_line(output))
         return output
 
     def begin(self, build, flags=""):
@@ -56,13 +87,15 @@ class Case(Reader):
         result, _ = self.type(f"wait $job_{build}")
         output = Path(self.folder, f"{build}.log").read_text()
         self.assertEqual(code, result, output)
+        self.assertIn("`qvtctl ", last_line(output))
         return output
 
     def win(self, build, flags=""):
         self.begin(build, flags)
         self.succeed("qvtctl rollout approve shop")
         output = self.end(0, build)
-        self.assertIn(f"build {build} has served no request", output.splitlines()[-1])
+        self.assertIn(f"build {build} has served no request", last_line(output))
+        self.assertNotIn("has not stopped", output)
         return output
 
     def begin_long_drain(self, flags=""):
@@ -82,7 +115,8 @@ class Results(Case):
     def test_the_old_build_stops_after_its_drain_and_a_revert_takes_no_steps(self):
         self.win("b")
         self.assertEqual(["start b", "stop a EMPTY"], self.calls())
-        self.assertEqual("ROLLOUT_STATE_COMPLETED", json.loads(self.release(0, "b", "-o json"))["rollout"]["state"])
+        result = json.loads(self.succeed(self.command("b", "-o json")))
+        self.assertEqual("ROLLOUT_STATE_COMPLETED", result["rollout"]["state"])
         self.assertEqual([], self.calls())
         self.release(0, "a")
         self.assertEqual(["start a", "stop b EMPTY"], self.calls())
@@ -92,7 +126,7 @@ class Results(Case):
         self.succeed("qvtctl rollout rollback shop --why 'wrong prices'")
         self.assertRegex(self.end(ROLLED_BACK, "b"), r"(?s)wrong prices.*ends with:\n  \| 32\n.*\\x1b\[2J b of shop\n")
         self.assertEqual(["start b", "stop b EMPTY"], self.calls())
-        self.release(ROLLED_BACK, "b")
+        self.assertRegex(last_line(self.release(ROLLED_BACK, "b")), "wrong prices; next: .*rollout start shop b`")
         self.assertNotIn("start b", self.calls())
 
     def test_one_standby_stays(self):
@@ -110,7 +144,7 @@ class Results(Case):
         for earlier in "a", "b":
             self.assertIn("rollout rollback shop", self.release(REPLACED, earlier))
         self.succeed("qvtctl rollout freeze shop --why odd")
-        self.end(FROZEN, "c")
+        self.assertRegex(last_line(self.end(FROZEN, "c")), "frozen: odd; next: .*rollout resume shop`")
         self.assertEqual(["start b", "start c"], self.calls())
         self.succeed("qvtctl rollout rollback shop")
         self.win("b")
@@ -125,9 +159,23 @@ class Results(Case):
 
 
 class Faults(Case):
-    def test_a_build_that_does_not_come_up_stops_nothing(self):
-        self.assertIn("exit code 7", self.release(1, "b", start="exit 7"))
-        self.assertIn("--start has not ended", self.release(1, "b", "--start-timeout 200ms", start="exec sleep 100"))
+    def test_a_build_that_never_had_a_silo_stops_if_another_one_serves(self):
+        self.assertIn("exit code 7", last_line(self.release(1, "b", start="exit 7")))
+        self.release(TIME_OVER, "b", "--for 0", start="true")
+        self.assertEqual([], self.calls())
+
+        commands = {"flags": "--start-timeout 500ms", "stop": "echo stop $QVT_BUILD >>calls"}
+        for start, reason in ("exec sleep 100", "--start has not ended"), ("true", "has not come up"):
+            self.assertRegex(last_line(self.release(1, "b", start=start, **commands)), f"{reason}.*so it was stopped")
+            self.assertEqual(["stop b"], self.calls())
+
+        self.succeed("kill -9 $(cat a.pids); qvtctl silo unregister a-1; export tracker; disown $tracker")
+        self.assertIn("no other build serves", self.release(1, "b", start="true", **commands))
+        commands["flags"] += " --timeout 1s"
+        self.assertIn("no tracker answers", self.release(1, "b", start="kill -9 $tracker; exec sleep 100", **commands))
+        self.assertEqual([], self.calls())
+
+    def test_a_build_whose_silo_does_not_come_up_keeps_running(self):
         self.succeed("touch sick-b")
         self.assertRegex(self.release(1, "b", "--start-timeout 2s"), "b of shop\n.*has not come up")
         self.repeat_until("qvtctl silo get b-1", "JOINING")
@@ -137,7 +185,8 @@ class Faults(Case):
 
     def test_a_release_goes_on_after_its_own_end_and_that_of_the_tracker(self):
         self.begin_long_drain()
-        self.succeed("kill -9 $job_b")
+        self.succeed("kill $job_b")
+        self.assertIn("interrupted", last_line(self.end(128 + signal.SIGTERM, "b")))
         self.release(TIME_OVER, "b", "--for 1s")
         self.succeed(f": >b.log; {self.command('b')} &>b.log & job_b=$!")
         self.repeat_until("cat b.log", "draining build a")
@@ -175,10 +224,16 @@ class Faults(Case):
         self.begin_long_drain("--drain-time 1s")
         self.assertIn("build a keeps running", self.end(1, "b"))
         self.assertEqual(["start b"], self.calls())
-        self.succeed("rm busy; qvtctl drain cancel a-1")
+        self.succeed("rm busy")
+        self.repeat_until("qvtctl drain status a-1", "EMPTY")
         self.assertIn("--stop has failed", self.release(1, "b", stop="false"))
-        self.release(0, "b")
-        self.assertEqual(["stop a EMPTY"], self.calls())
+        self.assertIn("warning: --stop has not stopped build a", self.release(0, "b", stop="true"))
+
+        self.begin("c")
+        self.succeed("kill -9 $job_c; qvtctl rollout approve shop")
+        self.assertIn("--stop has failed", self.release(1, "c", stop="test $QVT_BUILD = b && ./stop"))
+        self.assertEqual(["start c", "stop b EMPTY"], self.calls())
+        self.assertNotIn("warning", self.release(0, "c", stop="kill -9 $(cat $QVT_BUILD.pids)"))
 
     def test_a_rejected_build_with_a_share_keeps_running(self):
         self.begin("b")
@@ -186,6 +241,32 @@ class Faults(Case):
         self.assertIn("still runs", self.release(ROLLED_BACK, "b", "--for 2s"))
         self.assertEqual(["start b"], self.calls())
         self.assertNotIn("DRAINING", self.succeed("qvtctl silo get b-1"))
+
+
+class Kubernetes(Case):
+    def command(self, build, flags=""):
+        if build == "a":
+            return super().command(build, flags)
+        return f"PATH=$PWD:$PATH qvtctl release kubernetes shop {flags}"
+
+    def prepare_kubectl(self, *undos):
+        Path(self.folder, "kubeconfig").write_text("live web\n")
+        Path(self.folder, "undos").write_text("\n".join(undos))
+
+    def test_the_undo_is_repeated_in_the_first_context_until_it_has_worked(self):
+        self.prepare_kubectl("exit 1", "touch undone; exit 1")
+        self.succeed("QVT_SERVICE=shop QVT_BUILD=b ./start")
+        self.begin("b")
+        self.succeed("echo staging other >kubeconfig; qvtctl rollout rollback shop")
+        self.assertNotIn("not done", self.end(ROLLED_BACK, "b"))
+        self.assertEqual(["start b", "undo to 1", "undo to 1"], self.calls())
+
+    def test_the_last_line_says_that_the_undo_is_not_done(self):
+        self.prepare_kubectl("exec sleep 100", "exit 0", "exit 1", "touch undone")
+        self.assertRegex(last_line(self.release(1, "b", "--start-timeout 1s")),
+                         "has not come up.*undo of deployment shop is not done.*--to-revision 1 --context=live")
+        self.assertIn("so it was stopped", self.release(1, "b", "--start-timeout 1s"))
+        self.assertEqual(["undo to 1"] * 4, self.calls())
 
 
 class Rights(Reader):
@@ -214,6 +295,7 @@ class Usage(harness.TestCase):
             done = subprocess.run([harness.BIN_DIR / "qvtctl", "release", *words, "--for=0", "--timeout=200ms",
                                    f"--endpoint=127.0.0.1:{harness.free_port()}"], cwd=self.folder, capture_output=True)
             self.assertEqual((code, []), (done.returncode, os.listdir(self.folder)), done)
+            self.assertIn(b"qvtctl release ", last_line(done.stderr))
 
 
 if __name__ == "__main__":

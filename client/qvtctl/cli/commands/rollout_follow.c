@@ -290,6 +290,9 @@ const struct command command_rollout_status = {
 
 #define LOOK_EVERY_NS 500000000
 
+/* Together, these two stay below a minute. People and CI systems end a job that is silent for longer. */
+enum { WARN_EVERY_MS = 30000, CALL_MAX_S = 25 };
+
 struct wait_options {
     Google__Protobuf__Duration *time;
 };
@@ -599,20 +602,36 @@ static const char *describe_cause(const struct sighting *sighting)
     if (sighting->answer == NULL) {
         return sighting->is_rejected ? "" : sighting->why_not;
     }
-    const Quark__Version__V1__EndpointFinding *finding = finding_of_stop(sighting->answer->rollout);
-    return finding != NULL ? finding->text : "";
+
+    const rollout_message *rollout = sighting->answer->rollout;
+    if (rollout->state != STATE(FROZEN) && rollout->state != STATE(ROLLED_BACK)) {
+        return "";
+    }
+
+    const Quark__Version__V1__EndpointFinding *finding = finding_of_stop(rollout);
+    if (finding != NULL) {
+        return finding->text;
+    }
+    if (rollout->reason[0] == '\0' && rollout->decision != NULL) {
+        return finding_kind_of((int)rollout->decision->verdict)->why;
+    }
+    return rollout->reason;
 }
 
-enum exit_code waiting_show_result(const struct waiting *waiting, const struct sighting *sighting)
+void waiting_describe_failure(const struct waiting *waiting, const struct sighting *sighting,
+                              char out[WAITING_TEXT_MAX])
+{
+    const get_request *request = waiting->request;
+    const char *why = describe_cause(sighting);
+    (void)utf8_format(out, WAITING_TEXT_MAX, "the rollout of %s to %s %s%s%s", UTF8_SHORT_TEXT(request->actor_type),
+                      request->version, describe_failure(sighting), why[0] != '\0' ? ": " : "", why);
+}
+
+void waiting_show_rollout(const struct waiting *waiting, const struct sighting *sighting)
 {
     rollout_answer none;
     quark__version__v1__get_rollout_response__init(&none);
     const get_request *request = waiting->request;
-    enum exit_code result = waiting_judge(sighting);
-    if (result == EXIT_USAGE) {
-        return report(result, "'%s' is no version: %s; and %s is an actor type, not a service",
-                      UTF8_SHORT_TEXT(request->version), waiting->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
-    }
 
     if (sighting->answer != NULL) {
         (void)show(waiting->session, sighting->answer, request->actor_type);
@@ -622,17 +641,44 @@ enum exit_code waiting_show_result(const struct waiting *waiting, const struct s
         output_format("%s %s of %s is current\n", waiting->is_service ? "build" : "version", request->version,
                       UTF8_SHORT_TEXT(request->actor_type));
     }
+    (void)fflush(stdout);
+}
 
+static enum exit_code show_wait_result(const struct waiting *waiting, const struct sighting *sighting)
+{
+    const get_request *request = waiting->request;
+    const enum exit_code result = waiting_judge(sighting);
+    if (result == EXIT_USAGE) {
+        return report(result, "'%s' is no version: %s; and %s is an actor type, not a service",
+                      UTF8_SHORT_TEXT(request->version), waiting->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
+    }
+
+    waiting_show_rollout(waiting, sighting);
     if (result == EXIT_DONE) {
         return EXIT_DONE;
     }
-    (void)fflush(stdout);
-    const char *why = describe_cause(sighting);
-    return report(result, "the rollout of %s to %s %s%s%s", UTF8_SHORT_TEXT(request->actor_type), request->version,
-                  describe_failure(sighting), why[0] != '\0' ? ": " : "", why);
+
+    char failure[WAITING_TEXT_MAX];
+    waiting_describe_failure(waiting, sighting, failure);
+    return report(result, "%s", failure);
 }
 
-void waiting_init(struct waiting *waiting, struct session *session, get_request *request,
+/* With a long --timeout, a tracker that hangs would keep the wait silent. The wait repeats each call anyway. */
+static void limit_call_time(struct session *session, struct arena *memory)
+{
+    const uint32_t timeout_ms = command_milliseconds(session->settings->timeout, 0);
+    if (timeout_ms != 0 && timeout_ms <= CALL_MAX_S * 1000) {
+        return;
+    }
+
+    struct settings *settings = command_alloc(memory, sizeof *settings);
+    *settings = *session->settings;
+    settings->timeout = (void *)request_new_message(memory, &google__protobuf__duration__descriptor);
+    settings->timeout->seconds = CALL_MAX_S;
+    session->settings = settings;
+}
+
+void waiting_init(struct waiting *waiting, struct session *session, struct arena *memory, get_request *request,
                   const Google__Protobuf__Duration *time)
 {
     const char *why;
@@ -648,11 +694,30 @@ void waiting_init(struct waiting *waiting, struct session *session, get_request 
     }
     /* A tracker that lags behind may still show an earlier try of the same version. */
     request->linearizable = true;
+    limit_call_time(session, memory);
 }
 
 void waiting_pause(void)
 {
     (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_NS}, NULL);
+}
+
+static void warn_of_outage(struct waiting *waiting)
+{
+    const char *why = waiting->session->error.message;
+    const int64_t now_ms = session_now_ms();
+
+    if (!waiting->is_unreachable) {
+        report_notice("warning: the tracker does not answer, so qvtctl tries again: %s", why);
+        waiting->is_unreachable = true;
+        waiting->outage_ms = now_ms;
+        waiting->warned_ms = now_ms;
+    } else if (now_ms - waiting->warned_ms >= WARN_EVERY_MS) {
+        report_notice("warning: the tracker still does not answer after %" PRId64
+                      " s; if you forward its port, check that too: %s",
+                      (now_ms - waiting->outage_ms) / 1000, why);
+        waiting->warned_ms = now_ms;
+    }
 }
 
 /* If no tracker has answered at all, the endpoint is probably wrong. The command then gives up after a minute. */
@@ -668,10 +733,7 @@ enum exit_code waiting_handle_failure(struct waiting *waiting)
         return report(EXIT_TIME_OVER, "the time is over, and the tracker does not answer: %s", error->message);
     }
 
-    if (!waiting->is_unreachable) {
-        report_notice("warning: the tracker does not answer, so qvtctl tries again: %s", error->message);
-    }
-    waiting->is_unreachable = true;
+    warn_of_outage(waiting);
     return EXIT_DONE;
 }
 
@@ -681,13 +743,14 @@ static enum exit_code wait_for_rollout(struct session *session, const struct inv
     struct waiting waiting;
     struct sighting sighting;
     request->version = invocation->arguments[1];
-    waiting_init(&waiting, session, request, ((const struct wait_options *)invocation->options)->time);
+    waiting_init(&waiting, session, invocation->memory, request,
+                 ((const struct wait_options *)invocation->options)->time);
 
     for (;; waiting_pause()) {
         if (waiting_look(&waiting, &sighting) != QVT_OK) {
             EXIT_TRY(waiting_handle_failure(&waiting));
         } else if (waiting_is_over(&waiting) || waiting_judge(&sighting) != EXIT_TIME_OVER) {
-            return waiting_show_result(&waiting, &sighting);
+            return show_wait_result(&waiting, &sighting);
         } else {
             waiting_show_progress(&waiting, &sighting);
         }

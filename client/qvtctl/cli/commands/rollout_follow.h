@@ -6,6 +6,8 @@
 #include "client/qvtctl/cli/session.h"
 #include "rules/semver.h"
 
+enum { WAITING_TEXT_MAX = 1024 };
+
 struct waiting {
     struct session *session;
     /* Has the name of the type or service, and the awaited version or build. */
@@ -15,6 +17,8 @@ struct waiting {
     bool is_service;
     bool has_looked;
     bool is_unreachable;
+    int64_t outage_ms; /* while is_unreachable: when the first call failed */
+    int64_t warned_ms; /* while is_unreachable: when the last warning was printed */
     int64_t end_ms;
     int64_t give_up_ms;     /* the wait ends at this time if no tracker has ever answered */
     uint64_t ended_before;  /* the number of the rollout that had ended at the first look; 0: none */
@@ -31,9 +35,9 @@ struct sighting {
     const char *why_not; /* why no rollout has begun */
 };
 
-/* time: how long the wait may take. NULL: it has no limit. */
-void waiting_init(struct waiting *waiting, struct session *session, Quark__Version__V1__GetRolloutRequest *request,
-                  const Google__Protobuf__Duration *time);
+/* time: how long the wait may take. NULL: it has no limit. The session may get new settings, which live in `memory`. */
+void waiting_init(struct waiting *waiting, struct session *session, struct arena *memory,
+                  Quark__Version__V1__GetRolloutRequest *request, const Google__Protobuf__Duration *time);
 
 static inline bool waiting_is_over(const struct waiting *waiting)
 {
@@ -55,7 +59,11 @@ enum exit_code waiting_judge(const struct sighting *sighting);
 /* Prints a line if the step or the kind of wait has changed. */
 void waiting_show_progress(struct waiting *waiting, const struct sighting *sighting);
 
-/* Prints the rollout and its finding, and returns what waiting_judge does. */
-enum exit_code waiting_show_result(const struct waiting *waiting, const struct sighting *sighting);
+/* Prints the rollout and its finding. */
+void waiting_show_rollout(const struct waiting *waiting, const struct sighting *sighting);
+
+/* Says in one sentence why the version or build is not current. */
+void waiting_describe_failure(const struct waiting *waiting, const struct sighting *sighting,
+                              char out[WAITING_TEXT_MAX]);
 
 #endif
