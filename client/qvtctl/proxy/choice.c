@@ -30,6 +30,7 @@ struct choosing {
     const struct known *known;
     const struct choice_server *servers;
     uint16_t count;
+    enum standing best_standing;
     double capacity; /* how many slots maxLoad allows a silo */
     struct {
         uint64_t key;
@@ -39,6 +40,30 @@ struct choosing {
     } of[PLAN_SERVERS_MAX];
     bool is_in_group[QVT_ROUTES_SLOTS]; /* the slots that are being filled; they have the same build and schema */
 };
+
+enum standing choice_standing(const struct choice_server *server)
+{
+    if (server->is_silent) {
+        return STANDING_SILENT;
+    }
+    return server->is_failing || server->is_new ? STANDING_DOUBTFUL : STANDING_PASSING;
+}
+
+static bool may_get_slots(const struct choice_server *server)
+{
+    return server->silo == NULL || !server->silo->is_closed || server->stands_in;
+}
+
+enum standing choice_best_standing(const struct choice_server *servers, uint16_t count)
+{
+    enum standing best = STANDING_SILENT;
+    for (const struct choice_server *server = servers; server < servers + count; server++) {
+        if (may_get_slots(server) && choice_standing(server) < best) {
+            best = choice_standing(server);
+        }
+    }
+    return best;
+}
 
 static const struct known_silo *owner_of(const struct known *known, uint32_t slot)
 {
@@ -80,21 +105,24 @@ static void rank_silos(struct choosing *choosing)
     choosing->capacity = choosing->known->max_load * QVT_ROUTES_SLOTS / size;
 }
 
-static enum tier tier_of(const struct known *known, uint32_t slot, const struct choice_server *server)
+static enum tier tier_of(const struct choosing *choosing, uint32_t slot, const struct choice_server *server)
 {
     static const enum tier by_grade[] = {TIER_CURRENT, TIER_PROVEN, TIER_UNTRIED, TIER_REJECTED};
+    const struct known *known = choosing->known;
     const struct known_silo *silo = server->silo, *owner = owner_of(known, slot);
+    const bool is_out = choice_standing(server) > choosing->best_standing;
+
     if (silo == NULL) {
         if (known->is_one_way) {
             return TIER_NONE;
         }
-        return server->is_failing ? TIER_FAILING_FALLBACK : TIER_FALLBACK;
+        return is_out ? TIER_FAILING_FALLBACK : TIER_FALLBACK;
     }
 
-    if ((silo->is_closed && !server->stands_in) || !known_reads_slot(known, silo, slot)) {
+    if (!may_get_slots(server) || !known_reads_slot(known, silo, slot)) {
         return TIER_NONE;
     }
-    if (server->is_failing || server->is_starting) {
+    if (is_out) {
         return is_same_build(silo, owner) ? TIER_FAILING_OWN : TIER_FAILING;
     }
     if (known_is_for_testers(known, silo)) {
@@ -170,7 +198,7 @@ static void fill_group(struct choosing *choosing, uint32_t first)
 {
     unsigned best = TIER_NONE, worst = 0, for_fallback = 0;
     for (uint16_t i = 0; i < choosing->count; i++) {
-        const unsigned tier = tier_of(choosing->known, first, &choosing->servers[i]);
+        const unsigned tier = tier_of(choosing, first, &choosing->servers[i]);
         choosing->of[i].tier = (uint8_t)tier;
         best = min_u32(best, tier);
         if (tier < TIER_FALLBACK) {
@@ -203,6 +231,7 @@ void choice_make(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known *k
     struct choosing choosing = {.slots = slots, .known = known, .servers = servers, .count = count};
     bool is_done[QVT_ROUTES_SLOTS] = {false};
 
+    choosing.best_standing = choice_best_standing(servers, count);
     rank_silos(&choosing);
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
         slots[number] = (struct plan_slot){.blamed = PLAN_NO_SERVER, .move = known->slots[number].move};
@@ -225,7 +254,8 @@ void choice_make(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known *k
 
         if (slot->count > 0 && !is_same_build(owner, servers[slot->servers[0]].silo)) {
             const uint16_t left = server_of(&choosing, owner);
-            if (left != PLAN_NO_SERVER && servers[left].is_failing && !servers[left].is_starting) {
+            if (left != PLAN_NO_SERVER && choice_standing(&servers[left]) > choosing.best_standing &&
+                !servers[left].is_starting) {
                 slot->blamed = left;
             }
         }

@@ -2,7 +2,7 @@
  *
  * A slot lists the silos that answer: those of its owner's build, and then the others by the grade of their builds.
  * Then comes the fallback, a target at 0 %, and the silos that fail their checks or are starting. Equally good silos have the order of
- * rules/routes.h.
+ * rules/routes.h. A failed check counts only if another server has a better standing.
  *
  * Lost silos come after the heard ones of their grade, unless those would then carry more than maxLoad. Within maxLoad,
  * lost silos also take the slots of a rejected build. A slot of a type with homes lists only its holder. */
@@ -15,11 +15,20 @@
 struct choice_server {
     const struct known_silo *silo; /* one of known.silos, or NULL for the fallback */
     bool is_failing;
+    bool is_silent;           /* it is failing, and it hangs or takes no connection */
     bool is_new, is_starting; /* as starting.h explains */
     bool is_inherited;        /* the silo was there before this proxy, so it may have pinned users */
     bool was_routed;          /* the last plan sends requests to the server */
     bool stands_in;           /* the silo is closed, but it serves while the open ones are starting */
 };
+
+/* What the checks say of a server, best first. A wrong --check-path or --check-host makes all servers doubtful. */
+enum standing { STANDING_PASSING, STANDING_DOUBTFUL, STANDING_SILENT };
+
+enum standing choice_standing(const struct choice_server *server);
+
+/* The best standing among the servers that may get slots. */
+enum standing choice_best_standing(const struct choice_server *servers, uint16_t count);
 
 /* Fills the slots with indexes into `servers`. These are at most PLAN_SERVERS_MAX, in the order of known->silos. The
  * fallback comes last, if there is one. */

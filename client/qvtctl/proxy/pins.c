@@ -18,7 +18,7 @@ static void add_testers_servers(struct proxy_plan *plan, const struct known *kno
         uint16_t next = PLAN_NO_SERVER;
         for (uint16_t i = 0; i < plan->server_count && servers[i].silo != NULL; i++) {
             const struct known_silo *silo = servers[i].silo;
-            if (silo->build == known->rollout.target_key && !silo->is_closed && !servers[i].is_failing &&
+            if (silo->build == known->rollout.target_key && !silo->is_closed && !plan->servers[i].is_taken_out &&
                 silo->incarnation > last &&
                 (next == PLAN_NO_SERVER || silo->incarnation < servers[next].silo->incarnation)) {
                 next = i;
@@ -57,22 +57,25 @@ static enum pin_rule rule_of(const struct proxy_plan *plan, const struct known *
     return plan->testers.count > 0 && known_is_for_testers(known, silo) ? PINS_FOLLOW_BUILD : PINS_END;
 }
 
-/* If all checks fail, another silo would be no better, so the pins hold. */
+/* A failed check ends the pins of a silo only if its users would get a server with a better standing. */
 void pins_plan(struct proxy_plan *plan, const struct known *known, const struct choice_server *servers)
 {
-    bool has_passing = false;
     if (known->rollout.tester_token[0] != '\0' && !known->has_homes) {
         memcpy(plan->tester_token, known->rollout.tester_token, sizeof plan->tester_token - 1);
         add_testers_servers(plan, known, servers);
     }
 
+    enum standing best = STANDING_SILENT;
     for (uint16_t i = 0; i < plan->server_count; i++) {
-        has_passing |= plan->servers[i].has_slots && !servers[i].is_failing;
+        if (plan->servers[i].has_slots && choice_standing(&servers[i]) < best) {
+            best = choice_standing(&servers[i]);
+        }
     }
 
     for (uint16_t i = 0; plan->has_pins && i < plan->server_count && servers[i].silo != NULL; i++) {
         plan->servers[i].tag = tag_of(servers[i].silo);
-        if ((servers[i].is_failing || (servers[i].is_starting && !servers[i].is_inherited)) && has_passing) {
+        const bool is_unfit = servers[i].is_failing || (servers[i].is_starting && !servers[i].is_inherited);
+        if (is_unfit && choice_standing(&servers[i]) > best) {
             plan->servers[i].pins = PINS_END;
         } else {
             plan->servers[i].pins = rule_of(plan, known, servers[i].silo);

@@ -34,6 +34,7 @@ struct proxy_plan {
     bool has_homes, has_pins;
     bool awaits_starts;    /* the proxy keeps visitors from silos that are starting */
     bool lacks_checks;     /* the first check of a new silo has no result yet */
+    bool fails_all_checks; /* the plan has open silos, and each of them fails its checks */
     bool has_stand_in;     /* a closed silo serves, because the open ones are starting */
     uint64_t rollout;      /* the number of the service's open rollout, if its step is above 0 %; or 0 */
     uint32_t target_slots; /* how many slots that rollout gives to its target */

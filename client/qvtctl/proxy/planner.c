@@ -78,6 +78,7 @@ static struct choice_server describe_server(const struct planning *planning, con
     struct choice_server server = {.silo = silo, .is_inherited = !planning->planner->has_planned};
     if (entry != NULL) {
         server.is_failing = entry->health == HEALTH_FAILING;
+        server.is_silent = entry->is_silent;
         server.is_inherited = entry->is_inherited;
         server.was_routed = entry->is_routed;
     }
@@ -88,6 +89,12 @@ static struct choice_server describe_server(const struct planning *planning, con
         plan_again(planning->planner);
     }
     return server;
+}
+
+/* A silo that answers its check with an error still lives. If it were forgotten although no server is better, a wrong check and a lost link to the tracker would end the site. */
+static bool is_still_needed(const struct known_silo *lost, const struct roster_entry *entry)
+{
+    return lost->was_heard && entry->check_status != 0 && !entry->is_taken_out;
 }
 
 /* Adds a server, unless its IP address is not known. Forgets a lost silo that fails its check. silo is NULL for the
@@ -108,14 +115,18 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
     }
 
     char *name = planner->name_server(planner->namer_data, found, ip);
-    const struct choice_server choice = describe_server(planning, silo, roster_find(planner->roster, name));
+    const struct roster_entry *entry = roster_find(planner->roster, name);
+    const struct choice_server choice = describe_server(planning, silo, entry);
     if (choice.is_failing && silo == NULL) {
         (void)hosts_find(&planner->hosts, found, true, ip);
         plan_again(planner);
     } else if (choice.is_failing && silo->contact != CONTACT_HEARD) {
-        silo->is_forgotten = true;
-        free(name);
-        return;
+        if (!is_still_needed(silo, entry)) {
+            silo->is_forgotten = true;
+            free(name);
+            return;
+        }
+        plan_again(planner);
     }
 
     struct plan_server *server = &plan->servers[plan->server_count];
@@ -220,6 +231,18 @@ static void count_slots(struct proxy_plan *plan, const struct choice_server *ser
     }
 }
 
+static bool do_all_checks_fail(const struct choice_server *servers, uint16_t count)
+{
+    uint32_t open = 0, failing = 0;
+    for (const struct choice_server *server = servers; server < servers + count; server++) {
+        if (server->silo != NULL && (!server->silo->is_closed || server->stands_in)) {
+            open++;
+            failing += server->is_failing;
+        }
+    }
+    return open > 0 && failing == open;
+}
+
 /* Returns false if the tracker has not sent the routes. */
 static bool read_routes(struct planner *planner, qvt_client *client, qvt_answer *answer)
 {
@@ -293,6 +316,7 @@ struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, str
 
     planner->has_planned = true;
     starting_plan(plan, planning.servers);
+    plan->fails_all_checks = do_all_checks_fail(planning.servers, plan->server_count);
     choice_make(plan->slots, planner->known, planning.servers, plan->server_count);
     count_slots(plan, planning.servers);
     plan_votes(plan, planner->known, planning.servers);

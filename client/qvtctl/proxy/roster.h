@@ -10,6 +10,8 @@ struct roster_entry {
     uint64_t incarnation; /* 0 for the fallback, or if the silo has another server now */
     enum side side;
     enum health health;
+    bool is_silent;                 /* as in choice_server */
+    uint16_t check_status;          /* the HTTP status of the answer to the last check, or 0 */
     bool is_planned;                /* the last plan has the server */
     bool is_inherited;              /* the server has been in each plan since the first */
     bool is_starting, is_taken_out; /* as in plan_server */

@@ -28,7 +28,7 @@ static bool is_closed(const struct choice_server *server)
 
 static bool passes_checks(const struct choice_server *server)
 {
-    return !server->is_new && !server->is_failing;
+    return choice_standing(server) == STANDING_PASSING;
 }
 
 bool starting_needs_stand_in(const struct choice_server *servers, uint16_t count)
@@ -47,17 +47,16 @@ bool starting_needs_stand_in(const struct choice_server *servers, uint16_t count
 void starting_plan(struct proxy_plan *plan, struct choice_server *servers)
 {
     const bool needs_stand_in = starting_needs_stand_in(servers, plan->server_count);
-    bool has_passing = false;
     for (struct choice_server *server = servers; server < servers + plan->server_count; server++) {
         server->stands_in = needs_stand_in && is_closed(server) && server->was_routed && passes_checks(server);
-        has_passing |= server->stands_in || (!is_closed(server) && passes_checks(server));
         plan->has_stand_in |= server->stands_in;
     }
 
+    const enum standing best = choice_best_standing(servers, plan->server_count);
     for (uint16_t i = 0; i < plan->server_count; i++) {
-        servers[i].is_starting = servers[i].is_new && has_passing;
+        servers[i].is_starting = servers[i].is_new && best == STANDING_PASSING;
         plan->servers[i].is_starting = servers[i].is_starting;
-        plan->servers[i].is_taken_out = servers[i].is_failing && has_passing;
+        plan->servers[i].is_taken_out = servers[i].is_failing && choice_standing(&servers[i]) > best;
         plan->lacks_checks |= servers[i].is_new && !servers[i].is_failing;
     }
 }

@@ -63,6 +63,8 @@ static const struct flag flags[] = {
     {"--server-options", "TEXT", "HAProxy's options for the server of each silo, such as 'ssl ca-file /etc/ca.pem'",
      CONFIG(STRING, server_options)},
     {"--check-path", "PATH", "check each silo with a GET of this path; 2xx and 3xx pass", CONFIG(STRING, check_path)},
+    {"--check-host", "HOST", "the Host header of checks, for a program that refuses other hosts (localhost)",
+     CONFIG(STRING, check_host)},
     {"--fallback", "HOST:PORT", "where requests go if no known silo answers", CONFIG(STRING, fallback)},
     {"--access-log", "FILE", "append a line for each request; - is the standard output", CONFIG(STRING, access_log)},
     {"--status-listen", "ADDR:PORT", "where HAProxy serves /healthz, and /metrics for Prometheus",
@@ -110,10 +112,16 @@ static bool are_options(const char *text)
     return text == NULL || (haproxy_is_plain(text, " /:,@()[]+=*!") && strlen(text) <= HAPROXY_OPTIONS_MAX);
 }
 
-static bool is_fallback(const char *text)
+static bool is_host_and_port(const char *text)
 {
     struct host_port address;
     return text == NULL || (is_name(text, ":[]") && silo_read_address(&address, text) && address.port != 0);
+}
+
+/* RFC 9110 §7.2: a name or an address, and perhaps a port. */
+static bool is_host_header(const char *text)
+{
+    return is_name(text, "") || is_host_and_port(text);
 }
 
 static bool is_too_long(const Google__Protobuf__Duration *timeout)
@@ -143,9 +151,11 @@ static const char *find_fault(const struct options *options)
         {!are_options(config->listen_options), "--listen-options is " OPTIONS_RULE},
         {!is_listener(config->listen), "--listen is an address and a port, such as 127.0.0.1:8000 or :8000"},
         {!is_listener(config->status_listen), "--status-listen is an address and a port, such as 127.0.0.1:8404"},
-        {!is_fallback(config->fallback), "--fallback is a host and a port, such as shop:8080"},
+        {!is_host_and_port(config->fallback), "--fallback is a host and a port, such as shop:8080"},
         {path != NULL && (path[0] != '/' || !is_name(path, "/?&=%:,;+@~")),
          "--check-path begins with /, and is up to 256 letters, digits and . - _ / ? & = % : , ; + @ ~"},
+        {!is_host_header(config->check_host),
+         "--check-host is a host with or without a port, such as shop.example.com or [::1]:8443"},
         {!is_name(config->backend, ":"), "--backend is 1 to 256 letters, digits and . - _ :"},
         {!is_name(config->header, ""), "--header is 1 to 256 letters, digits and . - _"},
         {!is_name(config->cookie, ""), "--cookie is 1 to 256 letters, digits and . - _"},
@@ -194,6 +204,9 @@ static void set_defaults(struct haproxy_config *config, struct arena *memory)
     }
     if (config->listen == NULL) {
         config->listen = "127.0.0.1:8000";
+    }
+    if (config->check_host == NULL) {
+        config->check_host = "localhost";
     }
     if (config->server_options == NULL) {
         config->server_options = "";

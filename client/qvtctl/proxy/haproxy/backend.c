@@ -125,6 +125,9 @@ static void write_map(struct worker *worker, const struct proxy_plan *plan)
 
     if (worker->printed_by == PRINTED_BY_0_4 && plan_serves(plan)) {
         need_memory(buf_append_text(&worker->lines, HAPROXY_READY_KEY " yes\n") == QVT_OK);
+        if (plan->fails_all_checks) {
+            need_memory(buf_append_text(&worker->lines, HAPROXY_FAILING_KEY " yes\n") == QVT_OK);
+        }
         if (plan->has_homes) {
             need_memory(buf_append_text(&worker->lines, HAPROXY_HOMES_KEY " yes\n") == QVT_OK);
         }

@@ -1,11 +1,13 @@
 /* The kernel takes connections for a program that hangs, so a check by connection passes. A long poll looks like a hang
  * too. So a request that hangs only starts a probe: the silo gets a second server, in a backend whose check is an HTTP
- * request. A configuration with --check-path has no such backend. */
+ * request. A silo that passes the check of --check-path needs no probe. */
 #include "client/qvtctl/proxy/haproxy/checks.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/session.h"
 #include "client/qvtctl/proxy/haproxy/backend.h"
 
@@ -15,7 +17,7 @@ enum {
 };
 
 /* The columns of `show stat` that matter here. */
-enum { NAME = 1, OPEN_REQUESTS = 4, STATUS = 17, LAST_CHECK = 36, COLUMNS };
+enum { NAME = 1, OPEN_REQUESTS = 4, STATUS = 17, LAST_CHECK = 36, CHECK_CODE, COLUMNS };
 
 /* Cuts the next row of a server out of the text. Returns false at its end. */
 static bool next_row(char **text, char *row[COLUMNS])
@@ -33,9 +35,17 @@ static bool next_row(char **text, char *row[COLUMNS])
     return false;
 }
 
+static bool passes_by_http(const struct roster_entry *entry)
+{
+    return entry->check_status >= 200 && entry->check_status < 400;
+}
+
 static bool needs_probe(const struct roster_entry *entry, int64_t now_ms)
 {
-    return entry != NULL && (entry->fails_probe || (entry->hung_ms != 0 && now_ms - entry->hung_ms < PROBE_MS));
+    if (entry == NULL || passes_by_http(entry)) {
+        return false;
+    }
+    return entry->fails_probe || (entry->hung_ms != 0 && now_ms - entry->hung_ms < PROBE_MS);
 }
 
 /* Only silence fails a probe, because a gRPC server may answer it with a reset. Results that begin with L4 are about
@@ -70,7 +80,7 @@ static qvt_status update_probes(struct worker *worker, const struct proxy_plan *
     const bool may_probe = worker->socket.answer[0] == '#' && !plan->has_homes;
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->has_probe = false;
-        roster->entries[i]->fails_probe &= may_probe;
+        roster->entries[i]->fails_probe &= may_probe && !passes_by_http(roster->entries[i]);
     }
 
     QVT_TRY(read_probes(worker, roster, now_ms, error));
@@ -89,6 +99,21 @@ static enum health health_of(const struct roster_entry *entry, char *const row[C
         return HEALTH_FAILING;
     }
     return strstr(row[LAST_CHECK], "OK") != NULL && strcmp(row[STATUS], "MAINT") != 0 ? HEALTH_PASSING : entry->health;
+}
+
+/* Returns whether the plan must change. The result is INI until this process has checked the server. */
+static bool record_check(struct roster_entry *entry, char *const row[COLUMNS])
+{
+    const enum health earlier = entry->health;
+    const bool was_silent = entry->is_silent;
+    entry->health = health_of(entry, row);
+
+    if (strstr(row[LAST_CHECK], "INI") == NULL) {
+        const bool is_unreachable = strstr(row[LAST_CHECK], "L4") != NULL;
+        entry->is_silent = entry->health == HEALTH_FAILING && (entry->fails_probe || is_unreachable);
+        entry->check_status = (uint16_t)strtoul(row[CHECK_CODE], NULL, 10);
+    }
+    return entry->health != earlier || entry->is_silent != was_silent;
 }
 
 qvt_status checks_update_health(struct worker *worker, const struct proxy_plan *plan, struct roster *roster,
@@ -111,10 +136,24 @@ qvt_status checks_update_health(struct worker *worker, const struct proxy_plan *
             entry->hung_ms = now_ms;
         }
 
-        *is_changed |= entry->health != health_of(entry, row);
-        entry->health = health_of(entry, row);
+        *is_changed |= record_check(entry, row);
     }
     return QVT_OK;
+}
+
+void checks_warn_of_failures(const struct roster *roster, const char *actor_type)
+{
+    for (size_t i = 0; i < roster->count; i++) {
+        const struct roster_entry *entry = roster->entries[i];
+        if (entry->is_planned && entry->incarnation != 0 && entry->check_status >= 400) {
+            report_notice("warning: all silos of %s fail their checks, and %s answers with status %u; "
+                          "if the program works, correct --check-path or --check-host",
+                          actor_type, entry->server, entry->check_status);
+            return;
+        }
+    }
+    report_notice("warning: all silos of %s fail their checks, because they do not answer; read their logs",
+                  actor_type);
 }
 
 /* With pins by header, and with rooms, a connection does not show that the silo has ever had a pin. */

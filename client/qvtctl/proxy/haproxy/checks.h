@@ -9,6 +9,9 @@
 QVT_MUST_CHECK qvt_status checks_update_health(struct worker *worker, const struct proxy_plan *plan,
                                                struct roster *roster, bool *is_changed, qvt_error *error);
 
+/* Logs that all silos fail their checks, and what they answer. */
+void checks_warn_of_failures(const struct roster *roster, const char *actor_type);
+
 /* Sets is_connected in the roster, from this process and all older ones. */
 QVT_MUST_CHECK qvt_status checks_record_connections(struct worker *newest, struct roster *roster, qvt_error *error);
 

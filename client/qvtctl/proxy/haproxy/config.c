@@ -165,19 +165,24 @@ static void print_second_frontend(const struct printing *printing)
     print_frontend_end(printing);
 }
 
+/* Silos that all fail their checks still get requests, so a load balancer must not take this proxy out then. */
 static void print_status_frontend(const struct printing *printing)
 {
     fprintf(printing->out,
             "\nfrontend %s:status\n"
             "    bind %s\n"
             "    mode http\n"
+            "    no log\n"
             "    timeout client 10s\n"
             "    timeout http-request 10s\n"
-            "    monitor-uri /healthz\n"
-            "    monitor fail if { stopping } || !{ 'str(" HAPROXY_READY_KEY "),%s)' -m found }\n"
             "    http-request use-service prometheus-exporter if { path /metrics }\n"
-            "    http-request return status 404\n",
-            printing->config->backend, printing->config->status_listen, printing->map);
+            "    http-request return status 404 unless { path /healthz }\n"
+            "    http-request return status 503 default-errorfiles "
+            "if { stopping } || !{ 'str(" HAPROXY_READY_KEY "),%s)' -m found }\n"
+            "    http-request return content-type text/plain string \"200 OK, but all silos fail their checks\\n\" "
+            "if { 'str(" HAPROXY_FAILING_KEY "),%s)' -m found }\n"
+            "    http-request return status 200 default-errorfiles\n",
+            printing->config->backend, printing->config->status_listen, printing->map, printing->map);
 }
 
 /* ---- backends ---- */
@@ -250,6 +255,36 @@ static void print_tracking_rules(const struct printing *printing)
     }
 }
 
+static bool listens_with_tls(const struct haproxy_config *config)
+{
+    char words[HAPROXY_OPTIONS_MAX + sizeof "  "];
+    snprintf(words, sizeof words, " %s ", command_or_empty(config->listen_options));
+    return strstr(words, " ssl ") != NULL;
+}
+
+/* The user's own lines may add a port with TLS too. The second frontend has no TLS, so a retry keeps the header. */
+static void print_scheme_rule(FILE *out, const struct haproxy_config *config)
+{
+    if (listens_with_tls(config) || config->include != NULL || !config->is_run) {
+        fputs(".if feature(OPENSSL)\n"
+              "    http-request set-header x-forwarded-proto https if { ssl_fc }\n"
+              ".endif\n",
+              out);
+    }
+}
+
+/* Without X-Forwarded-Proto, a program that demands TLS would answer with a redirect, which always passes. */
+static void print_http_check(FILE *out, const struct haproxy_config *config, const char *method, const char *path,
+                             const char *more_headers)
+{
+    fprintf(out,
+            "    option httpchk\n"
+            "    http-check connect default linger\n"
+            "    http-check send meth %s uri %s ver HTTP/1.1 hdr host %s%s%s\n",
+            method, path, config->check_host, listens_with_tls(config) ? " hdr x-forwarded-proto https" : "",
+            more_headers);
+}
+
 /* Without `linger`, a check ends with a reset, which many programs log as an error. */
 static void print_checks(FILE *out, const struct haproxy_config *config)
 {
@@ -258,8 +293,7 @@ static void print_checks(FILE *out, const struct haproxy_config *config)
           "    timeout check 2s\n",
           out);
     if (config->check_path != NULL) {
-        fprintf(out, "    option httpchk\n    http-check connect default linger\n    http-check send meth GET uri %s\n",
-                config->check_path);
+        print_http_check(out, config, "GET", config->check_path, "");
     } else {
         fputs("    option tcp-check\n    tcp-check connect default linger\n", out);
     }
@@ -310,21 +344,17 @@ static void print_helping_backends(FILE *out, const struct haproxy_config *confi
 {
     const bool has_expectation = config->has_pins || haproxy_config_has_rooms(config) || config->by_client_address;
 
-    if (config->check_path == NULL) {
-        fprintf(out,
-                "\n# qvtctl adds a silo here while requests hang at it. Any answer passes.\n"
-                "backend %s" HAPROXY_PROBES "\n"
-                "    mode http\n"
-                "    balance roundrobin\n"
-                "    timeout connect 5s\n"
-                "    timeout server 5s\n"
-                "    timeout check 5s\n"
-                "    option httpchk\n"
-                "    http-check connect default linger\n"
-                "    http-check send meth OPTIONS uri /%s\n"
-                "    http-check expect status 100-599\n",
-                config->backend, has_expectation ? " ver HTTP/1.1 hdr host localhost hdr expect qvt-probe" : "");
-    }
+    fprintf(out,
+            "\n# qvtctl adds a silo here while requests hang at it. Any answer passes.\n"
+            "backend %s" HAPROXY_PROBES "\n"
+            "    mode http\n"
+            "    balance roundrobin\n"
+            "    timeout connect 5s\n"
+            "    timeout server 5s\n"
+            "    timeout check 5s\n",
+            config->backend);
+    print_http_check(out, config, "OPTIONS", "/", has_expectation ? " hdr expect qvt-probe" : "");
+    fputs("    http-check expect status 100-599\n", out);
 
     fprintf(out,
             "\nbackend %s" HAPROXY_STREAMS "\n    stick-table type string len 600 size 1m expire 1s store conn_cur\n",
@@ -350,6 +380,7 @@ static void print_backend(const struct printing *printing)
     if (!config->is_grpc) {
         print_body_rules(out);
     }
+    print_scheme_rule(out, config);
     affinity_print_slot_rules(out, config);
     voters_print_rules(out, config);
     print_server_rules(printing);

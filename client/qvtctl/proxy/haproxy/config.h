@@ -19,6 +19,7 @@ struct haproxy_config {
     const char *socket;
     const char *folder; /* has the files of files.h */
     const char *listen;
+    const char *check_host;
     const char *server_options; /* may be empty */
     protobuf_c_boolean is_grpc;
     protobuf_c_boolean is_run; /* qvtctl runs this HAProxy */

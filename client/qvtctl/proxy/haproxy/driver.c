@@ -174,6 +174,21 @@ static qvt_status vote_if_due(struct driver *driver, const struct proxy_plan *pl
     return QVT_OK;
 }
 
+/* A new silo has not failed yet, but that is no recovery. */
+static void log_checks(struct driver *driver, const struct proxy_plan *plan, const struct roster *roster)
+{
+    if (plan->fails_all_checks && !driver->has_warned_of_checks) {
+        checks_warn_of_failures(roster, driver->config->actor_type);
+        driver->has_warned_of_checks = true;
+    }
+
+    const bool has_passing = !plan->fails_all_checks && !plan->lacks_checks && plan->serving_count > 0;
+    if (has_passing && driver->has_warned_of_checks) {
+        report_notice("a silo of %s passes its checks now", driver->config->actor_type);
+        driver->has_warned_of_checks = false;
+    }
+}
+
 static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, struct roster *roster,
                              struct driver_news *out, qvt_error *error)
 {
@@ -192,6 +207,7 @@ static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, str
     plan->is_translated = driver->has_routes = driver->has_applied = true;
     roster->moved.logins_change_ids = newest->pins_ids;
     out->was_empty = newest->was_empty;
+    log_checks(driver, plan, roster);
 
     if (newest->printed_by == PRINTED_BY_0_4 && session_now_ms() >= driver->checks_due_ms) {
         driver->checks_due_ms = session_now_ms() + CHECKS_PAUSE_MS + plan->server_count;

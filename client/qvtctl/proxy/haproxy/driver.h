@@ -9,11 +9,12 @@
 struct driver {
     const struct haproxy_config *config;
     uint32_t timeout_ms;
-    struct worker *newest; /* NULL while HAProxy is unreachable */
-    bool is_ending;        /* the router sets this when it waits for the last requests */
-    int64_t busy_ms;       /* when a survey last saw an open request */
-    bool has_applied;      /* HAProxy has got a plan from this driver */
-    int64_t unchecked_ms;  /* since when the plans lack checks, or 0 */
+    struct worker *newest;     /* NULL while HAProxy is unreachable */
+    bool is_ending;            /* the router sets this when it waits for the last requests */
+    int64_t busy_ms;           /* when a survey last saw an open request */
+    bool has_applied;          /* HAProxy has got a plan from this driver */
+    bool has_warned_of_checks; /* the log says that all silos fail their checks */
+    int64_t unchecked_ms;      /* since when the plans lack checks, or 0 */
     int64_t survey_due_ms, checks_due_ms, votes_due_ms;
     int64_t changed_ms, rooms_due_ms; /* when the map last changed, and when the streams of rooms are looked at next */
 

@@ -12,11 +12,12 @@
 #define HAPROXY_WAIT "qvt:wait"
 
 /* These are the map's further keys. A later place of a slot has one + for each place before it, as in 113++. */
-#define HAPROXY_DIGEST_KEY "1024"   /* has the digest of the other entries */
-#define HAPROXY_READY_KEY "ready"   /* exists if some slot has a server */
-#define HAPROXY_HOMES_KEY "homes"   /* exists if the type has homes */
-#define HAPROXY_DETOUR_KEY "detour" /* exists while the detour of drops.c is on; the digest leaves it out */
-#define HAPROXY_READS "/reads"      /* a suffix for a held slot; that key has the server for GET and HEAD */
+#define HAPROXY_DIGEST_KEY "1024"     /* has the digest of the other entries */
+#define HAPROXY_READY_KEY "ready"     /* exists if some slot has a server */
+#define HAPROXY_FAILING_KEY "failing" /* exists if all silos fail their checks */
+#define HAPROXY_HOMES_KEY "homes"     /* exists if the type has homes */
+#define HAPROXY_DETOUR_KEY "detour"   /* exists while the detour of drops.c is on; the digest leaves it out */
+#define HAPROXY_READS "/reads"        /* a suffix for a held slot; that key has the server for GET and HEAD */
 
 /* The map's keys for pins and testers, and their values:
  *   SERVER        TAG.ROLLOUT, with which the pins of its new users begin
