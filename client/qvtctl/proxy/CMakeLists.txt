@@ -21,6 +21,7 @@ target_sources(qvtctl_commands PRIVATE
     haproxy/driver.c
     haproxy/drops.c
     haproxy/files.c
+    haproxy/folder.c
     haproxy/names.c
     haproxy/pin_cookie.c
     haproxy/requests.c

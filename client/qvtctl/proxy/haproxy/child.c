@@ -1,10 +1,9 @@
 #include "client/qvtctl/proxy/haproxy/child.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,33 +12,10 @@
 #include "client/qvtctl/cli/session.h"
 #include "client/qvtctl/proxy/haproxy/files.h"
 
-/* The path of a socket must be short, and must fit into HAProxy's configuration. */
 bool child_init(struct child *child, struct haproxy_config *config)
 {
-    const char *parent = getenv("TMPDIR");
-    if (parent == NULL || parent[0] != '/' || !haproxy_is_plain(parent, "/") ||
-        strlen(parent) + sizeof "/qvt-XXXXXX" > sizeof child->folder) {
-        parent = "/tmp";
-    }
-
-    snprintf(child->folder, sizeof child->folder, "%s/qvt-XXXXXX", parent);
-    if (mkdtemp(child->folder) == NULL) {
-        (void)report(EXIT_REFUSED, "--run: cannot make a folder in %s: %s", parent, strerror(errno));
-        child->folder[0] = '\0';
-        return false;
-    }
-
-    if (config->socket != NULL) {
-        snprintf(child->socket, sizeof child->socket, "%s", config->socket);
-    } else {
-        snprintf(child->socket, sizeof child->socket, "%s/admin.sock", child->folder);
-    }
-    snprintf(child->file, sizeof child->file, "%s/haproxy.cfg", child->folder);
-
-    config->folder = child->folder;
-    config->socket = child->socket;
     child->config = config;
-    return child_prepare(child);
+    return folder_init(&child->folder, config) && child_prepare(child);
 }
 
 /* Sets argv[0]. Debian has HAProxy in /usr/sbin, which is not in the PATH of ordinary users. */
@@ -86,15 +62,41 @@ static bool open_log(struct child *child)
     return true;
 }
 
-static bool write_config(const char *path, const struct haproxy_config *config)
+static bool restore_folder(struct child *child)
+{
+    const bool has_folder = folder_restore(&child->folder);
+    if (!has_folder) {
+        (void)report(EXIT_REFUSED, "--run: HAProxy's folder was removed, and qvtctl cannot make a new one: %s",
+                     strerror(errno));
+    }
+    return has_folder;
+}
+
+struct config_paths {
+    char draft[PATH_MAX];
+    char accepted[PATH_MAX];
+};
+
+static struct config_paths config_paths_of(const struct child *child)
+{
+    struct config_paths paths;
+    snprintf(paths.draft, sizeof paths.draft, "%s/draft.cfg", child->folder.path);
+    snprintf(paths.accepted, sizeof paths.accepted, "%s/haproxy.cfg", child->folder.path);
+    return paths;
+}
+
+/* Writes the files that the configuration names too. */
+static bool write_config(const char *path, const struct haproxy_config *config, const struct buf *own_lines)
 {
     FILE *file = fopen(path, "we");
-    const bool is_printed = file != NULL && files_print_config(file, config);
+    if (file != NULL) {
+        haproxy_config_print(file, config, buf_slice(own_lines));
+    }
     if (file == NULL || fclose(file) != 0) {
         (void)report(EXIT_REFUSED, "--run: cannot write %s: %s", path, strerror(errno));
         return false;
     }
-    return is_printed;
+    return files_write(config);
 }
 
 static bool check_config(char *path)
@@ -116,10 +118,21 @@ static bool check_config(char *path)
 
 bool child_prepare(struct child *child)
 {
-    char draft[sizeof child->file];
-    snprintf(draft, sizeof draft, "%s/draft.cfg", child->folder);
-    return open_log(child) && files_write(child->config) && write_config(draft, child->config) && check_config(draft) &&
-           rename(draft, child->file) == 0;
+    if (!restore_folder(child) || !open_log(child)) {
+        return false;
+    }
+
+    struct config_paths paths = config_paths_of(child);
+    struct buf lines = BUF_INIT;
+    if (!files_read_include(&lines, child->config) || !write_config(paths.draft, child->config, &lines) ||
+        !check_config(paths.draft) || rename(paths.draft, paths.accepted) != 0) {
+        buf_deinit(&lines);
+        return false;
+    }
+
+    buf_deinit(&child->own_lines);
+    child->own_lines = lines;
+    return true;
 }
 
 /* ---- processes ---- */
@@ -137,9 +150,21 @@ static void end_process(struct child *child, size_t index)
 void child_start(struct child *child, bool takes_over)
 {
     enum { PLAIN_WORDS = 4, WORDS = 7 };
-    char pids[CHILD_PROCESSES_MAX][24];
-    char *argv[WORDS + CHILD_PROCESSES_MAX] = {NULL,           (char[]){"-db"}, (char[]){"-f"}, child->file,
-                                               (char[]){"-x"}, child->socket,   (char[]){"-sf"}};
+    child->started_ms = session_now_ms();
+    if (!restore_folder(child)) {
+        return;
+    }
+
+    /* A cleaner may have removed the files. If the disk is full, the earlier ones stay. */
+    struct config_paths paths = config_paths_of(child);
+    if (write_config(paths.draft, child->config, &child->own_lines)) {
+        (void)rename(paths.draft, paths.accepted);
+    }
+
+    char pids[CHILD_PROCESSES_MAX][24], socket[HAPROXY_SOCKET_PATH_MAX + 1];
+    snprintf(socket, sizeof socket, "%s", child->config->socket);
+    char *argv[WORDS + CHILD_PROCESSES_MAX] = {NULL,           (char[]){"-db"}, (char[]){"-f"}, paths.accepted,
+                                               (char[]){"-x"}, socket,          (char[]){"-sf"}};
 
     if (child->count == CHILD_PROCESSES_MAX) {
         report_notice("warning: HAProxy has %d processes, so the oldest one is killed", CHILD_PROCESSES_MAX);
@@ -152,7 +177,6 @@ void child_start(struct child *child, bool takes_over)
     }
     argv[takes_over ? WORDS + child->count : PLAIN_WORDS] = NULL;
 
-    child->started_ms = session_now_ms();
     if (run_haproxy(&child->processes[child->count], argv, child->log != 0 ? child->log : STDERR_FILENO)) {
         child->last_pid = child->processes[child->count++].pid;
     }
@@ -160,6 +184,8 @@ void child_start(struct child *child, bool takes_over)
 
 void child_reap(struct child *child)
 {
+    (void)folder_restore(&child->folder); /* the next start reports a failure */
+
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
         for (size_t i = 0; i < child->count; i++) {
@@ -173,8 +199,9 @@ void child_reap(struct child *child)
     }
 }
 
-void child_stop(const struct child *child)
+void child_stop(struct child *child)
 {
+    folder_stop_listening(&child->folder);
     for (size_t i = 0; i < child->count; i++) {
         (void)kill(child->processes[i].pid, SIGUSR1);
     }
@@ -192,13 +219,7 @@ void child_deinit(struct child *child)
         (void)close(child->log);
     }
 
-    DIR *folder = opendir(child->folder);
-    if (folder != NULL) {
-        for (const struct dirent *file; (file = readdir(folder)) != NULL;) {
-            (void)unlinkat(dirfd(folder), file->d_name, 0);
-        }
-        (void)closedir(folder);
-        (void)rmdir(child->folder);
-    }
+    folder_deinit(&child->folder);
+    buf_deinit(&child->own_lines);
     *child = (struct child){.count = 0};
 }

@@ -2,8 +2,7 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHILD_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHILD_H
 
-#include "client/qvtctl/proxy/haproxy/config.h"
-#include "client/qvtctl/proxy/haproxy/socket.h"
+#include "client/qvtctl/proxy/haproxy/folder.h"
 #include "client/qvtctl/wrapper/process.h"
 
 enum { CHILD_PROCESSES_MAX = 32 }; /* WebSockets keep the process of each reload alive */
@@ -11,9 +10,8 @@ enum { CHILD_PROCESSES_MAX = 32 }; /* WebSockets keep the process of each reload
 /* Starts zeroed. */
 struct child {
     const struct haproxy_config *config;
-    char folder[HAPROXY_SOCKET_PATH_MAX - sizeof "/admin.sock" + 2]; /* only this user can enter it; "": none */
-    char socket[HAPROXY_SOCKET_PATH_MAX + 1];
-    char file[HAPROXY_SOCKET_PATH_MAX + 2];        /* the last configuration that HAProxy has accepted */
+    struct folder folder;
+    struct buf own_lines;                          /* the last lines of --include that HAProxy has accepted */
     struct process processes[CHILD_PROCESSES_MAX]; /* the oldest first */
     size_t count;
     pid_t last_pid;     /* the process that was started last, while it runs; otherwise 0 */
@@ -21,7 +19,7 @@ struct child {
     int log;            /* the descriptor of the access log, or 0 */
 };
 
-/* Makes the folder, and sets it in the configuration, and the socket too if that is NULL. Then calls child_prepare. */
+/* Calls folder_init and child_prepare. */
 bool child_init(struct child *child, struct haproxy_config *config);
 
 /* Opens the access log, writes the configuration, and lets HAProxy check it. If this returns false, it has reported
@@ -31,11 +29,11 @@ bool child_prepare(struct child *child);
 /* Starts a process. With takes_over, it gets the ports of the running one, which ends with its last request. */
 void child_start(struct child *child, bool takes_over);
 
-/* Forgets the processes that have ended, and logs that. */
+/* Forgets the processes that have ended, and logs that. Calls folder_restore too. */
 void child_reap(struct child *child);
 
 /* HAProxy takes no new connections, and ends with its last request. */
-void child_stop(const struct child *child);
+void child_stop(struct child *child);
 
 /* Kills HAProxy if it runs, and removes the folder. A second call does nothing. */
 void child_deinit(struct child *child);

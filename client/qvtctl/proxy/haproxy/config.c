@@ -24,8 +24,9 @@ struct printing {
     struct haproxy_names names;
     uint32_t idle_ms;                        /* how long a connection may be silent by default */
     char again_ip[sizeof "127.255.255.255"]; /* the address of the second frontend; empty if that is a Unix socket */
-    char again[128];
-    char map[PATH_MAX]; /* as in affinity.h */
+    char again[128];                         /* where the backend connects to that frontend */
+    char inherited[sizeof "fd@-2147483648"]; /* its listener; empty if it binds `again` */
+    char map[PATH_MAX];                      /* as in affinity.h */
 };
 
 static void print_timeout(FILE *out, const char *name, const Google__Protobuf__Duration *given, uint32_t default_ms)
@@ -160,7 +161,7 @@ static void print_second_frontend(const struct printing *printing)
             "    http-request set-var(txn.qvt_pin,ifnotempty) req.hdr(qvt-pin)\n"
             "    http-request set-header qvt-hops %%[var(txn.qvt_hops)]+\n"
             "    no log\n",
-            printing->config->backend, printing->again);
+            printing->config->backend, printing->inherited[0] != '\0' ? printing->inherited : printing->again);
     drops_print_frontend_rules(printing->out);
     print_frontend_end(printing);
 }
@@ -399,6 +400,12 @@ static void place_second_frontend(struct printing *printing, bool may_use_file)
     const struct haproxy_config *config = printing->config;
     const uint32_t hash =
         (uint32_t)(haproxy_hash(config->socket, config->backend) ^ haproxy_hash("listen", config->listen));
+
+    if (may_use_file && config->again.listener != 0) {
+        snprintf(printing->inherited, sizeof printing->inherited, "fd@%d", config->again.listener);
+        snprintf(printing->again, sizeof printing->again, "unix@/proc/self/fd/%d", config->again.file);
+        return;
+    }
     if (may_use_file) {
         snprintf(printing->again, sizeof printing->again, "unix@%s/again.sock", config->folder);
         return;

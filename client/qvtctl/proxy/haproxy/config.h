@@ -12,12 +12,19 @@ enum { HAPROXY_NAME_MAX = 256, HAPROXY_OPTIONS_MAX = 1000 };
 /* HAProxy waits at most so long for a request's body, before it passes the request on. */
 enum { HAPROXY_UPLOAD_WAIT_MS = 100 };
 
+/* The Unix socket of the second frontend, as two descriptors that each process of HAProxy inherits. 0: HAProxy makes the socket. */
+struct haproxy_again {
+    int listener;
+    int file;
+};
+
 /* The flags of `route haproxy` that shape the configuration. Everything is borrowed. */
 struct haproxy_config {
     const char *actor_type;
     const char *backend;
     const char *socket;
     const char *folder; /* has the files of files.h */
+    struct haproxy_again again;
     const char *listen;
     const char *check_host;
     const char *server_options; /* may be empty */

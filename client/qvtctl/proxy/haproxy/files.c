@@ -137,18 +137,25 @@ static void warn_of_lone_cr(qvt_slice lines, const char *path)
     }
 }
 
-bool files_print_config(FILE *out, const struct haproxy_config *config)
+bool files_read_include(struct buf *lines, const struct haproxy_config *config)
 {
-    struct buf lines = BUF_INIT;
-    if (config->include != NULL && !read_own_lines(&lines, config->include)) {
-        buf_deinit(&lines);
+    if (config->include != NULL && !read_own_lines(lines, config->include)) {
         return false;
     }
 
-    warn_of_lone_cr(buf_slice(&lines), config->include);
-    haproxy_config_print(out, config, buf_slice(&lines));
-    buf_deinit(&lines);
+    warn_of_lone_cr(buf_slice(lines), config->include);
     return true;
+}
+
+bool files_print_config(FILE *out, const struct haproxy_config *config)
+{
+    struct buf lines = BUF_INIT;
+    const bool is_read = files_read_include(&lines, config);
+    if (is_read) {
+        haproxy_config_print(out, config, buf_slice(&lines));
+    }
+    buf_deinit(&lines);
+    return is_read;
 }
 
 /* The new file replaces the old one in one step. So HAProxy never reads half of it, and qvtctl follows no link. */

@@ -4,7 +4,10 @@
 
 #include "client/qvtctl/proxy/haproxy/config.h"
 
-/* Prints the configuration, with the lines of --include. */
+/* Reads the lines of --include, if that is given, into an empty buffer. Deinit the buffer even after a failure. */
+bool files_read_include(struct buf *lines, const struct haproxy_config *config);
+
+/* Prints the configuration, with these lines. */
 bool files_print_config(FILE *out, const struct haproxy_config *config);
 
 /* Writes the two files that the configuration names: an empty map, and the Lua action that lets a request wait. */
