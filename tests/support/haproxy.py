@@ -33,6 +33,8 @@ class Service(http.server.ThreadingHTTPServer):
         super().__init__((host, 0), Handler)
         self.name, self.port, self.folder = name, self.server_address[1], folder
         self.has_slow_request, self.may_answer = threading.Event(), threading.Event()
+        self.last_failed: dict[str, str] = {}  # the headers of the last request for /fail
+        self.hangs_in_probe = False
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def close(self) -> None:
@@ -55,6 +57,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path.startswith("/slow"):
             self.server.has_slow_request.set()
             self.server.may_answer.wait()
+        if self.path == "/fail":
+            self.server.last_failed = dict(self.headers)
         if self.path == "/close":
             self.close_connection = True
         elif self.path.startswith("/stall/"):
@@ -70,6 +74,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(b"HTTP/1.1 %d OK\r\n%scontent-length: %d\r\n\r\n%s" % (status, headers, len(body), body))
 
     do_HEAD = do_POST = do_GET
+
+    def do_OPTIONS(self) -> None:
+        if self.server.hangs_in_probe:
+            self.server.may_answer.wait()
+        self.send_error(501)
 
     def count(self) -> str:
         """Counts the requests of the slot, in a file for each slot."""

@@ -25,8 +25,8 @@ class Choice(ProxyCase):
         self.server.stub().RegisterSilo(pb.RegisterSiloRequest(silo=silo))
         return service
 
-    def begin(self, *args):
-        super().begin(*args)
+    def begin(self, *args, **more):
+        super().begin(*args, **more)
         self.ctl("policy", "set", "Order", "--steps=50%:1h,100%", "--min-ready=1")
         self.state = Path(self.folder, "routes")
         self.flags = [f"--state={self.state}", f"--fallback=localhost:{self.service('spare').port}"]
@@ -86,6 +86,15 @@ class Choice(ProxyCase):
         self.until_seen("good-3")
         good[2].close()
         until(lambda: not any(name.startswith("good") for name in self.haproxy.servers()))
+
+    def test_a_lost_silo_that_answers_its_check_with_an_error_serves_until_it_ends(self):
+        self.begin(flags=["--check-path=/fail"])
+        self.start_router().until_says("has the routes")
+        service = self.join("old", ttl_s=2)
+        until(lambda: "DEAD" in self.ctl("silo", "get", "old"))
+        self.assertEqual({"old"}, self.seen())
+        service.close()
+        until(lambda: not any(name.startswith("old") for name in self.haproxy.servers()))
 
     def test_saved_routes_serve_while_the_tracker_is_away_or_empty(self):
         self.begin()

@@ -1,6 +1,9 @@
 #!/usr/bin/python3
 """`route haproxy --run` in production: its log, its status port, its limits, TLS and reloads."""
 
+import os
+import re
+import shutil
 import signal
 import socket
 import ssl
@@ -10,7 +13,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from test_proxy import ProxyCase
+from test_proxy import KEYS, ProxyCase
 from test_qvtctl import DONE, REFUSED, harness, qvtctl
 
 import certificates
@@ -30,7 +33,8 @@ class Run(ProxyCase):
 
     def run_proxy(self, *flags):
         with open(self.said, "w") as said:
-            proxy = subprocess.Popen([harness.BIN_DIR / "qvtctl", *self.words, *flags], stderr=said, cwd=self.folder)
+            proxy = subprocess.Popen([harness.BIN_DIR / "qvtctl", *self.words, *flags], stderr=said, cwd=self.folder,
+                                     env={**os.environ, "TMPDIR": self.folder})
         self.addCleanup(lambda: self.assertEqual(DONE, proxy.wait(PATIENCE_S), self.said.read_text()))
         self.addCleanup(proxy.terminate)
         until(lambda: "HAProxy has the routes" in self.said.read_text())
@@ -58,14 +62,67 @@ class Run(ProxyCase):
             self.assertIn(b" 408 ", slow.recv(100))
         self.assertEqual(504, self.get("x", "/slow"))
 
-    def test_listen_options_give_tls(self):
+    def test_with_tls_the_silo_learns_the_scheme_in_checks_and_retries_too(self):
         authority = certificates.Authority(self.folder, "authority")
         files = authority.sign("site", addresses=["127.0.0.1"])
         Path(self.folder, "both.pem").write_text(Path(files.certificate).read_text() + Path(files.key).read_text())
-        self.run_proxy("--listen-options=ssl crt both.pem")
+        plain, other = harness.free_port(), self.add("b")
+        Path(self.folder, "own.cfg").write_text(f"bind 127.0.0.1:{plain}")
+        self.run_proxy("--listen-options=ssl crt both.pem", "--include=own.cfg", "--check-path=/fail", "--check-host=shop:8443")
+        check = until(lambda: self.silo_a.last_failed)
+        self.assertEqual(("shop:8443", "https"), (check["host"], check["x-forwarded-proto"]))
+
         context = ssl.create_default_context(cafile=authority.files.certificate)
-        with urllib.request.urlopen(f"https://127.0.0.1:{self.port}/", context=context) as answer:
-            self.assertEqual(b"a", answer.read())
+        other.close()
+        for key in KEYS[:10]:
+            for site, scheme in ((f"https://127.0.0.1:{self.port}", "https"), (f"http://127.0.0.1:{plain}", "mine")):
+                request = urllib.request.Request(f"{site}/headers", headers={"qvt-actor": key, "x-forwarded-proto": "mine"})
+                with urllib.request.urlopen(request, context=context) as answer:
+                    self.assertEqual([scheme], re.findall("x-forwarded-proto: (.*)", answer.read().decode()))
+
+    def test_if_all_checks_fail_the_proxy_says_so_and_still_finds_a_hang(self):
+        status = harness.free_port()
+        self.add("b")
+        self.run_proxy("--check-path=/fail", f"--status-listen=127.0.0.1:{status}")
+        until(lambda: re.search("all silos of Order fail their checks.* status 500", self.said.read_text()))
+        self.assertIn("all silos fail their checks", self.get("", "/healthz", status))
+        self.assertEqual("localhost", self.silo_a.last_failed["host"])
+
+        key = self.key_on("a")
+        self.silo_a.hangs_in_probe = True
+        self.begin_slow(self.silo_a, key)
+        until(lambda: "silos 1," in self.said.read_text().splitlines()[-1])
+        self.assertEqual("b", self.get(key))
+        self.silo_a.may_answer.set()
+        until(lambda: self.get(key) == "a")
+
+    def test_retries_reloads_and_restarts_outlast_a_cleaner(self):
+        lines, other = Path(self.folder, "own.cfg"), self.add("b")
+        lines.touch()
+        proxy = self.run_proxy("--include=own.cfg")
+        key = self.key_on("b")
+        [folder] = Path(self.folder).glob("qvt-*")
+
+        def clean():
+            shutil.rmtree(folder.rename(folder.with_name("removed")))
+
+        clean()
+        other.close()
+        self.assertEqual("a", self.get(key))
+
+        lines.write_text("http-request set-header own yes")
+        proxy.send_signal(signal.SIGHUP)
+        until(lambda: "own: yes" in self.get(key, "/headers") and "an earlier process" in self.said.read_text())
+
+        proxy.send_signal(signal.SIGSTOP)
+        clean()
+        folder.mkdir()  # somebody else takes the name
+        lines.unlink()
+        os.kill(int(Path(f"/proc/{proxy.pid}/task/{proxy.pid}/children").read_text()), signal.SIGKILL)
+        proxy.send_signal(signal.SIGCONT)
+        until(lambda: "has the routes" in self.said.read_text().partition("exit code 137")[2])
+        self.assertIn("own: yes", self.get(key, "/headers"))
+        self.assertEqual([], list(folder.iterdir()))
 
     def test_reloads_lose_no_request_and_a_wrong_line_changes_nothing(self):
         lines = Path(self.folder, "own.cfg")

@@ -292,7 +292,8 @@ class Failures(RouteCase):
                      "--cookie=a b", "--backend=a;b", "--listen=a\nb:1", "--listen=80", "--path-segment=101",
                      "--server-options=ssl; shutdown frontend a", "--run", "--fallback=shop", "--check-path=health",
                      "--check-path=/a b", "--status-listen=80", "--listen-options=a#", "--access-log=file",
-                     "--config-dir=/a'b", "--server-timeout=600h"):
+                     "--config-dir=/a'b", "--server-timeout=600h", "--check-host=", "--check-host=a b",
+                     "--check-host=https://shop", "--check-host=%[src]", "--check-host=shop:port"):
             fails(USAGE, flag.split("=")[0], flag, "--print-config")
         fails(USAGE, "--backend", actor_type="x" * 1000)
         fails(USAGE, "version", "--version=x")

@@ -310,6 +310,28 @@ static void new_silos_serve_if_no_other_server_passes(void)
     CU_ASSERT(!servers[1].is_starting && load_of(1) + load_of(2) == SLOTS);
 }
 
+static void an_unchecked_silo_takes_no_users_from_silos_that_all_fail(void)
+{
+    begin_with_target(100);
+    servers[0].is_failing = servers[3].is_failing = true;
+    servers[1].is_new = servers[2].is_new = true;
+    CU_ASSERT(plan_starts()->servers[0].pins == PINS_HOLD && load_of(0) == SLOTS - 100);
+}
+
+static void if_all_checks_fail_only_a_silent_silo_loses_its_users(void)
+{
+    begin_with_target(100);
+    known->rollout = (struct type_rollout){.number = 7, .target_key = GRADE_UNTRIED, .tester_token = "ab"};
+    for (uint32_t i = 0; i <= known->count; i++) {
+        servers[i].is_failing = true;
+    }
+    servers[0].is_silent = true;
+
+    const struct proxy_plan *plan = plan_starts();
+    CU_ASSERT(plan->servers[0].pins == PINS_END && load_of(1) + load_of(2) == SLOTS);
+    CU_ASSERT(plan->servers[1].pins == PINS_HOLD && plan->testers.count == 2);
+}
+
 static void a_closed_silo_stands_in_only_if_it_still_gets_requests(void)
 {
     begin_with_new_silos();
@@ -348,6 +370,8 @@ SUITE_MAIN("proxy/choice",
            SUITE_CASE(a_pin_does_not_lead_a_one_way_slot_to_a_silo_that_cannot_read_it),
            SUITE_CASE(a_starting_silo_gets_no_slot_no_pin_and_no_blame),
            SUITE_CASE(new_silos_serve_if_no_other_server_passes),
+           SUITE_CASE(an_unchecked_silo_takes_no_users_from_silos_that_all_fail),
+           SUITE_CASE(if_all_checks_fail_only_a_silent_silo_loses_its_users),
            SUITE_CASE(a_closed_silo_stands_in_only_if_it_still_gets_requests),
            SUITE_CASE(a_silo_is_new_until_it_passes_or_either_clock_shows_five_minutes),
            SUITE_CASE(a_failing_silo_keeps_its_pins_only_if_all_fail),
