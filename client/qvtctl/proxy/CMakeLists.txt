@@ -17,6 +17,7 @@ target_sources(qvtctl_commands PRIVATE
     haproxy/backend.c
     haproxy/checks.c
     haproxy/child.c
+    haproxy/closing.c
     haproxy/config.c
     haproxy/driver.c
     haproxy/drops.c

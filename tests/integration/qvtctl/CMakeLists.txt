@@ -97,6 +97,9 @@ qvt_script_test(integration_qvtctl_run
 qvt_script_test(integration_qvtctl_idle_connections
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_idle_connections.py"
     LABELS integration soak)
+qvt_script_test(integration_qvtctl_many_streams
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_many_streams.py"
+    LABELS integration soak)
 qvt_script_test(integration_qvtctl_any_program
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_any_program.py"
     LABELS integration slow)

@@ -14,6 +14,7 @@ enum {
     CHECKS_PAUSE_MS = 100, /* the pause between two readings of the checks; each server adds 1 ms */
     FIRST_CHECK_MS = 700,  /* a healthy silo has passed by then; a check that hangs must not delay the routes */
     ROOMS_PAUSE_MAX_MS = 10000,
+    CLOSING_TURN_MS = 150, /* reports and new routes wait no longer while thousands of streams are closed */
     VOTES_REST_FACTOR = 20,
     SURVEY_REST_FACTOR = 4 /* HAProxy spends at most a fifth of its time on surveys */
 };
@@ -154,6 +155,15 @@ static qvt_status survey_if_due(struct driver *driver, const struct proxy_plan *
     return QVT_OK;
 }
 
+static qvt_status close_streams(struct driver *driver, qvt_error *error)
+{
+    const int64_t end_ms = session_now_ms() + CLOSING_TURN_MS;
+    for (struct worker *worker = driver->newest; worker != NULL; worker = worker->older) {
+        QVT_TRY(closing_take_turn(&worker->closing, &worker->socket, end_ms, error));
+    }
+    return QVT_OK;
+}
+
 /* If the current build's users never connect again, only their older streams show that it keeps them open. These
  * streams must not always vote, because they would hide that both builds drop new streams. */
 static qvt_status vote_if_due(struct driver *driver, const struct proxy_plan *plan, struct roster *roster,
@@ -203,6 +213,9 @@ static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, str
         }
         QVT_TRY(backend_apply(worker, plan, error));
         out->is_changed |= worker->is_changed;
+        if (worker->is_changed) {
+            closing_clear(&worker->closing); /* the new routes may let these streams stay */
+        }
     }
     plan->is_translated = driver->has_routes = driver->has_applied = true;
     roster->moved.logins_change_ids = newest->pins_ids;
@@ -221,7 +234,8 @@ static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, str
     }
 
     QVT_TRY(vote_if_due(driver, plan, roster, error));
-    return survey_if_due(driver, plan, roster, out->is_changed, error);
+    QVT_TRY(survey_if_due(driver, plan, roster, out->is_changed, error));
+    return close_streams(driver, error);
 }
 
 static bool awaits_checks(struct driver *driver, const struct proxy_plan *plan)
@@ -281,7 +295,12 @@ qvt_status driver_apply(struct driver *driver, struct proxy_plan *plan, struct r
     if (out->awaits_checks && !driver->has_applied) {
         return run_first_checks(driver, plan, roster, out, error);
     }
-    return apply_plan(driver, plan, roster, out, error);
+
+    const qvt_status applied = apply_plan(driver, plan, roster, out, error);
+    for (struct worker *worker = driver->newest; applied != QVT_OK && worker != NULL; worker = worker->older) {
+        closing_clear(&worker->closing); /* the list would be stale when HAProxy answers again */
+    }
+    return applied;
 }
 
 bool driver_count(struct driver *driver, const struct proxy_plan *plan, struct roster *roster)

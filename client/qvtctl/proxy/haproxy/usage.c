@@ -33,7 +33,7 @@ struct survey {
     struct buf lines;              /* the memory of `sessions` */
     struct session_line *sessions; /* in the order of their clients */
     size_t count;
-    struct buf doomed; /* the request numbers of the streams to close, as uint32_t */
+    struct closing *closing;
     bool is_busy;
     int64_t vote_from, vote_below, seen_below; /* request numbers, for usage_vote */
     const struct requests *requests;           /* for usage_vote */
@@ -107,7 +107,6 @@ static void read_session(struct survey *survey, char *line)
 
     if (backend != NULL && session.server != NULL && strcmp(backend, survey->backend) == 0) {
         struct roster_entry *entry = roster_find(survey->roster, session.server);
-        line[strcspn(line, ":")] = '\0';
         if (entry != NULL) {
             entry->open++;
             if (must_cut(survey->plan, entry, cut_value(&rest, " age="))) {
@@ -177,7 +176,7 @@ static void doom_sessions(struct survey *survey, const char *client, const char 
     }
 
     if (number != NULL) {
-        append(&survey->doomed, &(uint32_t){(uint32_t)strtoul(number, NULL, 10)}, sizeof(uint32_t));
+        closing_add_number(survey->closing, (uint32_t)strtoul(number, NULL, 10));
     }
 }
 
@@ -239,38 +238,17 @@ static void survey_stream(struct survey *survey, char *text, long requests)
     }
 }
 
-static bool is_doomed(const struct survey *survey, char *details)
-{
-    const char *text = cut_value(&details, " id=");
-    if (text == NULL) {
-        return false;
-    }
-
-    const uint32_t *numbers = (const void *)survey->doomed.data;
-    const uint32_t number = (uint32_t)strtoul(text, NULL, 10);
-    for (size_t i = 0; i < survey->doomed.len / sizeof *numbers; i++) {
-        if (numbers[i] == number) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The answers do not matter, because the next survey tries again. */
-static qvt_status close_doomed(struct survey *survey)
+static void list_doomed(struct survey *survey)
 {
     for (size_t i = 0; i < survey->count; i++) {
-        const struct session_line *session = &survey->sessions[i];
-        bool ends = session->fate == FATE_ENDS;
-        if (session->fate == FATE_ENDS_IF_DOOMED) {
-            QVT_TRY(haproxy_ask(survey->socket, survey->error, "show sess %.100s", session->id));
-            ends = is_doomed(survey, survey->socket->answer);
-        }
-        if (ends) {
-            QVT_TRY(haproxy_ask(survey->socket, survey->error, "shutdown session %.100s", session->id));
+        const struct session_line *line = &survey->sessions[i];
+        if (line->fate != FATE_STAYS) {
+            const struct closing_session session = {.id = strtoull(line->id, NULL, 16),
+                                                    .place = (size_t)(line->id - (const char *)survey->text.data),
+                                                    .is_certain = line->fate == FATE_ENDS};
+            closing_add_session(survey->closing, session);
         }
     }
-    return QVT_OK;
 }
 
 static qvt_status delete_unused(struct survey *survey, const struct buf *servers)
@@ -290,11 +268,12 @@ static qvt_status delete_unused(struct survey *survey, const struct buf *servers
 
 static qvt_status run_survey(struct survey *survey, const struct worker *worker)
 {
+    closing_clear(survey->closing);
     QVT_TRY(read_sessions(survey));
     if (worker->printed_by != PRINTED_BY_0_2) {
         QVT_TRY(read_table(survey, "", mark_slot_busy));
         QVT_TRY(read_table(survey, HAPROXY_STREAMS, survey_stream));
-        QVT_TRY(close_doomed(survey));
+        list_doomed(survey);
     }
     return delete_unused(survey, &worker->others);
 }
@@ -313,12 +292,12 @@ qvt_status usage_survey(struct worker *newest, const struct proxy_plan *plan, st
         struct survey survey = {.socket = &worker->socket,
                                 .backend = worker->config->backend,
                                 .plan = plan,
+                                .closing = &worker->closing,
                                 .roster = roster,
                                 .error = error};
         const qvt_status status = run_survey(&survey, worker);
         buf_deinit(&survey.text);
         buf_deinit(&survey.lines);
-        buf_deinit(&survey.doomed);
         QVT_TRY(status);
         *is_busy |= survey.is_busy;
     }

@@ -110,6 +110,7 @@ void worker_free(struct worker *worker)
 {
     haproxy_close(&worker->socket);
     requests_close(&worker->requests);
+    closing_clear(&worker->closing);
     buf_deinit(&worker->lines);
     buf_deinit(&worker->others);
     free(worker);

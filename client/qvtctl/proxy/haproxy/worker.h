@@ -3,6 +3,7 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 
+#include "client/qvtctl/proxy/haproxy/closing.h"
 #include "client/qvtctl/proxy/haproxy/drops.h"
 #include "client/qvtctl/proxy/haproxy/requests.h"
 
@@ -19,6 +20,7 @@ struct worker {
     struct haproxy_socket socket;
     struct requests requests;
     struct drops drops;
+    struct closing closing;
 
     /* worker_refresh sets these. */
     long pid;
