@@ -111,7 +111,11 @@ static bool record_check(struct roster_entry *entry, char *const row[COLUMNS])
     if (strstr(row[LAST_CHECK], "INI") == NULL) {
         const bool is_unreachable = strstr(row[LAST_CHECK], "L4") != NULL;
         entry->is_silent = entry->health == HEALTH_FAILING && (entry->fails_probe || is_unreachable);
-        entry->check_status = (uint16_t)strtoul(row[CHECK_CODE], NULL, 10);
+
+        /* The code is empty if the last check got no answer, and 0 while the next check runs. */
+        if (strcmp(row[CHECK_CODE], "0") != 0) {
+            entry->check_status = (uint16_t)strtoul(row[CHECK_CODE], NULL, 10);
+        }
     }
     return entry->health != earlier || entry->is_silent != was_silent;
 }
@@ -152,8 +156,7 @@ void checks_warn_of_failures(const struct roster *roster, const char *actor_type
             return;
         }
     }
-    report_notice("warning: all silos of %s fail their checks, because they do not answer; read their logs",
-                  actor_type);
+    report_notice("warning: all silos of %s fail their checks; read their logs", actor_type);
 }
 
 /* With pins by header, and with rooms, a connection does not show that the silo has ever had a pin. */

@@ -15,6 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/descriptors.h"
 #include "client/qvtctl/cli/output/report.h"
 
 /* Closes *kept, and keeps fd in its place. A negative fd stands for none. */
@@ -132,6 +133,11 @@ static void restore_socket(struct folder *folder)
 
 bool folder_init(struct folder *folder, struct haproxy_config *config)
 {
+    if (descriptors_prepare() != QVT_OK) {
+        (void)report(EXIT_REFUSED, "--run: too few file descriptors are free; raise the limit of open files");
+        return false;
+    }
+
     const char *parent = choose_parent(folder);
     if (!make_folder_in(folder, parent)) {
         (void)report(EXIT_REFUSED, "--run: cannot make a folder in %s: %s", parent, strerror(errno));
