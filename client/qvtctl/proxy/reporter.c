@@ -166,6 +166,8 @@ static void send_report(struct reporter *reporter, struct roster *roster, const 
     request->proxy_id = reporter->proxy_id;
     request->report = ++reporter->number;
     request->leaving = plan == NULL;
+    request->stopped = reporter->has_stopped;
+    request->check_bytes = reporter->check_bytes;
     request->pins = reporter->has_pins;
     request->rollout = plan != NULL && plan->has_pins ? plan->rollout : 0;
     request->checked_revision = plan != NULL && plan->awaits_starts ? plan->answer.position.revision : 0;

@@ -9,7 +9,9 @@ struct reporter {
     struct async_call call;
     struct keepers keepers;
     char *actor_type;
-    bool has_pins; /* as in the last plan */
+    bool has_pins;        /* as in the last plan */
+    bool has_stopped;     /* as ReportProxyRequest.stopped; the router sets it */
+    uint32_t check_bytes; /* as ReportProxyRequest.check_bytes; the router sets it */
     uint64_t proxy_id;
     uint64_t number;        /* the sequence number of the last report */
     uint64_t digest;        /* a hash of the facts in that report that silos wait for; if it changes, a report is due */

@@ -283,7 +283,11 @@ static bool may_open_port(struct router *router)
     if (router->planned_ms == 0) {
         router->planned_ms = session_now_ms();
     }
-    return plan_serves(router->plan) || session_now_ms() - router->planned_ms >= SILOS_PATIENCE_MS;
+
+    /* A silo that drains has no slot, but may have pinned users. It waits only some seconds for a proxy to return. */
+    const bool may_have_pinned_users = router->plan->has_pins && router->plan->server_count > 0;
+    return plan_serves(router->plan) || may_have_pinned_users ||
+           session_now_ms() - router->planned_ms >= SILOS_PATIENCE_MS;
 }
 
 static void reload_child(struct router *router, struct child *child)
@@ -465,6 +469,27 @@ static enum exit_code run_until_signal(struct router *router, qvt_client_options
     return router->code;
 }
 
+/* A wrapper without a tracker recognizes HAProxy's checks by their size. 0: the size is not known, because somebody
+ * else has configured HAProxy, or because TLS or other options may change the checks. */
+static uint32_t most_check_bytes(const struct haproxy_config *config)
+{
+    enum {
+        CLOSE_BYTES = 1, /* the kernel counts the end of a connection as one byte */
+        HEAD_BYTES = 64, /* a request of HAProxy has at most so much besides its path and its host */
+        TLS_BYTES = 26   /* the header X-Forwarded-Proto, if the proxy listens with TLS */
+    };
+
+    if (!config->is_run || config->is_grpc || config->server_options[0] != '\0') {
+        return 0;
+    }
+    if (config->check_path == NULL) {
+        return CLOSE_BYTES;
+    }
+
+    const size_t tls_bytes = config->listen_options != NULL ? TLS_BYTES : 0;
+    return (uint32_t)(HEAD_BYTES + tls_bytes + strlen(config->check_path) + strlen("localhost"));
+}
+
 enum exit_code router_run(const struct router_options *options, const struct invocation *invocation)
 {
     struct router *router = command_alloc(invocation->memory, sizeof *router);
@@ -477,6 +502,7 @@ enum exit_code router_run(const struct router_options *options, const struct inv
     EXIT_TRY(driver_start(&router->driver));
 
     reporter_init(&router->reporter, invocation, options->actor_type);
+    router->reporter.check_bytes = most_check_bytes(&options->config);
     open_loop(router);
     enum exit_code code = planner_start(&router->planner, options->state, invocation->settings->cluster);
     if (code == EXIT_DONE) {
@@ -491,6 +517,7 @@ enum exit_code router_run(const struct router_options *options, const struct inv
     driver_deinit(&router->driver);
     if (options->child != NULL) {
         child_deinit(options->child); /* no request may pass after the last report */
+        router->reporter.has_stopped = router->driver.is_ending;
     }
     reporter_deinit(&router->reporter, &router->roster);
     close_loop(router);

@@ -1,5 +1,6 @@
 # The daemon behind `qvtctl silo run`.
 target_sources(qvtctl_commands PRIVATE
+    draining.c
     handover.c
     homed.c
     http_call.c
@@ -9,6 +10,8 @@ target_sources(qvtctl_commands PRIVATE
     periodic_command.c
     pin_wait.c
     port.c
+    port_use.c
+    port_watch.c
     process.c
     signals.c
     slots_file.c

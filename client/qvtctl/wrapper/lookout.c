@@ -52,13 +52,19 @@ static void apply_pins(struct lookout *lookout, struct proxies_view *view, const
     }
 
     if (view->is_complete) {
-        view->pins = (struct pins_view){at_ms - command_milliseconds(users->report_age, 0),
-                                        users->proxies_digest,
-                                        view->has_proxies,
-                                        users->lacks_reports,
-                                        users->taken,
-                                        users->connected,
-                                        silo->rolled_back};
+        lookout->pins_answered_ms = session_now_ms();
+        view->pins = (struct pins_view){
+            .reported_ms = at_ms - command_milliseconds(users->report_age, 0),
+            .proxies_digest = users->proxies_digest,
+            .check_bytes = view->has_proxies ? users->check_bytes : view->pins.check_bytes,
+            .has_proxies = view->has_proxies,
+            .had_proxies = view->has_proxies || view->pins.had_proxies,
+            .have_proxies_stopped = users->proxies_stopped,
+            .lacks_reports = users->lacks_reports,
+            .is_taken = users->taken,
+            .is_connected = users->connected,
+            .is_rolled_back = silo->rolled_back,
+        };
     }
 }
 
@@ -196,8 +202,9 @@ void lookout_send_pins(struct lookout *lookout, uint64_t incarnation, enum proto
 
 struct pins_view lookout_pins(const struct lookout *lookout)
 {
-    struct pins_view all = lookout->views[0].pins;
-    for (size_t i = 1; i < lookout->silo->version_count; i++) {
+    struct pins_view all = {.reported_ms = INT64_MAX};
+    bool knows_all_checks = true, may_have_proxies = false;
+    for (size_t i = 0; i < lookout->silo->version_count; i++) {
         const struct pins_view *pins = &lookout->views[i].pins;
         all.reported_ms = earlier_of(all.reported_ms, pins->reported_ms);
         all.proxies_digest ^= pins->proxies_digest;
@@ -206,6 +213,15 @@ struct pins_view lookout_pins(const struct lookout *lookout)
         all.is_taken |= pins->is_taken;
         all.is_connected |= pins->is_connected;
         all.is_rolled_back |= pins->is_rolled_back;
+        all.have_proxies_stopped |= pins->have_proxies_stopped;
+        all.check_bytes = max_u32(all.check_bytes, pins->check_bytes);
+        knows_all_checks &= pins->check_bytes != 0 || !pins->had_proxies;
+        may_have_proxies |= pins->had_proxies && !pins->have_proxies_stopped;
+    }
+
+    all.have_proxies_stopped &= !may_have_proxies;
+    if (!knows_all_checks) {
+        all.check_bytes = 0;
     }
     return all;
 }

@@ -12,7 +12,9 @@
 struct pins_view {
     int64_t reported_ms; /* the proxies have reported all users before this moment */
     uint64_t proxies_digest;
-    bool has_proxies, lacks_reports, is_taken, is_connected, is_rolled_back;
+    uint32_t check_bytes; /* keeps its value while no proxy reports */
+    bool had_proxies;     /* this answer or an earlier one had a proxy; only in the view of one type */
+    bool has_proxies, have_proxies_stopped, lacks_reports, is_taken, is_connected, is_rolled_back;
 };
 
 /* The last answer about the proxies of one actor type. A tracker of an earlier release knows no proxies. */
@@ -37,6 +39,7 @@ struct lookout {
     bool has_failed;              /* the last urgent question about proxies got no answer */
     bool is_urgent;               /* the last question was urgent */
     int64_t pinned_ms;            /* when a proxy last saw a pinned user of the silo; 0: never */
+    int64_t pins_answered_ms;     /* when the last complete answer about pinned users came */
     struct lookout_drain {        /* the last answer about the silo's drain */
         int64_t asked_ms, due_ms; /* due_ms is 0 unless an operator has fixed the time */
         enum proto_drain_pins pins;

@@ -1,54 +1,109 @@
+/* The proxies report pinned users to the tracker, and the lookout reads them there. If the tracker or a proxy is
+ * silent, a drain watches the program's port instead. It does not do so otherwise, because a scraper looks like a user
+ * there. */
 #include "client/qvtctl/wrapper/pin_wait.h"
 
 #include "base/minmax.h"
 
-enum { LOOK_EVERY_MS = 300 };
+enum {
+    LOOK_EVERY_MS = 300,
+    TRACKER_SILENT_MS = 3000 /* one slow answer must not count as a missing tracker */
+};
 
-/* After a reload, connections stay in the old HAProxy, and the next qvtctl cannot see them. Other connections count
- * only while reports are missing, because they may be health checks. Returns whether any connection is open or new. */
-static bool look_at_port(struct pin_wait *wait, uint32_t port)
+void pin_wait_deinit(struct pin_wait *wait)
+{
+    port_watch_stop(&wait->watch);
+}
+
+/* After a reload, connections stay in the old HAProxy, and the next qvtctl cannot see them. */
+static void forget_closed_unseen(struct pin_wait *wait, uint32_t port)
 {
     struct port_clients open, all;
-    bool is_used = false;
     port_list_clients(port, &open, &all);
 
     wait->has_unseen = false;
     for (size_t i = 0; i < PORT_CLIENT_WORDS; i++) {
         wait->unseen.bits[i] &= open.bits[i];
         wait->has_unseen |= wait->unseen.bits[i] != 0;
-        is_used |= (open.bits[i] | (all.bits[i] & ~wait->known.bits[i])) != 0;
+    }
+}
+
+static void look_at_port(struct pin_wait *wait, uint32_t port, int64_t now_ms)
+{
+    wait->looked_ms = now_ms;
+    if (wait->has_unseen) {
+        forget_closed_unseen(wait, port);
+    }
+    if (wait->watch.is_running) {
+        port_watch_look(&wait->watch, now_ms);
+        wait->used_ms = later_of(wait->used_ms, wait->watch.use.visited_ms);
+    }
+}
+
+/* A proxy that has just started does not know the users of the one before it. */
+static void follow_proxies(struct pin_wait *wait, const struct pins_view *pins, uint32_t port, int64_t now_ms)
+{
+    if (wait->used_ms != 0 && wait->has_digest && pins->proxies_digest != wait->proxies_digest) {
+        struct port_clients all;
+        port_list_clients(port, &wait->unseen, &all);
+        wait->has_unseen = true;
+        wait->used_ms = now_ms;
     }
 
-    wait->known = all;
-    return is_used;
+    wait->proxies_digest = pins->proxies_digest;
+    wait->has_digest = pins->reported_ms != 0;
+    if (!pins->have_proxies_stopped) {
+        wait->proxied_ms = now_ms;
+    }
 }
 
 void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool drains, int64_t now_ms)
 {
     const struct pins_view pins = lookout_pins(lookout);
-    const bool has_other_proxies =
-        wait->used_ms != 0 && wait->has_digest && pins.proxies_digest != wait->proxies_digest;
-    const bool lacks_reports = pins.lacks_reports || (wait->has_digest && !pins.has_proxies);
-    bool is_used = has_other_proxies || pins.is_connected || (lacks_reports && !drains);
-
-    wait->proxies_digest = pins.proxies_digest;
-    wait->has_digest = pins.reported_ms != 0;
+    const uint32_t port = lookout->silo->port;
+    follow_proxies(wait, &pins, port, now_ms);
     wait->used_ms = later_of(wait->used_ms, lookout->pinned_ms);
-    if (wait->used_ms == 0) {
-        return;
+    wait->lacks_tracker = now_ms - lookout->pins_answered_ms >= TRACKER_SILENT_MS;
+
+    /* A proxy may pin the silo's first user while no tracker can tell of it. */
+    const bool lacks_reports = pins.lacks_reports || (wait->has_digest && !pins.has_proxies);
+    const bool had_users = wait->used_ms != 0;
+    const bool needs_watch = (had_users && lacks_reports) || (wait->lacks_tracker && (had_users || pins.is_taken));
+    if (!drains || !needs_watch) {
+        port_watch_stop(&wait->watch);
+    } else if (!wait->watch.is_running) {
+        port_watch_start(&wait->watch, (uint16_t)port, pins.check_bytes, now_ms);
     }
 
-    if (has_other_proxies) {
-        port_list_clients(lookout->silo->port, &wait->unseen, &wait->known);
-        wait->has_unseen = true;
-    }
-    if (drains && (wait->has_unseen || lacks_reports) && now_ms - wait->looked_ms >= LOOK_EVERY_MS) {
-        wait->looked_ms = now_ms;
-        const bool has_connections = look_at_port(wait, lookout->silo->port);
-        is_used |= has_connections && lacks_reports;
+    if (drains && now_ms - wait->looked_ms >= LOOK_EVERY_MS) {
+        look_at_port(wait, port, now_ms);
     }
 
-    if (is_used || (drains && wait->has_unseen)) {
+    const bool is_connected = pins.is_connected && !wait->lacks_tracker;
+    const bool may_be_unreported = drains ? wait->has_unseen : lacks_reports;
+    if (had_users && (is_connected || may_be_unreported)) {
         wait->used_ms = now_ms;
     }
+}
+
+bool pin_wait_is_port_idle(const struct pin_wait *wait, int64_t idle_ms)
+{
+    const struct port_watch *watch = &wait->watch;
+    return wait->lacks_tracker && watch->is_running && watch->sees_listener &&
+           wait->looked_ms - later_of(wait->used_ms, watch->use.since_ms) >= idle_ms;
+}
+
+/* If the tracker has ended before the proxies, only the port shows their end. It also shows a proxy that has started
+ * since the tracker's last answer. While a tracker answers, a proxy that has crashed does not count as stopped. */
+bool pin_wait_have_proxies_stopped(const struct pin_wait *wait)
+{
+    const struct port_use *use = &wait->watch.use;
+    if (!wait->watch.is_running) {
+        return false;
+    }
+
+    if (wait->lacks_tracker && use->check_bytes != 0) {
+        return port_use_shows_stop(use, wait->looked_ms);
+    }
+    return port_use_confirms_stop(use, wait->proxied_ms, wait->looked_ms);
 }

@@ -4,19 +4,29 @@
 #define QVT_CLIENT_QVTCTL_WRAPPER_PIN_WAIT_H
 
 #include "client/qvtctl/wrapper/lookout.h"
-#include "client/qvtctl/wrapper/port.h"
+#include "client/qvtctl/wrapper/port_watch.h"
 
 /* Start from all zero. */
 struct pin_wait {
-    int64_t used_ms; /* when the silo may last have had a pinned user; 0: it never had one */
+    int64_t used_ms;    /* when the silo may last have had a pinned user; 0: it never had one */
+    int64_t proxied_ms; /* when the wrapper last had no word from the tracker that all proxies have stopped */
     int64_t looked_ms;
     uint64_t proxies_digest;
     bool has_digest, has_unseen;
+    bool lacks_tracker;         /* no tracker has told about the proxies for some seconds */
     struct port_clients unseen; /* the connections that were open when a proxy last started or ended */
-    struct port_clients known;  /* all connections at the last look */
+    struct port_watch watch;    /* runs in a drain, while the tracker or the reports of a proxy are missing */
 };
+
+void pin_wait_deinit(struct pin_wait *wait);
 
 /* Applies the lookout's last answers. In a drain, also looks for connections that no proxy reports. */
 void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool drains, int64_t now_ms);
+
+/* Whether no tracker answers, and the port has had no user for idle_ms. */
+bool pin_wait_is_port_idle(const struct pin_wait *wait, int64_t idle_ms);
+
+/* Whether the last proxy has stopped with its HAProxy, and no user comes any more. */
+bool pin_wait_have_proxies_stopped(const struct pin_wait *wait);
 
 #endif

@@ -1,7 +1,7 @@
 /* The wrapper's loop. It waits for signals, for events of the silo and for its commands, and then takes the steps that
  * are due.
  *
- *   SERVING --SIGTERM, SIGINT, SIGQUIT--> DRAINING
+ *   SERVING --SIGTERM, SIGINT, SIGQUIT, or the signal of --stop-signal--> DRAINING
  *   DRAINING --no caller, pinned user, open request or slot is left, and --on-drain has passed--> STOPPING
  *   DRAINING --a second signal, or --drain-timeout is over--> STOPPING
  *   SERVING, DRAINING --the silo is refused or superseded--> EVICTING
@@ -12,7 +12,7 @@
  * and joins again, while the program goes on. It stays if the other silos are no better.
  *
  * A program that ends with an error before it got the signal to stop has crashed. If no tracker answers, the program
- * runs, and the wrapper waits for a drain only if the silo has had pinned users. */
+ * runs, and a drain waits only for pinned users. draining.c has the steps of a drain. */
 #include "client/qvtctl/wrapper/wrapper.h"
 
 #include <errno.h>
@@ -27,9 +27,9 @@
 
 #include "base/minmax.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/wrapper/draining.h"
 #include "client/qvtctl/wrapper/identity.h"
 #include "client/qvtctl/wrapper/periodic_command.h"
-#include "client/qvtctl/wrapper/pin_wait.h"
 #include "client/qvtctl/wrapper/signals.h"
 #include "client/qvtctl/wrapper/totals.h"
 #include "client/qvtctl/cli/session.h"
@@ -40,11 +40,7 @@ enum {
     ZEROS_TO_WARN = 30,        /* the wrapper warns after so many readings of --calls without a call */
     PORT_PAUSE_MS = 100,
     ADDRESS_PAUSE_MS = 1000,
-    CUT_MS = 5000,            /* the time to begin a move again, and to cut its requests */
-    LOOK_EVERY_MS = 50,       /* how often the wrapper looks for something that does not wake it */
-    PINS_EVERY_MS = 400,      /* how often it looks for pinned users */
-    NEWCOMERS_MS = 200,       /* proxies may pin new users for so long after a drain has begun */
-    PINS_END_MS = 1500,       /* within this time, the proxies have ended the pins and have said so */
+    GROUP_PAUSE_MS = 50,      /* the end of the program's group does not wake the wrapper */
     START_PATIENCE_MS = 3000, /* for so long, the log does not mention that a new program is not ready */
     EXIT_CANNOT_RUN = 126,    /* a shell uses the same two exit codes */
     EXIT_NO_PROGRAM = 127
@@ -60,31 +56,22 @@ struct wrapper {
     struct member member;
     struct periodic_command commands[PERIODIC_COUNT];
     struct totals totals;
-    struct pin_wait pin_wait;
-    enum proto_drain_pins pins; /* what this drain does with pins */
-    int64_t late_ms;            /* when --on-drain stops waiting for open requests */
-    int64_t stopped_ms;         /* when DRAINING began */
+    struct draining drain;
     int signals;
-    int wake;        /* an eventfd for the lookout and the handover */
-    bool is_waiting; /* the wrapper waits for something that does not wake it */
+    int wake; /* an eventfd for the lookout and the handover */
     enum stage stage;
     int64_t now_ms;
     int64_t started_ms;
     int64_t deadline_ms; /* when the stage's time is over; INT64_MAX: none */
     int64_t port_due_ms;
-    int64_t join_due_ms;       /* when the wrapper next looks for the address; INT64_MAX: the silo has begun to join */
-    int64_t drain_repeated_ms; /* when the wrapper last repeated its wish to drain */
-    int64_t drain_since_ms;    /* when the wrapper learned of the drain; 0: the silo does not drain */
-    int64_t alone_since_ms;    /* when the last caller stopped choosing the silo; 0: callers may choose it */
-    int stop_signal;           /* the signal that began DRAINING */
-    unsigned failures;         /* how many checks in a row have failed */
-    unsigned zeros;            /* readings of --calls before the first call */
-    bool is_ready;             /* the last check has passed */
+    int64_t join_due_ms; /* when the wrapper next looks for the address; INT64_MAX: the silo has begun to join */
+    int stop_signal;     /* the signal that began DRAINING */
+    unsigned failures;   /* how many checks in a row have failed */
+    unsigned zeros;      /* readings of --calls before the first call */
+    bool is_ready;       /* the last check has passed */
     bool was_ready;
     bool has_logged_port; /* the log has said that the silo waits for its port */
     bool has_logged_others;
-    bool is_saved;   /* --on-drain has passed in this drain */
-    bool is_drained; /* nothing is left to wait for in this drain */
     int exit_code;
 };
 
@@ -97,7 +84,7 @@ static bool is_slow_to_start(const struct wrapper *wrapper)
 
 static bool wants_checks(const struct wrapper *wrapper)
 {
-    return wrapper->stage == SERVING && wrapper->member.silo != NULL;
+    return wrapper->stage == SERVING && wrapper->member.silo != NULL && !draining_watches_port(&wrapper->drain);
 }
 
 static bool probes_port(const struct wrapper *wrapper)
@@ -229,8 +216,8 @@ static void count_calls(struct wrapper *wrapper)
 {
     struct periodic_command *command = &wrapper->commands[CALLS];
     struct new_calls calls;
-    const enum periodic_result result =
-        periodic_command_advance(command, wrapper->was_ready && wrapper->stage <= DRAINING, wrapper->now_ms);
+    const bool is_wanted = wrapper->was_ready && wrapper->stage <= DRAINING && !draining_watches_port(&wrapper->drain);
+    const enum periodic_result result = periodic_command_advance(command, is_wanted, wrapper->now_ms);
 
     if (result == PERIODIC_FAILED) {
         periodic_command_complain(command, command->fault);
@@ -272,285 +259,19 @@ static void stop_program(struct wrapper *wrapper, int number)
     enter_stage(wrapper, STOPPING);
 }
 
-/* Without a tracker, callers cannot learn of a drain, so waiting for them is no use. */
-static bool is_without_drain(const struct wrapper *wrapper)
-{
-    const struct member_state *state = &wrapper->member.state;
-    return wrapper->stage == DRAINING &&
-           (!state->is_offered || state->is_leaving || state->is_drain_unconfirmed || !state->has_lease);
-}
-
-/* *since_ms is when a condition began to hold, or 0 while it does not hold. */
-static void update_since(int64_t *since_ms, bool holds, int64_t now_ms)
-{
-    if (!holds) {
-        *since_ms = 0;
-    } else if (*since_ms == 0) {
-        *since_ms = now_ms;
-    }
-}
-
-static bool may_have_pins(const struct wrapper *wrapper)
-{
-    return wrapper->options->member.homes == NULL && wrapper->member.state.is_offered && wrapper->stage <= DRAINING;
-}
-
-/* When a drain that waits for pinned users must be over. An operator's time replaces --drain-timeout until a signal
- * comes. */
-static int64_t pinned_due_ms(const struct wrapper *wrapper)
-{
-    const struct lookout_drain *drain = &wrapper->options->lookout->drain;
-    const bool is_fixed = drain->due_ms != 0 && drain->asked_ms >= wrapper->drain_since_ms;
-    const int64_t due_ms = is_fixed ? drain->due_ms : wrapper->drain_since_ms + wrapper->options->pinned_timeout_ms;
-    if (wrapper->stage == DRAINING) {
-        return earlier_of(due_ms, wrapper->stopped_ms + wrapper->options->pinned_timeout_ms);
-    }
-    return due_ms;
-}
-
-/* Why the drain need not keep pins any more, or NULL. The last part of its time is for open requests and --on-drain. */
-static const char *why_pins_end(const struct wrapper *wrapper, int64_t due_ms)
-{
-    const struct wrapper_options *options = wrapper->options;
-    const struct lookout *lookout = options->lookout;
-    const struct pins_view pins = lookout_pins(lookout);
-    const int64_t since_ms = wrapper->drain_since_ms, used_ms = wrapper->pin_wait.used_ms, span_ms = due_ms - since_ms;
-
-    const bool is_reported = member_is_unreachable(&wrapper->member) && lookout_summary(lookout, since_ms).is_known &&
-                             (!pins.is_taken || pins.reported_ms >= since_ms + NEWCOMERS_MS);
-    int64_t rest_ms;
-    bool is_idle;
-    if (used_ms == 0) {
-        rest_ms = span_ms;
-        is_idle = is_reported || is_without_drain(wrapper) || lookout->has_failed;
-    } else {
-        rest_ms = span_ms / 10 + (options->on_drain != NULL ? 2 * PINS_END_MS : PINS_END_MS);
-        is_idle = is_reported && pins.reported_ms - used_ms >= options->pin_idle_ms;
-    }
-
-    if (due_ms - wrapper->now_ms <= shorter_of(shorter_of(rest_ms, span_ms / 2), DRAIN_TIMEOUT_US / 1000)) {
-        return "the drain's time is nearly over";
-    }
-    if (lookout->drain.asked_ms >= since_ms && lookout->drain.pins == DRAIN_PINS_ENDED) {
-        return "the tracker has ended them";
-    }
-    if (!may_have_pins(wrapper) || (pins.is_rolled_back && !pins.is_taken)) {
-        return "no proxy sends users to the silo";
-    }
-    return is_idle ? "no user has come for --pin-idle" : NULL;
-}
-
-/* Moves the drain's pins from KEPT to ENDED, through AWAITED if the silo has had pinned users. After the wait, the rest
- * of the drain has at most drain_timeout_ms. */
-static void advance_pins(struct wrapper *wrapper)
-{
-    const struct wrapper_options *options = wrapper->options;
-    const int64_t now_ms = wrapper->now_ms;
-    const bool drains = wrapper->drain_since_ms != 0, has_waited = wrapper->pins == DRAIN_PINS_AWAITED;
-    pin_wait_update(&wrapper->pin_wait, options->lookout, drains && wrapper->pins != DRAIN_PINS_ENDED, now_ms);
-    if (!drains || wrapper->pins == DRAIN_PINS_ENDED) {
-        wrapper->pins = drains ? DRAIN_PINS_ENDED : DRAIN_PINS_KEPT;
-        return;
-    }
-
-    const bool had_pins = wrapper->pin_wait.used_ms != 0;
-    const int64_t due_ms = had_pins ? pinned_due_ms(wrapper) : wrapper->drain_since_ms + options->drain_timeout_ms;
-    const char *why = why_pins_end(wrapper, due_ms);
-    if (why != NULL) {
-        wrapper->pins = DRAIN_PINS_ENDED;
-    } else {
-        wrapper->pins = had_pins ? DRAIN_PINS_AWAITED : DRAIN_PINS_KEPT;
-    }
-
-    wrapper->late_ms =
-        ((has_waited ? now_ms : wrapper->drain_since_ms) + earlier_of(due_ms, now_ms + options->drain_timeout_ms)) / 2;
-    if (had_pins && wrapper->stage == DRAINING) {
-        wrapper->deadline_ms = wrapper->stopped_ms + options->pinned_timeout_ms;
-        if (why != NULL) {
-            wrapper->deadline_ms = earlier_of(wrapper->deadline_ms, now_ms + options->drain_timeout_ms);
-        }
-    }
-
-    if (why != NULL && has_waited) {
-        wrapper->late_ms = later_of(wrapper->late_ms, now_ms + PINS_END_MS);
-        report_notice("the pins end, because %s", why);
-    } else if (wrapper->pins == DRAIN_PINS_AWAITED && !has_waited) {
-        report_notice("the drain waits for pinned users, until none has come for %g s, and at most for %.0f s",
-                      options->pin_idle_ms / 1000.0, (double)(due_ms - now_ms) / 1000);
-    }
-}
-
-/* If no proxy pins users to the silo, there is nothing to send. A tracker that was unreachable when the signal came
- * must still learn of the drain. */
-static void send_pins(struct wrapper *wrapper)
-{
-    struct lookout *lookout = wrapper->options->lookout;
-    const bool waits = wrapper->pins == DRAIN_PINS_AWAITED;
-    if (wrapper->pin_wait.used_ms != 0 || lookout_pins(lookout).is_taken) {
-        lookout_send_pins(lookout, member_incarnation(&wrapper->member), wrapper->pins,
-                          waits ? pinned_due_ms(wrapper) - wrapper->now_ms : 0);
-    }
-
-    if (waits && wrapper->stage == DRAINING && lookout->drain.asked_ms > wrapper->drain_repeated_ms) {
-        wrapper->drain_repeated_ms = wrapper->now_ms;
-        member_drain(&wrapper->member);
-    }
-}
-
-/* How far a drain is. */
-struct drain_view {
-    bool may_save; /* no request changes the program's state any more */
-    bool is_stale; /* requests may have changed the state since it was saved */
-    bool is_over;  /* the silo has nothing left but to save */
-};
-
-/* While the slots of a silo with --on-drain leave, the proxies hold all its requests. */
-static struct drain_view view_leaving_slots(const struct wrapper *wrapper)
-{
-    const struct handover *handover = wrapper->options->handover;
-    const struct proxies_summary proxies = lookout_summary(wrapper->options->lookout, wrapper->drain_since_ms);
-    const bool has_begun = wrapper->commands[SAVE].is_running;
-    const bool is_routed = proxies.is_routed || (handover != NULL && wrapper->now_ms < handover->kept_until_ms);
-    const bool is_held = proxies.is_known && !is_routed && !proxies.is_busy;
-
-    return (struct drain_view){
-        .may_save = !is_routed && (has_begun || (is_held && handover != NULL && handover->has_waiting)),
-        .is_stale = is_routed,
-    };
-}
-
-/* Proxies go on sending requests for slots that no other silo can take. An open request that takes very long must leave
- * time for the save. */
-static struct drain_view view_callers(const struct wrapper *wrapper, bool has_slots)
-{
-    const struct lookout *lookout = wrapper->options->lookout;
-    const struct proxies_summary proxies = lookout_summary(lookout, wrapper->alone_since_ms);
-    const bool is_alone = wrapper->alone_since_ms != 0;
-    const bool is_idle = is_without_drain(wrapper) || lookout->has_failed ||
-                         (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
-    const bool is_late = wrapper->now_ms >= wrapper->late_ms;
-
-    const bool is_over = is_alone && (is_idle || wrapper->is_drained);
-    return (struct drain_view){.may_save = is_over || (is_alone && (is_late || wrapper->commands[SAVE].is_running)),
-                               .is_over = is_over};
-}
-
-/* The lookout may learn of a drain before a heartbeat does. */
-static struct drain_view view_drain(struct wrapper *wrapper)
-{
-    const struct handover *handover = wrapper->options->handover;
-    const struct member *member = &wrapper->member;
-    const bool has_had_pins = wrapper->pin_wait.used_ms != 0 || lookout_pins(wrapper->options->lookout).is_taken;
-    const bool lookout_sees_drain = (handover != NULL || has_had_pins) &&
-                                    lookout_summary(wrapper->options->lookout, wrapper->now_ms - 1000).is_draining;
-    const bool drains =
-        wrapper->stage == DRAINING ||
-        (wrapper->stage == SERVING && (member->state.drain >= QVT_DRAIN_ANNOUNCED || lookout_sees_drain));
-
-    struct member_slots slots = {.count = 0};
-    if (drains) {
-        slots = member_slots(member);
-    }
-    const bool has_leaving_slots = slots.can_leave && !is_without_drain(wrapper);
-
-    if (drains && lookout_sees_drain && wrapper->drain_since_ms == 0 && member->silo != NULL) {
-        member_ask_tracker(&wrapper->member); /* the answer has the drain's time */
-    }
-
-    update_since(&wrapper->drain_since_ms, drains, wrapper->now_ms);
-    advance_pins(wrapper);
-    update_since(&wrapper->alone_since_ms,
-                 wrapper->pins == DRAIN_PINS_ENDED && !has_leaving_slots &&
-                     (member_is_unreachable(member) || is_without_drain(wrapper)),
-                 wrapper->now_ms);
-
-    if (!drains) {
-        return (struct drain_view){.is_stale = true};
-    }
-    if (has_leaving_slots) {
-        return view_leaving_slots(wrapper);
-    }
-    return view_callers(wrapper, slots.count > 0);
-}
-
-static enum handover_save advance_save(struct wrapper *wrapper, const struct drain_view *view)
-{
-    struct periodic_command *save = &wrapper->commands[SAVE];
-    wrapper->is_saved &= !view->is_stale;
-    const bool is_due = !wrapper->is_saved && wrapper->was_ready && save->text != NULL;
-
-    const enum periodic_result result = periodic_command_advance(save, is_due && view->may_save, wrapper->now_ms);
-    save->has_complained &= wrapper->drain_since_ms != 0;
-    if (result == PERIODIC_FAILED) {
-        periodic_command_complain(save, save->fault);
-        return SAVE_FAILED;
-    }
-
-    wrapper->is_saved |= result == PERIODIC_PASSED;
-    if (!is_due || wrapper->is_saved) {
-        return SAVE_NEEDLESS;
-    }
-    return save->is_running ? SAVE_RUNNING : SAVE_DUE;
-}
-
-/* Whether the slots need the rest of a time span to leave. A few slots need one --give and one --take. Many slots and
- * --on-drain take an unknown time, so they get half of the span. */
-static bool is_short_of_time(const struct wrapper *wrapper, int64_t due_ms, int64_t span_ms)
-{
-    const struct wrapper_options *options = wrapper->options;
-    const bool is_one_run = options->on_drain == NULL && member_slots(&wrapper->member).count <= HANDOVER_RUNNERS;
-    const int64_t needed_ms = is_one_run ? CUT_MS + 2 * (int64_t)options->check_timeout_ms : INT64_MAX;
-    return due_ms - wrapper->now_ms <= shorter_of(needed_ms, span_ms / 2);
-}
-
-static void advance_moves(struct wrapper *wrapper, enum handover_save save)
-{
-    struct handover *handover = wrapper->options->handover;
-    const bool is_port_closed = wrapper->options->check == NULL && wrapper->failures >= FAILURES_TO_WITHDRAW;
-    const struct handover_facts facts = {
-        .lookout = wrapper->options->lookout,
-        .save = save,
-        .is_draining = wrapper->drain_since_ms != 0,
-        .is_program_down = wrapper->stage > DRAINING || is_port_closed || wrapper->member.silo == NULL,
-        .client = wrapper->member.silo != NULL ? qvt_silo_client(wrapper->member.silo) : NULL,
-        .now_ms = wrapper->now_ms,
-    };
-
-    const int64_t due_ms = wrapper->member.state.drain_due_ms;
-    handover->is_late =
-        (wrapper->stage == DRAINING &&
-         is_short_of_time(wrapper, wrapper->deadline_ms, wrapper->options->drain_timeout_ms)) ||
-        (facts.is_draining && due_ms != 0 && is_short_of_time(wrapper, due_ms, due_ms - wrapper->drain_since_ms));
-
-    handover_advance(handover, &facts);
-    wrapper->is_waiting |= handover->is_busy;
-}
-
 static void advance_drain(struct wrapper *wrapper)
 {
-    const struct handover *handover = wrapper->options->handover;
-    const struct drain_view view = view_drain(wrapper);
-    const enum handover_save save = advance_save(wrapper, &view);
-    wrapper->is_drained = view.is_over && save == SAVE_NEEDLESS;
-    wrapper->is_waiting = wrapper->drain_since_ms != 0 && !wrapper->is_drained && wrapper->pins != DRAIN_PINS_AWAITED;
+    const struct program_facts program = {
+        .was_ready = wrapper->was_ready,
+        .is_port_closed = wrapper->options->check == NULL && wrapper->failures >= FAILURES_TO_WITHDRAW,
+        .is_ending = wrapper->stage > DRAINING,
+    };
+    draining_advance(&wrapper->drain, program, wrapper->now_ms);
 
-    if (wrapper->is_drained && wrapper->member.state.gate == GATE_EMPTY) {
-        member_let_pass(&wrapper->member);
-    }
-    if (wrapper->is_drained && wrapper->stage == DRAINING) {
+    if (wrapper->stage == DRAINING && wrapper->drain.is_drained) {
         stop_program(wrapper, wrapper->stop_signal);
-    }
-
-    const bool awaits_proxies = wrapper->is_waiting && !is_without_drain(wrapper);
-    if (handover != NULL) {
-        advance_moves(wrapper, save);
-    }
-
-    const bool is_urgent = awaits_proxies || (handover != NULL && handover->has_waiting);
-    send_pins(wrapper);
-    if (is_urgent || may_have_pins(wrapper)) {
-        lookout_ask_proxies(wrapper->options->lookout, member_incarnation(&wrapper->member), is_urgent,
-                            wrapper->now_ms);
+    } else if (wrapper->stage == DRAINING) {
+        wrapper->deadline_ms = wrapper->drain.deadline_ms;
     }
 }
 
@@ -634,7 +355,6 @@ static void check_process_group(struct wrapper *wrapper)
     if (wrapper->stage == LINGERING && !process_group_lives(&wrapper->program)) {
         leave(wrapper, false);
     }
-    wrapper->is_waiting |= wrapper->stage == LINGERING;
 }
 
 /* --- signals --- */
@@ -656,16 +376,25 @@ static void reap_children(struct wrapper *wrapper)
     }
 }
 
+/* A supervisor may send the program's own stop signal, such as WINCH for Apache. But a terminal sends WINCH whenever
+ * its size changes. */
+static bool is_stop_signal(const struct wrapper *wrapper, struct caught_signal caught)
+{
+    if (caught.number == SIGTERM || caught.number == SIGINT || caught.number == SIGQUIT) {
+        return true;
+    }
+    return caught.number == wrapper->options->stop_signal && !caught.is_from_terminal;
+}
+
 static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
 {
-    const bool is_stop = caught.number == SIGTERM || caught.number == SIGINT || caught.number == SIGQUIT;
+    const bool is_stop = is_stop_signal(wrapper, caught);
     if (caught.number == SIGCHLD) {
         reap_children(wrapper);
     } else if (is_stop && wrapper->stage == SERVING) {
         report_notice("the silo drains before the program gets the signal; a second signal does not wait");
         wrapper->stop_signal = caught.number;
-        wrapper->stopped_ms = wrapper->now_ms;
-        member_drain(&wrapper->member);
+        draining_begin_stop(&wrapper->drain, wrapper->now_ms);
         enter_stage(wrapper, DRAINING);
     } else if (is_stop && wrapper->stage == DRAINING) {
         stop_program(wrapper, caught.number);
@@ -688,10 +417,9 @@ static void await_work(const struct wrapper *wrapper)
     nfds_t count = 3;
     eventfd_t wakes;
 
-    int64_t due_ms =
-        earlier_of(wrapper->deadline_ms, wrapper->now_ms + (wrapper->is_waiting ? LOOK_EVERY_MS : INT32_MAX));
-    if (may_have_pins(wrapper)) {
-        due_ms = earlier_of(due_ms, wrapper->now_ms + PINS_EVERY_MS);
+    int64_t due_ms = earlier_of(wrapper->deadline_ms, draining_due_ms(&wrapper->drain));
+    if (wrapper->stage == LINGERING) {
+        due_ms = earlier_of(due_ms, wrapper->now_ms + GROUP_PAUSE_MS);
     }
     if (wrapper->stage == SERVING) {
         due_ms = earlier_of(due_ms, wrapper->join_due_ms);
@@ -708,7 +436,7 @@ static void await_work(const struct wrapper *wrapper)
         sources[count++] = (struct pollfd){periodic_command_descriptor(&handover->runners[i].command), POLLIN, 0};
     }
 
-    const int64_t left_ms = due_ms - session_now_ms();
+    const int64_t left_ms = shorter_of(due_ms - session_now_ms(), INT32_MAX);
     (void)poll(sources, count, (int)longer_of(left_ms, 0));
     (void)eventfd_read(wrapper->wake, &wakes);
 }
@@ -770,6 +498,7 @@ int wrapper_run(const struct wrapper_options *options)
         .commands[CALLS] = {.flag = "--calls", options->calls, pause_ms, options->check_timeout_ms, true},
         .commands[SAVE] =
             {.flag = "--on-drain", options->on_drain, pause_ms, options->drain_timeout_ms, .method = "POST"},
+        .drain = {.options = options, .member = &wrapper.member, .save = &wrapper.commands[SAVE]},
         .signals = signals_catch(),
         .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
         .deadline_ms = INT64_MAX,
@@ -787,6 +516,7 @@ int wrapper_run(const struct wrapper_options *options)
         wrapper.exit_code = failure == ENOENT ? EXIT_NO_PROGRAM : EXIT_CANNOT_RUN;
     }
 
+    draining_deinit(&wrapper.drain);
     member_deinit(&wrapper.member);
     (void)async_call_finish(&options->lookout->call, true);
     (void)close(wrapper.wake);

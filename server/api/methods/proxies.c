@@ -51,6 +51,29 @@ static bool lacks_reports(const struct proxies *proxies, const char *actor_type)
     return count > 0;
 }
 
+static bool have_proxies_stopped(const struct proxies *proxies, const char *actor_type)
+{
+    size_t cursor = 0;
+    return proxies_next(proxies, actor_type, &cursor) == NULL &&
+           attendance_have_all_stopped(&proxies->attendance, actor_type, proxies->checked_us);
+}
+
+static uint32_t highest_check_bytes(const struct proxies *proxies, const char *actor_type)
+{
+    const proxy_report *report;
+    uint32_t highest = 0;
+    for (size_t cursor = 0; (report = proxies_next(proxies, actor_type, &cursor)) != NULL;) {
+        if (!report->pins) {
+            continue;
+        }
+        if (report->check_bytes == 0) {
+            return 0;
+        }
+        highest = max_u32(highest, report->check_bytes);
+    }
+    return highest;
+}
+
 /* The last report of a proxy that leaves may be the only one that mentions a pin. */
 static void encode_pinned_users(struct read *read, const char *actor_type, const struct registry_silo *silo)
 {
@@ -94,6 +117,8 @@ static void encode_pinned_users(struct read *read, const char *actor_type, const
     if (left_us >= 0) {
         encode_time_us(encoder, PINNED_USERS_FIELD_DRAIN_LEFT, left_us);
     }
+    encode_uint(encoder, PINNED_USERS_FIELD_PROXIES_STOPPED, have_proxies_stopped(proxies, actor_type));
+    encode_uint(encoder, PINNED_USERS_FIELD_CHECK_BYTES, highest_check_bytes(proxies, actor_type));
     encode_end(encoder, PROXIED_SILO_FIELD_PINNED_USERS, offset);
 }
 

@@ -3,14 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-void attendance_record_report(struct attendance *attendance, uint64_t proxy_id, const char *actor_type, bool leaves,
-                              int64_t at_us)
+#include "base/minmax.h"
+
+void attendance_record_report(struct attendance *attendance, uint64_t proxy_id, const char *actor_type,
+                              enum proxy_course course, int64_t at_us)
 {
+    const bool leaves = course != PROXY_RUNS, stops = course == PROXY_STOPS;
     struct attendee *oldest = attendance->list;
     for (struct attendee *each = attendance->list; each < attendance->list + attendance->count; each++) {
         if (each->proxy_id == proxy_id && strcmp(each->actor_type, actor_type) == 0) {
             each->last_us = at_us;
             each->may_have_left = leaves;
+            each->has_stopped = stops;
             return;
         }
         if (each->last_us < oldest->last_us) {
@@ -28,7 +32,7 @@ void attendance_record_report(struct attendance *attendance, uint64_t proxy_id, 
         place = &attendance->list[attendance->count++];
     }
     free(place->actor_type);
-    *place = (struct attendee){proxy_id, copy, at_us, at_us, leaves};
+    *place = (struct attendee){proxy_id, copy, at_us, at_us, leaves, stops};
 }
 
 void attendance_record_gap(struct attendance *attendance, int64_t since_us)
@@ -70,6 +74,35 @@ size_t attendance_missing(const struct attendance *attendance, int64_t now_us, c
         }
     }
     return count;
+}
+
+/* The stopped proxies get their successors first. Otherwise the restart of one proxy would hide the crash of
+ * another. */
+bool attendance_have_all_stopped(const struct attendance *attendance, const char *actor_type, int64_t now_us)
+{
+    const struct attendee *end = attendance->list + attendance->count;
+    bool is_taken[PROXIES_MAX] = {false};
+    int64_t stopped_us = INT64_MIN;
+    for (const struct attendee *each = attendance->list; each < end; each++) {
+        if (each->has_stopped && strcmp(each->actor_type, actor_type) == 0) {
+            stopped_us = later_of(stopped_us, each->last_us);
+            (void)reserve_successor(attendance, each, is_taken);
+        }
+    }
+    if (stopped_us == INT64_MIN) {
+        return false;
+    }
+
+    for (const struct attendee *each = attendance->list; each < end; each++) {
+        const bool is_forgotten = stopped_us - each->last_us >= PROXY_MISSED_US;
+        if (each->has_stopped || is_forgotten || strcmp(each->actor_type, actor_type) != 0) {
+            continue;
+        }
+        if (now_us - each->last_us < PROXY_SILENT_US || !reserve_successor(attendance, each, is_taken)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void attendance_clear(struct attendance *attendance)

@@ -273,6 +273,14 @@ static void forget_silent(struct proxies *proxies)
     }
 }
 
+static enum proxy_course course_of(const proxy_report *report)
+{
+    if (!report->leaving) {
+        return PROXY_RUNS;
+    }
+    return report->stopped ? PROXY_STOPS : PROXY_LEAVES;
+}
+
 /* Keeps the report if it is the proxy's newest. A proxy is known by its id and its type together, so a credential
  * cannot replace the report of another type. */
 static qvt_status keep_report(struct proxies *proxies, const proxy_report *report, int64_t heard_us, bool is_own)
@@ -301,7 +309,7 @@ static qvt_status keep_report(struct proxies *proxies, const proxy_report *repor
     }
     (void)message_copy(copy, &report->base);
 
-    attendance_record_report(&proxies->attendance, report->proxy_id, report->actor_type, report->leaving, heard_us);
+    attendance_record_report(&proxies->attendance, report->proxy_id, report->actor_type, course_of(report), heard_us);
     fill_ledgers(proxies, report, known != NULL ? known->report : NULL);
 
     if (known != NULL) {

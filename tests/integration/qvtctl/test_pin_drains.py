@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """A drain waits for pinned users: `silo run` behind a real HAProxy with --pin."""
 
+import contextlib
+import os
 import signal
 import subprocess
 import time
@@ -44,6 +46,30 @@ class PinDrainCase(RunTestCase):
         self.router = Router(self.haproxy, self.proxy_server.grpc, "Order")
         self.addCleanup(self.router.stop)
         until(lambda: self.proxy_server.curl("GET", "/v1/actor-types/Order/proxies").json.get("proxies"))
+
+    def begin_with_run(self, *flags):
+        """Starts the only silo, behind a proxy that runs HAProxy itself."""
+        self.haproxy.kill()
+        self.server = self.serve()
+        self.wrapper = self.run_silo("a", "one", *flags)
+        self.run_proxy()
+        self.stays(5)
+
+    def run_proxy(self):
+        self.proxy = subprocess.Popen([QVTCTL, "route", "haproxy", "Order", "--run", "--pin", "--check-path=/health",
+                                       f"--listen=127.0.0.1:{self.port}", "--endpoint", self.server.grpc],
+                                      env={**os.environ, "TMPDIR": self.folder})
+        self.addCleanup(self.proxy.wait)
+        self.addCleanup(self.proxy.kill)
+
+        def serves():
+            with contextlib.suppress(ConnectionError):
+                return self.user.get() == "a"
+        until(serves)
+
+    def stop_proxy(self):
+        self.proxy.terminate()
+        self.assertEqual(0, self.proxy.wait(harness.PATIENCE_S))
 
     def stays(self, seconds, clicks=True):
         end = time.monotonic() + seconds
@@ -106,6 +132,13 @@ class Quick(PinDrainCase):
         self.assertEqual(400, self.server.curl("POST", "/v1/silos/a/drain", {"pins": "DRAIN_PINS_AWAITED"}).status)
         self.assertEqual("CANCELLED", self.drain_phase())
 
+    def test_without_a_tracker_the_port_shows_users_but_checks_do_not_count(self):
+        self.begin_with_run("--pin-idle", "2s")
+        self.server.kill()
+        self.stop()
+        self.stays(7)
+        self.ends("no user has come")
+
     def test_a_silo_without_pins_does_not_wait(self):
         self.haproxy.kill()
         self.haproxy.config.write_text("global\n    maxconn 1000\n")
@@ -159,6 +192,56 @@ class Slow(PinDrainCase):
         self.server.restart(crash=True, same_ports=True)
         self.stays(6)
         self.ends("no user has come")
+
+    def test_a_shutdown_in_order_does_not_wait_for_an_idle_connection(self):
+        self.begin_with_run()
+        scraper = self.enterContext(Caller(self.service.port))
+        self.assertEqual("a", scraper.get(user_agent="x" * 200))
+        self.stop_proxy()
+        self.stop()
+        self.ends("the last proxy has stopped")
+
+    def test_without_a_tracker_the_end_of_the_checks_shows_the_end_of_the_proxy(self):
+        self.begin_with_run()
+        self.server.kill()
+        self.stop()
+        self.stays(36, clicks=False)
+        self.stop_proxy()
+        self.ends("the last proxy has stopped")
+
+    def test_a_proxy_that_restarts_or_crashes_logs_nobody_out(self):
+        self.begin_with_run()
+        self.stop()
+        self.stop_proxy()
+        self.stays(4, clicks=False)
+        self.run_proxy()
+        self.stays(12, clicks=False)
+        self.proxy.kill()
+        self.stays(25, clicks=False)
+        self.run_proxy()
+        self.stays(1)
+
+    def test_a_proxy_that_leaves_its_haproxy_running_logs_nobody_out(self):
+        self.begin()
+        self.stays(4)
+        self.router.stop()
+        self.stop()
+        self.stays(15, clicks=False)
+        self.stays(1)
+
+    def test_after_a_cancelled_drain_the_silo_keeps_pins_again(self):
+        self.begin("--on-drain", "rm may-save")
+        self.stays(4)
+        self.write("may-save", "")
+        for phase in ("EMPTY", "TIMED_OUT"):
+            self.server.curl("POST", "/v1/silos/a/drain", {"pins": "DRAIN_PINS_ENDED", "timeout": "12s"})
+            until(lambda phase=phase: self.drain_phase() == phase)
+            self.ctl("drain", "cancel", "a")
+            until(lambda: self.user.get() == "a")
+            time.sleep(3)  # the wrapper shows no sign when it has heard this
+        self.stop()
+        until(lambda: self.drain().get("pins") == "DRAIN_PINS_AWAITED")
+        self.assertEqual("a", self.user.get())
 
     def test_users_count_while_no_proxy_reports(self):
         self.begin("--pin-idle", "3s")

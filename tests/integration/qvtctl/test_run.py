@@ -8,6 +8,7 @@ import pty
 import signal
 import socket
 import subprocess
+import termios
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -421,6 +422,21 @@ class Signals(RunTestCase):
         harness.until(self.file("typed").exists)
         os.write(keyboard, b"\x03")
         self.assertEqual(128 + signal.SIGINT, process.wait(harness.PATIENCE_S))
+
+    def test_stop_signal_starts_a_drain_unless_the_terminal_sends_it(self):
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        program = "trap '[ -e saved ] && exit 7; touch resized' WINCH; touch up; while :; do sleep 0.05; done"
+        words = [*self.words("--stop-signal", "WINCH", "--on-drain", "touch saved", check="cat up"), "--", "sh", "-c", program]
+        process = subprocess.Popen(["setsid", "--ctty", QVTCTL, *words], stdin=terminal, cwd=self.folder)
+        os.close(terminal)
+        self.addCleanup(process.kill)
+        self.becomes("ACTIVE")
+        termios.tcsetwinsize(keyboard, (30, 100))
+        harness.until(self.file("resized").exists)
+        self.assertEqual("", self.drain_phase())
+        process.send_signal(signal.SIGWINCH)
+        self.assertEqual((7, "EMPTY"), (process.wait(harness.PATIENCE_S), self.drain_phase()))
 
     def test_superseded_silo_ends_its_program(self):
         old = self.start_active("--ttl", "2s", "--drain-timeout", "100ms", "--on-drain", "touch saved")

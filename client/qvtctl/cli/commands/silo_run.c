@@ -340,9 +340,9 @@ const struct command command_silo_run = {
     .summary = "Run any program as a silo",
     .details =
         "Starts the program, and keeps its silo registered while it runs. After SIGTERM, SIGQUIT or Ctrl-C, the silo\n"
-        "drains before the program's process group gets the signal. Other signals pass through at once. A program "
-        "that\n"
-        "dies counts as a crash. Each COMMAND runs in /bin/sh, and $QVT_PROGRAM_PID names the program's process.\n"
+        "drains before the program's process group gets the signal. The signal of --stop-signal does the same, unless\n"
+        "a terminal sends it. Other signals pass through at once. A program that dies counts as a crash.\n"
+        "Each COMMAND runs in /bin/sh, and $QVT_PROGRAM_PID names the program's process.\n"
         "An http:// URL needs no shell, and passes with a status of 2xx. --take sends PUT, --on-drain POST, the others "
         "GET.\n"
         "For --give and --take, a URL names the slot as {slot}. A COMMAND gets $QVT_SLOT, and uses stdout or stdin.\n"

@@ -11,7 +11,7 @@ static const struct attendee *missing[PROXIES_MAX];
 
 static void report(uint64_t proxy_id, int64_t at_s)
 {
-    attendance_record_report(&attendance, proxy_id, "shop", false, at_s * SECOND_US);
+    attendance_record_report(&attendance, proxy_id, "shop", PROXY_RUNS, at_s * SECOND_US);
 }
 
 static size_t missing_at(int64_t at_s)
@@ -28,7 +28,7 @@ static void a_silent_proxy_is_missing_for_an_hour_or_until_it_reports(void)
     CU_ASSERT_EQUAL(missing_at(3600), 0);
     report(1, 20);
     CU_ASSERT_EQUAL(missing_at(21), 0);
-    attendance_record_report(&attendance, 1, "shop", true, 22 * SECOND_US);
+    attendance_record_report(&attendance, 1, "shop", PROXY_LEAVES, 22 * SECOND_US);
     CU_ASSERT_EQUAL(missing_at(60), 0);
     attendance_clear(&attendance);
 }
@@ -39,7 +39,7 @@ static void each_new_proxy_replaces_one_of_its_type(void)
     report(2, 0);
     report(3, 0);
     report(3, 20);
-    attendance_record_report(&attendance, 4, "blog", false, 20 * SECOND_US);
+    attendance_record_report(&attendance, 4, "blog", PROXY_RUNS, 20 * SECOND_US);
     CU_ASSERT_EQUAL(missing_at(20), 2);
     report(5, 21);
     CU_ASSERT_EQUAL(missing_at(21), 1);
@@ -72,7 +72,52 @@ static void a_gap_hides_only_the_proxies_that_may_have_left_in_it(void)
     attendance_clear(&attendance);
 }
 
+static void stop(uint64_t proxy_id, int64_t at_s)
+{
+    attendance_record_report(&attendance, proxy_id, "shop", PROXY_STOPS, at_s * SECOND_US);
+}
+
+static bool have_stopped_at(int64_t at_s)
+{
+    return attendance_have_all_stopped(&attendance, "shop", at_s * SECOND_US);
+}
+
+static void all_proxies_have_stopped_only_when_the_last_one_says_so(void)
+{
+    CU_ASSERT_FALSE(have_stopped_at(0));
+    attendance_record_report(&attendance, 9, "blog", PROXY_RUNS, 0);
+    report(1, 0);
+    report(2, 0);
+    stop(1, 1);
+    CU_ASSERT_FALSE(have_stopped_at(1));
+    stop(2, 2);
+    CU_ASSERT_TRUE(have_stopped_at(2));
+
+    attendance_record_report(&attendance, 3, "shop", PROXY_LEAVES, 3 * SECOND_US);
+    CU_ASSERT_FALSE(have_stopped_at(9000));
+    attendance_clear(&attendance);
+}
+
+static void a_crashed_proxy_needs_a_successor_that_stops(void)
+{
+    report(1, 0);
+    report(2, 0);
+    stop(2, 20);
+    report(3, 21);
+    stop(3, 30);
+    CU_ASSERT_FALSE(have_stopped_at(30));
+
+    report(4, 40);
+    report(5, 40);
+    stop(4, 50);
+    stop(5, 50);
+    CU_ASSERT_TRUE(have_stopped_at(50));
+    attendance_clear(&attendance);
+}
+
 SUITE_MAIN("server/control/attendance", SUITE_CASE(a_silent_proxy_is_missing_for_an_hour_or_until_it_reports),
            SUITE_CASE(each_new_proxy_replaces_one_of_its_type),
            SUITE_CASE(a_proxy_that_restarts_again_and_again_is_missing_once),
-           SUITE_CASE(a_gap_hides_only_the_proxies_that_may_have_left_in_it))
+           SUITE_CASE(a_gap_hides_only_the_proxies_that_may_have_left_in_it),
+           SUITE_CASE(all_proxies_have_stopped_only_when_the_last_one_says_so),
+           SUITE_CASE(a_crashed_proxy_needs_a_successor_that_stops))

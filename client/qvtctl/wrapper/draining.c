@@ -1,0 +1,346 @@
+/* A drain begins with the wrapper's stop signal, or when the tracker says that the silo drains. It waits for these
+ * things, in this order:
+ *
+ *   1. No pinned user comes any more, or the slots have left.
+ *   2. No caller chooses the silo, and the proxies have no open request on it.
+ *   3. --on-drain has passed. With slots, it runs before they leave.
+ *
+ * If somebody cancels the drain, the silo serves and keeps pins again, and its next drain begins at the first step. If
+ * no tracker answers, a stop waits only for pinned users and for --on-drain. */
+#include "client/qvtctl/wrapper/draining.h"
+
+#include "base/minmax.h"
+#include "client/qvtctl/cli/output/report.h"
+
+enum {
+    CUT_MS = 5000,        /* the time to begin a move again, and to cut its requests */
+    LOOK_EVERY_MS = 50,   /* how often the wrapper looks for something that does not wake it */
+    PINS_EVERY_MS = 400,  /* how often it looks for pinned users */
+    NEWCOMERS_MS = 200,   /* proxies may pin new users for so long after a drain has begun */
+    FIRST_USER_MS = 6000, /* without a tracker, a silo that knows of no pinned user looks so long for one */
+    PINS_END_MS = 1500    /* within this time, the proxies have ended the pins and have said so */
+};
+
+/* Whether the wrapper has its stop signal, and the program has not got it yet. */
+static bool is_stopping(const struct draining *drain)
+{
+    return drain->stopped_ms != 0 && !drain->program.is_ending;
+}
+
+/* Without a tracker, callers cannot learn of a drain, so waiting for them is no use. */
+static bool is_without_drain(const struct draining *drain)
+{
+    const struct member_state *state = &drain->member->state;
+    return is_stopping(drain) &&
+           (!state->is_offered || state->is_leaving || state->is_drain_unconfirmed || !state->has_lease);
+}
+
+/* *since_ms is when a condition began to hold, or 0 while it does not hold. */
+static void update_since(int64_t *since_ms, bool holds, int64_t now_ms)
+{
+    if (!holds) {
+        *since_ms = 0;
+    } else if (*since_ms == 0) {
+        *since_ms = now_ms;
+    }
+}
+
+/* ---- pinned users ---- */
+
+static bool may_have_pins(const struct draining *drain)
+{
+    return drain->options->member.homes == NULL && drain->member->state.is_offered && !drain->program.is_ending;
+}
+
+/* When a drain that waits for pinned users must be over. An operator's time replaces --drain-timeout until a signal
+ * comes. */
+static int64_t pinned_due_ms(const struct draining *drain)
+{
+    const struct lookout_drain *told = &drain->options->lookout->drain;
+    const bool is_fixed = told->due_ms != 0 && told->asked_ms >= drain->since_ms;
+    const int64_t due_ms = is_fixed ? told->due_ms : drain->since_ms + drain->options->pinned_timeout_ms;
+    if (is_stopping(drain)) {
+        return earlier_of(due_ms, drain->stopped_ms + drain->options->pinned_timeout_ms);
+    }
+    return due_ms;
+}
+
+/* Why the drain need not keep pins any more, or NULL. The last part of its time is for open requests and --on-drain. */
+static const char *why_pins_end(const struct draining *drain, int64_t due_ms)
+{
+    const struct wrapper_options *options = drain->options;
+    const struct lookout *lookout = options->lookout;
+    const struct pins_view pins = lookout_pins(lookout);
+    const int64_t since_ms = drain->since_ms, used_ms = drain->pin_wait.used_ms, span_ms = due_ms - since_ms;
+
+    const bool is_reported = member_is_unreachable(drain->member) && lookout_summary(lookout, since_ms).is_known &&
+                             (!pins.is_taken || pins.reported_ms >= since_ms + NEWCOMERS_MS);
+    int64_t rest_ms;
+    bool is_idle;
+    if (used_ms == 0) {
+        const bool gets_no_report = is_without_drain(drain) || lookout->has_failed;
+        const bool may_find_user = pins.is_taken && drain->now_ms - since_ms < FIRST_USER_MS;
+        rest_ms = span_ms;
+        is_idle = is_reported || (gets_no_report && !may_find_user);
+    } else {
+        rest_ms = span_ms / 10 + (options->on_drain != NULL ? 2 * PINS_END_MS : PINS_END_MS);
+        is_idle = (is_reported && pins.reported_ms - used_ms >= options->pin_idle_ms) ||
+                  pin_wait_is_port_idle(&drain->pin_wait, options->pin_idle_ms);
+    }
+
+    if (due_ms - drain->now_ms <= shorter_of(shorter_of(rest_ms, span_ms / 2), DRAIN_TIMEOUT_US / 1000)) {
+        return "the drain's time is nearly over";
+    }
+    if (lookout->drain.asked_ms >= since_ms && lookout->drain.pins == DRAIN_PINS_ENDED) {
+        return "the tracker has ended them";
+    }
+    if (!may_have_pins(drain) || (pins.is_rolled_back && !pins.is_taken)) {
+        return "no proxy sends users to the silo";
+    }
+    if (is_stopping(drain) && pin_wait_have_proxies_stopped(&drain->pin_wait)) {
+        return "the last proxy has stopped";
+    }
+    return is_idle ? "no user has come for --pin-idle" : NULL;
+}
+
+/* Moves the drain's pins from KEPT to ENDED, through AWAITED if the silo has had pinned users. After the wait, the rest
+ * of the drain has at most drain_timeout_ms. */
+static void advance_pins(struct draining *drain)
+{
+    const struct wrapper_options *options = drain->options;
+    const int64_t now_ms = drain->now_ms;
+    const bool drains = drain->since_ms != 0, has_waited = drain->pins == DRAIN_PINS_AWAITED;
+    pin_wait_update(&drain->pin_wait, options->lookout, drains && drain->pins != DRAIN_PINS_ENDED, now_ms);
+    if (!drains || drain->pins == DRAIN_PINS_ENDED) {
+        drain->pins = drains ? DRAIN_PINS_ENDED : DRAIN_PINS_KEPT;
+        return;
+    }
+
+    const bool had_pins = drain->pin_wait.used_ms != 0;
+    const int64_t due_ms = had_pins ? pinned_due_ms(drain) : drain->since_ms + options->drain_timeout_ms;
+    const char *why = why_pins_end(drain, due_ms);
+    if (why != NULL) {
+        drain->pins = DRAIN_PINS_ENDED;
+    } else {
+        drain->pins = had_pins ? DRAIN_PINS_AWAITED : DRAIN_PINS_KEPT;
+    }
+
+    drain->late_ms =
+        ((has_waited ? now_ms : drain->since_ms) + earlier_of(due_ms, now_ms + options->drain_timeout_ms)) / 2;
+    if (had_pins && is_stopping(drain)) {
+        drain->deadline_ms = drain->stopped_ms + options->pinned_timeout_ms;
+        if (why != NULL) {
+            drain->deadline_ms = earlier_of(drain->deadline_ms, now_ms + options->drain_timeout_ms);
+        }
+    }
+
+    if (why != NULL && has_waited) {
+        drain->late_ms = later_of(drain->late_ms, now_ms + PINS_END_MS);
+        report_notice("the pins end, because %s", why);
+    } else if (drain->pins == DRAIN_PINS_AWAITED && !has_waited) {
+        report_notice("the drain waits for pinned users, until none has come for %g s, and at most for %.0f s",
+                      options->pin_idle_ms / 1000.0, (double)(due_ms - now_ms) / 1000);
+    }
+}
+
+/* If no proxy pins users to the silo, there is nothing to send. A tracker that was unreachable when the signal came
+ * must still learn of the drain. */
+static void send_pins(struct draining *drain)
+{
+    struct lookout *lookout = drain->options->lookout;
+    const bool waits = drain->pins == DRAIN_PINS_AWAITED;
+    if (drain->pin_wait.used_ms != 0 || lookout_pins(lookout).is_taken) {
+        lookout_send_pins(lookout, member_incarnation(drain->member), drain->pins,
+                          waits ? pinned_due_ms(drain) - drain->now_ms : 0);
+    }
+
+    if (waits && is_stopping(drain) && lookout->drain.asked_ms > drain->repeated_ms) {
+        drain->repeated_ms = drain->now_ms;
+        member_drain(drain->member);
+    }
+}
+
+/* ---- callers, slots and the save ---- */
+
+/* How far a drain is. */
+struct drain_view {
+    bool may_save; /* no request changes the program's state any more */
+    bool is_stale; /* requests may have changed the state since it was saved */
+    bool is_over;  /* the silo has nothing left but to save */
+};
+
+/* While the slots of a silo with --on-drain leave, the proxies hold all its requests. */
+static struct drain_view view_leaving_slots(const struct draining *drain)
+{
+    const struct handover *handover = drain->options->handover;
+    const struct proxies_summary proxies = lookout_summary(drain->options->lookout, drain->since_ms);
+    const bool has_begun = drain->save->is_running;
+    const bool is_routed = proxies.is_routed || (handover != NULL && drain->now_ms < handover->kept_until_ms);
+    const bool is_held = proxies.is_known && !is_routed && !proxies.is_busy;
+
+    return (struct drain_view){
+        .may_save = !is_routed && (has_begun || (is_held && handover != NULL && handover->has_waiting)),
+        .is_stale = is_routed,
+    };
+}
+
+/* Proxies go on sending requests for slots that no other silo can take. An open request that takes very long must leave
+ * time for the save. */
+static struct drain_view view_callers(const struct draining *drain, bool has_slots)
+{
+    const struct lookout *lookout = drain->options->lookout;
+    const struct proxies_summary proxies = lookout_summary(lookout, drain->alone_since_ms);
+    const bool is_alone = drain->alone_since_ms != 0;
+    const bool is_idle = is_without_drain(drain) || lookout->has_failed ||
+                         (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
+    const bool is_late = drain->now_ms >= drain->late_ms;
+
+    const bool is_over = is_alone && (is_idle || drain->is_drained);
+    return (struct drain_view){.may_save = is_over || (is_alone && (is_late || drain->save->is_running)),
+                               .is_over = is_over};
+}
+
+/* The lookout may learn of a drain before a heartbeat does. */
+static struct drain_view view_drain(struct draining *drain)
+{
+    const struct handover *handover = drain->options->handover;
+    const struct member *member = drain->member;
+    const bool has_had_pins = drain->pin_wait.used_ms != 0 || lookout_pins(drain->options->lookout).is_taken;
+    const bool lookout_sees_drain = (handover != NULL || has_had_pins) &&
+                                    lookout_summary(drain->options->lookout, drain->now_ms - 1000).is_draining;
+    const bool drains = is_stopping(drain) || (!drain->program.is_ending &&
+                                               (member->state.drain >= QVT_DRAIN_ANNOUNCED || lookout_sees_drain));
+
+    struct member_slots slots = {.count = 0};
+    if (drains) {
+        slots = member_slots(member);
+    }
+    const bool has_leaving_slots = slots.can_leave && !is_without_drain(drain);
+
+    if (drains && lookout_sees_drain && drain->since_ms == 0 && member->silo != NULL) {
+        member_ask_tracker(drain->member); /* the answer has the drain's time */
+    }
+
+    update_since(&drain->since_ms, drains, drain->now_ms);
+    advance_pins(drain);
+    update_since(&drain->alone_since_ms,
+                 drain->pins == DRAIN_PINS_ENDED && !has_leaving_slots &&
+                     (member_is_unreachable(member) || is_without_drain(drain)),
+                 drain->now_ms);
+
+    if (!drains) {
+        return (struct drain_view){.is_stale = true};
+    }
+    if (has_leaving_slots) {
+        return view_leaving_slots(drain);
+    }
+    return view_callers(drain, slots.count > 0);
+}
+
+static enum handover_save advance_save(struct draining *drain, const struct drain_view *view)
+{
+    struct periodic_command *save = drain->save;
+    drain->is_saved &= !view->is_stale;
+    const bool is_due = !drain->is_saved && drain->program.was_ready && save->text != NULL;
+
+    const enum periodic_result result = periodic_command_advance(save, is_due && view->may_save, drain->now_ms);
+    save->has_complained &= drain->since_ms != 0;
+    if (result == PERIODIC_FAILED) {
+        periodic_command_complain(save, save->fault);
+        return SAVE_FAILED;
+    }
+
+    drain->is_saved |= result == PERIODIC_PASSED;
+    if (!is_due || drain->is_saved) {
+        return SAVE_NEEDLESS;
+    }
+    return save->is_running ? SAVE_RUNNING : SAVE_DUE;
+}
+
+/* Whether the slots need the rest of a time span to leave. A few slots need one --give and one --take. Many slots and
+ * --on-drain take an unknown time, so they get half of the span. */
+static bool is_short_of_time(const struct draining *drain, int64_t due_ms, int64_t span_ms)
+{
+    const struct wrapper_options *options = drain->options;
+    const bool is_one_run = options->on_drain == NULL && member_slots(drain->member).count <= HANDOVER_RUNNERS;
+    const int64_t needed_ms = is_one_run ? CUT_MS + 2 * (int64_t)options->check_timeout_ms : INT64_MAX;
+    return due_ms - drain->now_ms <= shorter_of(needed_ms, span_ms / 2);
+}
+
+static void advance_moves(struct draining *drain, enum handover_save save)
+{
+    struct handover *handover = drain->options->handover;
+    const struct handover_facts facts = {
+        .lookout = drain->options->lookout,
+        .save = save,
+        .is_draining = drain->since_ms != 0,
+        .is_program_down = drain->program.is_ending || drain->program.is_port_closed || drain->member->silo == NULL,
+        .client = drain->member->silo != NULL ? qvt_silo_client(drain->member->silo) : NULL,
+        .now_ms = drain->now_ms,
+    };
+
+    const int64_t due_ms = drain->member->state.drain_due_ms;
+    handover->is_late =
+        (is_stopping(drain) && is_short_of_time(drain, drain->deadline_ms, drain->options->drain_timeout_ms)) ||
+        (facts.is_draining && due_ms != 0 && is_short_of_time(drain, due_ms, due_ms - drain->since_ms));
+
+    handover_advance(handover, &facts);
+    drain->is_waiting |= handover->is_busy;
+}
+
+/* ---- the drain ---- */
+
+void draining_advance(struct draining *drain, struct program_facts program, int64_t now_ms)
+{
+    drain->program = program;
+    drain->now_ms = now_ms;
+
+    const struct handover *handover = drain->options->handover;
+    const struct drain_view view = view_drain(drain);
+    const enum handover_save save = advance_save(drain, &view);
+    drain->is_drained = view.is_over && save == SAVE_NEEDLESS;
+    drain->is_waiting = drain->since_ms != 0 && !drain->is_drained && drain->pins != DRAIN_PINS_AWAITED;
+
+    if (drain->is_drained && drain->member->state.gate == GATE_EMPTY) {
+        member_let_pass(drain->member);
+    }
+
+    const bool awaits_proxies = drain->is_waiting && !is_without_drain(drain);
+    if (handover != NULL) {
+        advance_moves(drain, save);
+    }
+
+    const bool is_urgent = awaits_proxies || (handover != NULL && handover->has_waiting);
+    send_pins(drain);
+    if (is_urgent || may_have_pins(drain)) {
+        lookout_ask_proxies(drain->options->lookout, member_incarnation(drain->member), is_urgent, drain->now_ms);
+    }
+}
+
+void draining_begin_stop(struct draining *drain, int64_t now_ms)
+{
+    drain->stopped_ms = now_ms;
+    drain->deadline_ms = now_ms + drain->options->drain_timeout_ms;
+    member_drain(drain->member);
+}
+
+int64_t draining_due_ms(const struct draining *drain)
+{
+    if (drain->is_waiting) {
+        return drain->now_ms + LOOK_EVERY_MS;
+    }
+    if (may_have_pins(drain)) {
+        return drain->now_ms + PINS_EVERY_MS;
+    }
+    return INT64_MAX;
+}
+
+bool draining_watches_port(const struct draining *drain)
+{
+    return drain->pin_wait.watch.is_running;
+}
+
+void draining_deinit(struct draining *drain)
+{
+    pin_wait_deinit(&drain->pin_wait);
+}

@@ -1,0 +1,53 @@
+/* Takes a wrapped silo through a drain, and says when nothing is left to wait for. It starts and signals no program.
+ * Times are those of session_now_ms. */
+#ifndef QVT_CLIENT_QVTCTL_WRAPPER_DRAINING_H
+#define QVT_CLIENT_QVTCTL_WRAPPER_DRAINING_H
+
+#include "client/qvtctl/wrapper/periodic_command.h"
+#include "client/qvtctl/wrapper/pin_wait.h"
+#include "client/qvtctl/wrapper/wrapper.h"
+
+/* What the wrapper knows of the program. */
+struct program_facts {
+    bool was_ready;      /* its check has passed at least once */
+    bool is_port_closed; /* it refuses connections */
+    bool is_ending;      /* it has got its signal, or has ended */
+};
+
+/* Set the first three members, which are borrowed, and leave the others zero. */
+struct draining {
+    const struct wrapper_options *options;
+    struct member *member;
+    struct periodic_command *save; /* --on-drain */
+    struct program_facts program;
+    struct pin_wait pin_wait;
+    enum proto_drain_pins pins; /* what this drain does with pins */
+    int64_t now_ms;
+    int64_t since_ms;       /* when the wrapper learned of the drain; 0: the silo does not drain */
+    int64_t alone_since_ms; /* when the last caller stopped choosing the silo; 0: callers may choose it */
+    int64_t late_ms;        /* when --on-drain stops waiting for open requests */
+    int64_t stopped_ms;     /* when the wrapper got its stop signal; 0: it has got none */
+    int64_t deadline_ms;    /* after that signal: when the program must stop, even if the drain is not over */
+    int64_t repeated_ms;    /* when the wrapper last repeated its wish to drain */
+    bool is_saved;          /* --on-drain has passed in this drain */
+    bool is_drained;        /* nothing is left to wait for in this drain */
+    bool is_waiting;        /* the drain waits for something that does not wake the wrapper */
+};
+
+void draining_deinit(struct draining *drain);
+
+/* Begins a drain that nobody can cancel, because the program must stop. If the silo drains already, that drain goes
+ * on. */
+void draining_begin_stop(struct draining *drain, int64_t now_ms);
+
+/* Takes the steps that are due. Call it outside a drain too: it notices the drains that others begin, follows the
+ * pinned users, and moves slots. */
+void draining_advance(struct draining *drain, struct program_facts program, int64_t now_ms);
+
+/* When draining_advance must run again at the latest. INT64_MAX: only after an event. */
+int64_t draining_due_ms(const struct draining *drain);
+
+/* Whether the drain would take a request of the wrapper to the program for that of a user. */
+bool draining_watches_port(const struct draining *drain);
+
+#endif
