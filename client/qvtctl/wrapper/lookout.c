@@ -70,17 +70,16 @@ static void apply_pins(struct lookout *lookout, struct proxies_view *view, const
 
 static enum others judge_others(const Quark__Version__V1__ListSilosResponse *answer, const char *own_id)
 {
-    enum others others = OTHERS_NONE;
-    for (size_t i = 0; i < answer->n_silos && others != OTHERS_WELL; i++) {
+    for (size_t i = 0; i < answer->n_silos; i++) {
         const Quark__Version__V1__SiloInfo *silo = answer->silos[i];
         const bool is_well = silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE && !silo->unhealthy &&
                              !silo->suspect &&
                              silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
-        if (strcmp(silo->silo_id, own_id) != 0) {
-            others = is_well ? OTHERS_WELL : OTHERS_UNWELL;
+        if (is_well && strcmp(silo->silo_id, own_id) != 0) {
+            return OTHERS_WELL;
         }
     }
-    return others;
+    return OTHERS_UNWELL;
 }
 
 void lookout_apply_answer(struct lookout *lookout)

@@ -9,7 +9,7 @@
  *   any --the program and its group end--> LEAVING --the silo has left--> the loop ends
  *
  * The silo is JOINING until the check passes. A status only moves forward. So if the check fails later, the silo leaves
- * and joins again, while the program goes on. It stays if the other silos are no better.
+ * and joins again, while the program goes on. It stays if no other silo is healthy.
  *
  * A program that ends with an error before it got the signal to stop has crashed. If no tracker answers, the program
  * runs, and a drain waits only for pinned users. draining.c has the steps of a drain. */
@@ -147,7 +147,7 @@ static void run_check(struct wrapper *wrapper)
                                                wrapper->failures >= FAILURES_TO_WITHDRAW);
 }
 
-/* If the check fails on all silos, the cause is something that they share, and they may still serve most requests. Each
+/* A program whose check fails may still serve most requests, so its silo leaves only if another one is healthy. Each
  * silo reports that it is unhealthy before it looks at the others. So the last one that looks stays. */
 static bool must_withdraw(struct wrapper *wrapper)
 {
@@ -163,8 +163,7 @@ static bool must_withdraw(struct wrapper *wrapper)
         report_notice("the silo goes on serving, because no other silo is healthy");
     }
 
-    return lookout->others == OTHERS_NONE ||
-           (lookout->others == OTHERS_WELL && wrapper->failures >= FAILURES_AMONG_OTHERS);
+    return lookout->others == OTHERS_WELL && wrapper->failures >= FAILURES_AMONG_OTHERS;
 }
 
 /* A silo that drains does not leave, because its next incarnation would not drain. While the tracker is unreachable,

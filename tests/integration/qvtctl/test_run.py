@@ -245,12 +245,15 @@ class Identity(RunTestCase):
 
 
 class Check(RunTestCase):
-    def test_silo_is_offered_only_while_the_check_passes(self):
+    def test_silo_whose_check_fails_serves_until_another_one_is_healthy(self):
         wrapper = self.start(check="cat well")
         self.becomes("JOINING")
         self.write("well", "")
         self.becomes("ACTIVE")
         self.file("well").unlink()
+        wrapper.logs("goes on serving")
+        self.assertEqual(["a"], self.ctl("find", "Order", "-o", "name").split())
+        self.start_active(silo="b")
         self.becomes("JOINING")
         self.assertEqual(1, wrapper.log().count("--check ended with exit code 1; it printed: cat: well"), wrapper.log())
         self.write("well", "")
@@ -512,6 +515,13 @@ class Guard(RunTestCase):
             harness.until(lambda: has_ended(child))
         self.assertEqual(1, qvtctl(*self.words(version="2.0.0"), "--", "false")[0])
         harness.until(lambda: self.status()["rollout"]["state"] == "ROLLOUT_STATE_FROZEN")
+
+    def test_the_only_silo_of_a_canary_leaves_if_its_check_fails(self):
+        self.write("well", "")
+        self.start_active(version="2.0.0", check="cat well")
+        self.file("well").unlink()
+        self.becomes("JOINING")
+        self.assertEqual(1, self.crashes())
 
     def test_calls_reach_the_tracker_also_after_rubbish(self):
         self.write("totals", "<html>")
