@@ -487,7 +487,7 @@ static uint32_t most_check_bytes(const struct haproxy_config *config)
     }
 
     const size_t tls_bytes = config->listen_options != NULL ? TLS_BYTES : 0;
-    return (uint32_t)(HEAD_BYTES + tls_bytes + strlen(config->check_path) + strlen("localhost"));
+    return (uint32_t)(HEAD_BYTES + tls_bytes + strlen(config->check_path) + strlen(config->check_host));
 }
 
 enum exit_code router_run(const struct router_options *options, const struct invocation *invocation)
