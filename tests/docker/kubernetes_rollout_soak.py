@@ -355,7 +355,7 @@ class Release(LongCase):
 
     def test_the_undo_goes_to_the_context_with_which_the_release_began(self):
         self.begin_until(AT_HALF, 0.5)
-        self.shell('cp "$KUBECONFIG" own-config')
+        self.shell("kubectl config view --flatten >own-config")
         self.kubelet.environment["KUBECONFIG"] = f"{self.folder}/own-config"
         with self.kubelet.job(RELEASE, 21) as job:
             self.expect_text(job, "approv")
