@@ -14,7 +14,7 @@ enum {
     CHECKS_PAUSE_MS = 100, /* the pause between two readings of the checks; each server adds 1 ms */
     FIRST_CHECK_MS = 700,  /* a healthy silo has passed by then; a check that hangs must not delay the routes */
     ROOMS_PAUSE_MAX_MS = 10000,
-    CLOSING_TURN_MS = 150, /* reports and new routes wait no longer while thousands of streams are closed */
+    CLOSING_TURN_MS = 200, /* reports and new routes wait no longer while thousands of streams are closed */
     VOTES_REST_FACTOR = 20,
     SURVEY_REST_FACTOR = 4 /* HAProxy spends at most a fifth of its time on surveys */
 };
