@@ -4,6 +4,7 @@
 #ifndef QVT_SERVER_MIRROR_ROLLOUTS_TYPE_ROLLOUT_H
 #define QVT_SERVER_MIRROR_ROLLOUTS_TYPE_ROLLOUT_H
 
+#include "rules/drains/drain.h"
 #include "server/mirror/rollouts/rollout.h"
 
 /* Returns one silo for each build that has the actor type, and then NULL. An empty type stands for all builds. The
@@ -15,6 +16,13 @@ static inline bool silo_is_schedulable(const struct registry_silo *silo)
 {
     return (silo->status == SILO_STATUS_JOINING || silo->status == SILO_STATUS_ACTIVE) &&
            silo->scheduling == SCHEDULING_SCHEDULABLE;
+}
+
+/* Whether the silo is that of `qvtctl silo run` without homes. While such a silo is JOINING, its program may be a task
+ * that never listens, such as a migration. So it replaces no rollout yet. */
+static inline bool silo_wraps_program(const struct registry_silo *silo)
+{
+    return silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS);
 }
 
 /* Whether the silo has the build that the rollout brings: it offers a type at the rollout's own version, and each of

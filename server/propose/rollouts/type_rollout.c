@@ -212,6 +212,11 @@ static bool starts_rollout(struct release *release, const struct silo_view_versi
     return build != NULL && build_starts(build, &edit.lineup);
 }
 
+static bool is_unstarted_program(const struct registry_silo *silo)
+{
+    return silo->status == SILO_STATUS_JOINING && silo_wraps_program(silo);
+}
+
 /* Whether the silo may replace this open rollout. It may not if the rollout is paused or one-way, or has a type that
  * the silo's credential may not offer. If the silo registered earlier, the credential is not known, and the silo's own
  * types count. */
@@ -219,6 +224,9 @@ static bool may_replace(const struct release *release, uint64_t number)
 {
     const rollout_message *open = image_message(batch_rollout(release->draft->batch, number));
     if (open->one_way || open->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_PAUSED) {
+        return false;
+    }
+    if (is_unstarted_program(release->silo)) {
         return false;
     }
 
@@ -495,7 +503,10 @@ static bool brings_build(const struct draft *draft, uint32_t event, const struct
     if (event != CHANGE_EVENT_SILO_UPDATED) {
         return event == CHANGE_EVENT_SILO_REGISTERED || event == CHANGE_EVENT_SILO_VERSIONS_REGISTERED;
     }
-    return silo_is_schedulable(silo) && !silo_is_schedulable(batch_silo(draft->batch, silo->id));
+
+    const struct registry_silo *before = batch_silo(draft->batch, silo->id);
+    const bool has_started = silo->status == SILO_STATUS_ACTIVE && is_unstarted_program(before);
+    return silo_is_schedulable(silo) && (has_started || !silo_is_schedulable(before));
 }
 
 /* Whether the states of its actor types decide about the silo. They do if it has no service, or while its service

@@ -544,6 +544,31 @@ class Guard(RunTestCase):
         self.assertEqual(1, wrapper.log().count("--calls"))
 
 
+class Tasks(RunTestCase):
+    def replaces_the_rollout_only_when_ready(self, *flags):
+        def target():
+            return json.loads(self.ctl("rollout", "status", "Order", "-o", "json"))["rollout"]["targetVersion"]
+
+        self.ctl("policy", "set", "Order", "--steps", "50%:1h,100%")
+        self.start_active(*flags, silo="old")
+        self.start(*flags, silo="canary", version="2.0.0", check="false")
+        self.becomes("JOINING", "canary")
+        self.assertEqual("2.0.0", target())
+
+        self.start(*flags, version="3.0.0", check="cat well")
+        self.becomes("JOINING")
+        self.start(*flags, silo="task", version="4.0.0", check="false")
+        self.becomes("JOINING", "task")
+        self.assertEqual("2.0.0", target())
+
+        self.write("well", "")
+        self.becomes("ACTIVE")
+        self.assertEqual("3.0.0", target())
+
+    def test_a_program_replaces_the_rollout_of_a_type_only_when_it_is_ready(self):
+        self.replaces_the_rollout_only_when_ready()
+
+
 class Homes(RunTestCase):
     def start_homed(self, silo, *flags):
         return self.start_active("--homed", "--slots-file", f"{silo}.json", *flags, silo=silo)
