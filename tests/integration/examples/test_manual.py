@@ -179,25 +179,27 @@ class Tasks(Reader):
         self.follow(read("reference/orleans.md"))
 
     def test_a_release_with_the_unit_for_systemd(self):
-        """systemd checks the unit. A script runs its command in place of systemctl."""
+        """systemd checks the units. A script runs the silo's command in place of systemctl. tests/systemd has a real host."""
         page = re.sub("/(etc|opt)/orders", rf"{self.folder}/\1", read("tasks/systemd.md"))
         page = self.localize(page).replace("/usr/bin", str(harness.BIN_DIR))
-        unit = block(page, "ini", "[Unit]")
+        unit = block(page, "ini", "silo run")
         Path(self.folder, "orders@.service").write_text(unit)
-        self.assertNotIn("orders", self.succeed("systemd-analyze verify --man=no ./orders@1.service"))
+        Path(self.folder, "orders-proxy.service").write_text(block(page, "ini", "route haproxy"))
+        self.assertNotIn("orders", self.succeed("systemd-analyze verify --man=no ./orders@1.service ./orders-proxy.service"))
         values = dict(re.findall(r"(?m)^(\w+)=(.*)", unit.replace("%i", "${3#*@}")))
         self.write_program("systemctl", f"""#!/bin/sh -ea
             [ "$1" = enable ] || {{ kill $(cat "$3.pid"); exit; }}
             {values["Environment"]}; . {values["EnvironmentFile"]}
             {values["ExecStart"].replace(" -- ", " --check true -- ")} >"$3.log" 2>&1 & echo $! >"$3.pid"
             """)
+        self.write_program("sync", "#!/bin/sh\n")  # the real one would wait for the files of all other tests
         for script in "start.sh", "stop.sh":
             self.write_program(script, block(page, "sh", f"# {script}"))
         self.succeed("PATH=$PWD:$PATH; qvtctl policy set orders --steps 5%,25%,50%,100% --step-time 100ms")
         for build in OLD, NEW:
             Path(self.folder, "opt", build).mkdir(parents=True)
             self.write_program(f"opt/{build}/orders", "#!/bin/sh\nexec sleep 1000\n")
-            self.follow(section(page, "3. Release").replace(NEW, build))
+            self.follow(section(page, "4. Release").replace(NEW, build))
             self.repeat_until(f"qvtctl services | grep -E '{build} +PROVEN +current +2 '")
         self.repeat_until("qvtctl silo list | grep -c DEAD", "2")
         self.assertEqual([f"{NEW}-1", f"{NEW}-2"], sorted(os.listdir(Path(self.folder, "etc"))))
