@@ -221,7 +221,9 @@ class Recipe(unittest.TestCase):
         self.assert_serves("canary")
         self.assert_boot_was_clean()
 
-    def test_6_a_reboot_does_not_wait_for_pinned_users(self):
+    @contextlib.contextmanager
+    def pinned_traffic(self):
+        """Yields the users."""
         self.site.add_pins()
         self.wait_for_answers(self.site.current)
         users = new_users()
@@ -231,6 +233,10 @@ class Recipe(unittest.TestCase):
 
         with traffic(users):
             time.sleep(10)  # the silos learn of their pins from the proxy's reports
+            yield users
+
+    def test_6_a_reboot_does_not_wait_for_pinned_users(self):
+        with self.pinned_traffic() as users:
             self.host.run("journalctl --lines 1 --cursor-file before-shutdown")
             shutdown_s = self.host.reboot(SHUTDOWN_LIMIT_S)
         print(f"the shutdown took {shutdown_s:.0f} s", file=sys.stderr)
@@ -242,6 +248,19 @@ class Recipe(unittest.TestCase):
         self.assertNotIn("Failed with result", events)
         stops = re.findall(r"Stopp(?:ing|ed) (orders-proxy|orders@|qvtd)", events)
         self.assertEqual(["orders-proxy", "orders@", "qvtd"], [unit for unit, _ in itertools.groupby(stops)])
+
+    def test_7_a_crashed_proxy_returns_while_a_silo_waits_for_its_users(self):
+        silo = f"orders@{self.site.current}-1"
+        with self.pinned_traffic():
+            self.host.run(f"systemctl stop --no-block {silo}")
+            self.host.run("kill -KILL $(systemctl show -P MainPID orders-proxy)")
+            harness.until(lambda: self.host.run("systemctl show -P NRestarts orders-proxy") == "1", what="the proxy's restart")
+            self.wait_for_answers(self.site.current)
+            self.assertEqual("deactivating", self.host.run(f"systemctl show -P ActiveState {silo}"))
+
+        # A second signal ends the silo's wait.
+        self.host.run(f"kill $(systemctl show -P MainPID {silo}); systemctl start {silo}")
+        self.assert_serves(self.site.current)
 
 
 if __name__ == "__main__":
