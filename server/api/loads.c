@@ -95,6 +95,12 @@ static void give_real_shares(struct lineup *lineup, const struct cluster *cluste
         return;
     }
 
+    /* The tracker is about to cancel the drains that a release began for the current build. */
+    if (lineup->count > 0) {
+        build_silos_add(&lineup->builds[0].silos, &lineup->builds[0].reserve);
+        lineup->builds[0].reserve = (struct build_silos){.living = 0};
+    }
+
     shares_give(lineup);
     if (lineup->count > 0 && count_offered(lineup, lineup->builds) == 0) {
         lineup->builds[0].basis_points = 0; /* shares_give gave it the actors that no silo can take */

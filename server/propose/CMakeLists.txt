@@ -14,6 +14,7 @@ qvt_library(qvt_propose
         silo.c
         snapshot.c
         drains/drain.c
+        drains/needed_builds.c
         guard/crashes.c
         homes/homes.c
         homes/homes_move.c

@@ -45,6 +45,7 @@ struct batch {
     enum record_format format; /* the batch may put no record of a newer format */
     bool is_recovering;        /* the store may have lost a decision */
     bool awaits_silos;         /* the store has lost silos that may register again */
+    int64_t loaded_at_us;      /* wall clock: when this tracker first loaded the cluster */
 
     /* Working memory for drafts. */
     struct buf scratch;  /* a record's value while it is encoded */

@@ -25,6 +25,9 @@ void batch_set_recovering(struct batch *batch);
 /* Call it while silos that the store has lost may register again. The shares of services then stay as they are. */
 void batch_await_silos(struct batch *batch);
 
+/* Says when the tracker first loaded the cluster, by the wall clock. It has heard no silo before that time. */
+void batch_set_loaded_at(struct batch *batch, int64_t loaded_at_us);
+
 /* Call it while holders that the registry has lost may still have leases. CreateCluster then ends no hold. */
 void batch_set_had_holders(struct batch *batch);
 

@@ -19,6 +19,7 @@
 #include "server/propose/audit.h"
 #include "server/propose/command_functions.h"
 #include "server/propose/draft.h"
+#include "server/propose/drains/drains.h"
 #include "server/propose/homes/homes.h"
 #include "server/propose/request_check.h"
 #include "server/propose/rollouts/rollouts.h"
@@ -326,13 +327,22 @@ static qvt_status check_bytes(const struct draft *draft, const struct silo_patch
     return qvt_error_field(draft->error, field, "%s: a record of %zu bytes, which may have %u", field, bytes, most);
 }
 
+static bool asks_for_drain(const struct silo_patch *patch)
+{
+    return (patch->fields & SILO_PATCH_SCHEDULING) != 0 && patch->scheduling == SCHEDULING_DRAINING;
+}
+
 /* Patches the silo and commits the draft, unless nothing changes. arrival: the silo at its new address; NULL: it
  * stays. */
 static qvt_status commit_patch(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch,
                                const struct registry_silo *arrival, uint32_t event, struct proposal *out)
 {
     QVT_TRY(draft_patch_silo(draft, silo, patch));
-    if (draft_is_unchanged(draft, silo->image)) {
+    const bool is_same = draft_is_unchanged(draft, silo->image);
+    if (asks_for_drain(patch) && event == CHANGE_EVENT_SILO_UPDATED) {
+        QVT_TRY(drains_take_from_release(draft, silo));
+    }
+    if (is_same && draft->change.put_count == 1) {
         draft_answer_unchanged(draft, silo->image, out);
         return QVT_OK;
     }
@@ -367,8 +377,7 @@ static bool moves_address(const struct registry_silo *silo, const struct silo_pa
 /* Whether the patch is refused for a DEAD silo. Operators may still cordon, stage or uncordon such a silo. */
 static bool needs_living_silo(const struct silo_patch *patch)
 {
-    bool drains = (patch->fields & SILO_PATCH_SCHEDULING) != 0 && patch->scheduling == SCHEDULING_DRAINING;
-    return drains || (patch->fields & ~(unsigned)SILO_PATCH_SCHEDULING) != 0;
+    return asks_for_drain(patch) || (patch->fields & ~(unsigned)SILO_PATCH_SCHEDULING) != 0;
 }
 
 static bool has_field(qvt_slice record, qvt_slice encoded_field)

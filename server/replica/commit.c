@@ -647,6 +647,9 @@ static qvt_status begin_batch(struct replica *replica)
     if (hold_has_earlier_holders(replica)) {
         batch_set_had_holders(replica->batch);
     }
+
+    const int64_t loaded_for_us = replica_now_us(replica) - replica->loaded_us;
+    batch_set_loaded_at(replica->batch, store_wall_us(replica->store) - loaded_for_us);
     return QVT_OK;
 }
 

@@ -100,7 +100,7 @@ MAY_INCLUDE_FEATURES = {
     "server/propose/policy.c": ["rollouts"],
     "server/propose/put_back.c": ["drains", "rollouts"],
     "server/propose/register.c": ["homes", "rollouts"],
-    "server/propose/silo.c": ["homes", "rollouts"],
+    "server/propose/silo.c": ["drains", "homes", "rollouts"],
     "server/propose/snapshot.c": ["rollouts"],
     "server/replica/expiry.c": ["rollouts"],
     "server/replica/head_check.c": ["rollouts"],

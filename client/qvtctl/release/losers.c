@@ -68,19 +68,35 @@ static const Quark__Version__V1__Drain *get_drain(struct session *session, const
     return answer->drain;
 }
 
-enum exit_code losers_cancel_drains(struct release *release, const struct build_state *build)
+static bool drains_for_release(struct session *session, const silo_message *silo)
+{
+    if (!is_draining(silo)) {
+        return false;
+    }
+
+    const Quark__Version__V1__Drain *drain = get_drain(session, silo);
+    return drain != NULL && drain->by_release;
+}
+
+bool losers_can_serve_again(const struct release *release, const struct build_state *build)
+{
+    for (size_t i = 0; i < build->silo_count; i++) {
+        if (drains_for_release(release->waiting.session, build->silos[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An earlier run without --keep may have begun to drain the standby. The tracker does not know of that flag. */
+static enum exit_code cancel_drains(struct release *release, const struct build_state *standby)
 {
     struct session *session = release->waiting.session;
-    for (size_t i = 0; build->eligible == 0 && i < build->silo_count; i++) {
-        if (!is_draining(build->silos[i])) {
-            continue;
-        }
-
-        const Quark__Version__V1__Drain *drain = get_drain(session, build->silos[i]);
-        if (drain != NULL && !drain->by_silo) {
+    for (size_t i = 0; i < standby->silo_count; i++) {
+        if (drains_for_release(session, standby->silos[i])) {
             Quark__Version__V1__CancelDrainRequest *request = ask_new_request(session, &command_drain_cancel.rpc);
-            request->silo_id = drain->silo_id;
-            release_print(release, "cancelling the drain of %s, because its build is needed again", drain->silo_id);
+            request->silo_id = standby->silos[i]->silo_id;
+            release_print(release, "cancelling the drain of %s, because its build stays", request->silo_id);
             EXIT_TRY(release_write(release, &command_drain_cancel.rpc, &request->base));
         }
     }
@@ -94,6 +110,7 @@ static enum exit_code begin_drain(struct release *release, const silo_message *s
     Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->waiting.session, &DRAIN);
     request->silo_id = silo->silo_id;
     request->timeout = release->drain_time;
+    request->by_release = true;
     return release_write(release, &DRAIN, &request->base);
 }
 
@@ -123,7 +140,7 @@ static enum exit_code drain_silo(struct release *release, struct loser *loser, c
     if (is_draining(silo) && phase == PHASE(TIMED_OUT)) {
         loser->stuck_silo = silo;
     }
-    if (!is_draining(silo) && phase == PHASE(CANCELLED) && loser->drains) {
+    if (!is_draining(silo) && phase == PHASE(CANCELLED) && !drain->by_release && loser->drains) {
         return failure_add(release->failure, EXIT_REFUSED,
                            "build %s keeps running, because the drain of %s was cancelled", loser->name, silo->silo_id);
     }
@@ -210,7 +227,7 @@ static const char *find_need(const struct release *release, const struct build_s
     return NULL;
 }
 
-static enum exit_code advance_loser(struct release *release, struct loser *loser, bool has_won)
+static enum exit_code advance_loser(struct release *release, struct loser *loser)
 {
     const struct build_state build = release_find(release, loser->name);
     const char *need = find_need(release, &build);
@@ -220,11 +237,8 @@ static enum exit_code advance_loser(struct release *release, struct loser *loser
     }
 
     loser->drains = false;
-    if (has_won) {
-        EXIT_TRY(losers_cancel_drains(release, &build));
-    }
-
     if (need == NULL) {
+        EXIT_TRY(cancel_drains(release, &build));
         release_print(release, "build %s stays as a standby", loser->name);
         loser->is_done = true;
     } else if (session_now_ms() - release->patient_since_ms >= SHARE_PATIENCE_MS) {
@@ -241,8 +255,6 @@ static enum exit_code check_winner(struct release *release)
         return EXIT_DONE;
     }
 
-    const struct build_state build = release_find(release, build_name(current));
-    (void)losers_cancel_drains(release, &build);
     if (release->seen.is_rejected) {
         return release_fail_by_rollout(release, EXIT_ROLLED_BACK);
     }
@@ -272,7 +284,7 @@ enum exit_code losers_stop(struct release *release, struct losers *losers)
                                loser->name);
         }
 
-        enum exit_code code = advance_loser(release, loser, has_won);
+        enum exit_code code = advance_loser(release, loser);
         if (loser->stuck_silo == NULL) {
             busy_ms = session_now_ms();
         } else if (code == EXIT_DONE && session_now_ms() - busy_ms >= STUCK_PATIENCE_MS) {

@@ -21,7 +21,7 @@ enum exit_code losers_stop(struct release *release, struct losers *losers);
 /* Waits some seconds for the silos of the stopped builds to end, and warns of those that go on. */
 void losers_warn_of_survivors(struct release *release, const struct losers *losers);
 
-/* Lets a build serve again if all its silos drain. If only some drain, an operator wants that, so the drains stay. */
-enum exit_code losers_cancel_drains(struct release *release, const struct build_state *build);
+/* Whether a release drains some silo of the build. The tracker cancels that drain if the build gets a rollout. */
+bool losers_can_serve_again(const struct release *release, const struct build_state *build);
 
 #endif

@@ -20,13 +20,13 @@ void crashes_add(struct crashes *crashes, struct crash crash)
     crashes->processes++;
     crashes->silos = max_u32(crash.silos, crashes->silos);
 
-    /* Leases that expire within one lease time are one crash, because one machine may have died. */
-    if (crash.lease_us > 0 && crash.now_us < crashes->same_until_us) {
+    /* If the process was down already when the last such crash was counted, one machine may have ended both. */
+    if (crash.lease_us > 0 && crash.ended_us + crash.lease_us < crashes->same_until_us) {
         return;
     }
 
     crashes->count++;
-    crashes->late += crash.lived_us - crash.lease_us >= EARLY_US;
+    crashes->late += crash.ended_us - crash.started_us >= EARLY_US;
     if (crash.lease_us > 0) {
         crashes->same_until_us = crash.now_us + crash.lease_us;
     }

@@ -23,8 +23,9 @@ struct crashes {
 /* One process that has crashed. */
 struct crash {
     uint32_t silos;   /* how many silos the version had, including this one */
-    int64_t lease_us; /* its lease time if the lease expired; 0 if the tracker learned of the crash in another way */
-    int64_t lived_us; /* from its registration until the tracker learned that it had ended */
+    int64_t lease_us; /* its lease time if it may have ended with its machine; 0: it has ended by itself */
+    int64_t started_us;
+    int64_t ended_us; /* the earliest time at which it can have ended */
     int64_t now_us;
 };
 

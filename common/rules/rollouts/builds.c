@@ -113,8 +113,8 @@ const struct build *lineup_target(const struct lineup *lineup)
 bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but)
 {
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        if (build->standing == STANDING_PROVEN && build->key != but && build->silos.living > 0 &&
-            !build->lacks_states) {
+        const bool has_silos = build->silos.living > 0 || build->reserve.living > 0;
+        if (build->standing == STANDING_PROVEN && build->key != but && has_silos && !build->lacks_states) {
             return true;
         }
     }
@@ -219,7 +219,38 @@ bool lineup_is_stuck(const struct lineup *lineup)
     return lineup_is_open(lineup) && lineup->rollout.lacked_us >= lineup->gone_after_us;
 }
 
+/* A deployment that replaces silo after silo also has two equal builds at half time. But it asks for readiness, or it
+ * runs no more silos than the size. */
+bool lineup_waits_for_earlier_size(const struct lineup *lineup)
+{
+    const struct build *target = lineup_target(lineup);
+    if (target == NULL || !lineup_is_stuck(lineup)) {
+        return false;
+    }
+
+    const uint32_t silos = target->silos.eligible, old_silos = lineup->builds[0].silos.living;
+    if (silos >= lineup->size || silos < target->silos.living || silos < old_silos) {
+        return false;
+    }
+
+    const bool shrank_before = lineup->rollout.from_silos > 0 && silos >= lineup->rollout.from_silos;
+    const bool shrank_meanwhile = silos == old_silos && silos + old_silos > lineup->size && target->silos.ready == 0;
+    return shrank_before || shrank_meanwhile;
+}
+
 /* ---- standing ---- */
+
+void lineup_mark_reverted(struct lineup *lineup, uint64_t key)
+{
+    const uint32_t index = find_index(lineup, key);
+    if (index == 0 || index == lineup->count || lineup->builds[index].standing != STANDING_PROVEN) {
+        return;
+    }
+
+    for (uint32_t i = 0; i < lineup->count; i++) {
+        lineup->builds[i].is_reverted |= i < index || lineup->builds[i].standing != STANDING_PROVEN;
+    }
+}
 
 void build_leave(struct build *build, int64_t now_us)
 {

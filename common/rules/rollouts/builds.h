@@ -51,10 +51,12 @@ struct build {
     qvt_slice name; /* borrowed */
     enum proto_standing standing;
     struct build_silos silos;
-    int64_t left_us;        /* as Build.left_at; 0: it waits for its first rollout */
-    int64_t started_us;     /* when its youngest living silo started */
-    bool is_absolute;       /* as Build.absolute */
-    bool lacks_states;      /* it cannot read the saved states */
+    struct build_silos reserve; /* of a proven build: what it would gain if the drains of a release were cancelled */
+    int64_t left_us;            /* as Build.left_at; 0: it waits for its first rollout */
+    int64_t started_us;         /* when its youngest living silo started */
+    bool is_absolute;           /* as Build.absolute */
+    bool is_reverted;           /* as Build.reverted */
+    bool lacks_states;          /* it cannot read the saved states */
     bool is_barred;         /* the current build cannot read what it saves, so only a one-way rollout gives it actors */
     bool is_newcomer;       /* the service is settling, and this build was deployed after the loss of data */
     bool is_idle;           /* the record gives it no actors */
@@ -73,6 +75,7 @@ struct lineup_rollout {
     enum proto_rollout_state state; /* UNSPECIFIED: none is open */
     uint32_t basis_points;          /* the share that the step gives the target; 0: it takes no overflow either */
     int64_t lacked_us;              /* how long the target has had fewer silos than it needs */
+    uint32_t from_silos;            /* the living silos of the current build when the rollout began; 0: unknown */
     bool is_one_way;
     bool is_by_hand;
     bool is_for_testers; /* its step is 0 %, and testers may reach the target */
@@ -125,7 +128,7 @@ static inline bool lineup_is_earlier(const struct lineup *lineup, const struct b
 /* NULL: no rollout is open. */
 const struct build *lineup_target(const struct lineup *lineup);
 
-/* Whether some proven build that can read the saved states has a living silo. The build with the key `but` does not
+/* Whether some proven build that can read the saved states has a living silo, or one in reserve. The build with the key `but` does not
  * count; 0: all do. */
 bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but);
 
@@ -152,7 +155,15 @@ bool lineup_has_shrunk(const struct lineup *lineup);
 /* Whether the open rollout has lacked silos for so long that the deployment may have gone back to another build. */
 bool lineup_is_stuck(const struct lineup *lineup);
 
+/* Whether the open rollout is stuck only because the service was larger before. The size then becomes the number of the
+ * target's eligible silos. */
+bool lineup_waits_for_earlier_size(const struct lineup *lineup);
+
 /* ---- standing ---- */
+
+/* Call it before a rollout to this build completes. If the build is proven already, the service goes back to it. All
+ * builds but the earlier proven ones are then marked as reverted. */
+void lineup_mark_reverted(struct lineup *lineup, uint64_t key);
 
 /* The build becomes current. Each untried build then needs a new silo for its next rollout, and those without silos are
  * forgotten. */

@@ -112,6 +112,7 @@ static void tick_lineup(struct tick *tick, const struct image *record)
 
     tick->is_restless = true;
     tick->is_due = tick->is_due || is_waiting || lineup_is_undone(&lineup) || lineup_has_shrunk(&lineup) ||
+                   lineup_waits_for_earlier_size(&lineup) ||
                    (lineup_is_stuck(&lineup) && lineup_next_start(&lineup) != NULL) ||
                    lineup_replace_gone_current(&lineup, 1);
 }

@@ -22,6 +22,7 @@ struct registry_drain drain_view(struct image *image)
         .needed = drain->needed != 0,
         .is_limited = drain->limited != 0,
         .is_by_silo = drain->by_silo != 0,
+        .is_by_release = drain->by_release != 0,
         .is_timeout_fixed = drain->timeout_fixed != 0,
         .pins = (enum proto_drain_pins)drain->pins,
         .started_at_us = timestamp_us(drain->started_at),
@@ -81,6 +82,12 @@ bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id)
     const struct registry_drain drain = registry_drain(registry, silo_id);
     return drain_is_open(drain.phase) ||
            (drain.image != NULL && registry_silo_drains(registry_silo(registry, silo_id)));
+}
+
+bool drain_belongs_to_release(const struct registry_drain *drain, const struct registry_silo *silo)
+{
+    return drain->is_by_release && registry_silo_drains(silo) && silo->incarnation == drain->incarnation &&
+           silo->status != SILO_STATUS_SHUTTING_DOWN;
 }
 
 bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo)

@@ -13,8 +13,9 @@ struct registry_drain {
     enum proto_drain_phase phase;
     bool forced;
     bool needed;
-    bool is_limited; /* a silo's or a deployer's credential asked for it */
-    bool is_by_silo; /* the silo began it itself */
+    bool is_limited;    /* a silo's or a deployer's credential asked for it */
+    bool is_by_silo;    /* the silo began it itself */
+    bool is_by_release; /* as Drain.by_release */
     bool is_timeout_fixed;
     enum proto_drain_pins pins;
     int64_t started_at_us;
@@ -46,6 +47,9 @@ bool registry_service_awaits_pins(const struct registry *registry, qvt_slice ser
 
 /* Whether the silo's last drain is open, or has left the silo DRAINING. */
 bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id);
+
+/* Whether the silo drains only because a release has asked for it, so that it could serve again. silo may be NULL. */
+bool drain_belongs_to_release(const struct registry_drain *drain, const struct registry_silo *silo);
 
 /* Whether the drain ended as TIMED_OUT, and its silo still runs and is DRAINING. silo is NULL if it has no record. */
 bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo);

@@ -1,7 +1,7 @@
 #include "server/mirror/rollouts/ended_pins.h"
 
-#include "server/mirror/rollouts/rollout.h"
-#include "server/mirror/rollouts/service.h"
+#include "server/mirror/drains/drain.h"
+#include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/state.h"
 
 /* A move to the control may cost users their login. Slow calls are not worth that, because the sums do not time the
@@ -16,14 +16,9 @@ static bool needs_users_for_control(const rollout_message *rollout)
     return rollout_control_basis_points(rollout) > 0;
 }
 
-bool registry_rollout_ends_pins(const struct registry *registry, const struct registry_silo *silo)
+static bool has_last_step_ended_pins(const struct registry *registry, const struct registry_service *service,
+                                     uint64_t key)
 {
-    const struct version_set *set = silo_find_set(registry, silo);
-    if (set == NULL || set_build(registry, set) == NULL) {
-        return false;
-    }
-
-    const struct registry_service *service = build_service(set_build(registry, set));
     const struct image *image = registry_last_rollout(registry, owner_service(service->name));
     if (image == NULL || !rollout_has_moved_users(image_message(image))) {
         return false;
@@ -32,7 +27,52 @@ bool registry_rollout_ends_pins(const struct registry *registry, const struct re
     const rollout_message *rollout = image_message(image);
     const uint64_t target_key = rollout->target_build->key;
     if (rollout_is_open(rollout_state_of(image))) {
-        return set->build_key != target_key || needs_users_for_control(rollout);
+        return key != target_key || needs_users_for_control(rollout);
     }
-    return set->build_key != target_key && service->message->builds[0]->key == target_key;
+    return key != target_key && service->message->builds[0]->key == target_key;
+}
+
+/* Whether somebody has deployed an earlier proven build again, and that build takes actors from the current one. This
+ * is how `kubectl rollout undo` looks to the tracker. */
+static bool is_deployment_going_back(const struct registry *registry, const struct registry_service *service)
+{
+    if (service->message->builds[0]->slots == ROLLOUT_SLOTS) {
+        return false;
+    }
+
+    struct lineup lineup;
+    registry_read_lineup(&lineup, registry, service->image);
+    for (const struct build *build = lineup.builds; build < lineup.builds + lineup.count; build++) {
+        if (lineup_is_earlier(&lineup, build) && build->basis_points > 0 &&
+            build->started_us > lineup.builds[0].left_us) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_revert_ended_pins(const struct registry *registry, const struct registry_service *service,
+                                  const struct registry_silo *silo, uint64_t key)
+{
+    const build_message *build = service_find_build(service->message, key);
+    if (build == NULL) {
+        return false;
+    }
+
+    if (build == service->message->builds[0]) {
+        return registry_silo_drains(silo) && is_deployment_going_back(registry, service);
+    }
+    return build->reverted;
+}
+
+bool registry_rollout_ends_pins(const struct registry *registry, const struct registry_silo *silo)
+{
+    const struct version_set *set = silo_find_set(registry, silo);
+    if (set == NULL || set_build(registry, set) == NULL) {
+        return false;
+    }
+
+    const struct registry_service *service = build_service(set_build(registry, set));
+    return has_last_step_ended_pins(registry, service, set->build_key) ||
+           has_revert_ended_pins(registry, service, silo, set->build_key);
 }

@@ -3,7 +3,9 @@
 #include "server/mirror/rollouts/lineup.h"
 
 #include "base/minmax.h"
+#include "rules/address.h"
 #include "rules/rollouts/build_key.h"
+#include "server/mirror/drains/drain.h"
 #include "server/mirror/state.h"
 
 /* ---- policies and rollouts ---- */
@@ -41,6 +43,7 @@ static void read_record(struct build *build, const build_message *record)
         build->standing = (enum proto_standing)record->standing;
         build->left_us = timestamp_us(record->left_at);
         build->is_absolute = record->absolute;
+        build->is_reverted = record->reverted;
     }
 }
 
@@ -49,9 +52,11 @@ static void open_rollout(struct lineup *lineup, const rollout_message *rollout, 
 {
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     const bool is_at_zero = rollout_bars_target(state, rollout->decision != NULL);
+    const uint32_t from_silos = rollout->from_build != NULL ? rollout->from_build->silos : 0;
     lineup_open(lineup, (struct lineup_rollout){.target = target,
                                                 .state = state,
                                                 .basis_points = is_at_zero ? 0 : rollout_basis_points(rollout),
+                                                .from_silos = from_silos,
                                                 .is_one_way = rollout->one_way,
                                                 .is_by_hand = !rollout->automatic,
                                                 .is_for_testers = !is_at_zero && rollout_basis_points(rollout) == 0});
@@ -85,6 +90,7 @@ void lineup_apply_rollout(struct lineup *lineup, const rollout_message *rollout,
         }
         open_rollout(lineup, rollout, target);
     } else if (state == ROLLOUT_STATE_COMPLETED) {
+        lineup_mark_reverted(lineup, target);
         lineup_complete(lineup, target, now_us);
     } else if (state == ROLLOUT_STATE_REPLACED || rollout->undone) {
         lineup_give_up(lineup, now_us);
@@ -211,6 +217,39 @@ static void recall_build(struct build *build, bool is_current)
     build->lacks_states = record != NULL && record->lacks_states && build->sample == NULL && !is_current;
 }
 
+struct reserve_count {
+    const struct registry *registry;
+    struct build_silos silos;
+};
+
+static void count_if_in_reserve(void *data, const struct registry_silo *silo)
+{
+    struct reserve_count *count = data;
+    if (!registry_silo_drains(silo)) {
+        return;
+    }
+
+    const struct registry_drain drain = registry_drain(count->registry, silo->id);
+    if (drain_belongs_to_release(&drain, silo)) {
+        struct registry_silo cancelled = *silo;
+        cancelled.scheduling = address_scheduling_after(silo->operator_scheduling);
+        silo_count_in(&count->silos, &cancelled, true);
+    }
+}
+
+/* A release drains all silos of a build at once. So the silos of a build that still serves need no visit. */
+static void count_reserve(struct build *build, const struct registry *registry, qvt_slice service)
+{
+    if (build->standing != STANDING_PROVEN || build->silos.running == 0 || build->silos.offered > 0) {
+        return;
+    }
+
+    struct reserve_count count = {.registry = registry};
+    OWNER_SERVICE.visit_silos(registry, service, build, count_if_in_reserve, &count);
+    build->reserve = count.silos;
+    build->reserve.running = 0; /* silos that drain count as running already */
+}
+
 void service_read_lineup(struct lineup *out, const struct registry *registry, const service_message *service,
                          const rollout_message *open, const struct silo_move *moves)
 {
@@ -238,6 +277,7 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
 
     for (uint32_t i = 0; i < out->count; i++) {
         recall_build(&out->builds[i], i == 0);
+        count_reserve(&out->builds[i], registry, name);
         if (i > 0 && out->builds[i].sample != NULL) {
             judge_schemas(&out->builds[i], registry, out->builds[0].sample);
         }

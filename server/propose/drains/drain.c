@@ -58,6 +58,7 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
     message.needed = drain->needed;
     message.limited = drain->is_limited;
     message.by_silo = drain->is_by_silo;
+    message.by_release = drain->is_by_release;
     message.timeout_fixed = drain->is_timeout_fixed;
     message.pins = (Quark__Version__V1__DrainPins)drain->pins;
     message.announced_revision = drain->announced_revision;
@@ -152,6 +153,7 @@ static qvt_status update_drain(struct draft *draft, const struct registry_silo *
     if (phase == drain.phase) {
         return QVT_OK;
     }
+    drain.is_by_release &= phase != DRAIN_PHASE_CANCELLED;
     draft_enter_phase(draft, &drain, phase);
     return draft_put_drain(draft, &drain);
 }
@@ -192,6 +194,17 @@ qvt_status drains_on_commit(struct draft *draft, uint32_t event)
         }
     }
     return QVT_OK;
+}
+
+qvt_status drains_take_from_release(struct draft *draft, const struct registry_silo *silo)
+{
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
+    if (!drain_belongs_to_release(&drain, silo)) {
+        return QVT_OK;
+    }
+
+    drain.is_by_release = false;
+    return draft_put_drain(draft, &drain);
 }
 
 /* ---- requests ---- */
@@ -328,25 +341,13 @@ static bool change_pins(struct registry_drain *drain, const drain_request *reque
     return is_next || fixes_time;
 }
 
-static qvt_status drain_silo(struct draft *draft, const struct registry_silo *silo, const struct drain_command *command,
-                             int64_t timeout_us, struct proposal *out)
+/* `drain` is the silo's last drain, which may still wait in the queue. */
+static qvt_status begin_drain(struct draft *draft, const struct registry_silo *silo,
+                              const struct drain_command *command, struct registry_drain drain, int64_t timeout_us,
+                              struct proposal *out)
 {
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
-    QVT_TRY(draft_check_etag(draft, drain.etag));
-
-    if (drain_runs(drain.phase) && drain_has_silo(&drain, silo)) {
-        int64_t elapsed_us = longer_of(draft->now_us - drain.announced_at_us, 0);
-        if (change_pins(&drain, command->request, elapsed_us + timeout_us)) {
-            QVT_TRY(draft_put_drain(draft, &drain));
-            return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
-        }
-    }
-    if (is_done(&drain, silo, command) || is_about_own_pins(command->request)) {
-        draft_answer_unchanged(draft, drain.image, out);
-        return QVT_OK;
-    }
-
     bool is_queued = drain.phase == DRAIN_PHASE_QUEUED && drain.incarnation == silo->incarnation;
+    bool is_wanted_by_others = (is_queued || registry_silo_drains(silo)) && !drain.is_by_release;
     if (!is_queued) {
         drain = (struct registry_drain){
             .silo_id = silo->id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
@@ -360,6 +361,7 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
     drain.pins = (enum proto_drain_pins)command->request->pins;
     drain.is_limited = caller_is_limited(draft->caller);
     drain.is_by_silo = command->request->incarnation != 0 && command->request->who[0] == '\0';
+    drain.is_by_release = command->request->by_release && !is_wanted_by_others;
 
     if (waits) {
         draft_enter_phase(draft, &drain, DRAIN_PHASE_QUEUED);
@@ -368,6 +370,32 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
         QVT_TRY(announce_drain(draft, silo, &drain));
     }
     return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
+}
+
+static qvt_status drain_silo(struct draft *draft, const struct registry_silo *silo, const struct drain_command *command,
+                             int64_t timeout_us, struct proposal *out)
+{
+    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
+    QVT_TRY(draft_check_etag(draft, drain.etag));
+
+    const bool leaves_release =
+        drain_belongs_to_release(&drain, silo) && !command->request->by_release && !is_about_own_pins(command->request);
+    bool has_changed = leaves_release;
+    drain.is_by_release &= !leaves_release;
+    if (drain_runs(drain.phase) && drain_has_silo(&drain, silo)) {
+        int64_t elapsed_us = longer_of(draft->now_us - drain.announced_at_us, 0);
+        has_changed |= change_pins(&drain, command->request, elapsed_us + timeout_us);
+    }
+
+    if (is_done(&drain, silo, command) || is_about_own_pins(command->request)) {
+        if (!has_changed) {
+            draft_answer_unchanged(draft, drain.image, out);
+            return QVT_OK;
+        }
+        QVT_TRY(draft_put_drain(draft, &drain));
+        return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
+    }
+    return begin_drain(draft, silo, command, drain, timeout_us, out);
 }
 
 /* Whether the silo was drained and has ended. An operator may repeat such a drain without an error, but a process that
@@ -410,6 +438,19 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
     return drain_silo(draft, silo, &command->drain_silo, timeout_us, out);
 }
 
+qvt_status draft_cancel_drain(struct draft *draft, const struct registry_silo *silo, struct registry_drain drain)
+{
+    draft_enter_phase(draft, &drain, DRAIN_PHASE_CANCELLED);
+    QVT_TRY(draft_put_drain(draft, &drain));
+    if (!registry_silo_drains(silo)) {
+        return QVT_OK;
+    }
+
+    const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
+                                     .scheduling = address_scheduling_after(silo->operator_scheduling)};
+    return draft_patch_silo(draft, silo, &patch);
+}
+
 qvt_status propose_cancel_drain(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const cancel_request *request = command->cancel_drain;
@@ -429,8 +470,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
     }
     QVT_TRY(draft_check_etag(draft, drain.etag));
 
-    bool is_draining = registry_silo_drains(silo);
-    if (!is_draining && !drain_is_open(drain.phase)) {
+    if (!registry_silo_drains(silo) && !drain_is_open(drain.phase)) {
         draft_answer_unchanged(draft, drain.image, out);
         return QVT_OK;
     }
@@ -439,13 +479,8 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
         drain = (struct registry_drain){
             .silo_id = silo_id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
     }
-    draft_enter_phase(draft, &drain, DRAIN_PHASE_CANCELLED);
-    QVT_TRY(draft_put_drain(draft, &drain));
-    if (is_draining) {
-        const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING,
-                                         .scheduling = address_scheduling_after(silo->operator_scheduling)};
-        QVT_TRY(draft_patch_silo(draft, silo, &patch));
-    }
+    drain.is_by_release = false;
+    QVT_TRY(draft_cancel_drain(draft, silo, drain));
 
     draft->audit = AUDIT_FIRST;
     return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);

@@ -10,6 +10,17 @@ struct registry_drain;
  * of data, it may make a registering silo DRAINING. Deletes the drains of purged silos. */
 QVT_MUST_CHECK qvt_status drains_on_commit(struct draft *draft, uint32_t event);
 
+/* Call it when an operator or the silo itself asks for a drain. If a release has begun one already, this puts its
+ * record again, so that the tracker will not cancel it. */
+QVT_MUST_CHECK qvt_status drains_take_from_release(struct draft *draft, const struct registry_silo *silo);
+
+/* Cancels the drains that releases began for builds which are needed again, as many as fit into one change. */
+QVT_MUST_CHECK qvt_status drains_cancel_for_needed_builds(struct draft *draft);
+
+/* Puts the drain as CANCELLED, and then the silo with the scheduling that it had before. silo may be NULL. */
+QVT_MUST_CHECK qvt_status draft_cancel_drain(struct draft *draft, const struct registry_silo *silo,
+                                             struct registry_drain drain);
+
 /* Puts the record of the silo's drain. */
 QVT_MUST_CHECK qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *drain);
 

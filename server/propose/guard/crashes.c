@@ -75,6 +75,40 @@ static int64_t ended_at_us(const struct draft *draft, const struct registry_silo
     return silo_lives(silo) ? draft->now_us : silo->dead_since_us;
 }
 
+/* Whether the process may have lost its power before another one took its id. That is so if its heartbeats were
+ * missing, or if the tracker was away too. The same holds for `qvtctl silo run`, because it reports a crash of its
+ * program. */
+static bool may_have_lost_power(const struct draft *draft, const struct registry_silo *silo, int64_t lease_us)
+{
+    const int64_t loaded_at_us = draft->batch->loaded_at_us;
+    const bool was_tracker_away = silo->registered_at_us < loaded_at_us && draft->now_us < loaded_at_us + lease_us;
+    return silo->suspect || was_tracker_away || silo_wraps_program(silo);
+}
+
+/* Says when the silo's process has ended, and whether its machine may be the cause. */
+static struct crash describe_crash(const struct draft *draft, const struct registry_silo *silo, uint32_t event,
+                                   bool is_orderly)
+{
+    const int64_t lease_us = (int64_t)silo->lease_ttl_ms * 1000;
+    struct crash crash = {
+        .started_us = silo->started_at_us, .ended_us = ended_at_us(draft, silo), .now_us = draft->now_us};
+
+    /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */
+    const bool has_lapsed = event == CHANGE_EVENT_SILO_EXPIRED ||
+                            (!is_orderly && silo->suspect && registry_counts(draft->batch->registry)->expiry_paused);
+    if (!has_lapsed && (draft->is_crash || !silo->has_service)) {
+        return crash;
+    }
+
+    if (!silo_lives(silo)) { /* a reboot ends the silos in order */
+        crash.lease_us = lease_us;
+    } else if (has_lapsed || may_have_lost_power(draft, silo, lease_us)) {
+        crash.lease_us = lease_us;
+        crash.ended_us = later_of(draft->now_us - lease_us, silo->registered_at_us);
+    }
+    return crash;
+}
+
 /* Finds the rollout in the list, or adds a copy of it. *out is NULL if the batch has ended the rollout. */
 static qvt_status find_rollout(struct draft *draft, struct crashed_rollout **list, uint64_t number,
                                struct crashed_rollout **out)
@@ -115,13 +149,10 @@ static size_t list_crashes(Quark__Version__V1__Crash *out[LAST_CRASHES_MAX], con
 }
 
 static qvt_status add_crash(struct draft *draft, crashes_message **kept, const struct registry_silo *silo,
-                            uint32_t silos, bool has_expired)
+                            struct crash added)
 {
     struct crashes crashes = rollout_read_crashes(*kept);
-    crashes_add(&crashes, (struct crash){.silos = silos,
-                                         .lease_us = has_expired ? (int64_t)silo->lease_ttl_ms * 1000 : 0,
-                                         .lived_us = ended_at_us(draft, silo) - silo->started_at_us,
-                                         .now_us = draft->now_us});
+    crashes_add(&crashes, added);
 
     Google__Protobuf__Timestamp same_until = timestamp_of(crashes.same_until_us);
     crashes_message message;
@@ -174,7 +205,7 @@ static bool is_counted(const crashes_message *crashes, const struct registry_sil
 /* Counts the crash in the open rollout of this type. A leaving silo of the current version does not count, because
  * deployments kill such silos, and that must not excuse crashes of the target. */
 static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **list, const struct registry_silo *silo,
-                                 qvt_slice actor_type, bool has_expired)
+                                 qvt_slice actor_type, struct crash crash)
 {
     const struct registry *registry = draft->batch->registry;
     const struct rollout_place place = registry_rollout_place(registry, silo, actor_type);
@@ -205,8 +236,8 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
     uint32_t silos =
         rollout_side_facts(registry, place.rollout, type != NULL ? type : place.rollout->actor_types[0], place.side)
             .silos.living;
-    return add_crash(draft, is_target ? &crashed->rollout->crashes : &crashed->rollout->current_crashes, silo,
-                     max_u32(silos, 1), has_expired);
+    crash.silos = max_u32(silos, 1);
+    return add_crash(draft, is_target ? &crashed->rollout->crashes : &crashed->rollout->current_crashes, silo, crash);
 }
 
 /* Sets crashed_at in the silo's record that the draft puts at `index`. The record keeps its place in the change. */
@@ -247,11 +278,9 @@ qvt_status crashes_on_commit(struct draft *draft, uint32_t event)
         }
 
         qvt_slice versions = before->versions, actor_type;
-        /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */
-        bool has_expired = event == CHANGE_EVENT_SILO_EXPIRED ||
-                           (is_crash && before->suspect && registry_counts(registry)->expiry_paused);
+        const struct crash crash = describe_crash(draft, before, event, !is_crash);
         while (may_have_rollouts && silo_view_next_type(&versions, &actor_type)) {
-            QVT_TRY(count_for_type(draft, &list, before, actor_type, has_expired));
+            QVT_TRY(count_for_type(draft, &list, before, actor_type, crash));
         }
     }
 

@@ -78,6 +78,11 @@ void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const se
     if (lineup_has_shrunk(&edit->lineup)) {
         edit->lineup.remembered_size = 0;
     }
+    if (lineup_waits_for_earlier_size(&edit->lineup)) {
+        edit->lineup.size = lineup_target(&edit->lineup)->silos.eligible;
+        edit->lineup.remembered_size = 0;
+        shares_update_size(&edit->lineup);
+    }
     if (draft->batch->awaits_silos) {
         recall_silos(edit);
     }
@@ -256,6 +261,7 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
                 return QVT_NO_MEMORY;
             }
         }
+        message->reverted = build->is_reverted && i > 0 && !lineup_is_target(lineup, build);
         message->first_rank = ranks[i].first;
         message->slots = ranks[i].count;
         record_silos(message, lineup, build, size);

@@ -3,7 +3,7 @@
  * The change that puts a silo of a service also does what follows from it: the service gets its record, a new build
  * gets its rollout, and the slots are given out again. So no actor gets a build before its rollout has begun, and no
  * silo is overloaded for a moment. COMMAND_FOLLOW_BUILDS does the same for all services. It also does what depends on
- * time: it undoes rollouts, and makes an earlier build current after a revert.
+ * time: it undoes rollouts, and makes an earlier build current after a revert. Last, it cancels the drains that a release began for a build which is needed again.
  *
  * Nothing here refuses a silo. While the store may have lost decisions or silos, nothing happens at all. A build that
  * the record does not list gets no actors meanwhile. */
@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
+#include "server/propose/drains/drains.h"
 #include "server/propose/rollouts/owner.h"
 #include "server/propose/rollouts/rollouts.h"
 #include "server/propose/rollouts/settling.h"
@@ -96,6 +97,7 @@ static qvt_status begin_rollout(struct rollout_draft *edit, const struct lineup_
         return QVT_NO_MEMORY;
     }
 
+    rollout->from_build->silos = service->lineup.builds[0].silos.living;
     rollout->target_version = rollout->target_build->version;
     if (rollout->target_version[0] == '\0') {
         rollout->target_version = draft_text(edit->draft, qvt_slice_text("0"));
@@ -343,6 +345,15 @@ qvt_status services_catch_up(struct draft *draft, uint32_t *event)
     for (; service != NULL && *event == CHANGE_EVENT_SHARES_CHANGED && draft->bytes < registry->limits.bulk_bytes;
          service = registry_service_after(registry, service->name)) {
         QVT_TRY(update_service(draft, service->name, NULL, event));
+    }
+    if (draft->change.put_count > 0) {
+        return QVT_OK;
+    }
+
+    /* This comes last, because it reads the numbers of silos from the records. */
+    QVT_TRY(drains_cancel_for_needed_builds(draft));
+    if (draft->change.put_count > 0) {
+        *event = CHANGE_EVENT_DRAIN_CHANGED;
     }
     return QVT_OK;
 }

@@ -40,6 +40,9 @@ qvt_script_test(integration_qvtctl_earlier_users
 qvt_script_test(integration_qvtctl_services
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_services.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_going_back
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_going_back.py"
+    LABELS integration)
 qvt_script_test(integration_qvtctl_problems
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_problems.py"
     LABELS integration)

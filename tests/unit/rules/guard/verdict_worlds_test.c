@@ -481,7 +481,7 @@ static bool run_silos(struct crash_run *run, struct crashes *side, int first, in
     for (uint64_t i = 0; i < crashes && !crashes_are_too_many(&run->target, &run->current); i++) {
         double *started_s = &run->started_s[first + (int)(uniform() * count)];
         crashes_add(side,
-                    (struct crash){(uint32_t)count, .lived_us = (int64_t)((run->now_s - *started_s) * SECOND_US)});
+                    (struct crash){(uint32_t)count, .ended_us = (int64_t)((run->now_s - *started_s) * SECOND_US)});
         *started_s = run->now_s;
     }
     return crashes > 0;

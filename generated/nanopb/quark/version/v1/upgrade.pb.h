@@ -364,7 +364,7 @@ typedef struct _quark_version_v1_Crash {
 
 /* The crashes of the silos of one version, while a rollout was open. */
 typedef struct _quark_version_v1_Crashes {
-    /* Leases that expire within one lease time count as one crash, because one machine may have died. */
+    /* Processes that may have ended with one machine count as one crash, such as leases that expire within one lease time. */
     uint32_t count;
     /* How many processes ended. */
     uint32_t processes;
@@ -394,7 +394,8 @@ typedef struct _quark_version_v1_Build {
     uint32_t first_rank;
     /* 0 to 1024. */
     uint32_t slots;
-    /* How many eligible silos the build had when it got these slots. */
+    /* How many eligible silos the build had when it got these slots. In `from_build` of a rollout: how many schedulable silos it
+ had when the rollout began. */
     uint32_t silos;
     /* When the build last lost its rollout or its standing, or when another build completed. Absent: it still waits for its first
  rollout. */
@@ -416,6 +417,8 @@ typedef struct _quark_version_v1_Build {
     uint32_t standby_silos;
     /* The build cannot read the saved states, so no caller gets its silos. */
     bool lacks_states;
+    /* The service has gone back from this build to an earlier proven one. So the pins on its silos have ended. */
+    bool reverted;
 } quark_version_v1_Build;
 
 /* How far the step of a rollout is. */
@@ -612,6 +615,9 @@ typedef struct _quark_version_v1_Drain {
     quark_version_v1_DrainPins pins;
     /* Output only: the request named `timeout`, so a wait for pinned users does not extend it. */
     bool timeout_fixed;
+    /* Output only: a release began the drain, and nobody else has asked for it or cancelled it. The tracker cancels such a drain
+ when the service needs the silo's build again. */
+    bool by_release;
 } quark_version_v1_Drain;
 
 
@@ -682,7 +688,7 @@ extern "C" {
 
 
 /* Initializer values for message structs */
-#define quark_version_v1_Build_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_default, 0, false, quark_version_v1_Crashes_init_default, {{NULL}, NULL}, 0, 0, false, 0, 0}
+#define quark_version_v1_Build_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_default, 0, false, quark_version_v1_Crashes_init_default, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_default       {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_default, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, 0, {{NULL}, NULL}}
@@ -701,8 +707,8 @@ extern "C" {
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_default, 0, 0}
 #define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_default, 0, 0, 0, 0}
-#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
-#define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0}
+#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, 0}
+#define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, 0, {{NULL}, NULL}}
@@ -721,7 +727,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_zero, 0, 0}
 #define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0}
-#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0}
+#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_Skip_build_tag          1
@@ -840,6 +846,7 @@ extern "C" {
 #define quark_version_v1_Build_size_tag          12
 #define quark_version_v1_Build_standby_silos_tag 13
 #define quark_version_v1_Build_lacks_states_tag  14
+#define quark_version_v1_Build_reverted_tag      15
 #define quark_version_v1_StepState_step_tag      1
 #define quark_version_v1_StepState_time_tag      2
 #define quark_version_v1_StepState_passed_tag    3
@@ -919,6 +926,7 @@ extern "C" {
 #define quark_version_v1_Drain_by_silo_tag       30
 #define quark_version_v1_Drain_pins_tag          31
 #define quark_version_v1_Drain_timeout_fixed_tag 32
+#define quark_version_v1_Drain_by_release_tag    33
 
 /* Struct field encoding specification for nanopb */
 #define quark_version_v1_Build_FIELDLIST(X, a) \
@@ -935,7 +943,8 @@ X(a, CALLBACK, SINGULAR, STRING,   version,          10) \
 X(a, STATIC,   SINGULAR, BOOL,     unnamed,          11) \
 X(a, STATIC,   SINGULAR, UINT32,   size,             12) \
 X(a, STATIC,   OPTIONAL, UINT32,   standby_silos,    13) \
-X(a, STATIC,   SINGULAR, BOOL,     lacks_states,     14)
+X(a, STATIC,   SINGULAR, BOOL,     lacks_states,     14) \
+X(a, STATIC,   SINGULAR, BOOL,     reverted,         15)
 #define quark_version_v1_Build_CALLBACK pb_default_field_callback
 #define quark_version_v1_Build_DEFAULT NULL
 #define quark_version_v1_Build_left_at_MSGTYPE google_protobuf_Timestamp
@@ -1239,7 +1248,8 @@ X(a, CALLBACK, SINGULAR, STRING,   etag,             20) \
 X(a, STATIC,   SINGULAR, BOOL,     limited,          21) \
 X(a, STATIC,   SINGULAR, BOOL,     by_silo,          30) \
 X(a, STATIC,   SINGULAR, UENUM,    pins,             31) \
-X(a, STATIC,   SINGULAR, BOOL,     timeout_fixed,    32)
+X(a, STATIC,   SINGULAR, BOOL,     timeout_fixed,    32) \
+X(a, STATIC,   SINGULAR, BOOL,     by_release,       33)
 #define quark_version_v1_Drain_CALLBACK pb_default_field_callback
 #define quark_version_v1_Drain_DEFAULT NULL
 #define quark_version_v1_Drain_started_at_MSGTYPE google_protobuf_Timestamp

@@ -1651,6 +1651,8 @@ typedef struct _quark_version_v1_DrainSiloRequest {
     google_protobuf_Duration timeout;
     /* ENDED ends the silo's pins at once. With `incarnation`, the request only changes a running drain, and may say AWAITED. */
     quark_version_v1_DrainPins pins;
+    /* The silo drains only because a release no longer needs its build. The tracker cancels the drain if that changes. */
+    bool by_release;
     /* Compared with the etag of the silo's last drain. */
     pb_callback_t if_match;
     pb_callback_t request_id;
@@ -2207,7 +2209,7 @@ typedef struct _quark_version_v1_ProxiedSilo {
     bool starting;
     /* Only in GetProxies: some proxy reports it as taken out. */
     bool taken_out;
-    /* A rollout has ended the silo's pins. They hold only for the slots that its build has. */
+    /* A rollout or a revert has ended the silo's pins. They hold only for the slots that its build has. */
     bool pins_ended;
 } quark_version_v1_ProxiedSilo;
 
@@ -2594,7 +2596,7 @@ extern "C" {
 #define quark_version_v1_CheckStopRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_StopCheckRow_init_default {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_CheckStopResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}}
-#define quark_version_v1_DrainSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_default, _quark_version_v1_DrainPins_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_DrainSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_default, _quark_version_v1_DrainPins_MIN, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Drain_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetDrainRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetDrainResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Drain_init_default}
@@ -2733,7 +2735,7 @@ extern "C" {
 #define quark_version_v1_CheckStopRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_StopCheckRow_init_zero  {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_CheckStopResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}}
-#define quark_version_v1_DrainSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_zero, _quark_version_v1_DrainPins_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_DrainSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_zero, _quark_version_v1_DrainPins_MIN, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Drain_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetDrainRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetDrainResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Drain_init_zero}
@@ -3332,6 +3334,7 @@ extern "C" {
 #define quark_version_v1_DrainSiloRequest_incarnation_tag 5
 #define quark_version_v1_DrainSiloRequest_timeout_tag 6
 #define quark_version_v1_DrainSiloRequest_pins_tag 7
+#define quark_version_v1_DrainSiloRequest_by_release_tag 8
 #define quark_version_v1_DrainSiloRequest_if_match_tag 11
 #define quark_version_v1_DrainSiloRequest_request_id_tag 12
 #define quark_version_v1_DrainSiloRequest_who_tag 13
@@ -4762,6 +4765,7 @@ X(a, STATIC,   SINGULAR, BOOL,     force,             4) \
 X(a, STATIC,   SINGULAR, UINT64,   incarnation,       5) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  timeout,           6) \
 X(a, STATIC,   SINGULAR, UENUM,    pins,              7) \
+X(a, STATIC,   SINGULAR, BOOL,     by_release,        8) \
 X(a, CALLBACK, SINGULAR, STRING,   if_match,         11) \
 X(a, CALLBACK, SINGULAR, STRING,   request_id,       12) \
 X(a, CALLBACK, SINGULAR, STRING,   who,              13) \

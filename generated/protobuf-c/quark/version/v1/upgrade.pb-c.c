@@ -907,7 +907,7 @@ void   quark__version__v1__drain__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__drain__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor quark__version__v1__build__field_descriptors[14] =
+static const ProtobufCFieldDescriptor quark__version__v1__build__field_descriptors[15] =
 {
   {
     "build_id",
@@ -1077,6 +1077,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__build__field_descripto
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "reverted",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Build, reverted),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__build__field_indices_by_name[] = {
   7,   /* field[7] = absolute */
@@ -1086,6 +1098,7 @@ static const unsigned quark__version__v1__build__field_indices_by_name[] = {
   1,   /* field[1] = key */
   13,   /* field[13] = lacks_states */
   6,   /* field[6] = left_at */
+  14,   /* field[14] = reverted */
   5,   /* field[5] = silos */
   11,   /* field[11] = size */
   4,   /* field[4] = slots */
@@ -1097,7 +1110,7 @@ static const unsigned quark__version__v1__build__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__build__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 14 }
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__build__descriptor =
 {
@@ -1107,7 +1120,7 @@ const ProtobufCMessageDescriptor quark__version__v1__build__descriptor =
   "Quark__Version__V1__Build",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Build),
-  14,
+  15,
   quark__version__v1__build__field_descriptors,
   quark__version__v1__build__field_indices_by_name,
   1,  quark__version__v1__build__number_ranges,
@@ -3651,7 +3664,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   (ProtobufCMessageInit) quark__version__v1__rollout__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[22] =
+static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[23] =
 {
   {
     "silo_id",
@@ -3917,12 +3930,25 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descripto
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "by_release",
+    33,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, by_release),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   8,   /* field[8] = actors */
   10,   /* field[10] = announced_at */
   9,   /* field[9] = announced_revision */
   15,   /* field[15] = awaited_until */
+  22,   /* field[22] = by_release */
   19,   /* field[19] = by_silo */
   4,   /* field[4] = changed_at */
   17,   /* field[17] = etag */
@@ -3947,7 +3973,7 @@ static const ProtobufCIntRange quark__version__v1__drain__number_ranges[3 + 1] =
   { 1, 0 },
   { 15, 12 },
   { 30, 19 },
-  { 0, 22 }
+  { 0, 23 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
 {
@@ -3957,7 +3983,7 @@ const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
   "Quark__Version__V1__Drain",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Drain),
-  22,
+  23,
   quark__version__v1__drain__field_descriptors,
   quark__version__v1__drain__field_indices_by_name,
   3,  quark__version__v1__drain__number_ranges,

@@ -256,7 +256,8 @@ struct  Quark__Version__V1__Build
    */
   uint32_t slots;
   /*
-   * How many eligible silos the build had when it got these slots.
+   * How many eligible silos the build had when it got these slots. In `from_build` of a rollout: how many schedulable silos it
+   * had when the rollout began.
    */
   uint32_t silos;
   /*
@@ -288,6 +289,10 @@ struct  Quark__Version__V1__Build
    * The build cannot read the saved states, so no caller gets its silos.
    */
   protobuf_c_boolean lacks_states;
+  /*
+   * The service has gone back from this build to an earlier proven one. So the pins on its silos have ended.
+   */
+  protobuf_c_boolean reverted;
   Quark__Version__V1__Build__StandbySilosCase _standby_silos_case;
   union {
     /*
@@ -298,7 +303,7 @@ struct  Quark__Version__V1__Build
 };
 #define QUARK__VERSION__V1__BUILD__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__build__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__STANDING__STANDING_UNSPECIFIED, 0, 0, 0, NULL, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, 0, QUARK__VERSION__V1__BUILD___STANDBY_SILOS__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__STANDING__STANDING_UNSPECIFIED, 0, 0, 0, NULL, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, QUARK__VERSION__V1__BUILD___STANDBY_SILOS__NOT_SET, {0} }
 
 
 /*
@@ -787,7 +792,7 @@ struct  Quark__Version__V1__Crashes
 {
   ProtobufCMessage base;
   /*
-   * Leases that expire within one lease time count as one crash, because one machine may have died.
+   * Processes that may have ended with one machine count as one crash, such as leases that expire within one lease time.
    */
   uint32_t count;
   /*
@@ -1157,6 +1162,11 @@ struct  Quark__Version__V1__Drain
    */
   protobuf_c_boolean timeout_fixed;
   /*
+   * Output only: a release began the drain, and nobody else has asked for it or cancelled it. The tracker cancels such a drain
+   * when the service needs the silo's build again.
+   */
+  protobuf_c_boolean by_release;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -1167,7 +1177,7 @@ struct  Quark__Version__V1__Drain
 };
 #define QUARK__VERSION__V1__DRAIN__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, 0, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, 0, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /* Quark__Version__V1__Build methods */

@@ -15850,7 +15850,7 @@ const ProtobufCMessageDescriptor quark__version__v1__check_stop_response__descri
   (ProtobufCMessageInit) quark__version__v1__check_stop_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_request__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_request__field_descriptors[12] =
 {
   {
     "cluster",
@@ -15937,6 +15937,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_request__fi
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "by_release",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DrainSiloRequest, by_release),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "if_match",
     11,
     PROTOBUF_C_LABEL_NONE,
@@ -15986,23 +15998,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_request__fi
   },
 };
 static const unsigned quark__version__v1__drain_silo_request__field_indices_by_name[] = {
+  7,   /* field[7] = by_release */
   2,   /* field[2] = careful */
   0,   /* field[0] = cluster */
   3,   /* field[3] = force */
-  7,   /* field[7] = if_match */
+  8,   /* field[8] = if_match */
   4,   /* field[4] = incarnation */
   6,   /* field[6] = pins */
-  8,   /* field[8] = request_id */
+  9,   /* field[9] = request_id */
   1,   /* field[1] = silo_id */
   5,   /* field[5] = timeout */
-  9,   /* field[9] = who */
-  10,   /* field[10] = why */
+  10,   /* field[10] = who */
+  11,   /* field[11] = why */
 };
 static const ProtobufCIntRange quark__version__v1__drain_silo_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 11, 7 },
-  { 0, 11 }
+  { 11, 8 },
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__drain_silo_request__descriptor =
 {
@@ -16012,7 +16025,7 @@ const ProtobufCMessageDescriptor quark__version__v1__drain_silo_request__descrip
   "Quark__Version__V1__DrainSiloRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__DrainSiloRequest),
-  11,
+  12,
   quark__version__v1__drain_silo_request__field_descriptors,
   quark__version__v1__drain_silo_request__field_indices_by_name,
   2,  quark__version__v1__drain_silo_request__number_ranges,

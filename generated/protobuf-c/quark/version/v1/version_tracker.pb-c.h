@@ -3061,6 +3061,10 @@ struct  Quark__Version__V1__DrainSiloRequest
    */
   Quark__Version__V1__DrainPins pins;
   /*
+   * The silo drains only because a release no longer needs its build. The tracker cancels the drain if that changes.
+   */
+  protobuf_c_boolean by_release;
+  /*
    * Compared with the etag of the silo's last drain.
    */
   char *if_match;
@@ -3070,7 +3074,7 @@ struct  Quark__Version__V1__DrainSiloRequest
 };
 #define QUARK__VERSION__V1__DRAIN_SILO_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain_silo_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, NULL, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, NULL, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Quark__Version__V1__DrainSiloResponse
@@ -4098,7 +4102,7 @@ struct  Quark__Version__V1__ProxiedSilo
    */
   protobuf_c_boolean taken_out;
   /*
-   * A rollout has ended the silo's pins. They hold only for the slots that its build has.
+   * A rollout or a revert has ended the silo's pins. They hold only for the slots that its build has.
    */
   protobuf_c_boolean pins_ended;
 };

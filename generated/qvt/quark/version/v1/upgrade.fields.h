@@ -101,6 +101,7 @@ enum {
     BUILD_FIELD_SIZE = 12,
     BUILD_FIELD_STANDBY_SILOS = 13,
     BUILD_FIELD_LACKS_STATES = 14,
+    BUILD_FIELD_REVERTED = 15,
 };
 
 /* quark.version.v1.Skip */
@@ -359,6 +360,7 @@ enum {
     DRAIN_FIELD_BY_SILO = 30,
     DRAIN_FIELD_PINS = 31,
     DRAIN_FIELD_TIMEOUT_FIXED = 32,
+    DRAIN_FIELD_BY_RELEASE = 33,
 };
 
 #ifdef __cplusplus

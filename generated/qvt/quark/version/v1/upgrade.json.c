@@ -18,6 +18,7 @@ static const struct json_field quark_version_v1_build_fields[] = {
     {"size", ",\"size\":", NULL, NULL},
     {"standbySilos", ",\"standbySilos\":", NULL, NULL},
     {"lacksStates", ",\"lacksStates\":", NULL, NULL},
+    {"reverted", ",\"reverted\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_build_json_type = {
     &quark__version__v1__build__descriptor, quark_version_v1_build_fields, false, NULL, NULL};
@@ -295,6 +296,7 @@ static const struct json_field quark_version_v1_drain_fields[] = {
     {"bySilo", ",\"bySilo\":", NULL, NULL},
     {"pins", ",\"pins\":", NULL, NULL},
     {"timeoutFixed", ",\"timeoutFixed\":", NULL, NULL},
+    {"byRelease", ",\"byRelease\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_drain_json_type = {
     &quark__version__v1__drain__descriptor, quark_version_v1_drain_fields, false, NULL, NULL};

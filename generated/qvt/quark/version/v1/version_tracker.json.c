@@ -1047,6 +1047,7 @@ static const struct json_field quark_version_v1_drain_silo_request_fields[] = {
     {"incarnation", ",\"incarnation\":", NULL, NULL},
     {"timeout", ",\"timeout\":", &google_protobuf_duration_json_type, NULL},
     {"pins", ",\"pins\":", NULL, NULL},
+    {"byRelease", ",\"byRelease\":", NULL, NULL},
     {"ifMatch", ",\"ifMatch\":", NULL, NULL},
     {"requestId", ",\"requestId\":", NULL, NULL},
     {"who", ",\"who\":", NULL, NULL},

@@ -1,0 +1,76 @@
+/* Cancels the drains that a release began, when the service needs their build again.
+ *
+ * The rule looks at the records as they are, and not at the change that made the build needed. So it also holds if
+ * the release has been interrupted, and for a drain that arrives just after a rollback. */
+#include "base/check.h"
+#include "rules/rollouts/build_key.h"
+#include "server/mirror/drains/drain.h"
+#include "server/propose/audit.h"
+#include "server/propose/drains/drains.h"
+#include "server/propose/rollouts/lineup_edit.h"
+
+static bool is_named_by_skip(const service_message *service, const build_message *build, int64_t now_us)
+{
+    const skip_message *skip = service_skip(service, now_us);
+    if (skip == NULL || skip->build[0] == '\0') {
+        return false;
+    }
+    return build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version),
+                           qvt_slice_text(skip->build));
+}
+
+/* Says why the service needs the silo's build. NULL: it does not. */
+static const char *find_need(const struct draft *draft, const struct registry_silo *silo)
+{
+    const struct silo_build names = silo_view_build(silo);
+    const service_message *service = draft_service(draft, names.service);
+    if (service == NULL) {
+        return NULL;
+    }
+
+    const build_message *build = service_find_build(service, silo_view_key(silo, names));
+    if (build == NULL || (int)build->standing == STANDING_REJECTED || build->lacks_states) {
+        return NULL;
+    }
+
+    if (build == service->builds[0]) {
+        return "the silo's build is current again";
+    }
+    if ((service->rollout != 0 && service->target == build->key) || is_named_by_skip(service, build, draft->now_us)) {
+        return "the silo's build is released again";
+    }
+    if (service->builds[0]->silos == 0) {
+        return "the current build has no eligible silo";
+    }
+    return NULL;
+}
+
+static qvt_status cancel_if_needed(struct draft *draft, qvt_slice silo_id)
+{
+    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
+    const struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
+    if (!drain_belongs_to_release(&drain, silo)) {
+        return QVT_OK;
+    }
+
+    const char *need = find_need(draft, silo);
+    if (need == NULL) {
+        return QVT_OK;
+    }
+
+    const size_t index = draft->change.put_count;
+    draft->change.why = qvt_slice_text(need);
+    QVT_TRY(draft_cancel_drain(draft, silo, drain));
+    return audit_put_by_tracker(draft, CHANGE_EVENT_DRAIN_CHANGED, draft->change.puts[index], need);
+}
+
+qvt_status drains_cancel_for_needed_builds(struct draft *draft)
+{
+    const struct registry *registry = draft->batch->registry;
+    const struct image *drain = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
+    while (drain != NULL && draft->bytes < registry->limits.bulk_bytes) {
+        QVT_TRY(cancel_if_needed(draft, image_key(drain)));
+        drain = registry_next_of_kind(registry, drain);
+    }
+    return QVT_OK;
+}
