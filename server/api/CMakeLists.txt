@@ -42,6 +42,7 @@ qvt_library(qvt_api
         problems/builds.c
         problems/calls.c
         problems/problems.c
+        problems/proxies.c
         problems/rollouts.c
         problems/silos.c
         problems/types.c

@@ -188,26 +188,6 @@ static void find_refused_writes(struct problems *problems)
     }
 }
 
-static void find_silent_proxies(struct problems *problems)
-{
-    struct proxies *proxies = controller_proxies(problems->cluster->controller);
-    const struct attendee *missing[PROXIES_MAX];
-    const int64_t now_us = store_monotonic_us(problems->cluster->api->options.store);
-    proxies_turn(proxies); /* after a pause, this request may come before the next turn */
-    const size_t count = attendance_missing(&proxies->attendance, now_us, missing);
-
-    for (size_t i = 0; i < count; i++) {
-        const struct problem problem = {.kind = PROBLEM_KIND_PROXY_SILENT,
-                                        .severity = SEVERITY_WARNING,
-                                        .subject = qvt_slice_text(missing[i]->actor_type)};
-        problems_add(problems, &problem,
-                     "a proxy of \"%s\" stopped reporting %" PRId64 " s ago. If it still takes requests, it may miss "
-                     "rollbacks, the guard does not see its calls, and drains do not wait for it: read its log, and "
-                     "repair its way to the tracker or start it again",
-                     UTF8_SHORT(problem.subject), (now_us - missing[i]->last_us) / 1000000);
-    }
-}
-
 static void find_all(struct problems *problems)
 {
     find_silent_store(problems);
@@ -217,7 +197,7 @@ static void find_all(struct problems *problems)
     problems_of_rollouts(problems);
     problems_of_silos(problems);
     problems_of_types(problems);
-    find_silent_proxies(problems);
+    problems_of_proxies(problems);
 }
 
 static void encode_count(struct encoder *encoder, unsigned severity, unsigned kind, uint32_t count)

@@ -93,5 +93,6 @@ void problems_of_types(struct problems *problems);
 
 /* Finds the problems of silos, of their zones and of their expiry. */
 void problems_of_silos(struct problems *problems);
+void problems_of_proxies(struct problems *problems);
 
 #endif

@@ -87,6 +87,7 @@ class Run(ProxyCase):
         until(lambda: re.search("all silos of Order fail their checks.* status 500", self.said.read_text()))
         self.assertIn("all silos fail their checks", self.get("", "/healthz", status))
         self.assertEqual("localhost", self.silo_a.last_failed["host"])
+        until(lambda: "PROBLEM_KIND_ALL_CHECKS_FAIL" in str(self.server.curl("GET", "/v1/status").json))
 
         key = self.key_on("a")
         self.silo_a.hangs_in_probe = True

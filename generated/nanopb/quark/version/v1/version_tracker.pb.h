@@ -164,7 +164,9 @@ typedef enum _quark_version_v1_ProblemKind {
     /* An actor type: proxies have stopped reporting, and have not said that they leave. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_PROXY_SILENT = 40,
     /* A silo: its drain waits for pinned users. This is no fault. */
-    quark_version_v1_ProblemKind_PROBLEM_KIND_DRAIN_AWAITS_USERS = 41
+    quark_version_v1_ProblemKind_PROBLEM_KIND_DRAIN_AWAITS_USERS = 41,
+    /* An actor type: all its silos fail the checks of a proxy. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_ALL_CHECKS_FAIL = 42
 } quark_version_v1_ProblemKind;
 
 typedef enum _quark_version_v1_Severity {
@@ -2278,8 +2280,8 @@ extern "C" {
 #define _quark_version_v1_ExpiryPause_ARRAYSIZE ((quark_version_v1_ExpiryPause)(quark_version_v1_ExpiryPause_EXPIRY_PAUSE_NEW_LEASES+1))
 
 #define _quark_version_v1_ProblemKind_MIN quark_version_v1_ProblemKind_PROBLEM_KIND_UNSPECIFIED
-#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_DRAIN_AWAITS_USERS
-#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_DRAIN_AWAITS_USERS+1))
+#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_ALL_CHECKS_FAIL
+#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_ALL_CHECKS_FAIL+1))
 
 #define _quark_version_v1_Severity_MIN quark_version_v1_Severity_SEVERITY_UNSPECIFIED
 #define _quark_version_v1_Severity_MAX quark_version_v1_Severity_SEVERITY_CRITICAL

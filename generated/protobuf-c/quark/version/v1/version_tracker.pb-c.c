@@ -20497,7 +20497,7 @@ const ProtobufCEnumDescriptor quark__version__v1__expiry_pause__descriptor =
   quark__version__v1__expiry_pause__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[42] =
+static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[43] =
 {
   { "PROBLEM_KIND_UNSPECIFIED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNSPECIFIED", 0 },
   { "PROBLEM_KIND_UNPROVEN_BUILD_SERVES", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNPROVEN_BUILD_SERVES", 1 },
@@ -20541,12 +20541,14 @@ static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by
   { "PROBLEM_KIND_SKIP_ORDERED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SKIP_ORDERED", 39 },
   { "PROBLEM_KIND_PROXY_SILENT", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_PROXY_SILENT", 40 },
   { "PROBLEM_KIND_DRAIN_AWAITS_USERS", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_DRAIN_AWAITS_USERS", 41 },
+  { "PROBLEM_KIND_ALL_CHECKS_FAIL", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ALL_CHECKS_FAIL", 42 },
 };
 static const ProtobufCIntRange quark__version__v1__problem_kind__value_ranges[] = {
-{0, 0},{0, 42}
+{0, 0},{0, 43}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[42] =
+static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[43] =
 {
+  { "PROBLEM_KIND_ALL_CHECKS_FAIL", 42 },
   { "PROBLEM_KIND_BUILDS_SHARE_ADDRESS", 38 },
   { "PROBLEM_KIND_BUILD_HELD", 14 },
   { "PROBLEM_KIND_BUILD_LACKS_SILOS", 13 },
@@ -20597,9 +20599,9 @@ const ProtobufCEnumDescriptor quark__version__v1__problem_kind__descriptor =
   "ProblemKind",
   "Quark__Version__V1__ProblemKind",
   "quark.version.v1",
-  42,
+  43,
   quark__version__v1__problem_kind__enum_values_by_number,
-  42,
+  43,
   quark__version__v1__problem_kind__enum_values_by_name,
   1,
   quark__version__v1__problem_kind__value_ranges,

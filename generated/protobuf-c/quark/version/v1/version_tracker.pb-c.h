@@ -432,7 +432,11 @@ typedef enum _Quark__Version__V1__ProblemKind {
   /*
    * A silo: its drain waits for pinned users. This is no fault.
    */
-  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_DRAIN_AWAITS_USERS = 41
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_DRAIN_AWAITS_USERS = 41,
+  /*
+   * An actor type: all its silos fail the checks of a proxy.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ALL_CHECKS_FAIL = 42
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__PROBLEM_KIND)
 } Quark__Version__V1__ProblemKind;
 typedef enum _Quark__Version__V1__Severity {
