@@ -184,9 +184,30 @@ static struct drain_view view_leaving_slots(const struct draining *drain)
     };
 }
 
+/* A request does not end because the tracker or its proxy falls silent. A release would stop the silo if it said that it
+ * is empty, so the port must show the end then. After the stop signal, the silo does not wait for that. */
+static bool may_have_unreported_request(const struct draining *drain)
+{
+    const struct lookout *lookout = drain->options->lookout;
+    const struct pins_view proxies = lookout_pins(lookout);
+    const bool lacks_reports = lookout->has_failed || proxies.lacks_reports || !proxies.has_proxies;
+    if (!drain->had_requests || !lacks_reports || is_stopping(drain)) {
+        return false;
+    }
+
+    struct port_clients open, all;
+    port_list_clients(lookout->silo->port, &open, &all);
+    for (size_t i = 0; i < PORT_CLIENT_WORDS; i++) {
+        if (open.bits[i] != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Proxies go on sending requests for slots that no other silo can take. An open request that takes very long must leave
  * time for the save. */
-static struct drain_view view_callers(const struct draining *drain, bool has_slots)
+static struct drain_view view_callers(struct draining *drain, bool has_slots)
 {
     const struct lookout *lookout = drain->options->lookout;
     const struct proxies_summary proxies = lookout_summary(lookout, drain->alone_since_ms);
@@ -195,7 +216,8 @@ static struct drain_view view_callers(const struct draining *drain, bool has_slo
                          (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
     const bool is_late = drain->now_ms >= drain->late_ms;
 
-    const bool is_over = is_alone && (is_idle || drain->is_drained);
+    drain->had_requests = is_alone && (drain->had_requests || proxies.is_busy);
+    const bool is_over = is_alone && (drain->is_drained || (is_idle && !may_have_unreported_request(drain)));
     return (struct drain_view){.may_save = is_over || (is_alone && (is_late || drain->save->is_running)),
                                .is_over = is_over};
 }

@@ -29,6 +29,7 @@ struct draining {
     int64_t stopped_ms;     /* when the wrapper got its stop signal; 0: it has got none */
     int64_t deadline_ms;    /* after that signal: when the program must stop, even if the drain is not over */
     int64_t repeated_ms;    /* when the wrapper last repeated its wish to drain */
+    bool had_requests;      /* a proxy has reported an open request since the last caller left */
     bool is_saved;          /* --on-drain has passed in this drain */
     bool is_drained;        /* nothing is left to wait for in this drain */
     bool is_waiting;        /* the drain waits for something that does not wake the wrapper */

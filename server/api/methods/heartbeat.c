@@ -105,8 +105,10 @@ static void answer_drain(struct encoder *encoder, const struct beat *beat, const
     struct drains_answer drain =
         drains_on_heartbeat(controller_drains(beat->cluster->controller), silo, beat->request->empty);
     encode_uint(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_PHASE, drain.phase);
-    if (drain_runs(drain.phase)) {
+    if (drain_runs(drain.phase) || (drain.phase == DRAIN_PHASE_TIMED_OUT && beat->request->empty)) {
         cluster_wake(beat->cluster);
+    }
+    if (drain_runs(drain.phase)) {
         encode_time_us(encoder, HEARTBEAT_RESPONSE_FIELD_DRAIN_LEFT, drain.left_us);
     }
 }

@@ -269,6 +269,23 @@ class Kubernetes(Case):
         self.assertEqual(["undo to 1"] * 4, self.calls())
 
 
+class Download(Reader):
+    def test_a_timed_out_drain_waits_for_its_request_through_an_outage_of_the_tracker(self):
+        """The request for a named pipe stays open until somebody writes to the pipe."""
+        self.succeed(f"mkfifo slow; PATH=$PATH:/usr/sbin; {QVTD}")
+        self.succeed("qvtctl silo run a-1 --service shop --build a --port 8080 --timeout 1s"
+                     " -- python3 -m http.server -b 127.0.0.1 8080 &>a.log &")
+        self.succeed("TMPDIR=$PWD qvtctl route haproxy shop --run --listen 127.0.0.1:8000 --cookie id &>proxy.log &")
+        self.repeat_until("curl -sf 127.0.0.1:8000")
+        self.succeed("curl -s 127.0.0.1:8000/slow &")
+        self.assertIn("TIMED_OUT", self.succeed("! qvtctl silo drain a-1 --wait --force --drain-time 4s"))
+
+        self.succeed("kill -STOP $tracker; sleep 2; kill -CONT $tracker; sleep 2")
+        self.assertIn("TIMED_OUT", self.succeed("qvtctl drain status a-1"))
+        self.succeed("echo >slow")
+        self.repeat_until("qvtctl drain status a-1", "EMPTY")
+
+
 class Rights(Reader):
     def test_a_deployer_releases_silos_of_libqvt_only_if_it_may_drain_them(self):
         for name, rights in (("ops", "admin"), ("weak", "deployer --services shop"),

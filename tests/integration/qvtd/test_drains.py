@@ -69,6 +69,22 @@ class Drains(DrainCase):
         harness.until(lambda: self.phase(server, "b") != "QUEUED", what="the drain of b")
         self.assertEqual("SCHEDULING_DRAINING", self.scheduling(server, "a"))
 
+    def test_a_drain_that_has_timed_out_ends_when_the_silo_is_empty_and_no_caller_has_it(self):
+        server = self.start("--cache-ttl=1s", harness.LONG_LEASES)
+        self.register(server, "busy", "idle")
+        server.curl("GET", "/v1/actor-types/Order/compatible-silos?version=1.0.0")
+        began = time.monotonic()
+        for silo_id in "busy", "idle":
+            self.drain(server, silo_id, timeout="0.01s")
+            self.until_drain(server, silo_id, "TIMED_OUT")
+
+        self.until_phase(server, "idle", "DRAIN_PHASE_EMPTY", empty=True)
+        self.assertGreaterEqual(time.monotonic() - began, 1)
+        self.heartbeat(server, "busy")
+        self.assertEqual("TIMED_OUT", self.phase(server, "busy"))
+        self.heartbeat(server, "busy", empty=True)
+        self.until_drain(server, "busy", "EMPTY")
+
     def test_a_silo_that_callers_need_is_refused_unless_forced(self):
         server = self.start(harness.LONG_LEASES)
         self.register(server, "old")

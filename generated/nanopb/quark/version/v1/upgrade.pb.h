@@ -101,7 +101,7 @@ typedef enum _quark_version_v1_DrainPhase {
     quark_version_v1_DrainPhase_DRAIN_PHASE_EMPTYING = 4,
     /* The end: the silo said that it has no actors left. */
     quark_version_v1_DrainPhase_DRAIN_PHASE_EMPTY = 5,
-    /* The end: the silo was not empty in time. */
+    /* The silo was not empty in time. The drain still becomes EMPTY if the silo reports that later. */
     quark_version_v1_DrainPhase_DRAIN_PHASE_TIMED_OUT = 6,
     /* The end: the silo died. */
     quark_version_v1_DrainPhase_DRAIN_PHASE_LOST = 7,

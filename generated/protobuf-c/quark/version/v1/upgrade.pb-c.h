@@ -191,7 +191,7 @@ typedef enum _Quark__Version__V1__DrainPhase {
    */
   QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY = 5,
   /*
-   * The end: the silo was not empty in time.
+   * The silo was not empty in time. The drain still becomes EMPTY if the silo reports that later.
    */
   QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_TIMED_OUT = 6,
   /*
