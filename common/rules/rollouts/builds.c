@@ -442,6 +442,9 @@ bool build_starts(const struct build *build, const struct lineup *lineup)
         lineup->rollout.state == ROLLOUT_STATE_PAUSED || lineup->rollout.is_one_way) {
         return false;
     }
+    if (build->is_unstarted && lineup_is_open(lineup)) {
+        return false;
+    }
 
     bool takes_over = !lineup_is_open(lineup) || (lineup_is_stuck(lineup) && build->clock.gain_left_us > 0);
     return build->left_us == 0 || (build->started_us > build->left_us && takes_over);

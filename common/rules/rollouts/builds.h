@@ -60,6 +60,7 @@ struct build {
     bool is_barred;         /* the current build cannot read what it saves, so only a one-way rollout gives it actors */
     bool is_newcomer;       /* the service is settling, and this build was deployed after the loss of data */
     bool is_idle;           /* the record gives it no actors */
+    bool is_unstarted;      /* its silos wrap a program, and none is ACTIVE. It may be a task that never listens */
     uint32_t size;          /* as Build.size */
     uint32_t standby_silos; /* as Build.standby_silos */
     struct build_clock clock;

@@ -6,6 +6,7 @@
 #include "rules/address.h"
 #include "rules/rollouts/build_key.h"
 #include "server/mirror/drains/drain.h"
+#include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/state.h"
 
 /* ---- policies and rollouts ---- */
@@ -280,6 +281,8 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
         count_reserve(&out->builds[i], registry, name);
         if (i > 0 && out->builds[i].sample != NULL) {
             judge_schemas(&out->builds[i], registry, out->builds[0].sample);
+            out->builds[i].is_unstarted =
+                out->builds[i].silos.offered == 0 && silo_wraps_program(out->builds[i].sample);
         }
     }
 

@@ -568,6 +568,9 @@ class Tasks(RunTestCase):
     def test_a_program_replaces_the_rollout_of_a_type_only_when_it_is_ready(self):
         self.replaces_the_rollout_only_when_ready()
 
+    def test_a_program_replaces_the_rollout_of_a_service_only_when_it_is_ready(self):
+        self.replaces_the_rollout_only_when_ready("--service", "Order")
+
 
 class Homes(RunTestCase):
     def start_homed(self, silo, *flags):
