@@ -49,6 +49,8 @@ ALLOWED = {
     ("server/replica/live_silo.c", "replica_record_heartbeat"): SHOWN,
     ("common/rpc/net/tls_verify.c", "judge"): CERTIFICATE,
     ("server/app/security.c", "security_warn_of_expiry"): CERTIFICATE,
+    ("server/replica/commit.c", "begin_batch"):
+        "records keep when a silo registered; if the clock was set back, a power cut may count as several crashes",
     ("server/replica/commit.c", "propose_pending"): KEPT,
     ("server/replica/recovery.c", "make_refill"): KEPT,
     ("server/api/write.c", "creates_cluster"): KEPT,
