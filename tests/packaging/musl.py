@@ -35,13 +35,22 @@ def link_headers(folder, pattern):
         (folder / header.name).symlink_to(header)
 
 
+def link_kernel_headers(folder, machine):
+    """Alpine has them in linux-headers. Debian keeps them among glibc's headers, which musl-gcc does not search."""
+    link_headers(folder, "linux")
+    (folder / "asm-generic").symlink_to("/usr/include/asm-generic")
+    (folder / "asm").symlink_to(f"/usr/include/{machine}/asm")
+
+
 def configure(work):
+    machine = subprocess.check_output(["gcc", "-dumpmachine"], text=True).strip()
+    link_kernel_headers(work / "kernel", machine)
     for module, pattern in HEADERS.items():
         link_headers(work / module, pattern)
         (work / f"{module}.pc").write_text(f"Name: {module}\nDescription: headers\nVersion: 1\nCflags: -I{work / module}\n")
     link_headers(work / "nanopb", "**/pb*.h")
     options = ["-DCMAKE_C_COMPILER=musl-gcc", "-DQVT_WERROR=ON", f"-DQVT_NANOPB_INCLUDE={work / 'nanopb'}",
-               f"-DCMAKE_LIBRARY_PATH=/usr/lib/{subprocess.check_output(['gcc', '-dumpmachine'], text=True).strip()}"]
+               f"-DCMAKE_LIBRARY_PATH=/usr/lib/{machine}", f"-DCMAKE_C_FLAGS=-isystem {work / 'kernel'}"]
     subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", work / "build", *options], check=True,
                    env={**os.environ, "PKG_CONFIG_LIBDIR": str(work), "PKG_CONFIG_PATH": ""})
     return json.loads((work / "build/compile_commands.json").read_text())
