@@ -88,16 +88,36 @@ bool losers_can_serve_again(const struct release *release, const struct build_st
     return false;
 }
 
-/* An earlier run without --keep may have begun to drain the standby. The tracker does not know of that flag. */
-static enum exit_code cancel_drains(struct release *release, const struct build_state *standby)
+static enum exit_code cancel_drain(struct release *release, const silo_message *silo)
 {
-    struct session *session = release->waiting.session;
+    Quark__Version__V1__CancelDrainRequest *request =
+        ask_new_request(release->waiting.session, &command_drain_cancel.rpc);
+    request->silo_id = silo->silo_id;
+    release_print(release, "cancelling the drain of %s, because its build is needed again", silo->silo_id);
+    return release_write(release, &command_drain_cancel.rpc, &request->base);
+}
+
+/* An earlier run without --keep may have begun to drain the standby. The tracker does not know of that flag. */
+static enum exit_code cancel_standby_drains(struct release *release, const struct build_state *standby)
+{
     for (size_t i = 0; i < standby->silo_count; i++) {
-        if (drains_for_release(session, standby->silos[i])) {
-            Quark__Version__V1__CancelDrainRequest *request = ask_new_request(session, &command_drain_cancel.rpc);
-            request->silo_id = standby->silos[i]->silo_id;
-            release_print(release, "cancelling the drain of %s, because its build stays", request->silo_id);
-            EXIT_TRY(release_write(release, &command_drain_cancel.rpc, &request->base));
+        if (drains_for_release(release->waiting.session, standby->silos[i])) {
+            EXIT_TRY(cancel_drain(release, standby->silos[i]));
+        }
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code losers_cancel_unmarked_drains(struct release *release, const struct build_state *build)
+{
+    for (size_t i = 0; build->eligible == 0 && i < build->silo_count; i++) {
+        if (!is_draining(build->silos[i])) {
+            continue;
+        }
+
+        const Quark__Version__V1__Drain *drain = get_drain(release->waiting.session, build->silos[i]);
+        if (drain != NULL && drain->_by_release_case == 0 && !drain->by_silo) {
+            EXIT_TRY(cancel_drain(release, build->silos[i]));
         }
     }
     return EXIT_DONE;
@@ -237,8 +257,12 @@ static enum exit_code advance_loser(struct release *release, struct loser *loser
     }
 
     loser->drains = false;
+    if (release->seen.is_current) {
+        EXIT_TRY(losers_cancel_unmarked_drains(release, &build));
+    }
+
     if (need == NULL) {
-        EXIT_TRY(cancel_drains(release, &build));
+        EXIT_TRY(cancel_standby_drains(release, &build));
         release_print(release, "build %s stays as a standby", loser->name);
         loser->is_done = true;
     } else if (session_now_ms() - release->patient_since_ms >= SHARE_PATIENCE_MS) {
@@ -254,6 +278,9 @@ static enum exit_code check_winner(struct release *release)
     if (current == NULL || release_find(release, release->build).is_current) {
         return EXIT_DONE;
     }
+
+    const struct build_state build = release_find(release, build_name(current));
+    (void)losers_cancel_unmarked_drains(release, &build);
 
     if (release->seen.is_rejected) {
         return release_fail_by_rollout(release, EXIT_ROLLED_BACK);

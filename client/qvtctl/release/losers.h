@@ -21,6 +21,10 @@ enum exit_code losers_stop(struct release *release, struct losers *losers);
 /* Waits some seconds for the silos of the stopped builds to end, and warns of those that go on. */
 void losers_warn_of_survivors(struct release *release, const struct losers *losers);
 
+/* Call it for a build that is needed again. A tracker up to 0.4.0 neither marks nor cancels the drains of a release. So
+ * this cancels the drains that it wrote, if the build has no eligible silo. Those of stopping silos stay. */
+enum exit_code losers_cancel_unmarked_drains(struct release *release, const struct build_state *build);
+
 /* Whether a release drains some silo of the build. The tracker cancels that drain if the build gets a rollout. */
 bool losers_can_serve_again(const struct release *release, const struct build_state *build);
 

@@ -227,6 +227,9 @@ static enum exit_code ask_for_rollout(struct release *release, const struct buil
     }
 
     const bool stops = release->platform->stop != NULL;
+    if (stops) {
+        EXIT_TRY(losers_cancel_unmarked_drains(release, own));
+    }
     if (own->is_current || own->is_target || (own->eligible == 0 && !losers_can_serve_again(release, own))) {
         return EXIT_DONE;
     }

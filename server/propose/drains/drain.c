@@ -58,7 +58,6 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
     message.needed = drain->needed;
     message.limited = drain->is_limited;
     message.by_silo = drain->is_by_silo;
-    message.by_release = drain->is_by_release;
     message.timeout_fixed = drain->is_timeout_fixed;
     message.pins = (Quark__Version__V1__DrainPins)drain->pins;
     message.announced_revision = drain->announced_revision;
@@ -69,6 +68,12 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
     message.awaited_until = drain->awaited_until_us == 0 ? NULL : &awaited_until;
     if (message.silo_id == NULL || message.instance_id.data == NULL) {
         return QVT_NO_MEMORY;
+    }
+
+    const struct registry_silo *silo = batch_silo(draft->batch, drain->silo_id);
+    if (drain->is_by_release || (silo != NULL && silo->has_service)) {
+        message.by_release = drain->is_by_release;
+        message._by_release_case = QUARK__VERSION__V1__DRAIN___BY_RELEASE_BY_RELEASE;
     }
 
     return draft_put_message(draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, drain->silo_id, &message.base);

@@ -27,6 +27,27 @@ class Release(Case, Trackers, Data, Libraries):
     before = BEFORE
 
 
+class GoingBack(Case):
+    def test_todays_release_cancels_its_drain_on_the_old_tracker(self):
+        server = self.run_tracker(BEFORE, "memory")
+        for build in "ab":
+            silo = {"siloId": build, "address": build, "port": 1, "leaseTtl": "600s", "service": "shop", "buildId": build,
+                    "actorTypeVersions": {"shop": {}}}
+            server.curl("POST", "/v1/silos", {"silo": silo})
+        server.curl("POST", "/v1/services/shop/builds", {"action": "SKIP", "build": "b", "why": "test"})
+
+        def phase():
+            return server.curl("GET", "/v1/silos/a/drain").json.get("drain", {}).get("phase")
+
+        release = subprocess.Popen([harness.BIN_DIR / "qvtctl", "release", "shop", "b", "--start=true", "--stop=true",
+                                    "--endpoint", server.grpc])
+        self.addCleanup(release.wait)
+        self.addCleanup(release.kill)
+        until(phase)
+        server.curl("POST", "/v1/actor-types/shop/rollout", {"action": "ROLLOUT_ACTION_ROLL_BACK"})
+        until(lambda: phase() == "DRAIN_PHASE_CANCELLED")
+
+
 class Votes(Case, VotesCase):
     def test_either_tracker_decides_with_the_votes_of_the_other(self):
         for teller, judge in BOTH_WAYS:

@@ -80,6 +80,7 @@ class Drains(Case):
         self.drain("a5", incarnation=self.incarnation("a5"), pins="DRAIN_PINS_AWAITED")
         self.ends(DONE, "rollout", "reject", "orders", "b", "--why=prices")
         until(lambda: self.draining() == "a1 a2 a3 a4")
+        self.assertIs(False, self.read("/v1/silos/a1/drain")["drain"]["byRelease"])  # so qvtctl leaves it alone too
 
     def test_a_skip_cancels_the_drains_after_a_restart_of_the_tracker(self):
         self.drain("a1 a2 a3 a4 a5", byRelease=True)

@@ -3935,11 +3935,11 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descripto
     33,
     PROTOBUF_C_LABEL_NONE,
     PROTOBUF_C_TYPE_BOOL,
-    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, _by_release_case),
     offsetof(Quark__Version__V1__Drain, by_release),
     NULL,
     NULL,
-    0,             /* flags */
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
 };

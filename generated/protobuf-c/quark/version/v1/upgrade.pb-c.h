@@ -1081,6 +1081,12 @@ struct  Quark__Version__V1__Rollout
     , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0,NULL, 0, QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_UNSPECIFIED, 0, NULL, 0, (char *)protobuf_c_empty_string }
 
 
+typedef enum {
+  QUARK__VERSION__V1__DRAIN___BY_RELEASE__NOT_SET = 0,
+  QUARK__VERSION__V1__DRAIN___BY_RELEASE_BY_RELEASE = 33
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__DRAIN___BY_RELEASE__CASE)
+} Quark__Version__V1__Drain__ByReleaseCase;
+
 /*
  * The last drain of a silo.
  */
@@ -1162,11 +1168,6 @@ struct  Quark__Version__V1__Drain
    */
   protobuf_c_boolean timeout_fixed;
   /*
-   * Output only: a release began the drain, and nobody else has asked for it or cancelled it. The tracker cancels such a drain
-   * when the service needs the silo's build again.
-   */
-  protobuf_c_boolean by_release;
-  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -1174,10 +1175,18 @@ struct  Quark__Version__V1__Drain
    * Output only: pass it as `if_match` to write only if nobody changed the record since.
    */
   char *etag;
+  Quark__Version__V1__Drain__ByReleaseCase _by_release_case;
+  union {
+    /*
+     * Output only: a release began the drain, and nobody else has asked for it or cancelled it. The tracker cancels such a drain
+     * when the service needs the silo's build again. Absent: the silo has no service, or an older tracker wrote the record.
+     */
+    protobuf_c_boolean by_release;
+  };
 };
 #define QUARK__VERSION__V1__DRAIN__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, 0, 0, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, 0, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__DRAIN___BY_RELEASE__NOT_SET, {0} }
 
 
 /* Quark__Version__V1__Build methods */
