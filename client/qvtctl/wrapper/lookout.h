@@ -29,7 +29,7 @@ struct proxies_view {
     uint64_t quiet_moves[HOME_SLOTS]; /* the term of the slot's move, if all proxies report it as quiet */
 };
 
-/* The other living silos of the silo's first type. UNWELL: none is healthy, or there is none. */
+/* Whether another healthy silo offers this silo's first type. */
 enum others { OTHERS_UNKNOWN, OTHERS_UNWELL, OTHERS_WELL };
 
 struct lookout {
