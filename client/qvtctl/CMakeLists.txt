@@ -1,4 +1,5 @@
 add_subdirectory(cli)
+add_subdirectory(agent)
 add_subdirectory(proxy)
 add_subdirectory(release)
 add_subdirectory(wrapper)
