@@ -13,6 +13,7 @@ COPY . .
 RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
     && cmake --build /build --target qvtd qvtctl hello_silo example_silo \
     && mkdir -p /image/usr/bin /qvtctl/usr/bin /qvtctl/usr/share/doc /silo/usr/bin /silo/usr/lib \
+    && install -D -m 0644 docker/compose.qvt.yaml /image/usr/share/qvt/compose.qvt.yaml \
     && strip -o /image/usr/bin/qvtd /build/bin/qvtd \
     && tools/packaging/static.sh /build /qvtctl/usr/bin/qvtctl /qvtctl/usr/share/doc/qvtctl.licences \
     && strip -o /silo/usr/bin/hello_silo /build/bin/hello_silo \
@@ -64,7 +65,7 @@ RUN apt-get update \
 USER 10070:10070
 COPY --from=build /qvtctl /
 
-# examples/any, with Python and HAProxy: docker build --target any
+# The proxy and the agent, and examples/any with Python: docker build --target any
 FROM tools AS any
 USER root
 RUN apt-get update \

@@ -37,15 +37,26 @@ build_all() {
     echo "built qvt-redis:$QVT_TAG"
 }
 
-# Debian has neither the API server of Kubernetes nor Helm, so they come from conda-forge.
-install_kubernetes() {
-    [[ ! -x build/kubernetes/bin/kube-apiserver || ! -x build/kubernetes/bin/helm ]] || return 0
+# usage: install_from_conda_forge FOLDER PROGRAM PACKAGE...    does nothing if build/FOLDER has the program
+install_from_conda_forge() {
+    local folder=$root/build/$1 program=$2
+    shift 2
+    [ ! -x "$folder/bin/$program" ] || return 0
     if ! command -v micromamba >/dev/null; then
-        echo "the tests of kubernetes/ need micromamba" >&2
+        echo "the tests need micromamba to install $*" >&2
         exit 77
     fi
-    micromamba create -q -y -p "$root/build/kubernetes" --override-channels -c conda-forge \
-        kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
+    micromamba create -q -y -p "$folder" --override-channels -c conda-forge "$@"
+}
+
+# Debian has neither the API server of Kubernetes nor Helm.
+install_kubernetes() {
+    install_from_conda_forge kubernetes helm kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
+}
+
+# Debian 12 has Compose 1, which cannot include compose.qvt.yaml. The tests of the other files use the machine's Compose.
+install_compose() {
+    install_from_conda_forge compose docker-compose docker-compose=5
 }
 
 run_tests() {
@@ -64,6 +75,7 @@ build)
 test)
     # The user's own images of that name stay as they are.
     export QVT_TAG=test
+    install_compose
     build_all
     export QVT_COMPOSE=$compose
     ./dev build qvtd qvtctl >/dev/null
@@ -86,6 +98,7 @@ soak)
     ;;
 soak-compose)
     export QVT_TAG=test QVT_COMPOSE=$compose
+    install_compose
     build_all
     /usr/bin/python3 -B tests/docker/test_release.py Slow
     ;;

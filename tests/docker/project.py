@@ -1,8 +1,10 @@
-"""A Compose project of docker/, brought up from the images that docker/run.sh has built, and taken down again."""
+"""Compose projects that use the images which docker/run.sh has built: those of docker/, and those of a user."""
 
 import json
 import os
+import shutil
 import subprocess
+import tempfile
 import time
 import unittest
 from pathlib import Path
@@ -73,6 +75,62 @@ class Project:
 
     def logs(self):
         return self.compose("logs", "--no-color", check=False).stdout
+
+
+class UserProject:
+    """A user's folder with compose.qvt.yaml and qvtctl. In its shell, `docker compose` is the one that docker/run.sh installs.
+
+    The test writes compose.yaml and qvt.env, and calls remove() at its end. Docker chooses the tracker's ports.
+    """
+
+    def __init__(self):
+        self.folder = Path(tempfile.mkdtemp())
+        self.name = f"qvt-test-{os.urandom(4).hex()}"
+        shutil.copy(ROOT / "docker/compose.qvt.yaml", self.folder)
+
+        settings = self.folder / ".docker"
+        (settings / "cli-plugins").mkdir(parents=True)
+        (settings / "cli-plugins/docker-compose").symlink_to((ROOT / "build/compose/bin/docker-compose").resolve(strict=True))
+
+        host = docker("context", "inspect", "--format", "{{.Endpoints.docker.Host}}").stdout.strip()
+        self.environment = {**os.environ, "DOCKER_CONFIG": str(settings), "COMPOSE_PROJECT_NAME": self.name,
+                            "QVT_TAG": TAG, "QVT_GRPC_PORT": "0", "QVT_HTTP_PORT": "0"}
+        self.use_daemon(host)
+        self.shell(f"docker run --rm --network none --entrypoint cat qvt:{TAG} /usr/bin/qvtctl >qvtctl && chmod a+rx qvtctl")
+
+    def use_daemon(self, host):
+        self.environment.update(DOCKER_HOST=host, QVT_DOCKER_SOCKET=host.removeprefix("unix://"))
+
+    def write(self, name, text):
+        (self.folder / name).write_text(text)
+
+    def replace(self, old, new, name="compose.yaml"):
+        text = (self.folder / name).read_text()
+        assert old in text, f"{name} lacks {old}"
+        self.write(name, text.replace(old, new))
+
+    def shell(self, command, code=0):
+        """Returns the output and the errors of a command, which must end with `code`. None allows any code."""
+        done = run("sh", "-ec", f"exec 2>&1 </dev/null; {command}", cwd=self.folder, env=self.environment, check=False, timeout=600)
+        assert code in (None, done.returncode), f"`{command}` ended with {done.returncode}, not {code}:\n{done.stdout}"
+        return done.stdout.strip()
+
+    def compose(self, words, code=0):
+        return self.shell(f"docker compose {words}", code)
+
+    def containers(self, service=""):
+        return set(self.compose(f"ps -a -q {service}").split())
+
+    def up(self):
+        """Starts all services, and points ./qvtctl at the tracker."""
+        self.compose("up -d")
+        self.environment["QVT_ENDPOINTS"] = self.compose("port qvt-tracker 7070")
+        self.shell("./qvtctl status --timeout 60s")
+
+    def remove(self):
+        if (self.folder / "compose.yaml").exists():
+            self.compose("--profile '*' down -v --timeout 0 --remove-orphans")
+        shutil.rmtree(self.folder)
 
 
 def port_variables(files):
