@@ -6,7 +6,7 @@
  *   upgrade_caller PAUSE-MS     calls on several threads until its input ends, and prints a line for each call:
  *                               the revision of the cluster that the find showed, the order, and the version.
  *
- * The version is "failed" if a call got no answer. */
+ * The version is "failed" if no silo served the call. It is "redirected" if one silo refused and another one served. */
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <pthread.h>
@@ -26,7 +26,7 @@ static qvt_client *client;
 static struct timespec pause_between;
 static atomic_bool is_over;
 
-/* Writes the version that served the call. False: no answer came. */
+/* Writes the version that served the call, or "refused". False: no answer came. */
 static bool call(const qvt_found_silo *silo, const char *order, char version[32])
 {
     struct sockaddr_in there = {.sin_family = AF_INET, .sin_port = htons((uint16_t)silo->port)};
@@ -50,6 +50,28 @@ static bool call(const qvt_found_silo *silo, const char *order, char version[32]
     return true;
 }
 
+/* Calls the silos one after the other, from `first` on, while they refuse. A silo refuses for a moment after its drain
+ * was cancelled, because callers hear of that before it does. A call without an answer is not repeated, because it may
+ * have had its effect. False: no silo served the order. */
+static bool call_any(const qvt_find_result *found, size_t first, const char *order, char version[32])
+{
+    const size_t count = qvt_find_result_count(found);
+    for (size_t refusals = 0; refusals < count; refusals++) {
+        if (!call(qvt_find_result_silo(found, (first + refusals) % count), order, version)) {
+            return false;
+        }
+        if (strcmp(version, "refused") == 0) {
+            continue;
+        }
+
+        if (refusals > 0) {
+            snprintf(version, 32, "redirected");
+        }
+        return true;
+    }
+    return false;
+}
+
 /* Writes the version that served the order, and returns the revision that the find showed. */
 static uint64_t serve_order(int number, char version[32])
 {
@@ -62,13 +84,13 @@ static uint64_t serve_order(int number, char version[32])
 
     qvt_find_result *found = NULL;
     uint64_t revision = 0;
-    size_t count = 0;
+    bool is_served = false;
     if (qvt_client_find(&found, client, &find, NULL) == QVT_OK) {
         revision = qvt_find_result_answer(found)->position.revision;
-        count = qvt_find_result_count(found);
+        is_served = call_any(found, (size_t)number, order, version);
     }
 
-    if (count == 0 || !call(qvt_find_result_silo(found, (size_t)number % count), order, version)) {
+    if (!is_served) {
         snprintf(version, 32, "failed");
     }
     qvt_find_result_free(found);

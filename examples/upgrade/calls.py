@@ -9,7 +9,11 @@ from typing import NamedTuple
 class Call(NamedTuple):
     revision: int  # of the tracker's answer that the caller followed
     order: str
-    version: str  # that served the order, or "failed"
+    version: str  # that served the order, or "failed" or "redirected"
+
+    def has_failed(self) -> bool:
+        """The demo cancels no drain, so no silo may refuse a call."""
+        return self.version in ("failed", "redirected")
 
 
 def precedence(version: str) -> list[int]:
@@ -55,7 +59,7 @@ class Calls:
         wrong = 0
         served_by: dict[str, str] = {}
         for call in self.made:
-            if call.version != "failed":
+            if not call.has_failed():
                 before = served_by.get(call.order, call.version)
                 went_back = precedence(call.version) < precedence(before) and not self.is_rolled_back(before, call)
                 wrong += went_back or self.is_rolled_back(call.version, call)
@@ -68,4 +72,4 @@ class Calls:
 
     def result(self) -> tuple[int, int, int]:
         """Calls, failed ones, and those that a wrong version served."""
-        return len(self.made), sum(call.version == "failed" for call in self.made), self.count_wrong()
+        return len(self.made), sum(call.has_failed() for call in self.made), self.count_wrong()

@@ -1,6 +1,6 @@
 /* A silo of the upgrade demo. It hosts orders at the version that it is told, and answers calls on a socket: a caller
  * sends the id of an order and gets the version that served it. If QVT_BUILD names a build, the caller gets that name
- * instead.
+ * instead. A silo that is being emptied answers "refused".
  * usage: upgrade_silo SILO-ID VERSION DELAY-MS; QVT_ENDPOINTS is where the tracker is. */
 #include <arpa/inet.h>
 #include <pthread.h>
@@ -36,9 +36,17 @@ static uint16_t listen_somewhere(int *listener)
 static void handle(struct host *host, int caller)
 {
     char order[64] = "";
+    if (read(caller, order, sizeof order - 1) <= 0) {
+        return;
+    }
+
+    if (!qvt_silo_may_activate(host->silo)) {
+        send(caller, "refused", strlen("refused"), MSG_NOSIGNAL);
+        return;
+    }
+
     qvt_actor *actor;
-    if (read(caller, order, sizeof order - 1) <= 0 || !qvt_silo_may_activate(host->silo) ||
-        qvt_activity_actor(&actor, host->activity, "OrderActor", order) != QVT_OK) {
+    if (qvt_activity_actor(&actor, host->activity, "OrderActor", order) != QVT_OK) {
         return; /* the caller gets no answer */
     }
 

@@ -103,7 +103,15 @@ class Tours(Reader):
         # With such short steps, the rollout may end a second after its last silo has started. So the status comes first.
         page, swaps = re.subn(r"(upgrade_silo orders-6 .*\n)(qvtctl rollout status .*\n)", r"\2\1", page)
         self.assertEqual(1, swaps)
-        self.follow(page)
+        planned, emergency = page.split("### Emergency stop")
+        self.follow(planned)
+        # Only a cancelled drain may make a silo refuse calls.
+        self.succeed("! grep redirected build/calls.log")
+
+        # This silo has certainly begun to refuse, and the second caller comes before its next heartbeat.
+        self.succeed("qvtctl silo drain orders-5 --wait")
+        self.assertNotIn("failed", self.succeed("qvtctl drain cancel orders-5 && upgrade_caller --rounds 1"))
+        self.follow(emergency)
 
 
 class Tasks(Reader):
