@@ -296,6 +296,11 @@ static bool set_flag(struct flag_parse *parse, const struct flag *flag, void *op
                                   0, false};
     if (flag->field != NULL) {
         field = request_field(parse->memory, parse->request, flag->field);
+    } else if (flag->is_list) {
+        struct text_list *list = field.member;
+        field.index = list->count;
+        field.member = request_append(parse->memory, (void **)&list->items, &list->count, sizeof *list->items);
+        field.is_repeated = true;
     }
 
     if (!field.is_repeated && !record_given(parse, flag, text == NULL ? "" : text)) {

@@ -27,6 +27,12 @@ struct flag {
     bool takes_types;       /* several actor types with commas between, as if the flag were repeated */
     bool takes_no_time;     /* a Duration may be 0; other flags refuse 0 */
     bool records_zero;      /* the value false or 0 adds the field to the `zero_keys` beside it */
+    bool is_list;           /* the option is a struct text_list, so the flag may be repeated */
+};
+
+struct text_list {
+    char **items;
+    size_t count;
 };
 
 #define OPTION(kind, options, member) .type = PROTOBUF_C_TYPE_##kind, .offset = offsetof(options, member)

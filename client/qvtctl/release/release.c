@@ -422,6 +422,9 @@ static enum exit_code ask_platform(struct release *release, const struct build_s
     if (platform->is_replaced != NULL && platform->is_replaced(release)) {
         return failure_add(release->failure, EXIT_REPLACED, "a later release has replaced build %s", release->build);
     }
+    if (platform->watch != NULL) {
+        EXIT_TRY(platform->watch(release));
+    }
     if (platform->start_stopped != NULL && own->is_current) {
         return platform->start_stopped(release);
     }
@@ -543,6 +546,9 @@ static enum exit_code start(struct release *release)
     if (release->platform->start == NULL || release->seen.is_rejected) {
         return EXIT_DONE;
     }
+    if (release->platform->before_start != NULL) {
+        EXIT_TRY(release->platform->before_start(release));
+    }
 
     const int64_t late_ms = session_now_ms() + start_timeout_ms(release);
     const enum exit_code code = release->platform->start(release);
@@ -603,6 +609,10 @@ static enum exit_code run(struct session *session, const struct invocation *invo
     waiting_init(&release->waiting, session, release->memory, request, release->time);
 
     EXIT_TRY(release_look(release));
+    if (release->platform->settle != NULL) {
+        EXIT_TRY(release->platform->settle(release));
+    }
+
     /* A build that starts after this moment belongs to a later release. */
     struct losers others = losers_find_running(release);
     release_print(release, "releasing build %s of %s%s", release->build, release->service,
@@ -689,6 +699,9 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
 
     if (release->failure->advice[0] == '\0') {
         advise_by_code(release, code);
+    }
+    if (platform->explain != NULL) {
+        platform->explain(release, code);
     }
     failure_report(release->failure, release->command);
     return code;

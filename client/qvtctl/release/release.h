@@ -19,6 +19,10 @@ struct release;
 struct platform {
     /* Checks the input, and sets the release's service and build. */
     enum exit_code (*prepare)(struct release *release);
+    /* Runs after the first look, and waits until the tracker knows what runs. It may take further looks. */
+    enum exit_code (*settle)(struct release *release);
+    /* Runs just before `start`. If it fails, the release starts and stops nothing. */
+    enum exit_code (*before_start)(struct release *release);
     /* Starts those silos of the build that do not run yet. */
     enum exit_code (*start)(struct release *release);
     /* Runs every few seconds while the build is current and does not serve. Its silos may have been ending during
@@ -26,12 +30,16 @@ struct platform {
     enum exit_code (*start_stopped)(struct release *release);
     /* Whether somebody has deployed another build since `prepare`. The release asks every few seconds. */
     bool (*is_replaced)(struct release *release);
+    /* Runs every few seconds while the release waits. It fails if the wait has become useless. */
+    enum exit_code (*watch)(struct release *release);
     void (*show_log)(struct release *release);
     /* Stops a build that has drained. NULL: the platform replaces builds by itself. */
     enum exit_code (*stop)(struct release *release, const char *build);
     const char *stop_name; /* what warnings call `stop` */
     /* Does the rest, after the build has become current, was rolled back, or was given up. */
     enum exit_code (*finish)(struct release *release, bool has_won);
+    /* Adds to the last line of a release that has failed, even if `prepare` has failed. */
+    void (*explain)(struct release *release, enum exit_code code);
 };
 
 /* What the checks of the proxies say of a build. */
