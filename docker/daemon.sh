@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs a command with a Docker daemon: the one that answers, else one of our own that ends with the command.
 # usage: daemon.sh COMMAND...    exit code 77 and a reason on stderr: this machine can run none
+# QVT_DOCKER_RUN names a new folder for the socket, so that the socket keeps its path when a test restarts the daemon.
 set -euo pipefail
 
 export PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -48,7 +49,12 @@ trap 'exit 130' INT TERM
 mkdir -p "$data"
 exec 9>"$data/lock"
 flock -w 600 9 || skip "another daemon has $data"
-run=$(mktemp -d /tmp/qvt-docker-XXXXXX)
+if [ -n "${QVT_DOCKER_RUN-}" ]; then
+    mkdir -m 0700 "$QVT_DOCKER_RUN"
+    run=$QVT_DOCKER_RUN
+else
+    run=$(mktemp -d /tmp/qvt-docker-XXXXXX)
+fi
 export DOCKER_HOST=unix://$run/docker.sock
 mkdir "$run/legacy"
 for name in iptables ip6tables; do

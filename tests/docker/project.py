@@ -111,7 +111,8 @@ class UserProject:
 
     def shell(self, command, code=0):
         """Returns the output and the errors of a command, which must end with `code`. None allows any code."""
-        done = run("sh", "-ec", f"exec 2>&1 </dev/null; {command}", cwd=self.folder, env=self.environment, check=False, timeout=600)
+        done = run("sh", "-ec", f"exec 2>&1 </dev/null; {command}", cwd=self.folder, env=self.environment,
+                   check=False, timeout=600)
         assert code in (None, done.returncode), f"`{command}` ended with {done.returncode}, not {code}:\n{done.stdout}"
         return done.stdout.strip()
 
