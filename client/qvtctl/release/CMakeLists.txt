@@ -1,7 +1,7 @@
 # `qvtctl release`, with one file for each way to start and stop a build.
+add_subdirectory(compose)
 target_sources(qvtctl_commands PRIVATE
     checks.c
-    compose.c
     failure.c
     kubernetes.c
     losers.c

@@ -123,14 +123,15 @@ enum exit_code losers_cancel_unmarked_drains(struct release *release, const stru
     return EXIT_DONE;
 }
 
-/* All silos drain at once, because a build without a share carries no load. */
-static enum exit_code begin_drain(struct release *release, const silo_message *silo)
+/* The drain waits in no queue, because the service does not need the silo. may_be_cancelled: the tracker cancels the
+ * drain if the build is current. */
+static enum exit_code begin_drain(struct release *release, const silo_message *silo, bool may_be_cancelled)
 {
     static const struct rpc DRAIN = {RPC(DRAIN_SILO, drain_silo), NULL, NULL};
     Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->waiting.session, &DRAIN);
     request->silo_id = silo->silo_id;
     request->timeout = release->drain_time;
-    request->by_release = true;
+    request->by_release = may_be_cancelled;
     return release_write(release, &DRAIN, &request->base);
 }
 
@@ -173,7 +174,7 @@ static enum exit_code drain_silo(struct release *release, struct loser *loser, c
     if (is_draining(silo)) {
         return EXIT_DONE;
     }
-    return begin_drain(release, silo);
+    return begin_drain(release, silo, true);
 }
 
 /* A silo that joins has no callers. One that keeps crashing would never end a drain. */
@@ -203,6 +204,21 @@ static enum exit_code drain_and_stop(struct release *release, struct loser *lose
         loser->is_stopped = true;
     }
     release->patient_since_ms = session_now_ms();
+    return EXIT_DONE;
+}
+
+enum exit_code losers_drain_surplus(struct release *release, const silo_message *silo, bool *is_empty)
+{
+    if (!is_draining(silo)) {
+        *is_empty = false;
+        return begin_drain(release, silo, false);
+    }
+
+    const Quark__Version__V1__Drain *drain = get_drain(release->waiting.session, silo);
+    if (drain != NULL && drain->phase == PHASE(TIMED_OUT)) {
+        return keep_stuck_loser(release, &(struct loser){.name = release->build, .stuck_silo = silo});
+    }
+    *is_empty &= drain != NULL && drain->phase == PHASE(EMPTY);
     return EXIT_DONE;
 }
 
@@ -309,6 +325,10 @@ enum exit_code losers_stop(struct release *release, struct losers *losers)
         if (waiting_is_over(&release->waiting)) {
             return failure_add(release->failure, EXIT_TIME_OVER, "the time is over, and build %s still runs",
                                loser->name);
+        }
+
+        if (release->platform->watch != NULL) {
+            EXIT_TRY(release->platform->watch(release));
         }
 
         enum exit_code code = advance_loser(release, loser);

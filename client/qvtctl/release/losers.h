@@ -18,6 +18,10 @@ struct losers losers_find_running(const struct release *release);
  * build stops being current meanwhile. A build that must keep running fails the release, but the others still stop. */
 enum exit_code losers_stop(struct release *release, struct losers *losers);
 
+/* Drains a silo that the current build no longer needs. Call it after each look. Clears *is_empty unless the silo has
+ * drained, and fails if the drain has timed out. */
+enum exit_code losers_drain_surplus(struct release *release, const silo_message *silo, bool *is_empty);
+
 /* Waits some seconds for the silos of the stopped builds to end, and warns of those that go on. */
 void losers_warn_of_survivors(struct release *release, const struct losers *losers);
 

@@ -3,7 +3,6 @@
 #define _GNU_SOURCE /* memfd_create */
 #include "client/qvtctl/release/tool.h"
 
-#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +17,7 @@
 #include "client/qvtctl/wrapper/process.h"
 
 enum { TOO_LATE = -1, CANNOT_RUN = 127, KILL_AFTER_MS = 2000, LOG_TIMEOUT_MS = 10000, LOG_BYTES = 16384 };
+enum { OUTPUT_BYTES_MAX = 8 << 20 };
 
 static void add_word(struct tool *tool, char *word)
 {
@@ -29,6 +29,19 @@ void tool_add(struct tool *tool, const char *const *words)
     for (; *words != NULL; words++) {
         add_word(tool, request_copy_text(tool->memory, *words));
     }
+}
+
+struct tool tool_extend(const struct tool *tool, const char *const *words)
+{
+    struct tool copy = *tool;
+    copy.words = NULL;
+    copy.count = 0;
+    for (size_t i = 0; i < tool->count; i++) {
+        add_word(&copy, tool->words[i]);
+    }
+
+    tool_add(&copy, words);
+    return copy;
 }
 
 void tool_add_flag(struct tool *tool, const char *flag, const char *value)
@@ -61,6 +74,9 @@ static int execute(struct tool tool, const char *const *words, FILE *out, FILE *
     (void)signal(SIGCHLD, SIG_DFL);
     const pid_t pid = fork();
     if (pid == 0) {
+        if (tool.is_detached) {
+            (void)setsid();
+        }
         (void)signal(SIGPIPE, SIG_DFL);
         (void)dup2(fileno(out), STDOUT_FILENO);
         (void)dup2(fileno(errors), STDERR_FILENO);
@@ -108,6 +124,16 @@ static FILE *new_file(void)
     return file;
 }
 
+/* Returns the last `size` bytes, or all of a shorter file. A NUL follows them. */
+static qvt_slice read_end(struct arena *memory, FILE *file, size_t size)
+{
+    char *bytes = command_alloc(memory, size + 1);
+    if (fseek(file, -(long)size, SEEK_END) != 0) {
+        (void)fseek(file, 0, SEEK_SET);
+    }
+    return qvt_slice_make(bytes, fread(bytes, 1, size, file));
+}
+
 enum exit_code tool_read(const struct tool *tool, const char *const *words, const struct document_node **out)
 {
     struct document_node *documents = NULL;
@@ -126,22 +152,27 @@ enum exit_code tool_read(const struct tool *tool, const char *const *words, cons
     return code;
 }
 
-char *tool_read_line(const struct tool *tool, const char *const *words)
+qvt_slice tool_read_bytes(const struct tool *tool, const char *const *words)
 {
-    char *line = command_alloc(tool->memory, LINE_MAX);
     FILE *out = new_file(), *errors = new_file();
     const int code = execute(*tool, words, out, errors);
 
-    (void)fseek(out, 0, SEEK_SET);
-    const bool has_line = code == 0 && fgets(line, LINE_MAX, out) != NULL && line[0] != '\n';
-    (void)fclose(out);
-    (void)fclose(errors);
-    if (!has_line) {
-        return NULL;
+    qvt_slice bytes = qvt_slice_text("");
+    const off_t size = lseek(fileno(out), 0, SEEK_END);
+    if (code == 0 && size > 0 && size <= OUTPUT_BYTES_MAX) {
+        bytes = read_end(tool->memory, out, (size_t)size);
     }
 
+    (void)fclose(out);
+    (void)fclose(errors);
+    return bytes;
+}
+
+char *tool_read_line(const struct tool *tool, const char *const *words)
+{
+    char *line = request_copy_text(tool->memory, (const char *)tool_read_bytes(tool, words).data);
     line[strcspn(line, "\n")] = '\0';
-    return line;
+    return line[0] != '\0' ? line : NULL;
 }
 
 bool tool_succeeds(const struct tool *tool, const char *const *words)
@@ -152,9 +183,9 @@ bool tool_succeeds(const struct tool *tool, const char *const *words)
     return code == 0;
 }
 
-static void print_last_lines(const char *text, size_t len)
+static void print_last_lines(qvt_slice log)
 {
-    const char *end = text + len, *line = end;
+    const char *text = (const char *)log.data, *end = text + log.len, *line = end;
     for (long left = strtol(LOG_LINES, NULL, 10); line > text && left > 0;) {
         line--;
         if (line > text && line[-1] == '\n') {
@@ -171,22 +202,30 @@ static void print_last_lines(const char *text, size_t len)
     }
 }
 
+enum exit_code tool_run_quietly(const struct tool *tool, const char *const *words)
+{
+    FILE *file = new_file();
+    const int code = execute(*tool, words, file, file);
+    if (code != 0) {
+        print_last_lines(read_end(tool->memory, file, LOG_BYTES));
+    }
+
+    (void)fclose(file);
+    return judge_end(tool, code);
+}
+
 /* The time is short, because the user's command may follow the log for ever. */
 void tool_show_log(const struct tool *tool, const char *const *words, const char *owner)
 {
-    char *text = command_alloc(tool->memory, LOG_BYTES);
     struct tool quick = *tool;
     FILE *file = new_file();
 
     quick.timeout_ms = LOG_TIMEOUT_MS;
     (void)execute(quick, words, file, file);
 
-    if (fseek(file, -LOG_BYTES, SEEK_END) != 0) {
-        (void)fseek(file, 0, SEEK_SET);
-    }
-    const size_t len = fread(text, 1, LOG_BYTES, file);
+    const qvt_slice log = read_end(tool->memory, file, LOG_BYTES);
     (void)fclose(file);
 
-    report_notice(len > 0 ? "the log of %s ends with:" : "the log of %s is empty", owner);
-    print_last_lines(text, len);
+    report_notice(log.len > 0 ? "the log of %s ends with:" : "the log of %s is empty", owner);
+    print_last_lines(log);
 }

@@ -15,11 +15,15 @@ struct tool {
     const char *name;         /* errors show this name, and never the words */
     int64_t timeout_ms;       /* the limit for each run */
     const char *timeout_name; /* what errors call that limit */
+    bool is_detached;         /* the tool has no terminal, so Ctrl-C does not reach it */
     char **words;             /* the command line of each run begins with these words */
     size_t count;
 };
 
 void tool_add(struct tool *tool, const char *const *words);
+
+/* Returns a copy of the tool with further words. */
+struct tool tool_extend(const struct tool *tool, const char *const *words);
 
 /* Adds nothing if the value is NULL. */
 void tool_add_flag(struct tool *tool, const char *flag, const char *value);
@@ -30,8 +34,15 @@ enum exit_code tool_run(const struct tool *tool, const char *const *words);
 /* Like tool_run, but reads stdout as YAML or JSON. *out is NULL if the tool has printed nothing. */
 enum exit_code tool_read(const struct tool *tool, const char *const *words, const struct document_node **out);
 
+/* Like tool_run, but shows the output only if the tool fails. */
+enum exit_code tool_run_quietly(const struct tool *tool, const char *const *words);
+
 /* Returns the first line of the tool's stdout, and prints nothing. NULL: the tool has failed, or the line is empty. */
 char *tool_read_line(const struct tool *tool, const char *const *words);
+
+/* Returns all of the tool's stdout with a NUL behind it, and prints nothing. The slice is empty if the tool has failed,
+ * or has printed more than 8 MiB. */
+qvt_slice tool_read_bytes(const struct tool *tool, const char *const *words);
 
 /* Runs the tool, and prints nothing. */
 bool tool_succeeds(const struct tool *tool, const char *const *words);

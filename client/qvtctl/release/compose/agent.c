@@ -1,0 +1,230 @@
+/* What a release does because an agent registers the containers. The agent may be away, and a plain `compose up` may have
+ * replaced the containers. A container does not drain by itself when it gets its stop signal. */
+#include <string.h>
+
+#include "base/minmax.h"
+#include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/release/compose/compose.h"
+#include "client/qvtctl/release/losers.h"
+
+enum {
+    ASK_EVERY_MS = 5000,        /* each question starts two programs, which is too costly for every look */
+    AWAY_PATIENCE_MS = 60000,   /* a restart of the agent must not end the release */
+    SETTLE_PATIENCE_MS = 30000, /* the release may follow `compose up` at once, while the agent still starts */
+    SHORT_ID_LEN = 12
+};
+
+/* ---- whether the agent runs ---- */
+
+static bool has_working_container(const struct containers *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (container_is(&all->items[i], "running")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum exit_code fail_without_agent(const struct compose *self, const struct containers *agents)
+{
+    if (agents->count > 0) {
+        container_show_log(self, &agents->items[0]);
+    }
+
+    /* A plain `up -d` would replace the service's containers too. */
+    failure_advise(self->release.failure, "run `docker compose up -d --no-deps %s`, and then `%s` again",
+                   self->agent->key, self->release.command);
+    return failure_add(self->release.failure, EXIT_REFUSED,
+                       "the agent %s does not run, so no container can register or drain", self->agent->key);
+}
+
+enum exit_code agent_check_running(const struct compose *self)
+{
+    struct containers agents;
+    EXIT_TRY(containers_list(self, self->agent, &agents));
+    if (!has_working_container(&agents)) {
+        return fail_without_agent(self, &agents);
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code agent_watch(struct compose *self)
+{
+    const int64_t now_ms = session_now_ms();
+    if (now_ms - self->agent_asked_ms < ASK_EVERY_MS) {
+        return EXIT_DONE;
+    }
+    self->agent_asked_ms = now_ms;
+
+    /* A release may ask for days, so the answer lives only until the next look. It also outlasts a restart of Docker. */
+    struct failure ignored = {.reason = ""};
+    struct compose asking = *self;
+    asking.docker.memory = asking.compose.memory = &self->release.waiting.session->memory;
+    asking.docker.failure = asking.compose.failure = &ignored;
+
+    struct containers agents;
+    if (containers_list(&asking, self->agent, &agents) != EXIT_DONE) {
+        return EXIT_DONE;
+    }
+
+    if (has_working_container(&agents)) {
+        self->agent_lost_ms = 0;
+    } else if (self->agent_lost_ms == 0) {
+        self->agent_lost_ms = now_ms;
+        report_notice("warning: the agent has stopped; start it with `docker compose up -d --no-deps %s`",
+                      self->agent->key);
+    } else if (now_ms - self->agent_lost_ms >= AWAY_PATIENCE_MS) {
+        return fail_without_agent(self, &agents);
+    }
+    return EXIT_DONE;
+}
+
+/* ---- before the release ---- */
+
+/* NULL: the last look has shown no silo of the container. */
+static const silo_message *find_silo(const struct release *release, const struct container *container)
+{
+    char short_id[SHORT_ID_LEN + 1];
+    (void)snprintf(short_id, sizeof short_id, "%s", container->id);
+
+    for (size_t i = 0; i < release->silo_count; i++) {
+        if (strstr(release->silos[i]->silo_id, short_id) != NULL) {
+            return release->silos[i];
+        }
+    }
+    return NULL;
+}
+
+static const struct container *find_unregistered(const struct compose *self)
+{
+    for (size_t i = 0; i < self->before.count; i++) {
+        const struct container *container = &self->before.items[i];
+        if (container_is(container, "running") && find_silo(&self->release, container) == NULL) {
+            return container;
+        }
+    }
+    return NULL;
+}
+
+/* Otherwise the new build could register first, and become current without any step. */
+static enum exit_code await_silos(struct compose *self)
+{
+    struct release *release = &self->release;
+    const int64_t end_ms = session_now_ms() + shorter_of(SETTLE_PATIENCE_MS, self->compose.timeout_ms);
+    for (;;) {
+        /* A look lists no silos while the build's rollout is open. */
+        const struct container *unknown = find_unregistered(self);
+        if (unknown == NULL || release_find(release, self->build).is_target) {
+            return EXIT_DONE;
+        }
+
+        if (session_now_ms() >= end_ms) {
+            failure_advise(release->failure,
+                           "check that $QVT_ENDPOINTS names this project's tracker, and read `docker compose logs %s`",
+                           self->agent->key);
+            return failure_add(release->failure, EXIT_REFUSED,
+                               "the tracker at %s has no silo for the running container %s",
+                               release->invocation->settings->endpoints, unknown->name);
+        }
+
+        waiting_pause();
+        EXIT_TRY(containers_list(self, self->service, &self->before));
+        EXIT_TRY(release_look(release));
+    }
+}
+
+/* Returns the build that all running containers have, or NULL. */
+static const char *find_only_build(const struct containers *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const char *build = all->items[i].build;
+        if (all->items[i].runs && containers_count_running(all, build) == containers_count_running(all, NULL)) {
+            return build;
+        }
+    }
+    return NULL;
+}
+
+static enum exit_code skip_steps_of(struct release *release, const char *build)
+{
+    Quark__Version__V1__ControlBuildRequest *request =
+        ask_new_request(release->waiting.session, &command_rollout_skip.rpc);
+    request->service = release->service;
+    request->build = request_copy_text(release->memory, build);
+    request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
+
+    release_print(release, "build %s serves alone, so it becomes current without steps", build);
+    return release_write(release, &command_rollout_skip.rpc, &request->base);
+}
+
+/* After a plain `compose up`, the current build has no container. So the untried build is the only way back. If it does
+ * not work, the release goes on, because it may bring the fix. */
+static enum exit_code adopt_only_build(struct compose *self, const char *name)
+{
+    struct release *release = &self->release;
+    bool has_skipped = false;
+    for (const int64_t end_ms = session_now_ms() + SETTLE_PATIENCE_MS; session_now_ms() < end_ms;) {
+        const struct build_state build = release_find(release, name);
+        if (build.record != NULL && build.record->standing != STANDING(UNTRIED)) {
+            return EXIT_DONE;
+        }
+
+        if (!has_skipped && build.eligible > 0) {
+            if (skip_steps_of(release, name) != EXIT_DONE) {
+                break;
+            }
+            has_skipped = !release->waiting.is_unreachable;
+        }
+
+        waiting_pause();
+        EXIT_TRY(release_look(release));
+    }
+
+    *release->failure = (struct failure){.reason = ""};
+    report_notice(
+        "warning: only build %s runs, and it has not become current, so no proven build can take the visitors back",
+        name);
+    return EXIT_DONE;
+}
+
+enum exit_code agent_settle(struct compose *self)
+{
+    EXIT_TRY(await_silos(self));
+
+    const char *only_build = find_only_build(&self->before);
+    if (only_build == NULL) {
+        return EXIT_DONE;
+    }
+    return adopt_only_build(self, only_build);
+}
+
+/* ---- a smaller scale ---- */
+
+enum exit_code agent_drain_marked(struct compose *self, const struct containers *all)
+{
+    struct release *release = &self->release;
+    for (;;) {
+        bool is_empty = true;
+        for (size_t i = 0; i < all->count; i++) {
+            const silo_message *silo = find_silo(release, &all->items[i]);
+            if (all->items[i].is_marked && silo != NULL &&
+                silo->status != QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING) {
+                EXIT_TRY(losers_drain_surplus(release, silo, &is_empty));
+            }
+        }
+
+        if (is_empty) {
+            return EXIT_DONE;
+        }
+        if (waiting_is_over(&release->waiting)) {
+            return failure_add(release->failure, EXIT_TIME_OVER,
+                               "the time is over, and %s still has more containers than its scale", self->service->key);
+        }
+
+        waiting_pause();
+        EXIT_TRY(release_look(release));
+        EXIT_TRY(agent_watch(self));
+    }
+}

@@ -1,0 +1,335 @@
+/* qvtctl release compose: runs the containers of two builds in one Compose service.
+ *
+ * The release checks the file, names the build, runs the migrations, and adds the new containers. After the rollout, it
+ * removes the containers that have lost, and updates the workers. The functions below stand in that order. */
+#include <string.h>
+
+#include "base/minmax.h"
+#include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/release/compose/compose.h"
+
+enum { WRAPPER_GRACE_MS = 30000 };
+
+/* ---- before anything starts ---- */
+
+static enum exit_code name_service(struct compose *self)
+{
+    struct release *release = &self->release;
+    char *name = release->invocation->argument;
+    if (self->agent == NULL) {
+        release_name_service(release, document_text(self->service, "environment QVT_SERVICE"), name);
+        return EXIT_DONE;
+    }
+
+    if (release->service != NULL && strcmp(release->service, name) != 0) {
+        return failure_add(release->failure, EXIT_USAGE,
+                           "the agent registers the service as %s, so leave out --service", name);
+    }
+    release->service = name;
+    return EXIT_DONE;
+}
+
+static enum exit_code prepare(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    for (size_t i = 0; i < self->empty_volumes.count; i++) {
+        if (self->empty_volumes.items[i][0] != '/') {
+            return failure_add(release->failure, EXIT_USAGE,
+                               "--empty-volume needs a path in the container, such as /app/cache");
+        }
+    }
+
+    EXIT_TRY(file_open(self));
+    EXIT_TRY(name_service(self));
+    if (self->agent != NULL) {
+        EXIT_TRY(agent_check_running(self));
+    }
+
+    EXIT_TRY(containers_list(self, self->service, &self->before));
+    release->build = self->build;
+    return build_identify(self);
+}
+
+static enum exit_code settle(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    if (self->agent != NULL) {
+        EXIT_TRY(agent_settle(self));
+    }
+
+    const build_message *record = release_find(release, self->build).record;
+    self->is_untried = record == NULL || record->standing == STANDING(UNTRIED);
+    return EXIT_DONE;
+}
+
+/* Returns a container of the release's build, or NULL. */
+static const struct container *find_own(const struct compose *self, const struct containers *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (container_has_build(&all->items[i], self->build)) {
+            return &all->items[i];
+        }
+    }
+    return NULL;
+}
+
+static enum exit_code before_start(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    const struct container *own = find_own(self, &self->before);
+    if (own != NULL && own->runs && release->seen.is_current) {
+        contents_warn_of_changes(self, own);
+    }
+
+    if (dependencies_meet(self, self->service) != EXIT_DONE) {
+        return failure_add(release->failure, EXIT_REFUSED, "no container of %s was started", self->service->key);
+    }
+    if (self->agent != NULL) {
+        return workers_prepare(self);
+    }
+    return EXIT_DONE;
+}
+
+/* ---- starting ---- */
+
+/* If the file has no scale, the service keeps as many containers as it has. */
+static size_t find_scale(const struct compose *self)
+{
+    size_t most = max_size(containers_count(&self->before, self->build), 1);
+    for (size_t i = 0; i < self->before.count; i++) {
+        most = max_size(most, containers_count_running(&self->before, self->before.items[i].build));
+    }
+    return file_read_scale(self->service, most);
+}
+
+/* Starts all containers that the build has, and adds more until it has `wanted`. */
+static enum exit_code start_containers(const struct compose *self, size_t wanted)
+{
+    struct containers all;
+    EXIT_TRY(containers_list(self, self->service, &all));
+    wanted = max_size(wanted, containers_count(&all, self->build));
+    const size_t missing = wanted - containers_count_running(&all, self->build);
+    if (missing == 0) {
+        return EXIT_DONE;
+    }
+
+    /* `up` would also start the stopped containers of other builds. */
+    for (size_t i = 0; i < all.count; i++) {
+        all.items[i].is_marked = !all.items[i].runs && !container_has_build(&all.items[i], self->build);
+    }
+    EXIT_TRY(containers_remove_marked(self, &all, 0));
+
+    const struct tool up = containers_up_tool(self, self->service, containers_count_running(&all, NULL) + missing);
+    return tool_run(&up, WORDS("--detach", "--no-recreate", "--no-build", self->service->key));
+}
+
+static enum exit_code start_stopped(struct release *release)
+{
+    return start_containers((struct compose *)release, 0);
+}
+
+static enum exit_code start(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+
+    /* A migration may have taken minutes. */
+    if (self->migrated[0] != '\0') {
+        EXIT_TRY(build_check_unchanged(self));
+    }
+
+    /* The last step of a rollout needs the service's whole size, so a smaller scale applies only afterwards. */
+    const service_message *service = release->seen.is_current ? NULL : release->seen.service;
+    const enum exit_code code = start_containers(self, max_size(find_scale(self), service != NULL ? service->size : 0));
+
+    struct containers all;
+    EXIT_TRY(containers_list(self, self->service, &all));
+    const struct container *own = find_own(self, &all);
+    if (own != NULL) {
+        volumes_warn_of_left(self, own);
+    }
+    return code;
+}
+
+static enum exit_code watch(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    if (self->agent == NULL) {
+        return EXIT_DONE;
+    }
+    return agent_watch(self);
+}
+
+static void show_log(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    struct containers all;
+    (void)containers_list(self, self->service, &all);
+    for (size_t i = 0; i < all.count; i++) {
+        if (container_has_build(&all.items[i], self->build)) {
+            container_show_log(self, &all.items[i]);
+        }
+    }
+}
+
+/* ---- after the rollout ---- */
+
+/* How long a program may take to end after its drain. 0: its stop_grace_period. With the wrapper, that period also covers
+ * a drain, and a program that hangs would use it all. */
+static unsigned grace_after_drain_s(const struct compose *self)
+{
+    if (self->agent != NULL) {
+        return 0;
+    }
+    return 1 + (command_milliseconds(self->release.drain_time, WRAPPER_GRACE_MS) - 1) / 1000;
+}
+
+static enum exit_code stop(struct release *release, const char *build)
+{
+    struct compose *self = (struct compose *)release;
+    struct containers all;
+    EXIT_TRY(containers_list(self, self->service, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        all.items[i].is_marked = container_has_build(&all.items[i], build);
+    }
+    return containers_remove_marked(self, &all, grace_after_drain_s(self));
+}
+
+/* Whether the container belongs to an earlier build that has no silo. */
+static bool is_left_over(const struct compose *self, const struct container *container)
+{
+    if (container_has_build(container, self->build) || containers_count(&self->before, container->build) == 0) {
+        return false;
+    }
+
+    /* If the container has no QVT_BUILD, its silo has drained with the losers. */
+    if (container->build[0] == '\0') {
+        return !self->release.keep;
+    }
+    return release_find(&self->release, container->build).silo_count == 0;
+}
+
+/* The rollout may have needed more containers than the scale asks for. */
+static enum exit_code remove_surplus(struct compose *self, struct containers *all)
+{
+    size_t own = 0;
+    for (size_t i = 0; i < all->count; i++) {
+        const bool is_own = container_has_build(&all->items[i], self->build);
+        if (is_own) {
+            own++;
+        }
+        all->items[i].is_marked = is_own && own > find_scale(self);
+    }
+
+    /* The wrapper drains when it gets the signal. */
+    if (self->agent != NULL) {
+        EXIT_TRY(agent_drain_marked(self, all));
+    }
+    return containers_remove_marked(self, all, 0);
+}
+
+static bool has_calls(const Quark__Version__V1__CallSum *calls)
+{
+    return calls != NULL && calls->ok + calls->failed + calls->left_out > 0;
+}
+
+static bool has_seen_requests(const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        for (size_t step = 0; step < rollout->actor_types[i]->n_steps; step++) {
+            const Quark__Version__V1__StepCalls *calls = rollout->actor_types[i]->steps[step];
+            if (has_calls(calls->target) || has_calls(calls->current)) {
+                return true;
+            }
+        }
+    }
+    return rollout->n_endpoints > 0;
+}
+
+/* Traefik's labels and the service's name lead to all its containers, also to those of an untried build. */
+static void warn_of_bypass(const struct compose *self)
+{
+    const rollout_answer *answer = self->release.seen.answer;
+    if (self->is_untried && answer != NULL && !has_seen_requests(answer->rollout)) {
+        report_notice(
+            "warning: the proxy has reported no visitor's request during the rollout, so traffic may bypass it; "
+            "if the site had visitors, let Traefik, nginx and other callers use the proxy in place of %s",
+            self->service->key);
+    }
+}
+
+static enum exit_code finish(struct release *release, bool has_won)
+{
+    struct compose *self = (struct compose *)release;
+    if (!has_won) {
+        return EXIT_DONE;
+    }
+
+    struct containers all;
+    EXIT_TRY(containers_list(self, self->service, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        all.items[i].is_marked = is_left_over(self, &all.items[i]);
+    }
+    EXIT_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
+
+    EXIT_TRY(remove_surplus(self, &all));
+    EXIT_TRY(workers_update(self));
+    warn_of_bypass(self);
+    return EXIT_DONE;
+}
+
+/* Says what a failed release has not undone. */
+static void explain(struct release *release, enum exit_code code)
+{
+    const struct compose *self = (struct compose *)release;
+    if (self->migrated[0] != '\0' && (code == EXIT_ROLLED_BACK || code == EXIT_REFUSED)) {
+        (void)failure_add(release->failure, code, "the migration stays (%s)", self->migrated);
+    }
+    if (code == EXIT_ROLLED_BACK) {
+        (void)failure_add(
+            release->failure, code,
+            "the Compose file still names the bad image or settings, so change it before `docker compose up`");
+    }
+}
+
+/* ---- the command ---- */
+
+static enum exit_code run(const struct invocation *invocation)
+{
+    static const struct platform platform = {.prepare = prepare,
+                                             .settle = settle,
+                                             .before_start = before_start,
+                                             .start = start,
+                                             .start_stopped = start_stopped,
+                                             .watch = watch,
+                                             .show_log = show_log,
+                                             .stop = stop,
+                                             .stop_name = "docker stop",
+                                             .finish = finish,
+                                             .explain = explain};
+    return release_run(invocation, &platform);
+}
+
+static const struct flag flags[] = {
+    {"--file", "FILE", "as for Compose; may be repeated", OPTION(STRING, struct compose, files), .is_list = true,
+     .short_name = "-f"},
+    {"--project-name", "NAME", "as for Compose", OPTION(STRING, struct compose, project), .short_name = "-p"},
+    {"--env-file", "FILE", "as for Compose", OPTION(STRING, struct compose, env_file)},
+    {"--empty-volume", "PATH", "accept that this anonymous volume starts empty; may be repeated",
+     OPTION(STRING, struct compose, empty_volumes), .is_list = true},
+    RELEASE_SERVICE_FLAG,
+    RELEASE_TIME_FLAGS,
+    RELEASE_STOP_FLAGS,
+    {.name = NULL},
+};
+
+const struct command command_release_compose = {
+    .words = "release compose",
+    .argument = "SERVICE",
+    .summary = "Start a changed Compose service beside the old one, and remove the loser",
+    .details = "Use it in place of `docker compose up -d SERVICE`. A changed image or setting is a new build.\n"
+               "The migrations in `depends_on` run first. Another service must run `qvtctl agent compose`\n"
+               "for SERVICE, or SERVICE runs the wrapper and has `QVT_BUILD:` in its environment.\n",
+    .flags = flags,
+    .options_size = sizeof(struct compose),
+    .run = run,
+};

@@ -1,0 +1,276 @@
+/* Reads the settings from `compose config`, so Compose itself resolves overrides, includes, anchors and variables. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/minmax.h"
+#include "client/qvtctl/release/compose/compose.h"
+
+#define NO_BUILD_YET "unknown"
+
+const struct document_node *file_find_service(const struct compose *self, const char *name)
+{
+    if (name[0] == '\0' || strchr(name, ' ') != NULL) {
+        return NULL;
+    }
+    return document_find(document_find(self->file, "services"), name);
+}
+
+size_t file_read_scale(const struct document_node *service, size_t otherwise)
+{
+    const size_t scale = max_size(strtoul(document_text(service, "scale"), NULL, 10),
+                                  strtoul(document_text(service, "deploy replicas"), NULL, 10));
+    return scale != 0 ? scale : otherwise;
+}
+
+char *file_unescape(const struct compose *self, const char *text)
+{
+    char *copy = command_alloc(self->release.memory, strlen(text) + 1);
+    for (char *out = copy; *text != '\0'; text++) {
+        if (text[0] == '$' && text[1] == '$') {
+            text++;
+        }
+        *out++ = *text;
+    }
+    return copy;
+}
+
+/* ---- what a service runs ---- */
+
+/* Skips the words that the text has in this order, and returns the rest. A word of the text may have a folder before it,
+ * or a port behind it. */
+static const char *const *skip_words(const char *text, const char *const *words)
+{
+    while (*text != '\0' && *words != NULL) {
+        const size_t len = strcspn(text, " \t\n\"'/:");
+        if (qvt_slice_equal(qvt_slice_make(text, len), qvt_slice_text(*words))) {
+            words++;
+        }
+        text += max_size(len, 1);
+    }
+    return words;
+}
+
+/* Whether the service's command line has these words in this order. Each part of it is a list or one text. */
+static bool runs_words(const struct document_node *service, const char *const *words)
+{
+    for (const char *const *part = WORDS("entrypoint", "command"); *part != NULL; part++) {
+        words = skip_words(document_text(service, *part), words);
+        for (const struct document_node *item = document_first(service, *part); item != NULL; item = item->next) {
+            words = skip_words(document_text(item, ""), words);
+        }
+    }
+    return *words == NULL;
+}
+
+static bool has_wrapper(const struct document_node *service)
+{
+    return document_find(service, "environment QVT_BUILD") != NULL ||
+           runs_words(service, WORDS("qvtctl", "silo", "run"));
+}
+
+static const struct document_node *find_agent(const struct compose *self, const struct document_node *service)
+{
+    for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
+        if (runs_words(each, WORDS("agent", "compose", service->key))) {
+            return each;
+        }
+    }
+    return NULL;
+}
+
+bool file_is_guarded(const struct compose *self, const struct document_node *service)
+{
+    return has_wrapper(service) || find_agent(self, service) != NULL;
+}
+
+bool file_is_part_of_qvt(const struct document_node *service)
+{
+    return runs_words(service, WORDS("agent", "compose")) || runs_words(service, WORDS("route", "haproxy")) ||
+           runs_words(service, WORDS("qvtd"));
+}
+
+/* ---- settings that cannot work ---- */
+
+/* Version 1 of Compose prints some ports as "127.0.0.1:8000:80/tcp". */
+static bool has_fixed_port(const struct document_node *service)
+{
+    for (const struct document_node *port = document_first(service, "ports"); port != NULL; port = port->next) {
+        const char *colon = strchr(document_text(port, ""), ':');
+        const char *published = colon != NULL ? colon + 1 : document_text(port, "published");
+        if (strtol(published, NULL, 10) != 0 && strchr(published, '-') == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_fixed_address(const struct document_node *service)
+{
+    for (const struct document_node *each = document_first(service, "networks"); each != NULL; each = each->next) {
+        if (document_find(each, "ipv4_address") != NULL || document_find(each, "ipv6_address") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Says why two builds of the service cannot run side by side. NULL: they can. */
+static const char *find_fault(const struct compose *self)
+{
+    const struct document_node *service = self->service;
+    if (self->agent == NULL && strcmp(document_text(service, "environment QVT_BUILD"), NO_BUILD_YET) != 0) {
+        return "needs `QVT_BUILD:` without a value in its environment";
+    }
+    if (document_find(service, "container_name") != NULL) {
+        return "has a container_name, which two containers cannot share";
+    }
+    if (has_fixed_port(service)) {
+        return "publishes a port, which two containers cannot share; let the proxy publish it";
+    }
+    if (has_fixed_address(service)) {
+        return "has an ipv4_address or ipv6_address, which two containers cannot share; give it to the proxy";
+    }
+
+    const char *mode = document_text(service, "network_mode");
+    if (strcmp(mode, "host") == 0) {
+        return "uses the host's network by its network_mode, and two containers cannot share a port there";
+    }
+    if (strchr(mode, ':') != NULL) {
+        return "uses another container's network by its network_mode, and two containers cannot share a port there";
+    }
+    if (mode[0] != '\0' && self->agent != NULL) {
+        return "has a network_mode, but the proxy and the agent find its containers only in `networks`";
+    }
+    return NULL;
+}
+
+/* Version 1 of Compose does not print the default network. */
+static const struct document_node *first_network(const struct document_node *service)
+{
+    static const struct document_node default_network = {.key = "default"};
+    const struct document_node *first = document_first(service, "networks");
+    return first != NULL ? first : &default_network;
+}
+
+/* Two keys of the file may stand for one network of Docker. */
+static const char *name_network(const struct compose *self, const struct document_node *network)
+{
+    const char *name = document_text(document_find(document_find(self->file, "networks"), network->key), "name");
+    return name[0] != '\0' ? name : network->key;
+}
+
+static enum exit_code check_shared_network(const struct compose *self, const struct document_node *other)
+{
+    /* The file does not tell which networks such a service reaches. */
+    if (document_find(other, "network_mode") != NULL) {
+        return EXIT_DONE;
+    }
+
+    for (const struct document_node *ours = first_network(self->service); ours != NULL; ours = ours->next) {
+        for (const struct document_node *theirs = first_network(other); theirs != NULL; theirs = theirs->next) {
+            if (strcmp(name_network(self, ours), name_network(self, theirs)) == 0) {
+                return EXIT_DONE;
+            }
+        }
+    }
+
+    failure_advise(self->release.failure,
+                   "add the network %s to %s (QVT_APP_NETWORK in qvt.env), and run `docker compose up -d %s`",
+                   first_network(self->service)->key, other->key, other->key);
+    return failure_add(self->release.failure, EXIT_USAGE, "service %s shares no network with %s", self->service->key,
+                       other->key);
+}
+
+static enum exit_code check_service(const struct compose *self)
+{
+    const char *name = self->service->key;
+    if (!file_is_guarded(self, self->service)) {
+        return failure_add(self->release.failure, EXIT_USAGE,
+                           "no service of the file runs `qvtctl agent compose %s:PORT`; without the agent, %s needs "
+                           "the wrapper, and `QVT_BUILD:` without a value in its environment",
+                           name, name);
+    }
+
+    const char *fault = find_fault(self);
+    if (fault != NULL) {
+        return failure_add(self->release.failure, EXIT_USAGE, "service %s %s", name, fault);
+    }
+
+    /* The wrapper may register any address, so the proxy may reach it in another way. */
+    if (self->agent == NULL) {
+        return EXIT_DONE;
+    }
+    for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
+        if (each == self->agent || runs_words(each, WORDS("route", "haproxy", name))) {
+            EXIT_TRY(check_shared_network(self, each));
+        }
+    }
+    return EXIT_DONE;
+}
+
+/* ---- reading ---- */
+
+void file_set_build(const char *build)
+{
+    if (build == NULL) {
+        (void)unsetenv("QVT_BUILD");
+    } else if (setenv("QVT_BUILD", build, 1) != 0) {
+        command_end_without_memory();
+    }
+}
+
+/* The settings go into the build's hash, so QVT_BUILD has a fixed value while Compose prints them. */
+enum exit_code file_read(const struct compose *self, const struct document_node **out)
+{
+    const char *before = getenv("QVT_BUILD");
+    if (before != NULL) {
+        before = request_copy_text(self->release.memory, before);
+    }
+
+    file_set_build(NO_BUILD_YET);
+    const enum exit_code code = tool_read(&self->compose, WORDS("config"), out);
+    file_set_build(before);
+    return code;
+}
+
+static void choose_tools(struct compose *self)
+{
+    self->docker = release_tool(&self->release, "docker");
+    tool_add(&self->docker, WORDS("docker"));
+
+    struct tool *plain = &self->plain_compose;
+    *plain = release_tool(&self->release, "docker compose");
+    if (tool_succeeds(&self->docker, WORDS("compose", "version"))) {
+        tool_add(plain, WORDS("docker", "compose"));
+    } else {
+        tool_add(plain, WORDS("docker-compose"));
+    }
+
+    for (size_t i = 0; i < self->files.count; i++) {
+        tool_add_flag(plain, "--file", self->files.items[i]);
+    }
+    tool_add_flag(plain, "--project-name", self->project);
+    tool_add_flag(plain, "--env-file", self->env_file);
+
+    self->compose = tool_extend(plain, WORDS("--profile", "*"));
+}
+
+enum exit_code file_open(struct compose *self)
+{
+    const char *name = self->release.invocation->argument;
+    choose_tools(self);
+    EXIT_TRY(file_read(self, &self->file));
+
+    self->service = file_find_service(self, name);
+    if (self->service == NULL) {
+        failure_advise(self->release.failure, "take a name from `docker compose config --services`");
+        return failure_add(self->release.failure, EXIT_NOT_FOUND, "the Compose file has no service '%s'", name);
+    }
+
+    if (has_wrapper(self->service)) {
+        file_set_build(NO_BUILD_YET);
+    } else {
+        self->agent = find_agent(self, self->service);
+    }
+    return check_service(self);
+}

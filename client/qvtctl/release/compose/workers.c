@@ -1,0 +1,71 @@
+/* A worker is another running service with the released image. No proxy stands before it, so the guard cannot judge it.
+ * It gets the image only when the build is current. */
+#include <string.h>
+
+#include "client/qvtctl/release/compose/compose.h"
+
+struct worker {
+    const struct document_node *service;
+    bool is_dependency; /* the released service depends on it */
+};
+
+static bool may_be_worker(const struct compose *self, const struct document_node *service)
+{
+    return build_is_shared(self, service) && !file_is_guarded(self, service) && !file_is_part_of_qvt(service) &&
+           !dependencies_is_migration(self, service);
+}
+
+enum exit_code workers_prepare(struct compose *self)
+{
+    for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
+        if (!may_be_worker(self, each)) {
+            continue;
+        }
+
+        struct containers all;
+        EXIT_TRY(containers_list(self, each, &all));
+        if (containers_count_running(&all, NULL) > 0) {
+            struct worker *worker =
+                request_append(self->release.memory, (void **)&self->workers, &self->worker_count, sizeof *worker);
+            *worker = (struct worker){each, dependencies_include(self, each)};
+            EXIT_TRY(build_align_image(self, each));
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code update_worker(struct compose *self, const struct worker *worker)
+{
+    const struct document_node *service = worker->service;
+    struct containers all;
+    EXIT_TRY(containers_list(self, service, &all));
+    if (containers_count_running(&all, NULL) == 0) {
+        return EXIT_DONE;
+    }
+
+    /* Changed settings alone never recreate a running dependency. */
+    if (worker->is_dependency && strcmp(all.items[0].image_id, build_read_image_id(self, service)) == 0) {
+        return EXIT_DONE;
+    }
+
+    /* Compose reads the file again, and would give the worker a later image that nobody has tried. */
+    EXIT_TRY(build_check_unchanged(self));
+    EXIT_TRY(dependencies_meet(self, service));
+
+    release_print(&self->release, "updating the worker %s", service->key);
+    struct tool up = containers_up_tool(self, service, file_read_scale(service, all.count));
+    up.timeout_ms = INT64_MAX; /* the worker may use its whole stop_grace_period for its last job */
+    return tool_run(&up, WORDS("--detach", "--no-build", service->key));
+}
+
+enum exit_code workers_update(struct compose *self)
+{
+    for (size_t i = 0; i < self->worker_count; i++) {
+        if (update_worker(self, &self->workers[i]) != EXIT_DONE) {
+            return failure_add(self->release.failure, EXIT_REFUSED,
+                               "build %s is current, but the worker %s is not updated", self->build,
+                               self->workers[i].service->key);
+        }
+    }
+    return EXIT_DONE;
+}
