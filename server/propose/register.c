@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "rules/address.h"
+#include "rules/agent.h"
 #include "server/propose/command_functions.h"
 #include "server/propose/draft.h"
 #include "server/propose/homes/homes.h"
@@ -167,13 +168,19 @@ static bool keeps_incarnation(const struct registration *registration)
 
 /* ---- 3. encode ---- */
 
+/* A container keeps its instance id when it restarts. Its agent unregisters the silo in between. */
+static bool was_ended_by_agent(const struct registry_silo *silo)
+{
+    return silo->status == SILO_STATUS_DEAD && !silo->suspect && silo_view_has_label(silo, AGENT_LABEL);
+}
+
 /* Returns when the process first registered, or 0 if that was with this incarnation. */
 static int64_t find_start_us(const struct registration *registration)
 {
     const struct registry_silo *before = registration->before;
     const int64_t registered_at_us = registration->next.incarnation.registered_at_us;
     bool is_same_process =
-        before != NULL &&
+        before != NULL && !was_ended_by_agent(before) &&
         (keeps_incarnation(registration) || before->incarnation == registration->held ||
          (before->instance_id.len > 0 && qvt_slice_equal(before->instance_id, registration->instance_id)));
 

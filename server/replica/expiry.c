@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/minmax.h"
+#include "rules/agent.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/replica/bulk_command.h"
@@ -84,6 +85,14 @@ static size_t drop_strays(struct replica *replica, const uint64_t *incarnations,
     return likely;
 }
 
+/* Whether the living silo outlasts its lease, because its agent may only be away. */
+static bool awaits_agent(const struct replica *replica, const struct live_silo *live)
+{
+    const struct registry_silo *silo = replica_find_silo(replica, live);
+    return silo != NULL && silo_view_has_label(silo, AGENT_LABEL) &&
+           replica_now_us(replica) - live_silo_end_us(live) < AGENT_AWAITED_US;
+}
+
 /* Collects the lapsed silos that the log still shows as alive, up to the limit of one change. NULL: out of memory. */
 static struct bulk_command *collect_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count)
 {
@@ -93,11 +102,15 @@ static struct bulk_command *collect_lapsed(struct replica *replica, const uint64
         return NULL;
     }
 
+    /* If awaited silos filled the store's answer, they would hide all leases that lapse later. */
+    const bool may_await = count < replica->limits.bulk_silos;
     for (size_t i = 0; i < count; i++) {
         struct live_silo *live = replica_find_living(replica, incarnations[i]);
         if (live != NULL) {
             live_silo_end(live, replica_now_us(replica));
-            if (bulk->count < most) {
+            if (may_await && awaits_agent(replica, live)) {
+                replica_recheck_at(replica, replica_now_us(replica) + RECHECK_US);
+            } else if (bulk->count < most) {
                 bulk_command_add(bulk, live, true);
             }
         }
@@ -165,7 +178,7 @@ static void expire_urgent(struct replica *replica, const uint64_t *incarnations,
 
     for (size_t i = 0; i < count && bulk->count < most; i++) {
         const struct live_silo *live = replica_find_living(replica, incarnations[i]);
-        if (live != NULL && cannot_wait(replica, live)) {
+        if (live != NULL && cannot_wait(replica, live) && !awaits_agent(replica, live)) {
             bulk_command_add(bulk, live, true);
         }
     }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/message.h"
 #include "base/minmax.h"
+#include "rules/agent.h"
 #include "server/mirror/drains/drain.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/mirror/rollouts/type_rollout.h"
@@ -35,10 +36,13 @@ static bool has_emptied_itself(const struct draft *draft, const struct registry_
 }
 
 /* Whether the change ends the silo's process without an orderly stop. If a process with other versions takes the id,
- * that is a deployment and no crash. */
+ * that is a deployment and no crash. The program of an agent has crashed only if the agent says so. */
 static bool has_crashed(const struct draft *draft, const struct registry_silo *before, const struct registry_silo *now)
 {
     if (before == NULL || before->status == SILO_STATUS_DEAD) {
+        return false;
+    }
+    if (!draft->is_crash && silo_view_has_label(before, AGENT_LABEL)) {
         return false;
     }
 
