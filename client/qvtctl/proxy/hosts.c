@@ -10,12 +10,16 @@
 
 enum { PATIENCE_MS = 2000, REFRESH_MS = 30000, RETRY_MS = 2000 };
 
+/* When a failed look-up drops the last address. */
+enum doubt { DOUBT_NONE, DOUBT_IF_NAME_IS_GONE, DOUBT_ALWAYS };
+
 struct host_name {
     struct list node;
     struct hosts *hosts;
     struct net_lookup *lookup; /* NULL: none is under way */
     uint64_t incarnation;
     int64_t asked_ms;
+    enum doubt doubt; /* for the next answer only */
     bool has_failed;
     bool is_used;
     char ip[INET6_ADDRSTRLEN]; /* "": none yet */
@@ -63,7 +67,11 @@ static void on_answer(void *data, const struct net_answer *answer)
         choose_ip(host, answer);
     } else {
         record_failure(host, answer->failure);
+        if (host->doubt == DOUBT_ALWAYS || (host->doubt == DOUBT_IF_NAME_IS_GONE && answer->count == 0)) {
+            host->ip[0] = '\0';
+        }
     }
+    host->doubt = DOUBT_NONE;
     host->hosts->on_looked_up(host->hosts->data);
 }
 
@@ -102,15 +110,24 @@ static bool read_ip(int family, const char *text, char ip[INET6_ADDRSTRLEN])
     return inet_pton(family, text, &bytes) == 1 && inet_ntop(family, &bytes, ip, INET6_ADDRSTRLEN) != NULL;
 }
 
-enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN])
+/* NULL: the silo has no name, and its IP address was written. */
+static struct host_name *find_host(struct hosts *hosts, const qvt_found_silo *silo, char ip[INET6_ADDRSTRLEN])
 {
     char name[ADDRESS_TEXT_MAX + 1];
     name[address_normalize(qvt_slice_text(silo->address), name)] = '\0';
     if (read_ip(AF_INET, name, ip) || read_ip(AF_INET6, name, ip)) {
+        return NULL;
+    }
+    return find_name(hosts, name, silo->incarnation);
+}
+
+enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN])
+{
+    struct host_name *host = find_host(hosts, silo, ip);
+    if (host == NULL) {
         return HOST_KNOWN;
     }
 
-    struct host_name *host = find_name(hosts, name, silo->incarnation);
     const bool is_known = host->ip[0] != '\0';
     const int64_t age_ms = session_now_ms() - host->asked_ms;
     host->is_used = true;
@@ -123,6 +140,19 @@ enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool
         return HOST_KNOWN;
     }
     return !host->has_failed && age_ms < PATIENCE_MS ? HOST_PENDING : HOST_UNKNOWN;
+}
+
+bool hosts_doubt(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing)
+{
+    char ip[INET6_ADDRSTRLEN];
+    struct host_name *host = find_host(hosts, silo, ip);
+    if (host == NULL) {
+        return false;
+    }
+
+    host->doubt = is_failing ? DOUBT_ALWAYS : DOUBT_IF_NAME_IS_GONE;
+    (void)hosts_find(hosts, silo, true, ip);
+    return true;
 }
 
 void hosts_forget_unused(struct hosts *hosts)

@@ -26,6 +26,10 @@ enum host_state {
  * has both kinds of addresses, it gets the one for IPv4. */
 enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN]);
 
+/* Looks the silo's name up again soon, because another program may get its IP address. The address is dropped if the name
+ * no longer exists, or if the silo and the look-up both fail. False: the silo has no name. */
+bool hosts_doubt(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing);
+
 /* Forgets the names that nobody has asked for since the last call. Names that are being looked up stay. */
 void hosts_forget_unused(struct hosts *hosts);
 

@@ -117,7 +117,11 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
     char *name = planner->name_server(planner->namer_data, found, ip);
     const struct roster_entry *entry = roster_find(planner->roster, name);
     const struct choice_server choice = describe_server(planning, silo, entry);
-    if (choice.is_failing && silo == NULL) {
+    const bool is_suspect = silo != NULL && silo->contact == CONTACT_SUSPECT;
+    if (is_suspect && hosts_doubt(&planner->hosts, found, choice.is_failing && !is_still_needed(silo, entry))) {
+        /* A container may restart while its agent is away. Only its name shows where it is then. */
+        plan_again(planner);
+    } else if (choice.is_failing && silo == NULL) {
         (void)hosts_find(&planner->hosts, found, true, ip);
         plan_again(planner);
     } else if (choice.is_failing && silo->contact != CONTACT_HEARD) {
