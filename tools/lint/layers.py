@@ -59,7 +59,7 @@ MAY_INCLUDE = {
     "client/lib/client_new.c": THIN_CLIENT + ["client/lib/local"],
     # qvtctl and libqvt use one rule to tell a tracker from another program.
     "client/qvtctl/cli": BELOW_CLI + ["client/lib/core/tracker_error.h"],
-    "client/qvtctl/wrapper": BELOW_CLI + ["client/qvtctl/cli"],
+    "client/qvtctl/wrapper": BELOW_CLI + ["client/qvtctl/cli", "client/lib/host/life/detached.h"],
     "client/qvtctl/agent": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/wrapper"],
     "client/qvtctl/release": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/wrapper/process.h", "client/qvtctl/agent/compose_build.h"],
     "client/qvtctl/proxy": BELOW_CLI + ["client/qvtctl/cli"],

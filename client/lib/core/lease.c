@@ -189,7 +189,7 @@ qvt_status lease_encode_heartbeat(qvt_client *client, struct buf *out)
     }
 
     const struct silo_pulse pulse = {has_health ? &health : NULL, has_load ? &load.totals : NULL, load.is_empty,
-                                     report->number};
+                                     registration->shares_instance ? 0 : report->number};
     QVT_TRY(silo_encode_heartbeat(out, &name, &pulse));
     if (client->homes != NULL) {
         QVT_TRY(client->homes->append_to_heartbeat(client->homes, out));

@@ -36,6 +36,7 @@ struct last_reports {
 struct registration {
     qvt_client *client;
     uint8_t instance_id[INSTANCE_ID_BYTES]; /* random; the tracker recognises a repeated registration by it */
+    bool shares_instance; /* other processes use this instance id too, so numbers of reports would look repeated */
     struct silo_copy *silo;
     struct silo_grant held; /* what the tracker granted to the last registration */
     struct buf claim;       /* the last BuildClaim from a tracker, encoded */

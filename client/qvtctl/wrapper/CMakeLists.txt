@@ -13,6 +13,7 @@ target_sources(qvtctl_commands PRIVATE
     port_use.c
     port_watch.c
     process.c
+    readiness.c
     signals.c
     slots_file.c
     totals.c

@@ -47,9 +47,31 @@ static void update_since(int64_t *since_ms, bool holds, int64_t now_ms)
 
 /* ---- pinned users ---- */
 
+static qvt_label make_time_label(struct arena *memory, const char *key, const Google__Protobuf__Duration *time)
+{
+    const size_t size = sizeof "4294967295ms";
+    char *text = command_alloc(memory, size);
+    snprintf(text, size, "%ums", (unsigned)command_milliseconds(time, 0));
+    return (qvt_label){key, text};
+}
+
+size_t draining_make_labels(qvt_label out[DRAINING_LABELS_MAX], struct arena *memory,
+                            const Google__Protobuf__Duration *drain_timeout, const Google__Protobuf__Duration *pin_idle)
+{
+    size_t count = 0;
+    out[count++] = (qvt_label){DRAIN_LABEL_HOLD_PINS, "true"};
+    if (drain_timeout != NULL) {
+        out[count++] = make_time_label(memory, DRAIN_LABEL_TIMEOUT, drain_timeout);
+    }
+    if (pin_idle != NULL) {
+        out[count++] = make_time_label(memory, DRAIN_LABEL_PIN_IDLE, pin_idle);
+    }
+    return count;
+}
+
 static bool may_have_pins(const struct draining *drain)
 {
-    return drain->options->member.homes == NULL && drain->member->state.is_offered && !drain->program.is_ending;
+    return drain->member->life.homes == NULL && drain->member->state.is_offered && !drain->program.is_ending;
 }
 
 /* When a drain that waits for pinned users must be over. An operator's time replaces --drain-timeout until a signal
@@ -68,7 +90,7 @@ static int64_t pinned_due_ms(const struct draining *drain)
 /* Why the drain need not keep pins any more, or NULL. The last part of its time is for open requests and --on-drain. */
 static const char *why_pins_end(const struct draining *drain, int64_t due_ms)
 {
-    const struct wrapper_options *options = drain->options;
+    const struct draining_options *options = drain->options;
     const struct lookout *lookout = options->lookout;
     const struct pins_view pins = lookout_pins(lookout);
     const int64_t since_ms = drain->since_ms, used_ms = drain->pin_wait.used_ms, span_ms = due_ms - since_ms;
@@ -81,9 +103,9 @@ static const char *why_pins_end(const struct draining *drain, int64_t due_ms)
         const bool gets_no_report = is_without_drain(drain) || lookout->has_failed;
         const bool may_find_user = pins.is_taken && drain->now_ms - since_ms < FIRST_USER_MS;
         rest_ms = span_ms;
-        is_idle = is_reported || (gets_no_report && !may_find_user);
+        is_idle = is_reported || (gets_no_report && options->sees_port && !may_find_user);
     } else {
-        rest_ms = span_ms / 10 + (options->on_drain != NULL ? 2 * PINS_END_MS : PINS_END_MS);
+        rest_ms = span_ms / 10 + (drain->save->text != NULL ? 2 * PINS_END_MS : PINS_END_MS);
         is_idle = (is_reported && pins.reported_ms - used_ms >= options->pin_idle_ms) ||
                   pin_wait_is_port_idle(&drain->pin_wait, options->pin_idle_ms);
     }
@@ -107,10 +129,11 @@ static const char *why_pins_end(const struct draining *drain, int64_t due_ms)
  * of the drain has at most drain_timeout_ms. */
 static void advance_pins(struct draining *drain)
 {
-    const struct wrapper_options *options = drain->options;
+    const struct draining_options *options = drain->options;
     const int64_t now_ms = drain->now_ms;
     const bool drains = drain->since_ms != 0, has_waited = drain->pins == DRAIN_PINS_AWAITED;
-    pin_wait_update(&drain->pin_wait, options->lookout, drains && drain->pins != DRAIN_PINS_ENDED, now_ms);
+    const bool may_watch = options->sees_port && drains && drain->pins != DRAIN_PINS_ENDED;
+    pin_wait_update(&drain->pin_wait, options->lookout, may_watch, now_ms);
     if (!drains || drain->pins == DRAIN_PINS_ENDED) {
         drain->pins = drains ? DRAIN_PINS_ENDED : DRAIN_PINS_KEPT;
         return;
@@ -136,10 +159,10 @@ static void advance_pins(struct draining *drain)
 
     if (why != NULL && has_waited) {
         drain->late_ms = later_of(drain->late_ms, now_ms + PINS_END_MS);
-        report_notice("the pins end, because %s", why);
+        report_notice("%sthe pins end, because %s", options->log_prefix, why);
     } else if (drain->pins == DRAIN_PINS_AWAITED && !has_waited) {
-        report_notice("the drain waits for pinned users, until none has come for %g s, and at most for %.0f s",
-                      options->pin_idle_ms / 1000.0, (double)(due_ms - now_ms) / 1000);
+        report_notice("%sthe drain waits for pinned users, until none has come for %g s, and at most for %.0f s",
+                      options->log_prefix, options->pin_idle_ms / 1000.0, (double)(due_ms - now_ms) / 1000);
     }
 }
 
@@ -194,6 +217,9 @@ static bool may_have_unreported_request(const struct draining *drain)
     if (!drain->had_requests || !lacks_reports || is_stopping(drain)) {
         return false;
     }
+    if (!drain->options->sees_port) {
+        return !proxies.have_proxies_stopped;
+    }
 
     struct port_clients open, all;
     port_list_clients(lookout->silo->port, &open, &all);
@@ -212,7 +238,7 @@ static struct drain_view view_callers(struct draining *drain, bool has_slots)
     const struct lookout *lookout = drain->options->lookout;
     const struct proxies_summary proxies = lookout_summary(lookout, drain->alone_since_ms);
     const bool is_alone = drain->alone_since_ms != 0;
-    const bool is_idle = is_without_drain(drain) || lookout->has_failed ||
+    const bool is_idle = is_without_drain(drain) || (lookout->has_failed && drain->options->sees_port) ||
                          (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
     const bool is_late = drain->now_ms >= drain->late_ms;
 
@@ -283,8 +309,8 @@ static enum handover_save advance_save(struct draining *drain, const struct drai
  * --on-drain take an unknown time, so they get half of the span. */
 static bool is_short_of_time(const struct draining *drain, int64_t due_ms, int64_t span_ms)
 {
-    const struct wrapper_options *options = drain->options;
-    const bool is_one_run = options->on_drain == NULL && member_slots(drain->member).count <= HANDOVER_RUNNERS;
+    const struct draining_options *options = drain->options;
+    const bool is_one_run = drain->save->text == NULL && member_slots(drain->member).count <= HANDOVER_RUNNERS;
     const int64_t needed_ms = is_one_run ? CUT_MS + 2 * (int64_t)options->check_timeout_ms : INT64_MAX;
     return due_ms - drain->now_ms <= shorter_of(needed_ms, span_ms / 2);
 }

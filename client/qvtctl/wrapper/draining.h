@@ -3,9 +3,30 @@
 #ifndef QVT_CLIENT_QVTCTL_WRAPPER_DRAINING_H
 #define QVT_CLIENT_QVTCTL_WRAPPER_DRAINING_H
 
+#include "client/qvtctl/wrapper/handover.h"
+#include "client/qvtctl/wrapper/member.h"
 #include "client/qvtctl/wrapper/periodic_command.h"
 #include "client/qvtctl/wrapper/pin_wait.h"
-#include "client/qvtctl/wrapper/wrapper.h"
+
+/* Everything is borrowed. */
+struct draining_options {
+    struct lookout *lookout;
+    struct handover *handover; /* may be NULL */
+    const char *log_prefix;
+    uint32_t check_timeout_ms;
+    uint32_t drain_timeout_ms;
+    uint32_t pinned_timeout_ms; /* replaces drain_timeout_ms while a drain waits for pinned users */
+    uint32_t pin_idle_ms;
+    bool sees_port; /* false: the program is in another container, so only reports can show that it is idle */
+};
+
+enum { DRAINING_LABELS_MAX = 3 };
+
+/* Writes the labels of a silo whose drains keep pins, and returns their number. A time is NULL if its flag was not
+ * given. */
+size_t draining_make_labels(qvt_label out[DRAINING_LABELS_MAX], struct arena *memory,
+                            const Google__Protobuf__Duration *drain_timeout,
+                            const Google__Protobuf__Duration *pin_idle);
 
 /* What the wrapper knows of the program. */
 struct program_facts {
@@ -16,7 +37,7 @@ struct program_facts {
 
 /* Set the first three members, which are borrowed, and leave the others zero. */
 struct draining {
-    const struct wrapper_options *options;
+    const struct draining_options *options;
     struct member *member;
     struct periodic_command *save; /* --on-drain */
     struct program_facts program;

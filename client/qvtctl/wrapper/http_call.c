@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sendfile.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/minmax.h"
@@ -36,9 +37,31 @@ static int resolve_host(struct addrinfo **out, qvt_slice host, uint32_t port)
     return getaddrinfo(host.len == 0 ? NULL : name, service, &wanted, out);
 }
 
+/* Returns NULL, or why it has failed. A Unix socket connects at once or not at all. */
+static const char *connect_to_path(struct http_call *call)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    snprintf(address.sun_path, sizeof address.sun_path, "%s", call->socket_path);
+    call->socket = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (call->socket < 0) {
+        return strerror(errno);
+    }
+
+    if (connect(call->socket, (const struct sockaddr *)&address, sizeof address) != 0) {
+        const int failure = errno;
+        (void)close(call->socket);
+        return strerror(failure);
+    }
+    return NULL;
+}
+
 /* Returns NULL, or why the last of the host's addresses has failed. An image may lack localhost in /etc/hosts. */
 static const char *connect_to_server(struct http_call *call)
 {
+    if (call->socket_path != NULL) {
+        return connect_to_path(call);
+    }
+
     const struct host_port *server = &call->url.server;
     const bool is_local = qvt_slice_equal(server->host, qvt_slice_text("localhost"));
     struct addrinfo *addresses;
@@ -202,6 +225,7 @@ static void exchange(struct http_call *call, FILE *answer)
     int64_t length;
     long status;
     while ((status = read_head(answer, &length)) / 100 == 1) {} /* skips interim answers */
+    call->status = status;
     if (status == 0 || status == 204 || status == 304) {
         length = 0;
     }

@@ -1,4 +1,4 @@
-/* One HTTP/1.1 request to the program. It runs on a thread, and has input and output as a command has. */
+/* One HTTP/1.1 request to the program or to Docker. It runs on a thread, and has input and output as a command has. */
 #ifndef QVT_CLIENT_QVTCTL_WRAPPER_HTTP_CALL_H
 #define QVT_CLIENT_QVTCTL_WRAPPER_HTTP_CALL_H
 
@@ -10,11 +10,13 @@
 struct http_call {
     const char *method;
     struct url url;
-    int input;  /* a file with the request's body; 0: none */
-    int result; /* a file for the body of a 2xx answer, which must then say where it ends; 0: none */
-    int output; /* a pipe for any other body; the thread closes it when it ends */
+    const char *socket_path; /* a Unix socket in place of the URL's server; may be NULL */
+    int input;               /* a file with the request's body; 0: none */
+    int result;              /* a file for the body of a 2xx answer, which must then say where it ends; 0: none */
+    int output;              /* a pipe for any other body; the thread closes it when it ends */
     pthread_t thread;
     int socket;
+    long status;     /* valid when the thread has ended; 0: no answer has come */
     char fault[100]; /* valid when the thread has ended; empty: a whole 2xx answer has come */
 };
 

@@ -8,8 +8,8 @@
 #include "client/qvtctl/cli/request.h"
 #include "rpc/call/endpoint.h"
 
-/* Docker mounts /etc/hostname from a folder that has the container's id as its name. Writes the short id, or "". */
-static void read_container_id(char out[13])
+/* Docker mounts /etc/hostname from a folder that has the container's id as its name. */
+void identity_find_container(char out[CONTAINER_SHORT_ID_SIZE])
 {
     char line[1024];
     FILE *mounts = fopen("/proc/self/mountinfo", "re");
@@ -23,7 +23,7 @@ static void read_container_id(char out[13])
         while (id != NULL && (id = strstr(id, "containers/")) != NULL) {
             id += strlen("containers/");
             if (strspn(id, "0123456789abcdef") == 64) {
-                snprintf(out, 13, "%.12s", id);
+                snprintf(out, CONTAINER_SHORT_ID_SIZE, "%.12s", id);
             }
         }
     }
@@ -33,9 +33,9 @@ static void read_container_id(char out[13])
 char *identity_find_id(struct arena *memory, uint32_t port)
 {
     struct utsname host = {.nodename = ""};
-    char container[13], id[sizeof host.nodename + 32];
+    char container[CONTAINER_SHORT_ID_SIZE], id[sizeof host.nodename + 32];
     (void)uname(&host);
-    read_container_id(container);
+    identity_find_container(container);
 
     const bool is_unique = container[0] == '\0' || strcmp(container, host.nodename) == 0;
     snprintf(id, sizeof id, "%s_%u%s%s", host.nodename, (unsigned)port, is_unique ? "" : "_",

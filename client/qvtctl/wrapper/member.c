@@ -95,8 +95,10 @@ static void on_announced(void *data, const qvt_error *error)
 
 bool member_init(struct member *member, const struct member_options *options)
 {
-    *member =
-        (struct member){.life = QVT_LIFE_OPTIONS_INIT, .client = options->client, .slots_file = options->slots_file};
+    *member = (struct member){.life = QVT_LIFE_OPTIONS_INIT,
+                              .client = options->client,
+                              .slots_file = options->slots_file,
+                              .detached = options->detached};
 
     member->client.on_drain = on_drain;
     member->client.on_lease_held = on_lease_held;
@@ -143,7 +145,7 @@ void member_join(struct member *member)
     member->state = (struct member_state){.gate = GATE_NONE};
     slots_file_freeze(member->slots_file, false);
 
-    if (qvt_silo_start(&member->silo, &member->life, &error) != QVT_OK) {
+    if (life_start(&member->silo, &member->life, member->detached, &error) != QVT_OK) {
         (void)report_error(&error);
         member->state.has_left = true;
     }

@@ -6,13 +6,15 @@
 #include <semaphore.h>
 
 #include "qvt/homes.h"
+#include "client/lib/host/life/detached.h"
 #include "client/qvtctl/wrapper/slots_file.h"
 
 struct member_options {
     qvt_client_options client;
     qvt_silo_options silo;
-    const qvt_homes_options *homes; /* NULL: the types have no homes */
-    struct slots_file *slots_file;  /* may be NULL */
+    const qvt_homes_options *homes;          /* NULL: the types have no homes */
+    struct slots_file *slots_file;           /* may be NULL */
+    const struct detached_program *detached; /* NULL: the program ends with this process */
 };
 
 /* Where libqvt waits for member_let_pass. */
@@ -42,6 +44,7 @@ struct member {
     qvt_life_options life;
     qvt_client_options client;
     struct slots_file *slots_file;
+    const struct detached_program *detached;
     qvt_silo *silo; /* NULL: the silo has not joined */
     struct member_state state;
     int events[2]; /* the pipe from libqvt's threads */

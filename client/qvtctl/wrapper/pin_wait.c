@@ -57,7 +57,7 @@ static void follow_proxies(struct pin_wait *wait, const struct pins_view *pins, 
     }
 }
 
-void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool drains, int64_t now_ms)
+void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool may_watch, int64_t now_ms)
 {
     const struct pins_view pins = lookout_pins(lookout);
     const uint32_t port = lookout->silo->port;
@@ -65,22 +65,27 @@ void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool 
     wait->used_ms = later_of(wait->used_ms, lookout->pinned_ms);
     wait->lacks_tracker = now_ms - lookout->pins_answered_ms >= TRACKER_SILENT_MS;
 
+    /* An agent that has restarted in a drain has forgotten the users, and the proxy may have restarted too. */
+    if (wait->used_ms == 0 && lookout->drain.pins == DRAIN_PINS_AWAITED) {
+        wait->used_ms = now_ms;
+    }
+
     /* A proxy may pin the silo's first user while no tracker can tell of it. */
     const bool lacks_reports = pins.lacks_reports || (wait->has_digest && !pins.has_proxies);
     const bool had_users = wait->used_ms != 0;
     const bool needs_watch = (had_users && lacks_reports) || (wait->lacks_tracker && (had_users || pins.is_taken));
-    if (!drains || !needs_watch) {
+    if (!may_watch || !needs_watch) {
         port_watch_stop(&wait->watch);
     } else if (!wait->watch.is_running) {
         port_watch_start(&wait->watch, (uint16_t)port, pins.check_bytes, now_ms);
     }
 
-    if (drains && now_ms - wait->looked_ms >= LOOK_EVERY_MS) {
+    if (may_watch && now_ms - wait->looked_ms >= LOOK_EVERY_MS) {
         look_at_port(wait, port, now_ms);
     }
 
     const bool is_connected = pins.is_connected && !wait->lacks_tracker;
-    const bool may_be_unreported = drains ? wait->has_unseen : lacks_reports;
+    const bool may_be_unreported = may_watch ? wait->has_unseen : lacks_reports;
     if (had_users && (is_connected || may_be_unreported)) {
         wait->used_ms = now_ms;
     }

@@ -20,8 +20,9 @@ struct pin_wait {
 
 void pin_wait_deinit(struct pin_wait *wait);
 
-/* Applies the lookout's last answers. In a drain, also looks for connections that no proxy reports. */
-void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool drains, int64_t now_ms);
+/* Applies the lookout's last answers. With may_watch, also looks at the port for connections that no proxy reports.
+ * Without it, missing reports count as a user. */
+void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool may_watch, int64_t now_ms);
 
 /* Whether no tracker answers, and the port has had no user for idle_ms. */
 bool pin_wait_is_port_idle(const struct pin_wait *wait, int64_t idle_ms);

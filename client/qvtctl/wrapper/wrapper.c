@@ -8,11 +8,9 @@
  *   STOPPING, EVICTING --the program ends, but not the rest of its group--> LINGERING
  *   any --the program and its group end--> LEAVING --the silo has left--> the loop ends
  *
- * The silo is JOINING until the check passes. A status only moves forward. So if the check fails later, the silo leaves
- * and joins again, while the program goes on. It stays if no other silo is healthy.
- *
  * A program that ends with an error before it got the signal to stop has crashed. If no tracker answers, the program
- * runs, and a drain waits only for pinned users. draining.c has the steps of a drain. */
+ * runs, and a drain waits only for pinned users. readiness.c decides when the silo is offered, and draining.c has the
+ * steps of a drain. */
 #include "client/qvtctl/wrapper/wrapper.h"
 
 #include <errno.h>
@@ -30,14 +28,13 @@
 #include "client/qvtctl/wrapper/draining.h"
 #include "client/qvtctl/wrapper/identity.h"
 #include "client/qvtctl/wrapper/periodic_command.h"
+#include "client/qvtctl/wrapper/readiness.h"
 #include "client/qvtctl/wrapper/signals.h"
 #include "client/qvtctl/wrapper/totals.h"
 #include "client/qvtctl/cli/session.h"
 
 enum {
-    FAILURES_TO_WITHDRAW = 2,  /* the silo may withdraw after so many failed checks in a row */
-    FAILURES_AMONG_OTHERS = 4, /* by then, other silos with the same trouble have said so */
-    ZEROS_TO_WARN = 30,        /* the wrapper warns after so many readings of --calls without a call */
+    ZEROS_TO_WARN = 30, /* the wrapper warns after so many readings of --calls without a call */
     PORT_PAUSE_MS = 100,
     ADDRESS_PAUSE_MS = 1000,
     GROUP_PAUSE_MS = 50,      /* the end of the program's group does not wake the wrapper */
@@ -56,6 +53,7 @@ struct wrapper {
     struct member member;
     struct periodic_command commands[PERIODIC_COUNT];
     struct totals totals;
+    struct readiness readiness;
     struct draining drain;
     int signals;
     int wake; /* an eventfd for the lookout and the handover */
@@ -64,14 +62,10 @@ struct wrapper {
     int64_t started_ms;
     int64_t deadline_ms; /* when the stage's time is over; INT64_MAX: none */
     int64_t port_due_ms;
-    int64_t join_due_ms; /* when the wrapper next looks for the address; INT64_MAX: the silo has begun to join */
-    int stop_signal;     /* the signal that began DRAINING */
-    unsigned failures;   /* how many checks in a row have failed */
-    unsigned zeros;      /* readings of --calls before the first call */
-    bool is_ready;       /* the last check has passed */
-    bool was_ready;
+    int64_t join_due_ms;  /* when the wrapper next looks for the address; INT64_MAX: the silo has begun to join */
+    int stop_signal;      /* the signal that began DRAINING */
+    unsigned zeros;       /* readings of --calls before the first call */
     bool has_logged_port; /* the log has said that the silo waits for its port */
-    bool has_logged_others;
     int exit_code;
 };
 
@@ -92,34 +86,18 @@ static bool probes_port(const struct wrapper *wrapper)
     return wrapper->options->check == NULL && wants_checks(wrapper);
 }
 
-static void record_check(struct wrapper *wrapper, bool has_passed)
-{
-    wrapper->is_ready = has_passed;
-    if (has_passed) {
-        wrapper->failures = 0;
-        wrapper->has_logged_others = false;
-    } else {
-        wrapper->failures++;
-    }
-    wrapper->options->lookout->others = OTHERS_UNKNOWN;
-
-    if (wrapper->failures == 1 && wrapper->member.state.is_offered) {
-        member_ask_tracker(&wrapper->member); /* withdraw needs to know whether the silo drains */
-    }
-}
-
 static void try_port(struct wrapper *wrapper)
 {
     const qvt_silo_options *silo = &wrapper->options->member.silo;
     const enum port_state state = port_probe(silo->address, silo->port);
     if (state != PORT_UNKNOWN) {
-        record_check(wrapper, state == PORT_OPEN);
+        readiness_record(&wrapper->readiness, state == PORT_OPEN ? CHECK_PASSED : CHECK_CLOSED);
     }
 
-    const bool is_offered = wrapper->is_ready || wrapper->member.state.is_offered;
+    const bool is_offered = wrapper->readiness.last == CHECK_PASSED || wrapper->member.state.is_offered;
     wrapper->port_due_ms = wrapper->now_ms + (is_offered ? wrapper->options->interval_ms : PORT_PAUSE_MS);
 
-    if (!wrapper->was_ready && !wrapper->is_ready && !wrapper->has_logged_port && is_slow_to_start(wrapper)) {
+    if (!wrapper->readiness.was_ready && !wrapper->has_logged_port && is_slow_to_start(wrapper)) {
         wrapper->has_logged_port = true;
         report_notice("the silo stays JOINING until %s takes connections on port %u", silo->address,
                       (unsigned)silo->port);
@@ -135,68 +113,24 @@ static void run_check(struct wrapper *wrapper)
             report_notice("--check passes");
         }
         check->has_complained = false;
-        record_check(wrapper, true);
+        readiness_record(&wrapper->readiness, CHECK_PASSED);
     } else if (result == PERIODIC_FAILED) {
-        if (wrapper->was_ready || is_slow_to_start(wrapper)) {
+        if (wrapper->readiness.was_ready || is_slow_to_start(wrapper)) {
             periodic_command_complain(check, check->fault);
         }
-        record_check(wrapper, false);
-    }
-
-    member_set_unhealthy(&wrapper->member, wrapper->options->check != NULL && wrapper->member.state.is_offered &&
-                                               wrapper->failures >= FAILURES_TO_WITHDRAW);
-}
-
-/* A program whose check fails may still serve most requests, so its silo leaves only if another one is healthy. Each
- * silo reports that it is unhealthy before it looks at the others. So the last one that looks stays. */
-static bool must_withdraw(struct wrapper *wrapper)
-{
-    struct lookout *lookout = wrapper->options->lookout;
-    if (wrapper->options->check == NULL) {
-        return true;
-    }
-
-    if (lookout->others == OTHERS_UNKNOWN) {
-        lookout_ask_others(lookout, wrapper->now_ms);
-    } else if (lookout->others == OTHERS_UNWELL && !wrapper->has_logged_others) {
-        wrapper->has_logged_others = true;
-        report_notice("the silo goes on serving, because no other silo is healthy");
-    }
-
-    return lookout->others == OTHERS_WELL && wrapper->failures >= FAILURES_AMONG_OTHERS;
-}
-
-/* A silo that drains does not leave, because its next incarnation would not drain. While the tracker is unreachable,
- * the silo cannot leave, and its next registration would count as a crash. */
-static void withdraw(struct wrapper *wrapper)
-{
-    struct member *member = &wrapper->member;
-    if (member->state.drain == QVT_DRAIN_QUEUED) {
-        member_drain(member);
-    } else if (member->state.drain == QVT_DRAIN_NONE && !member->state.is_leaving && member_is_answered(member) &&
-               must_withdraw(wrapper)) {
-        report_notice("the silo is JOINING again until %s",
-                      wrapper->options->check != NULL ? "--check passes" : "its port takes connections");
-        member_leave(member, false);
+        readiness_record(&wrapper->readiness, CHECK_FAILED);
     }
 }
 
 static void update_readiness(struct wrapper *wrapper)
 {
-    struct member *member = &wrapper->member;
     if (probes_port(wrapper) && wrapper->now_ms >= wrapper->port_due_ms) {
         try_port(wrapper);
     }
     run_check(wrapper);
-    wrapper->was_ready |= wrapper->is_ready;
 
-    if (wrapper->stage != SERVING) {
-        return;
-    }
-    if (wrapper->is_ready && member->state.gate == GATE_OFFER) {
-        member_let_pass(member);
-    } else if (wrapper->failures >= FAILURES_TO_WITHDRAW && member->state.is_offered) {
-        withdraw(wrapper);
+    if (wrapper->stage == SERVING) {
+        readiness_advance(&wrapper->readiness, wrapper->now_ms);
     }
 }
 
@@ -215,7 +149,8 @@ static void count_calls(struct wrapper *wrapper)
 {
     struct periodic_command *command = &wrapper->commands[CALLS];
     struct new_calls calls;
-    const bool is_wanted = wrapper->was_ready && wrapper->stage <= DRAINING && !draining_watches_port(&wrapper->drain);
+    const bool is_wanted =
+        wrapper->readiness.was_ready && wrapper->stage <= DRAINING && !draining_watches_port(&wrapper->drain);
     const enum periodic_result result = periodic_command_advance(command, is_wanted, wrapper->now_ms);
 
     if (result == PERIODIC_FAILED) {
@@ -261,8 +196,8 @@ static void stop_program(struct wrapper *wrapper, int number)
 static void advance_drain(struct wrapper *wrapper)
 {
     const struct program_facts program = {
-        .was_ready = wrapper->was_ready,
-        .is_port_closed = wrapper->options->check == NULL && wrapper->failures >= FAILURES_TO_WITHDRAW,
+        .was_ready = wrapper->readiness.was_ready,
+        .is_port_closed = readiness_is_port_closed(&wrapper->readiness),
         .is_ending = wrapper->stage > DRAINING,
     };
     draining_advance(&wrapper->drain, program, wrapper->now_ms);
@@ -491,13 +426,27 @@ int wrapper_run(const struct wrapper_options *options)
 {
     static const int streams[3] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
     const uint32_t pause_ms = options->interval_ms;
+    const struct draining_options drain = {
+        .lookout = options->lookout,
+        .handover = options->handover,
+        .log_prefix = "",
+        .check_timeout_ms = options->check_timeout_ms,
+        .drain_timeout_ms = options->drain_timeout_ms,
+        .pinned_timeout_ms = options->pinned_timeout_ms,
+        .pin_idle_ms = options->pin_idle_ms,
+        .sees_port = true,
+    };
     struct wrapper wrapper = {
         .options = options,
         .commands[CHECK] = {.flag = "--check", options->check, pause_ms, options->check_timeout_ms},
         .commands[CALLS] = {.flag = "--calls", options->calls, pause_ms, options->check_timeout_ms, true},
         .commands[SAVE] =
             {.flag = "--on-drain", options->on_drain, pause_ms, options->drain_timeout_ms, .method = "POST"},
-        .drain = {.options = options, .member = &wrapper.member, .save = &wrapper.commands[SAVE]},
+        .readiness = {.member = &wrapper.member,
+                      .lookout = options->lookout,
+                      .log_prefix = "",
+                      .condition = "--check passes"},
+        .drain = {.options = &drain, .member = &wrapper.member, .save = &wrapper.commands[SAVE]},
         .signals = signals_catch(),
         .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
         .deadline_ms = INT64_MAX,

@@ -19,6 +19,7 @@
 #include "client/lib/core/client.h"
 #include "client/lib/core/error_log.h"
 #include "client/lib/host/homes/homes.h"
+#include "client/lib/host/life/detached.h"
 #include "client/lib/core/options.h"
 
 /* --- callbacks --- */
@@ -164,7 +165,16 @@ static qvt_status check(const qvt_life_options *options, qvt_error *error)
     return QVT_OK;
 }
 
-static qvt_status prepare(qvt_silo *silo, qvt_error *error)
+static void attach_program(qvt_silo *silo, const struct detached_program *program)
+{
+    struct registration *registration = &silo->client->registration;
+    _Static_assert(sizeof program->instance_id == sizeof registration->instance_id, "both are an instance id");
+    memcpy(registration->instance_id, program->instance_id, sizeof registration->instance_id);
+    registration->shares_instance = true;
+    silo->joins_active = program->is_serving;
+}
+
+static qvt_status prepare(qvt_silo *silo, const struct detached_program *program, qvt_error *error)
 {
     QVT_TRY(check(&silo->options, error));
 
@@ -172,6 +182,9 @@ static qvt_status prepare(qvt_silo *silo, qvt_error *error)
     modules_listen(&silo->modules);
     QVT_TRY(copy_silo(silo, error));
     QVT_TRY(make_client(silo, error));
+    if (program != NULL) {
+        attach_program(silo, program);
+    }
     QVT_TRY(homes_start(&silo->homes, silo->client, silo->options.homes, silo->copy, error));
     atomic_store(&silo->is_alone,
                  silo->options.lease_lost == QVT_LEASE_LOST_CONTINUE || qvt_client_is_local(silo->client));
@@ -302,7 +315,8 @@ static qvt_status await_active(qvt_silo *silo, qvt_error *error)
 }
 
 /* Makes the silo and starts its threads. */
-static qvt_status launch_silo(qvt_silo **out, const qvt_life_options *options, qvt_error *error)
+static qvt_status launch_silo(qvt_silo **out, const qvt_life_options *options, const struct detached_program *program,
+                              qvt_error *error)
 {
     qvt_silo *silo = new_silo();
     if (silo == NULL) {
@@ -310,7 +324,7 @@ static qvt_status launch_silo(qvt_silo **out, const qvt_life_options *options, q
     }
 
     silo->options = *options;
-    const qvt_status status = prepare(silo, error);
+    const qvt_status status = prepare(silo, program, error);
     if (status != QVT_OK) {
         release(silo);
         return status;
@@ -320,7 +334,8 @@ static qvt_status launch_silo(qvt_silo **out, const qvt_life_options *options, q
     return QVT_OK;
 }
 
-qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *given, qvt_error *error)
+qvt_status life_start(qvt_silo **out, const qvt_life_options *given, const struct detached_program *program,
+                      qvt_error *error)
 {
     qvt_life_options options = QVT_LIFE_OPTIONS_INIT;
     qvt_silo *silo = NULL;
@@ -329,7 +344,7 @@ qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *given, qvt_err
 
     qvt_status status = options_read(&options, sizeof options, given, "qvt_life_options", &why);
     if (status == QVT_OK) {
-        status = launch_silo(&silo, &options, &why);
+        status = launch_silo(&silo, &options, program, &why);
     }
     (void)pass_or_log_error(options.client, "silo not started", status, &why, error);
     if (silo == NULL) {
@@ -344,6 +359,11 @@ qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *given, qvt_err
     }
     *out = silo;
     return QVT_OK;
+}
+
+qvt_status qvt_silo_start(qvt_silo **out, const qvt_life_options *options, qvt_error *error)
+{
+    return life_start(out, options, NULL, error);
 }
 
 qvt_client *qvt_silo_client(qvt_silo *silo)

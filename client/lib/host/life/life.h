@@ -29,6 +29,7 @@ struct qvt_silo {
     struct silo_copy *copy;
     qvt_client *client;
     struct homes *homes; /* NULL: it has no homed types */
+    bool joins_active;   /* as detached_program.is_serving */
     struct module_listener modules;
     pthread_t thread;
     sem_t wake; /* posted when something below changes; also by signal handlers */

@@ -310,7 +310,7 @@ static qvt_status register_with(qvt_silo *silo, const qvt_actor_version *version
     call.timeout_ms = ATTEMPT_MS;
     options.versions = versions;
     options.version_count = count;
-    options.phase = silo->drain == LIFE_WORKING ? qvt_silo_phase(silo) : QVT_PHASE_ACTIVE;
+    options.phase = silo->drain == LIFE_WORKING && !silo->joins_active ? qvt_silo_phase(silo) : QVT_PHASE_ACTIVE;
     return qvt_client_register(silo->client, &options, &call);
 }
 

@@ -9,6 +9,7 @@
 #include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/library.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/wrapper/draining.h"
 #include "client/qvtctl/wrapper/homed.h"
 #include "client/qvtctl/wrapper/identity.h"
 #include "client/qvtctl/wrapper/signals.h"
@@ -112,14 +113,6 @@ static const char *find_fault(const silo_info *silo, const struct run_options *g
     return NULL;
 }
 
-static qvt_label make_time_label(struct arena *memory, const char *key, const Google__Protobuf__Duration *time)
-{
-    const size_t size = sizeof "4294967295ms";
-    char *text = command_alloc(memory, size);
-    snprintf(text, size, "%ums", (unsigned)command_milliseconds(time, 0));
-    return (qvt_label){key, text};
-}
-
 static qvt_silo_options describe_silo(struct arena *memory, const silo_info *info, const struct run_options *given)
 {
     qvt_silo_options silo = QVT_SILO_OPTIONS_INIT;
@@ -143,13 +136,8 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
     silo.label_count = info->n_labels;
 
     if (!given->homed) {
-        labels[silo.label_count++] = (qvt_label){DRAIN_LABEL_HOLD_PINS, "true"};
-        if (given->drain_timeout != NULL) {
-            labels[silo.label_count++] = make_time_label(memory, DRAIN_LABEL_TIMEOUT, given->drain_timeout);
-        }
-        if (given->pin_idle != NULL) {
-            labels[silo.label_count++] = make_time_label(memory, DRAIN_LABEL_PIN_IDLE, given->pin_idle);
-        }
+        silo.label_count +=
+            draining_make_labels(labels + silo.label_count, memory, given->drain_timeout, given->pin_idle);
     }
     if (given->give != NULL) {
         labels[silo.label_count++] = (qvt_label){HOME_LABEL_HOLD_MOVES, "true"};
