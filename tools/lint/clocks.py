@@ -40,6 +40,7 @@ ALLOWED = {
         "any language reads this clock; a monotonic timer also empties the file",
     ("client/qvtctl/proxy/planner.c", "describe_server"):
         "a proxy that restarts needs the age of a silo; a monotonic timer also ends the silo's start",
+    ("client/qvtctl/agent/feed.c", "ask_for_events"): "Docker dates its events by it; after a step, lists correct the silos",
     ("server/control/guard/starting.c", "may_be_starting"): AGE,
     ("common/base/log.c", "put_time"): SHOWN,
     ("server/gateway/metrics/process_stats.c", "start_time_us"): SHOWN,

@@ -1,3 +1,9 @@
 # The daemon behind `qvtctl agent compose`.
 target_sources(qvtctl_commands PRIVATE
-    compose_build.c)
+    agent.c
+    compose_build.c
+    container_silo.c
+    containers.c
+    docker.c
+    feed.c
+    sweep.c)

@@ -14,6 +14,7 @@ qvt_library(qvtctl_commands
         session.c
         steps.c
         commands/actor_type.c
+        commands/agent.c
         commands/apply.c
         commands/audit.c
         commands/capabilities.c

@@ -48,6 +48,7 @@ const struct command *const commands[] = {
     &command_drain_list,
     &command_drain_status,
     &command_drain_cancel,
+    &command_agent_compose,
     &command_heartbeat,
     &command_capabilities,
     /* callers and actors */
