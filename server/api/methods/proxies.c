@@ -295,6 +295,27 @@ static void encode_quiet_moves(struct read *read, const char *actor_type)
     }
 }
 
+static void encode_tester_calls(struct read *read, const get_request *request)
+{
+    struct encoder *encoder = &read->encoder;
+    const proxy_report *report;
+    for (size_t cursor = 0; (report = proxies_next(proxies_of(read), request->actor_type, &cursor)) != NULL;) {
+        uint64_t sum = 0;
+        for (size_t i = 0; i < request->n_incarnations; i++) {
+            const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(report, request->incarnations[i]);
+            if (calls != NULL && calls->uncompared != NULL) {
+                sum += calls->uncompared->ok + calls->uncompared->failed;
+            }
+        }
+
+        const size_t offset = encode_begin(encoder);
+        encode_uint(encoder, TESTER_CALLS_FIELD_PROXY_ID, report->proxy_id);
+        encode_uint(encoder, TESTER_CALLS_FIELD_REPORT, report->report);
+        encode_uint(encoder, TESTER_CALLS_FIELD_CALLS, sum);
+        encode_end(encoder, GET_PROXIES_RESPONSE_FIELD_TESTER_CALLS, offset);
+    }
+}
+
 static qvt_status get_proxies(struct read *read, const void *message, qvt_error *error)
 {
     const get_request *request = message;
@@ -310,6 +331,7 @@ static qvt_status get_proxies(struct read *read, const void *message, qvt_error 
     }
     encode_quiet_moves(read, request->actor_type);
     encode_uint(&read->encoder, GET_PROXIES_RESPONSE_FIELD_INCOMPLETE, !is_complete);
+    encode_tester_calls(read, request);
     return QVT_OK;
 }
 

@@ -423,6 +423,9 @@ PB_BIND(quark_version_v1_GetProxiesRequest, quark_version_v1_GetProxiesRequest, 
 PB_BIND(quark_version_v1_GetProxiesResponse, quark_version_v1_GetProxiesResponse, AUTO)
 
 
+PB_BIND(quark_version_v1_TesterCalls, quark_version_v1_TesterCalls, AUTO)
+
+
 
 
 

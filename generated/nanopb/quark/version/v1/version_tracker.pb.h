@@ -2255,7 +2255,18 @@ typedef struct _quark_version_v1_GetProxiesResponse {
     pb_callback_t quiet_moves;
     /* There may be more proxies: the tracker has just started, or has not heard the other trackers lately. Ask again. */
     bool incomplete;
+    /* One for each of the proxies. Older trackers leave them out. */
+    pb_callback_t tester_calls;
 } quark_version_v1_GetProxiesResponse;
+
+/* What one proxy has last reported of the testers. */
+typedef struct _quark_version_v1_TesterCalls {
+    /* As in ReportProxyRequest. */
+    uint64_t proxy_id;
+    uint64_t report;
+    /* How many calls of testers this proxy has sent to the silos of the request, since it first listed them. */
+    uint64_t calls;
+} quark_version_v1_TesterCalls;
 
 
 #ifdef __cplusplus
@@ -2498,6 +2509,7 @@ extern "C" {
 
 
 
+
 /* Initializer values for message structs */
 #define quark_version_v1_HeldIncarnation_init_default {0, {{NULL}, NULL}, 0}
 #define quark_version_v1_RegisterSiloRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_default, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_default, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_BuildClaim_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2637,7 +2649,8 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0, 0}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
-#define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_TesterCalls_init_default {0, 0, 0}
 #define quark_version_v1_HeldIncarnation_init_zero {0, {{NULL}, NULL}, 0}
 #define quark_version_v1_RegisterSiloRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_SiloInfo_init_zero, {{NULL}, NULL}, false, quark_version_v1_HeldIncarnation_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_BuildClaim_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero, false, quark_version_v1_BuildClaim_init_zero}
@@ -2776,7 +2789,8 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0, 0}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
-#define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0}
+#define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_TesterCalls_init_zero   {0, 0, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_HeldIncarnation_incarnation_tag 1
@@ -3597,6 +3611,10 @@ extern "C" {
 #define quark_version_v1_GetProxiesResponse_proxies_tag 5
 #define quark_version_v1_GetProxiesResponse_quiet_moves_tag 6
 #define quark_version_v1_GetProxiesResponse_incomplete_tag 7
+#define quark_version_v1_GetProxiesResponse_tester_calls_tag 8
+#define quark_version_v1_TesterCalls_proxy_id_tag 1
+#define quark_version_v1_TesterCalls_report_tag  2
+#define quark_version_v1_TesterCalls_calls_tag   3
 
 /* Struct field encoding specification for nanopb */
 #define quark_version_v1_HeldIncarnation_FIELDLIST(X, a) \
@@ -5271,7 +5289,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, CALLBACK, REPEATED, MESSAGE,  silos,             4) \
 X(a, STATIC,   SINGULAR, UINT32,   proxies,           5) \
 X(a, CALLBACK, REPEATED, MESSAGE,  quiet_moves,       6) \
-X(a, STATIC,   SINGULAR, BOOL,     incomplete,        7)
+X(a, STATIC,   SINGULAR, BOOL,     incomplete,        7) \
+X(a, CALLBACK, REPEATED, MESSAGE,  tester_calls,      8)
 #define quark_version_v1_GetProxiesResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_GetProxiesResponse_DEFAULT NULL
 #define quark_version_v1_GetProxiesResponse_position_MSGTYPE quark_version_v1_Position
@@ -5279,6 +5298,14 @@ X(a, STATIC,   SINGULAR, BOOL,     incomplete,        7)
 #define quark_version_v1_GetProxiesResponse_age_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_GetProxiesResponse_silos_MSGTYPE quark_version_v1_ProxiedSilo
 #define quark_version_v1_GetProxiesResponse_quiet_moves_MSGTYPE quark_version_v1_QuietMove
+#define quark_version_v1_GetProxiesResponse_tester_calls_MSGTYPE quark_version_v1_TesterCalls
+
+#define quark_version_v1_TesterCalls_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UINT64,   proxy_id,          1) \
+X(a, STATIC,   SINGULAR, UINT64,   report,            2) \
+X(a, STATIC,   SINGULAR, UINT64,   calls,             3)
+#define quark_version_v1_TesterCalls_CALLBACK NULL
+#define quark_version_v1_TesterCalls_DEFAULT NULL
 
 extern const pb_msgdesc_t quark_version_v1_HeldIncarnation_msg;
 extern const pb_msgdesc_t quark_version_v1_RegisterSiloRequest_msg;
@@ -5419,6 +5446,7 @@ extern const pb_msgdesc_t quark_version_v1_ProxiedSilo_msg;
 extern const pb_msgdesc_t quark_version_v1_ReportProxyResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_GetProxiesRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_GetProxiesResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_TesterCalls_msg;
 
 /* Defines for backwards compatibility with code written before nanopb-0.4.0 */
 #define quark_version_v1_HeldIncarnation_fields &quark_version_v1_HeldIncarnation_msg
@@ -5560,6 +5588,7 @@ extern const pb_msgdesc_t quark_version_v1_GetProxiesResponse_msg;
 #define quark_version_v1_ReportProxyResponse_fields &quark_version_v1_ReportProxyResponse_msg
 #define quark_version_v1_GetProxiesRequest_fields &quark_version_v1_GetProxiesRequest_msg
 #define quark_version_v1_GetProxiesResponse_fields &quark_version_v1_GetProxiesResponse_msg
+#define quark_version_v1_TesterCalls_fields &quark_version_v1_TesterCalls_msg
 
 /* Maximum encoded size of messages (where known) */
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Record_size) && defined(quark_version_v1_RecordKey_size) && defined(quark_version_v1_Change_size)
@@ -5687,6 +5716,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_ProblemCount_size       10
 #define quark_version_v1_QuietMove_size          17
 #define quark_version_v1_StatusCount_size        8
+#define quark_version_v1_TesterCalls_size        33
 #define quark_version_v1_TrafficPoint_size       36
 #define quark_version_v1_Vote_size               24
 #define quark_version_v1_WatchEnd_size           0

@@ -6184,6 +6184,51 @@ void   quark__version__v1__get_proxies_response__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__get_proxies_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__tester_calls__init
+                     (Quark__Version__V1__TesterCalls         *message)
+{
+  static const Quark__Version__V1__TesterCalls init_value = QUARK__VERSION__V1__TESTER_CALLS__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__tester_calls__get_packed_size
+                     (const Quark__Version__V1__TesterCalls *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__tester_calls__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__tester_calls__pack
+                     (const Quark__Version__V1__TesterCalls *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__tester_calls__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__tester_calls__pack_to_buffer
+                     (const Quark__Version__V1__TesterCalls *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__tester_calls__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__TesterCalls *
+       quark__version__v1__tester_calls__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__TesterCalls *)
+     protobuf_c_message_unpack (&quark__version__v1__tester_calls__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__tester_calls__free_unpacked
+                     (Quark__Version__V1__TesterCalls *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__tester_calls__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 static const ProtobufCFieldDescriptor quark__version__v1__held_incarnation__field_descriptors[3] =
 {
   {
@@ -20223,7 +20268,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_proxies_request__descri
   (ProtobufCMessageInit) quark__version__v1__get_proxies_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__get_proxies_response__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__get_proxies_response__field_descriptors[8] =
 {
   {
     "position",
@@ -20309,6 +20354,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__get_proxies_response__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "tester_calls",
+    8,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__GetProxiesResponse, n_tester_calls),
+    offsetof(Quark__Version__V1__GetProxiesResponse, tester_calls),
+    &quark__version__v1__tester_calls__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__get_proxies_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
@@ -20318,11 +20375,12 @@ static const unsigned quark__version__v1__get_proxies_response__field_indices_by
   4,   /* field[4] = proxies */
   5,   /* field[5] = quiet_moves */
   3,   /* field[3] = silos */
+  7,   /* field[7] = tester_calls */
 };
 static const ProtobufCIntRange quark__version__v1__get_proxies_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__get_proxies_response__descriptor =
 {
@@ -20332,11 +20390,75 @@ const ProtobufCMessageDescriptor quark__version__v1__get_proxies_response__descr
   "Quark__Version__V1__GetProxiesResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__GetProxiesResponse),
-  7,
+  8,
   quark__version__v1__get_proxies_response__field_descriptors,
   quark__version__v1__get_proxies_response__field_indices_by_name,
   1,  quark__version__v1__get_proxies_response__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__get_proxies_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__tester_calls__field_descriptors[3] =
+{
+  {
+    "proxy_id",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__TesterCalls, proxy_id),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "report",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__TesterCalls, report),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "calls",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__TesterCalls, calls),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__tester_calls__field_indices_by_name[] = {
+  2,   /* field[2] = calls */
+  0,   /* field[0] = proxy_id */
+  1,   /* field[1] = report */
+};
+static const ProtobufCIntRange quark__version__v1__tester_calls__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__tester_calls__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.TesterCalls",
+  "TesterCalls",
+  "Quark__Version__V1__TesterCalls",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__TesterCalls),
+  3,
+  quark__version__v1__tester_calls__field_descriptors,
+  quark__version__v1__tester_calls__field_indices_by_name,
+  1,  quark__version__v1__tester_calls__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__tester_calls__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCEnumValue quark__version__v1__empty_reason__enum_values_by_number[8] =

@@ -162,6 +162,7 @@ typedef struct Quark__Version__V1__ProxiedSilo Quark__Version__V1__ProxiedSilo;
 typedef struct Quark__Version__V1__ReportProxyResponse Quark__Version__V1__ReportProxyResponse;
 typedef struct Quark__Version__V1__GetProxiesRequest Quark__Version__V1__GetProxiesRequest;
 typedef struct Quark__Version__V1__GetProxiesResponse Quark__Version__V1__GetProxiesResponse;
+typedef struct Quark__Version__V1__TesterCalls Quark__Version__V1__TesterCalls;
 
 
 /* --- enums --- */
@@ -4183,10 +4184,36 @@ struct  Quark__Version__V1__GetProxiesResponse
    * There may be more proxies: the tracker has just started, or has not heard the other trackers lately. Ask again.
    */
   protobuf_c_boolean incomplete;
+  /*
+   * One for each of the proxies. Older trackers leave them out.
+   */
+  size_t n_tester_calls;
+  Quark__Version__V1__TesterCalls **tester_calls;
 };
 #define QUARK__VERSION__V1__GET_PROXIES_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__get_proxies_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL, 0, 0,NULL, 0 }
+    , NULL, NULL, NULL, 0,NULL, 0, 0,NULL, 0, 0,NULL }
+
+
+/*
+ * What one proxy has last reported of the testers.
+ */
+struct  Quark__Version__V1__TesterCalls
+{
+  ProtobufCMessage base;
+  /*
+   * As in ReportProxyRequest.
+   */
+  uint64_t proxy_id;
+  uint64_t report;
+  /*
+   * How many calls of testers this proxy has sent to the silos of the request, since it first listed them.
+   */
+  uint64_t calls;
+};
+#define QUARK__VERSION__V1__TESTER_CALLS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__tester_calls__descriptor) \
+    , 0, 0, 0 }
 
 
 /* Quark__Version__V1__HeldIncarnation methods */
@@ -6798,6 +6825,25 @@ Quark__Version__V1__GetProxiesResponse *
 void   quark__version__v1__get_proxies_response__free_unpacked
                      (Quark__Version__V1__GetProxiesResponse *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__TesterCalls methods */
+void   quark__version__v1__tester_calls__init
+                     (Quark__Version__V1__TesterCalls         *message);
+size_t quark__version__v1__tester_calls__get_packed_size
+                     (const Quark__Version__V1__TesterCalls   *message);
+size_t quark__version__v1__tester_calls__pack
+                     (const Quark__Version__V1__TesterCalls   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__tester_calls__pack_to_buffer
+                     (const Quark__Version__V1__TesterCalls   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__TesterCalls *
+       quark__version__v1__tester_calls__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__tester_calls__free_unpacked
+                     (Quark__Version__V1__TesterCalls *message,
+                      ProtobufCAllocator *allocator);
 /* --- per-message closures --- */
 
 typedef void (*Quark__Version__V1__HeldIncarnation_Closure)
@@ -7217,6 +7263,9 @@ typedef void (*Quark__Version__V1__GetProxiesRequest_Closure)
 typedef void (*Quark__Version__V1__GetProxiesResponse_Closure)
                  (const Quark__Version__V1__GetProxiesResponse *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__TesterCalls_Closure)
+                 (const Quark__Version__V1__TesterCalls *message,
+                  void *closure_data);
 
 /* --- services --- */
 
@@ -7376,6 +7425,7 @@ extern const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descri
 extern const ProtobufCMessageDescriptor quark__version__v1__report_proxy_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_proxies_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_proxies_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__tester_calls__descriptor;
 
 PROTOBUF_C__END_DECLS
 

@@ -1501,9 +1501,18 @@ static const struct json_field quark_version_v1_get_proxies_response_fields[] = 
     {"proxies", ",\"proxies\":", NULL, NULL},
     {"quietMoves", ",\"quietMoves\":", &quark_version_v1_quiet_move_json_type, NULL},
     {"incomplete", ",\"incomplete\":", NULL, NULL},
+    {"testerCalls", ",\"testerCalls\":", &quark_version_v1_tester_calls_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_get_proxies_response_json_type = {
     &quark__version__v1__get_proxies_response__descriptor, quark_version_v1_get_proxies_response_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_tester_calls_fields[] = {
+    {"proxyId", ",\"proxyId\":", NULL, NULL},
+    {"report", ",\"report\":", NULL, NULL},
+    {"calls", ",\"calls\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_tester_calls_json_type = {
+    &quark__version__v1__tester_calls__descriptor, quark_version_v1_tester_calls_fields, false, NULL, NULL};
 
 const struct json_message_type *const quark_version_v1_version_tracker_json_types[] = {
     &quark_version_v1_held_incarnation_json_type,
@@ -1643,5 +1652,6 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_report_proxy_response_json_type,
     &quark_version_v1_get_proxies_request_json_type,
     &quark_version_v1_get_proxies_response_json_type,
+    &quark_version_v1_tester_calls_json_type,
     NULL,
 };

@@ -154,6 +154,7 @@ extern const struct json_message_type quark_version_v1_proxied_silo_json_type;
 extern const struct json_message_type quark_version_v1_report_proxy_response_json_type;
 extern const struct json_message_type quark_version_v1_get_proxies_request_json_type;
 extern const struct json_message_type quark_version_v1_get_proxies_response_json_type;
+extern const struct json_message_type quark_version_v1_tester_calls_json_type;
 
 /* Every message of the file, for json_type_find; ends with NULL. */
 extern const struct json_message_type *const quark_version_v1_version_tracker_json_types[];
