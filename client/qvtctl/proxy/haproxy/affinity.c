@@ -302,6 +302,20 @@ static void print_cache_rules(FILE *out)
           out);
 }
 
+/* `http-after-response` also marks HAProxy's own 502, 503 and 504, which are failures of the target. But a proxy that
+ * knows no rollouts refuses each tester, and that says nothing about the target. */
+static void print_tester_rules(FILE *out, const struct haproxy_config *config, const char *map)
+{
+    fprintf(out,
+            "    http-response set-header cache-control no-store if tester\n"
+            "    http-after-response set-header qvt-tester target if tester { 'str(" HAPROXY_TESTERS
+            "),%s)' -m found }\n",
+            map);
+    if (config->has_pins) {
+        fputs("    http-after-response set-var(txn.qvt_user) str(" HAPROXY_USER_TRIAL ") if tester !has_pin\n", out);
+    }
+}
+
 void affinity_print_answer_rules(FILE *out, const struct haproxy_config *config, const char *map)
 {
     fputc('\n', out);
@@ -323,8 +337,6 @@ void affinity_print_answer_rules(FILE *out, const struct haproxy_config *config,
     fprintf(out, "    http-response add-header set-cookie \"qvt-tester-%06x=%%[var(txn.qvt_link)]",
             cookie_suffix(config));
     print_cookie_end(out, config, "{ var(txn.qvt_link) -m found }");
-    fputs("    http-response set-header qvt-tester target if tester\n"
-          "    http-response set-header cache-control no-store if tester\n",
-          out);
+    print_tester_rules(out, config, map);
     print_cache_rules(out);
 }

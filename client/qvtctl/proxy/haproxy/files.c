@@ -65,7 +65,9 @@ static const char ACTIONS[] =
     "    if server then txn:set_var('txn.qvt_pinned', server) return end\n"
     "  end\n"
     "end)\n"
-    "\n"
+    "\n";
+
+static const char TESTER_ACTIONS[] =
     "-- Returns the token of a tester's link. The silo gets the query without it.\n"
     "local function take_link(txn)\n"
     "  local before, token, after = ('&' .. txn.sf:query()):match('^(.-)&qvt%-tester=([^&]*)(.*)')\n"
@@ -76,10 +78,27 @@ static const char ACTIONS[] =
     "  return token\n"
     "end\n"
     "\n"
+    "-- With old-TOKEN, a trial asks the old build. If the target stood in, it would be compared with itself.\n"
+    "local function ask_old_build(txn, token)\n"
+    "  txn.http:req_set_header('qvt-tester', 'old-' .. token)\n"
+    "  txn:set_var('txn.qvt_private', true)\n"
+    "  txn:set_var('txn.qvt_user', '" HAPROXY_USER_TRIAL "')\n"
+    "  local key = '" HAPROXY_TESTERS "' .. token\n"
+    "  while map:lookup(key) do\n"
+    "    if map:lookup(key) == txn:get_var('txn.qvt_server') then\n"
+    "      txn:set_var('txn.qvt_server', '" HAPROXY_NO_SERVER "')\n"
+    "    end\n"
+    "    key = key .. '+'\n"
+    "  end\n"
+    "end\n"
+    "\n"
     "-- A wrong token counts as none. If the proxy cannot tell whether it is wrong, the request gets no server.\n"
     "core.register_action(name .. '.tester', { 'http-req' }, function(txn, cookie)\n"
     "  local link = take_link(txn)\n"
-    "  local token = (link or txn.f:req_hdr('qvt-tester') or txn.sf:req_cook(cookie)):match('^%x+$')\n"
+    "  local given = link or txn.f:req_hdr('qvt-tester') or txn.sf:req_cook(cookie)\n"
+    "  local for_old = given:match('^old%-(%x+)$')\n"
+    "  if for_old and map:lookup('" HAPROXY_TESTERS "' .. for_old) then return ask_old_build(txn, for_old) end\n"
+    "  local token = given:match('^%x+$')\n"
     "  local key = token and '" HAPROXY_TESTERS "' .. token\n"
     "  local is_tester = key and (map:lookup(key) or not map:lookup('" HAPROXY_TESTERS "'))\n"
     "  txn.http:req_set_header('qvt-tester', is_tester and token or 'off')\n"
@@ -187,8 +206,8 @@ bool files_write(const struct haproxy_config *config)
     snprintf(lua, sizeof lua, "%s/%s.lua", config->folder, names.file);
 
     struct buf code = BUF_INIT;
-    if (buf_printf(&code, "local name, map = '%s', Map.new('%s', Map._str)\n%s%s", names.file, map, ACTIONS,
-                   PIN_COOKIE_ACTIONS) != QVT_OK) {
+    if (buf_printf(&code, "local name, map = '%s', Map.new('%s', Map._str)\n%s%s%s", names.file, map, ACTIONS,
+                   TESTER_ACTIONS, PIN_COOKIE_ACTIONS) != QVT_OK) {
         command_end_without_memory();
     }
 

@@ -31,7 +31,9 @@
 
 /* What the log says of a request's user. For a pin that holds, it has the pin's rollout instead. */
 #define HAPROXY_USER_TESTER "tester"
-#define HAPROXY_USER_NEW "new"       /* the answer has the user's first pin */
+#define HAPROXY_USER_TRIAL                                                                                             \
+    "trial"                    /* a tester who has sent no pin, or who asks the old build; no drain waits for them */
+#define HAPROXY_USER_NEW "new" /* the answer has the user's first pin */
 #define HAPROXY_USER_BROKEN "broken" /* the request's pin did not hold */
 #define HAPROXY_USER_ISSUED "issued" /* without pins: the silo has answered with a new id */
 #define HAPROXY_USER_COOKIE "+"      /* a suffix: the request had a pin, and the answer sets a cookie of the program */

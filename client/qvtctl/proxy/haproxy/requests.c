@@ -83,7 +83,7 @@ static bool is_pinned(const struct attempt *attempt)
 
 static bool is_tester(const struct attempt *attempt)
 {
-    return strcmp(attempt->user, HAPROXY_USER_TESTER) == 0;
+    return strcmp(attempt->user, HAPROXY_USER_TESTER) == 0 || strcmp(attempt->user, HAPROXY_USER_TRIAL) == 0;
 }
 
 static bool has_broken_pin(const struct attempt *attempt)
@@ -216,8 +216,9 @@ static void count_request(struct roster *roster, struct roster_entry *entry, con
         entry->hung_ms = now_ms;
     }
 
-    if (plan->has_pins && (is_pinned(attempt) || is_tester(attempt) || has_broken_pin(attempt) ||
-                           strcmp(attempt->user, HAPROXY_USER_NEW) == 0)) {
+    if (plan->has_pins &&
+        (is_pinned(attempt) || has_broken_pin(attempt) || strcmp(attempt->user, HAPROXY_USER_TESTER) == 0 ||
+         strcmp(attempt->user, HAPROXY_USER_NEW) == 0)) {
         entry->pinned_ms = now_ms;
     }
 }
