@@ -17,6 +17,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 HEADERS = {
     "gnutls": "gnutls",
+    "gumbo": "gumbo.h tag_enum.h",
     "hiredis": "hiredis",
     "libmicrohttpd": "microhttpd.h",
     "libnghttp2": "nghttp2",
@@ -29,10 +30,11 @@ HEADERS = {
 }
 
 
-def link_headers(folder, pattern):
+def link_headers(folder, patterns):
     folder.mkdir()
-    for header in Path("/usr/include").glob(pattern):
-        (folder / header.name).symlink_to(header)
+    for pattern in patterns.split():
+        for header in Path("/usr/include").glob(pattern):
+            (folder / header.name).symlink_to(header)
 
 
 def link_kernel_headers(folder, machine):

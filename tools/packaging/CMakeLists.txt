@@ -55,6 +55,7 @@ else()
         "Set CMAKE_CROSSCOMPILING_EMULATOR to get them.")
 endif()
 
+install(FILES "${PROJECT_SOURCE_DIR}/docker/compose.qvt.yaml" DESTINATION "${CMAKE_INSTALL_DATADIR}/qvt")
 install(FILES "${PROJECT_SOURCE_DIR}/docker/prometheus/alerts.yaml" DESTINATION "${CMAKE_INSTALL_DATADIR}/qvt/prometheus")
 install(FILES "${PROJECT_SOURCE_DIR}/docker/grafana/dashboards/qvt.json" DESTINATION "${CMAKE_INSTALL_DATADIR}/qvt/grafana")
 install(FILES "${PROJECT_SOURCE_DIR}/examples/silo/silo.c" "${PROJECT_SOURCE_DIR}/examples/silo/CMakeLists.txt"

@@ -16,7 +16,7 @@ else()
     set(uv uv)
 endif()
 # CMake puts these at the end of the link, behind all modules of qvt. This folder has no other program.
-string(APPEND CMAKE_C_STANDARD_LIBRARIES " -lhiredis -lnghttp2 -lprotobuf-c -l${uv} -lxxhash -lyaml"
+string(APPEND CMAKE_C_STANDARD_LIBRARIES " -lgumbo -lhiredis -lnghttp2 -lprotobuf-c -l${uv} -lxxhash -lyaml"
     " -lgnutls -lhogweed -lnettle -lgmp -ltasn1 -lidn2 -lunistring -lz -lm")
 
 qvt_program(qvtctl_static SOURCES "${PROJECT_SOURCE_DIR}/client/qvtctl/cli/static.c" $<TARGET_OBJECTS:qvtctl> LINK qvtctl_commands)

@@ -22,7 +22,7 @@ packages=$(sed -n 's|^LOAD \(/.*\.a\)$|\1|p' "$build/qvtctl_static.map" | xargs 
         # Some base images leave out all of /usr/share/doc.
         cat "/usr/share/doc/$package/copyright" || echo "The terms are in debian/copyright of that source."
     done
-    for licence in LGPL-2.1 LGPL-3 GPL-2 GPL-3; do
+    for licence in Apache-2.0 LGPL-2.1 LGPL-3 GPL-2 GPL-3; do
         printf '\n==== %s\n\n' "$licence"
         cat "/usr/share/common-licenses/$licence"
     done

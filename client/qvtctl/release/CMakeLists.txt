@@ -7,4 +7,6 @@ target_sources(qvtctl_commands PRIVATE
     losers.c
     release.c
     shell.c
+    success.c
     tool.c)
+add_subdirectory(trial)

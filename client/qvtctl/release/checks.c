@@ -7,7 +7,7 @@
 
 enum { ASKED_SILOS_MAX = 4096 }; /* GetProxies refuses more */
 
-static qvt_status read_checks_of_type(struct release *release, const struct build_state *build, char *actor_type)
+const proxies_answer *release_ask_proxies(struct release *release, const struct build_state *build, char *actor_type)
 {
     static const struct rpc rpc = {RPC(GET_PROXIES, get_proxies), NULL, NULL};
     struct session *session = release->waiting.session;
@@ -22,7 +22,13 @@ static qvt_status read_checks_of_type(struct release *release, const struct buil
         }
     }
 
-    const Quark__Version__V1__GetProxiesResponse *answer = ask_tracker(session, &rpc, &request->base);
+    return ask_tracker(session, &rpc, &request->base);
+}
+
+static qvt_status read_checks_of_type(struct release *release, const struct build_state *build, char *actor_type)
+{
+    const struct session *session = release->waiting.session;
+    const proxies_answer *answer = release_ask_proxies(release, build, actor_type);
     if (answer == NULL) {
         return session->error.status == QVT_UNIMPLEMENTED ? QVT_OK : session->error.status;
     }

@@ -12,6 +12,8 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/checks.h"
 #include "client/qvtctl/release/losers.h"
+#include "client/qvtctl/release/success.h"
+#include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/start.h"
 #include "rules/rollouts/build_key.h"
 #include "rules/validate.h"
@@ -19,9 +21,8 @@
 enum { START_TIMEOUT_MS = 5 * 60000, QUIET_MS = 10000, ASK_PLATFORM_EVERY = 6 /* looks */ };
 
 #define STATUS(name) QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_##name
-#define WAIT(name) QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_##name
 
-static int64_t start_timeout_ms(const struct release *release)
+int64_t release_start_timeout_ms(const struct release *release)
 {
     return command_milliseconds(release->start_timeout, START_TIMEOUT_MS);
 }
@@ -38,7 +39,7 @@ struct tool release_tool(const struct release *release, const char *name)
     return (struct tool){.memory = release->memory,
                          .failure = release->failure,
                          .name = name,
-                         .timeout_ms = start_timeout_ms(release),
+                         .timeout_ms = release_start_timeout_ms(release),
                          .timeout_name = "--start-timeout"};
 }
 
@@ -60,7 +61,7 @@ void release_print(const struct release *release, const char *format, ...)
 
 /* ---- asking the tracker ---- */
 
-static qvt_status list_silos(struct release *release)
+qvt_status release_list_silos(struct release *release)
 {
     static Quark__Version__V1__SiloStatus living[] = {STATUS(JOINING), STATUS(ACTIVE), STATUS(SHUTTING_DOWN)};
     struct session *session = release->waiting.session;
@@ -75,6 +76,7 @@ static qvt_status list_silos(struct release *release)
     }
 
     release->silos = list->silos;
+    release->silo_count = 0;
     for (size_t i = 0; i < list->n_silos; i++) {
         if (strcmp(list->silos[i]->service, release->service) == 0) {
             release->silos[release->silo_count++] = list->silos[i];
@@ -89,13 +91,14 @@ qvt_status release_look_once(struct release *release)
     const bool is_first = !release->waiting.has_looked;
     release->silo_count = 0;
     QVT_TRY(waiting_look(&release->waiting, &release->seen));
+    trial_take_token(release);
 
     const struct build_state own = release_find(release, release->build);
     release->has_had_silo |= own.record != NULL;
     if (!is_first && own.is_target) {
         return QVT_OK;
     }
-    return list_silos(release);
+    return release_list_silos(release);
 }
 
 enum exit_code release_handle_failed_call(struct release *release)
@@ -262,14 +265,26 @@ static bool has_sound_silo(const struct build_state *build)
     return false;
 }
 
-/* Whether some build has a share, and a silo that the proxies use. */
+qvt_status release_ask_if_serving(struct release *release, const build_message *build, bool *serves)
+{
+    struct build_state state = {.record = build};
+    add_silos(&state, release, build->key);
+    *serves = false;
+    if (build->slots == 0 || build->silos == 0 || !has_sound_silo(&state)) {
+        return QVT_OK;
+    }
+
+    QVT_TRY(release_read_checks(release, &state));
+    *serves = release->checks == BUILD_PASSES;
+    return QVT_OK;
+}
+
 static bool is_service_served(struct release *release)
 {
     const service_message *service = release->seen.service;
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
-        const struct build_state build = release_find(release, build_name(service->builds[i]));
-        if (build.slots > 0 && build.eligible > 0 && has_sound_silo(&build) &&
-            release_read_checks(release, &build) == QVT_OK && release->checks == BUILD_PASSES) {
+        bool serves;
+        if (release_ask_if_serving(release, service->builds[i], &serves) == QVT_OK && serves) {
             return true;
         }
     }
@@ -327,7 +342,7 @@ static enum exit_code abandon_build(struct release *release)
 
 /* ---- following the rollout ---- */
 
-static bool waits_for(const struct sighting *seen, Quark__Version__V1__RolloutWait wait)
+bool sighting_waits_for(const struct sighting *seen, Quark__Version__V1__RolloutWait wait)
 {
     return seen->answer != NULL && seen->answer->progress != NULL && seen->answer->progress->wait == wait;
 }
@@ -339,7 +354,7 @@ static enum exit_code look_with_checks(struct release *release)
         EXIT_TRY(release_look(release));
         const struct build_state own = release_find(release, release->build);
         if (!own.is_current) {
-            const bool starts = waits_for(&release->seen, WAIT(START));
+            const bool starts = sighting_waits_for(&release->seen, WAIT(START));
             release->checks = starts ? BUILD_STARTS : BUILD_PASSES;
             return EXIT_DONE;
         }
@@ -368,7 +383,7 @@ static enum exit_code judge(const struct sighting *seen, const struct build_stat
 /* Says which silos the tracker waits for. NULL: the build has the silos that it needs. */
 static const char *find_lack(const struct sighting *seen, const struct build_state *own, enum build_checks checks)
 {
-    if (waits_for(seen, WAIT(SILOS)) || waits_for(seen, WAIT(START))) {
+    if (sighting_waits_for(seen, WAIT(SILOS)) || sighting_waits_for(seen, WAIT(START))) {
         return seen->answer->progress->waits_for;
     }
 
@@ -391,7 +406,7 @@ static int64_t patience_ms(const struct release *release)
     if (release->start_timeout == NULL && release->checks == BUILD_STARTS) {
         return START_TIMEOUT_MS + SILO_START_MAX_US / 1000;
     }
-    return start_timeout_ms(release);
+    return release_start_timeout_ms(release);
 }
 
 static enum exit_code give_up(struct release *release, const char *lack)
@@ -443,6 +458,7 @@ static void show_progress(struct release *release, const struct build_state *own
     if (lack == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
         waiting_show_progress(&release->waiting, &release->seen);
     }
+    trial_hint_at_flags(release);
 }
 
 /* The tracker keeps the time, so that the pins end in time even if this command is interrupted. A tracker of an earlier
@@ -467,6 +483,16 @@ static void send_drain_time(struct release *release, const struct build_state *o
     if (!session_is_unreachable(session->error.status)) {
         release->timed_rollout = release->seen.service->rollout;
     }
+}
+
+/* A trial may take minutes, which must not count as a wait for silos. */
+static enum exit_code advance_trial(struct release *release, bool has_silos)
+{
+    EXIT_TRY(trial_advance(release));
+    if (has_silos) {
+        release->patient_since_ms = session_now_ms();
+    }
+    return EXIT_DONE;
 }
 
 static enum exit_code follow_rollout(struct release *release)
@@ -500,6 +526,7 @@ static enum exit_code follow_rollout(struct release *release)
         show_progress(release, &own, lack);
         send_drain_time(release, &own);
         EXIT_TRY(ask_for_rollout(release, &own));
+        EXIT_TRY(advance_trial(release, lack == NULL));
         waiting_pause();
     }
 }
@@ -550,7 +577,7 @@ static enum exit_code start(struct release *release)
         EXIT_TRY(release->platform->before_start(release));
     }
 
-    const int64_t late_ms = session_now_ms() + start_timeout_ms(release);
+    const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
     const enum exit_code code = release->platform->start(release);
     if (code != EXIT_DONE && session_now_ms() >= late_ms) {
         release->platform->show_log(release);
@@ -564,37 +591,14 @@ static enum exit_code start(struct release *release)
     return EXIT_DONE;
 }
 
-/* Testers do not count. Without a rollout, as for a first build, the tracker has counted nothing. */
-static bool has_served_requests(const struct sighting *seen)
-{
-    const rollout_message *rollout = seen->answer != NULL ? seen->answer->rollout : NULL;
-    for (size_t i = 0; rollout != NULL && i < rollout->n_actor_types; i++) {
-        for (size_t step = 0; step < rollout->actor_types[i]->n_steps; step++) {
-            const Quark__Version__V1__CallSum *calls = rollout->actor_types[i]->steps[step]->target;
-            if (calls != NULL && calls->ok > 0) {
-                return true;
-            }
-        }
-    }
-
-    /* Votes reach the tracker some seconds before the calls. */
-    for (size_t i = 0; rollout != NULL && i < rollout->n_endpoints; i++) {
-        const Quark__Version__V1__VoteCounts *votes = rollout->endpoints[i]->target;
-        if (votes != NULL && votes->votes > votes->failed) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum exit_code finish_winner(struct release *release, struct losers *others)
 {
-    const bool has_served = has_served_requests(&release->seen);
+    char success[SUCCESS_TEXT_MAX];
+    trial_warn_if_overruled(release);
+    success_describe(release, success);
     EXIT_TRY(finish(release, others, true));
 
-    release_print(release, "build %s %s; `qvtctl services %s` shows what runs now", release->build,
-                  has_served ? "has passed, and is current"
-                             : "has served no request that the guard could judge, but is current",
+    release_print(release, "build %s %s; `qvtctl services %s` shows what runs now", release->build, success,
                   UTF8_WORD(qvt_slice_text(release->service)));
     return EXIT_DONE;
 }
@@ -612,6 +616,7 @@ static enum exit_code run(struct session *session, const struct invocation *invo
     if (release->platform->settle != NULL) {
         EXIT_TRY(release->platform->settle(release));
     }
+    EXIT_TRY(trial_check_setup(release));
 
     /* A build that starts after this moment belongs to a later release. */
     struct losers others = losers_find_running(release);
@@ -636,6 +641,7 @@ static enum exit_code run(struct session *session, const struct invocation *invo
 static enum exit_code prepare_and_run(struct release *release)
 {
     qvt_error error;
+    EXIT_TRY(trial_prepare(release));
     EXIT_TRY(release->platform->prepare(release));
     if (validate_service(qvt_slice_text(release->service), "SERVICE", &error) != QVT_OK ||
         validate_build_id(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {

@@ -12,6 +12,8 @@ typedef Quark__Version__V1__SiloInfo silo_message;
 
 enum { RELEASE_COMMAND_MAX = 512 };
 
+#define WAIT(name) QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_##name
+
 struct release;
 
 /* A platform starts and stops the silos. A function that fails adds its reason to the release's failure. Only `prepare` and `show_log` are
@@ -60,13 +62,17 @@ struct release {
     Google__Protobuf__Duration *start_timeout;
     Google__Protobuf__Duration *drain_time;
     protobuf_c_boolean keep;
+    struct text_list urls; /* of --try */
+    char *test;
 
+    struct trial *trial; /* NULL: the release has neither --try nor --test */
     struct failure *failure;
     char command[RELEASE_COMMAND_MAX]; /* for advice; "..." stands for the flags, which may have secrets */
     struct waiting waiting;
     enum build_checks checks; /* for the release's own build */
     bool has_had_silo;        /* a look has shown the release's own build */
     bool has_printed_lack;
+    bool has_hinted_at_trial;
     uint64_t timed_rollout;   /* the number of the rollout that has got --drain-time, or 0 */
     bool has_skipped;         /* the tracker has answered the request to skip the steps */
     int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */
@@ -78,8 +84,12 @@ struct release {
 
 #define RELEASE_OPTION(kind, member) OPTION(kind, struct release, member)
 #define RELEASE_TIME_FLAGS                                                                                             \
-    {"--for", "DURATION", "how long to wait at most (no limit)", RELEASE_OPTION(MESSAGE, time),                        \
-     .takes_no_time = true},                                                                                           \
+    {"--try", "URL", "load this page and its assets from the new build before any visitor does; may be repeated",      \
+     RELEASE_OPTION(STRING, urls), .is_list = true},                                                                   \
+        {"--test", "COMMAND", "run your own test at that point; it must send the header in $QVT_TESTER_HEADER",        \
+         RELEASE_OPTION(STRING, test)},                                                                                \
+        {"--for", "DURATION", "how long to wait at most (no limit)", RELEASE_OPTION(MESSAGE, time),                    \
+         .takes_no_time = true},                                                                                       \
     {                                                                                                                  \
         "--start-timeout", "DURATION", "how long the build may lack silos, and each command may take (5m)",            \
             RELEASE_OPTION(MESSAGE, start_timeout)                                                                     \
@@ -101,6 +111,9 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
 /* Sets the service to the first of these that is set: --service, the container's variable, and the platform's name. */
 void release_name_service(struct release *release, char *variable, char *name);
 
+/* The value of --start-timeout, or its default. */
+int64_t release_start_timeout_ms(const struct release *release);
+
 /* Returns a tool whose command line is still empty. */
 struct tool release_tool(const struct release *release, const char *name);
 
@@ -109,6 +122,11 @@ void release_print(const struct release *release, const char *format, ...) QVT_P
 
 /* Asks once for the rollout, the service and its silos. */
 QVT_MUST_CHECK qvt_status release_look_once(struct release *release);
+
+/* Adds the silos to the last look. A look leaves them out while the release's rollout is open. */
+QVT_MUST_CHECK qvt_status release_list_silos(struct release *release);
+
+bool sighting_waits_for(const struct sighting *seen, Quark__Version__V1__RolloutWait wait);
 
 /* Handles the failure of the session's last call. EXIT_DONE: the caller tries again. */
 enum exit_code release_handle_failed_call(struct release *release);
@@ -135,5 +153,8 @@ struct build_state {
 };
 
 struct build_state release_find(const struct release *release, const char *name);
+
+/* Whether the build has a share, and a silo that the proxies use. It sets release->checks. The session has the error. */
+QVT_MUST_CHECK qvt_status release_ask_if_serving(struct release *release, const build_message *build, bool *serves);
 
 #endif

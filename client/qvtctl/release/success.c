@@ -1,0 +1,70 @@
+#include "client/qvtctl/release/success.h"
+
+#include <inttypes.h>
+
+#include "base/minmax.h"
+#include "base/utf8.h"
+#include "client/qvtctl/release/trial/trial.h"
+
+/* A user has one vote at each endpoint, so a sum would count users twice. This takes the busiest endpoint. */
+static uint32_t count_served_users(const rollout_message *rollout)
+{
+    uint32_t users = 0;
+    for (size_t i = 0; i < rollout->n_endpoints; i++) {
+        const Quark__Version__V1__VoteCounts *votes = rollout->endpoints[i]->target;
+        if (votes != NULL && votes->votes > votes->failed) {
+            users = max_u32(users, votes->votes - votes->failed);
+        }
+    }
+    return users;
+}
+
+static uint64_t count_served_calls(const rollout_message *rollout)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        for (size_t step = 0; step < rollout->actor_types[i]->n_steps; step++) {
+            const Quark__Version__V1__CallSum *calls = rollout->actor_types[i]->steps[step]->target;
+            if (calls != NULL) {
+                sum += calls->ok;
+            }
+        }
+    }
+    return sum;
+}
+
+/* Leaves the text as it is if the build has served nobody. Testers do not count. */
+static void describe_served(const rollout_message *rollout, char *out, size_t size)
+{
+    const uint32_t users = count_served_users(rollout);
+    const uint64_t calls = count_served_calls(rollout);
+    if (users > 0) {
+        (void)utf8_format(out, size, "about %" PRIu32 " %s%s", users, rollout->proxied ? "user" : "actor",
+                          users == 1 ? "" : "s");
+    } else if (calls > 0) {
+        (void)utf8_format(out, size, "%" PRIu64 " %s%s", calls, rollout->proxied ? "request" : "call",
+                          calls == 1 ? "" : "s");
+    }
+}
+
+void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
+{
+    /* Without a rollout, as for a first build, the tracker has counted nothing. */
+    char served[64] = "";
+    if (release->seen.answer != NULL) {
+        describe_served(release->seen.answer->rollout, served, sizeof served);
+    }
+
+    const char *trial = trial_describe_pass(release);
+    if (trial != NULL && served[0] != '\0') {
+        (void)utf8_format(out, SUCCESS_TEXT_MAX, "has passed %s, has served %s, and is current", trial, served);
+    } else if (trial != NULL) {
+        (void)utf8_format(out, SUCCESS_TEXT_MAX, "has passed %s, and is current", trial);
+    } else if (served[0] != '\0') {
+        (void)utf8_format(out, SUCCESS_TEXT_MAX, "has passed with %s, and is current", served);
+    } else {
+        (void)utf8_format(out, SUCCESS_TEXT_MAX, "has served no request that the guard could judge, but is current; %s",
+                          release->trial != NULL ? "--try and --test check only a build that waits at 0 %"
+                                                 : "--try URL checks a web site without visitors");
+    }
+}

@@ -1,0 +1,12 @@
+/* Says what the success of a release rests on: the trial, so many users, or nothing. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
+#define QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
+
+#include "client/qvtctl/release/release.h"
+
+enum { SUCCESS_TEXT_MAX = 512 };
+
+/* Writes what follows "build NAME" in the last line. The last look must show the build as current. */
+void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX]);
+
+#endif

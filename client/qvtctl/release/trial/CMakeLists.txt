@@ -1,0 +1,10 @@
+# --try and --test of `qvtctl release`. Begin reading at trial.c.
+target_sources(qvtctl_commands PRIVATE
+    address.c
+    fetch.c
+    judge.c
+    own_test.c
+    page.c
+    trial.c
+    visit.c)
+target_link_libraries(qvtctl_commands PRIVATE dep::gumbo)

@@ -1,0 +1,38 @@
+/* Sends one GET through the user's curl, which has the user's certificates. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_FETCH_H
+#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_FETCH_H
+
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "client/qvtctl/release/trial/address.h"
+
+/* These end an answer that hangs or never ends. The size counts after unpacking. */
+enum { FETCH_TIMEOUT_S = 20, FETCH_MIB_MAX = 32 };
+
+/* Whom the requests of a trial ask. */
+struct fetch_tester {
+    const char *token; /* hex digits; not empty */
+    bool asks_old_build;
+    int64_t end_ms; /* no request goes on after this time of session_now_ms */
+};
+
+enum fetch_end { FETCH_COMPLETE, FETCH_TOO_SLOW, FETCH_TOO_LARGE, FETCH_BROKEN };
+
+/* Start from {0}. The texts point into `bytes`. Wherever the server has repeated the token, it is overwritten. */
+struct fetch_answer {
+    enum fetch_end end;
+    char error[128];      /* with FETCH_BROKEN: what curl has said */
+    unsigned status;      /* 0: no head has arrived */
+    bool is_from_target;  /* it has the header `qvt-tester: target` */
+    const char *type;     /* in lower case and without parameters, or "" */
+    const char *location; /* or "" */
+    qvt_slice body;
+    struct buf bytes; /* the caller frees it */
+};
+
+/* Replaces the earlier content of the answer. Follows no redirect, and sends no cookie. */
+void fetch_get(struct fetch_answer *answer, const struct fetch_tester *tester, const struct address *address,
+               const char *accept);
+
+#endif

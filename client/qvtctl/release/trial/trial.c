@@ -1,0 +1,520 @@
+/* The release calls trial_advance after each look. When the build's silos have started, the trial visits the pages. It
+ * visits those that do not pass again, for 30 s. Then it runs the user's test.
+ *
+ * The verdict goes to the tracker after a further look, with that look's etag. So it never hits another step or another
+ * build. If the answer is lost, or somebody else was faster, the next look shows what is left to do.
+ *
+ * The tracker has no record of a trial. If the command dies, the build stays at 0 %, and the next run begins anew. */
+#include "client/qvtctl/release/trial/trial.h"
+
+#include <signal.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/hex.h"
+#include "base/minmax.h"
+#include "base/utf8.h"
+#include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/steps.h"
+#include "client/qvtctl/release/trial/own_test.h"
+#include "client/qvtctl/release/trial/visit.h"
+#include "rules/rollouts/rollout_settings.h"
+
+enum {
+    /* A build may fail while it warms up, and a proxy may not know the rollout yet. */
+    RETRY_FOR_MS = 30000,
+    /* The pause doubles from try to try, so that the trial does not run into a rate limit. */
+    FIRST_PAUSE_MS = 1000,
+    TOKEN_BYTES = 16,
+    WHY_MAX = 1024 /* the tracker refuses a longer reason */
+};
+
+#define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
+
+/* The reason of the approval begins with these two texts. A later run finds it in the audit log. */
+#define HAS_PASSED "the build has passed "
+#define THE_TRIAL "the trial"
+
+typedef Quark__Version__V1__ControlRolloutRequest control_request;
+
+struct trial {
+    struct tried_url *urls; /* one for each of release->urls */
+
+    /* The rest belongs to one rollout. */
+    char token[2 * TOKEN_BYTES + 1]; /* "": no look has shown one */
+    uint64_t rollout;
+    unsigned tries;
+    int64_t next_try_ms;
+    int64_t retry_until_ms;
+    struct trial_verdict verdict;
+    bool is_final; /* no further try will change the verdict */
+};
+
+/* NULL: the last look shows no open rollout of the release's build. */
+static const rollout_message *find_open_rollout(const struct release *release)
+{
+    const rollout_answer *answer = release->seen.answer;
+    return answer != NULL && rollout_is_open(answer->rollout) ? answer->rollout : NULL;
+}
+
+/* The tracker accepts 0 % only together with an approval. */
+static bool begins_at_zero(Quark__Version__V1__RolloutStep *const *steps, size_t count)
+{
+    return count > 0 && steps[0]->basis_points == 0;
+}
+
+static bool awaits_testers(const rollout_message *rollout)
+{
+    const bool is_approved = rollout->step_state != NULL && rollout->step_state->approved;
+    return begins_at_zero(rollout->steps, rollout->n_steps) && rollout->step == 0 && !is_approved;
+}
+
+static control_request *new_control_request(struct release *release, Quark__Version__V1__RolloutAction action)
+{
+    control_request *request = ask_new_request(release->waiting.session, &command_rollout_approve.rpc);
+    request->actor_type = release->service;
+    request->version = release->build;
+    request->action = action;
+    return request;
+}
+
+/* ---- before the start ---- */
+
+enum exit_code trial_prepare(struct release *release)
+{
+    if (release->urls.count == 0 && release->test == NULL) {
+        return EXIT_DONE;
+    }
+    if (release->test != NULL && release->test[strspn(release->test, " \t\n")] == '\0') {
+        return failure_add(release->failure, EXIT_USAGE, "--test: the command is empty");
+    }
+
+    struct trial *trial = command_alloc(release->memory, sizeof *trial);
+    trial->urls = command_alloc(release->memory, release->urls.count * sizeof *trial->urls);
+    for (size_t i = 0; i < release->urls.count; i++) {
+        /* The error does not quote the URL, which may have a password. */
+        const char *fault = address_resolve(&trial->urls[i].address, NULL, release->urls.items[i]);
+        if (fault != NULL) {
+            return failure_add(release->failure, EXIT_USAGE, "--try: URL number %zu %s", i + 1, fault);
+        }
+    }
+
+    /* If qvtctl's parent ignores this signal, the exit codes of children would be lost. */
+    (void)signal(SIGCHLD, SIG_DFL);
+    release->trial = trial;
+    return EXIT_DONE;
+}
+
+static bool is_skip_ordered(const struct release *release)
+{
+    const Quark__Version__V1__Skip *skip = release->seen.service->skip;
+    return skip != NULL && (skip->build[0] == '\0' || strcmp(skip->build, release->build) == 0) &&
+           skip->ends_at != NULL && skip->ends_at->seconds > clock_wall_us(clock_system()) / 1000000;
+}
+
+/* A first build, a revert and a skipped build have no trial. Neither has a rollout that is past its step of 0 %. */
+static bool is_trial_ahead(const struct release *release)
+{
+    const rollout_message *rollout = find_open_rollout(release);
+    if (rollout != NULL) {
+        return !rollout->skipped && (awaits_testers(rollout) || !begins_at_zero(rollout->steps, rollout->n_steps));
+    }
+
+    const struct sighting *seen = &release->seen;
+    if (seen->service == NULL || service_current(seen->service) == NULL || seen->is_rejected) {
+        return false;
+    }
+
+    const build_message *own = release_find(release, release->build).record;
+    return (own == NULL || own->standing != STANDING(PROVEN)) && !is_skip_ordered(release);
+}
+
+/* A platform without `start` has deployed the build before the command runs. */
+static bool has_begun(const struct release *release)
+{
+    return find_open_rollout(release) != NULL || release->platform->start == NULL;
+}
+
+/* Says what has become of the build of a refused release. */
+static const char *describe_start(const struct release *release)
+{
+    return has_begun(release) ? "the rollout has begun already" : "nothing was started";
+}
+
+static enum exit_code check_steps(struct release *release, Quark__Version__V1__RolloutStep *const *steps, size_t count)
+{
+    if (begins_at_zero(steps, count)) {
+        return EXIT_DONE;
+    }
+
+    const char *service = UTF8_WORD(qvt_slice_text(release->service));
+    const char *shown = steps_show(release->memory, steps, count);
+    if (has_begun(release)) {
+        failure_advise(release->failure,
+                       "stop it with `qvtctl rollout rollback %s`, or follow it without --try and --test; for later "
+                       "releases, run `qvtctl policy set %s --steps 0%%:approval,%s` with the policy's other settings",
+                       service, service, shown);
+    } else {
+        failure_advise(
+            release->failure,
+            "run `qvtctl policy set %s --steps 0%%:approval,%s` with the policy's other settings, and then `%s` again",
+            service, shown, release->command);
+    }
+    return failure_add(release->failure, EXIT_REFUSED, "a trial needs steps that begin with 0%%:approval; %s",
+                       describe_start(release));
+}
+
+static enum exit_code check_policy(struct release *release)
+{
+    struct session *session = release->waiting.session;
+    Quark__Version__V1__GetPolicyRequest *request = ask_new_request(session, &command_policy_get.rpc);
+    request->actor_type = release->service;
+    request->linearizable = true;
+
+    const Quark__Version__V1__GetPolicyResponse *answer;
+    while ((answer = ask_tracker(session, &command_policy_get.rpc, &request->base)) == NULL) {
+        EXIT_TRY(release_handle_failed_call(release));
+        waiting_pause();
+    }
+
+    struct rollout_settings settings;
+    rollout_settings_resolve(&settings, NULL, answer->policy, NULL, &ROLLOUT_BUILT_IN_SERVICE);
+    return check_steps(release, settings.values.steps, settings.values.n_steps);
+}
+
+static enum exit_code check_curl(struct release *release)
+{
+    const struct tool tool = release_tool(release, "curl");
+    if (release->urls.count == 0 || tool_succeeds(&tool, WORDS("curl", "-q", "--version"))) {
+        return EXIT_DONE;
+    }
+
+    failure_advise(release->failure, "install curl, and run `%s` again", release->command);
+    return failure_add(release->failure, EXIT_REFUSED, "--try needs curl in $PATH; %s", describe_start(release));
+}
+
+/* A preview changes nothing, and the tracker checks the caller's rights before it looks for the rollout. */
+static enum exit_code check_role(struct release *release)
+{
+    struct session *session = release->waiting.session;
+    control_request *request = new_control_request(release, ACTION(PREVIEW_ADVANCE));
+    (void)ask_tracker(session, &command_rollout_approve.rpc, &request->base);
+    if (session->error.status != QVT_PERMISSION_DENIED) {
+        return EXIT_DONE;
+    }
+
+    failure_advise(release->failure, "run `%s` with another token", release->command);
+    return failure_add(release->failure, EXIT_REFUSED,
+                       "a trial needs the role deployer for %s, and the tracker answers PERMISSION_DENIED: %s; %s",
+                       release->service, session->error.message, describe_start(release));
+}
+
+enum exit_code trial_check_setup(struct release *release)
+{
+    if (release->trial == NULL || !is_trial_ahead(release)) {
+        return EXIT_DONE;
+    }
+
+    /* An open rollout keeps the steps that it began with. */
+    const rollout_message *rollout = find_open_rollout(release);
+    if (rollout != NULL) {
+        EXIT_TRY(check_steps(release, rollout->steps, rollout->n_steps));
+    } else {
+        EXIT_TRY(check_policy(release));
+    }
+
+    EXIT_TRY(check_curl(release));
+    return check_role(release);
+}
+
+/* ---- finding the verdict ---- */
+
+/* Each rollout has a token of its own, so another token begins another trial. */
+void trial_take_token(struct release *release)
+{
+    struct trial *trial = release->trial;
+    const rollout_answer *answer = release->seen.answer;
+    if (trial == NULL || answer == NULL) {
+        return;
+    }
+
+    uint8_t token[TOKEN_BYTES];
+    const char *text = answer->rollout->tester_token;
+    if (strcmp(text, trial->token) != 0 && hex_read(token, sizeof token, qvt_slice_text(text))) {
+        *trial = (struct trial){.urls = trial->urls, .rollout = answer->rollout->number};
+        (void)hex_write(trial->token, token, sizeof token);
+    }
+
+    answer->rollout->tester_token = command_or_empty(NULL);
+    if (answer->progress != NULL) {
+        answer->progress->tester_link = command_or_empty(NULL);
+        answer->progress->tester_header = command_or_empty(NULL);
+    }
+}
+
+/* Visits the pages that have not passed yet, and returns the worst verdict. */
+static struct trial_verdict visit_pages(struct release *release, bool has_old_build)
+{
+    struct trial *trial = release->trial;
+    const struct fetch_tester tester = {.token = trial->token, .end_ms = release->waiting.end_ms};
+    struct trial_verdict worst = {.result = TRIAL_PASSED};
+
+    for (struct tried_url *url = trial->urls; url < trial->urls + release->urls.count; url++) {
+        if (trial->tries > 0 && url->verdict.result == TRIAL_PASSED) {
+            continue;
+        }
+
+        visit_url(url, &tester, has_old_build);
+        if (waiting_is_over(&release->waiting)) {
+            return (struct trial_verdict){.result = TRIAL_UNDECIDED}; /* --for may have cut a request short */
+        }
+
+        if (url->verdict.result == TRIAL_PASSED || trial->tries == 0) {
+            release_print(release, "trial: %s", url->verdict.text);
+        }
+        if (url->verdict.result > worst.result) {
+            worst = url->verdict;
+        }
+    }
+    return worst;
+}
+
+/* Returns false if the time for tries is over. A slow first try may use up that time, and still gets a second one. */
+static bool plan_next_try(struct release *release, int64_t began_ms)
+{
+    struct trial *trial = release->trial;
+    const int64_t now_ms = session_now_ms();
+    if (trial->tries == 0) {
+        trial->retry_until_ms = began_ms + RETRY_FOR_MS;
+        release_print(release, "trial: the build may be warming up, so qvtctl tries again for %d s",
+                      RETRY_FOR_MS / 1000);
+    } else if (now_ms >= trial->retry_until_ms) {
+        return false;
+    }
+
+    trial->next_try_ms = earlier_of(now_ms + ((int64_t)FIRST_PAUSE_MS << trial->tries), trial->retry_until_ms);
+    trial->tries++;
+    return true;
+}
+
+/* The test takes further looks, and one of them may begin the trial of another rollout. */
+static enum exit_code run_own_test(struct release *release)
+{
+    struct trial *trial = release->trial;
+    struct trial_verdict verdict = {.result = TRIAL_UNDECIDED};
+    char token[sizeof trial->token];
+    memcpy(token, trial->token, sizeof token);
+
+    EXIT_TRY(own_test_run(release, token, &verdict));
+    if (strcmp(token, trial->token) == 0) {
+        trial->verdict = verdict;
+    }
+    return EXIT_DONE;
+}
+
+static qvt_status ask_if_old_build_serves(struct release *release, bool *serves)
+{
+    const build_message *current = service_current(release->seen.service);
+    *serves = false;
+    if (current == NULL) {
+        return QVT_OK;
+    }
+
+    QVT_TRY(release_list_silos(release));
+    return release_ask_if_serving(release, current, serves);
+}
+
+static enum exit_code try_build(struct release *release)
+{
+    struct trial *trial = release->trial;
+    const int64_t began_ms = session_now_ms();
+    bool has_old_build;
+    if (ask_if_old_build_serves(release, &has_old_build) != QVT_OK) {
+        return release_handle_failed_call(release);
+    }
+
+    trial->verdict = visit_pages(release, has_old_build);
+    if (trial->verdict.result > TRIAL_PASSED && plan_next_try(release, began_ms)) {
+        return EXIT_DONE;
+    }
+    if (trial->verdict.result == TRIAL_PASSED && release->test != NULL) {
+        EXIT_TRY(run_own_test(release));
+    }
+
+    trial->is_final = trial->verdict.result != TRIAL_UNDECIDED;
+    return EXIT_DONE;
+}
+
+/* ---- acting on the verdict ---- */
+
+static const char *describe_own_pass(const struct release *release)
+{
+    size_t pages = 0;
+    for (size_t i = 0; i < release->urls.count; i++) {
+        pages += release->trial->urls[i].has_shown_page;
+    }
+
+    char *text = command_alloc(release->memory, WHY_MAX);
+    (void)utf8_format(text, WHY_MAX, THE_TRIAL);
+    if (pages > 0) {
+        (void)utf8_append(text, WHY_MAX, " of %zu page%s", pages, pages == 1 ? "" : "s");
+    }
+    if (release->test != NULL) {
+        (void)utf8_append(text, WHY_MAX, " with --test");
+    }
+
+    const size_t unseen = release->urls.count - pages;
+    if (unseen > 0) {
+        (void)utf8_append(text, WHY_MAX, " (no page was seen at %zu URL%s that both builds redirect to another site)",
+                          unseen, unseen == 1 ? "" : "s");
+    }
+    return text;
+}
+
+static enum exit_code send_verdict(struct release *release, const rollout_message *rollout)
+{
+    struct session *session = release->waiting.session;
+    const struct trial_verdict *verdict = &release->trial->verdict;
+    const bool has_passed = verdict->result == TRIAL_PASSED;
+
+    control_request *request = new_control_request(release, has_passed ? ACTION(APPROVE) : ACTION(ROLL_BACK));
+    request->if_match = rollout->etag;
+    request->why = command_alloc(&session->memory, WHY_MAX);
+    if (has_passed) {
+        (void)utf8_format(request->why, WHY_MAX, HAS_PASSED "%s", describe_own_pass(release));
+    } else {
+        (void)utf8_format(request->why, WHY_MAX, "in the trial, %s", verdict->text);
+    }
+
+    /* ABORTED: the rollout has changed since the look. */
+    if (ask_tracker(session, &command_rollout_approve.rpc, &request->base) != NULL ||
+        session->error.status == QVT_ABORTED) {
+        return EXIT_DONE;
+    }
+
+    const enum exit_code code = release_handle_failed_call(release);
+    if (code != EXIT_DONE) {
+        return failure_add(release->failure, code, "%s", request->why);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code leave_to_operator(struct release *release, const char *why)
+{
+    const char *service = UTF8_WORD(qvt_slice_text(release->service));
+    waiting_show_rollout(&release->waiting, &release->seen);
+
+    failure_advise(release->failure,
+                   "fix the cause, or decide with `qvtctl rollout approve %s --version %s` or "
+                   "`qvtctl rollout rollback %s`; then run `%s` again",
+                   service, UTF8_WORD(qvt_slice_text(release->build)), service, release->command);
+    return failure_add(release->failure, EXIT_FROZEN,
+                       "the trial cannot tell whether build %s works, so it stays at 0 %%: %s", release->build, why);
+}
+
+/* A failed trial rejects the build even if somebody has approved it meanwhile. Only a skip overrules that. */
+static bool has_say(const struct trial *trial, const rollout_message *rollout)
+{
+    const bool has_failed = trial->is_final && trial->verdict.result == TRIAL_FAILED;
+    return rollout->number == trial->rollout && !rollout->skipped && (has_failed || awaits_testers(rollout));
+}
+
+void trial_warn_if_overruled(struct release *release)
+{
+    struct trial *trial = release->trial;
+    if (trial != NULL && trial->verdict.result > TRIAL_PASSED) {
+        report_notice("warning: somebody has let the rollout go on, although the trial has not passed: %s",
+                      trial->verdict.text);
+        trial->verdict.result = TRIAL_UNDECIDED;
+        trial->is_final = false;
+    }
+}
+
+enum exit_code trial_advance(struct release *release)
+{
+    const struct trial *trial = release->trial;
+    const rollout_message *rollout = find_open_rollout(release);
+    if (trial == NULL || rollout == NULL || release->seen.service == NULL) {
+        return EXIT_DONE;
+    }
+
+    /* Somebody may have changed the policy since trial_check_setup. */
+    if (is_trial_ahead(release)) {
+        EXIT_TRY(check_steps(release, rollout->steps, rollout->n_steps));
+    }
+    if (!has_say(trial, rollout)) {
+        trial_warn_if_overruled(release);
+        return EXIT_DONE;
+    }
+
+    if (trial->is_final && trial->verdict.result == TRIAL_CANNOT_TELL) {
+        return leave_to_operator(release, trial->verdict.text);
+    }
+    if (trial->is_final) {
+        return send_verdict(release, rollout);
+    }
+
+    /* The tracker names these two waits only after the build's silos have started. */
+    if (!sighting_waits_for(&release->seen, WAIT(APPROVAL)) && !sighting_waits_for(&release->seen, WAIT(TIME))) {
+        return EXIT_DONE;
+    }
+
+    const char *why_no_testers = release->seen.answer->progress->no_testers_reason;
+    if (why_no_testers[0] != '\0') {
+        return leave_to_operator(release, why_no_testers);
+    }
+    if (session_now_ms() < trial->next_try_ms) {
+        return EXIT_DONE;
+    }
+    return try_build(release);
+}
+
+/* ---- telling the user ---- */
+
+void trial_hint_at_flags(struct release *release)
+{
+    const rollout_message *rollout = find_open_rollout(release);
+    if (release->trial != NULL || release->has_hinted_at_trial || rollout == NULL || !awaits_testers(rollout) ||
+        !sighting_waits_for(&release->seen, WAIT(APPROVAL))) {
+        return;
+    }
+
+    release_print(release,
+                  "without --try or --test, the build stays at 0 %% until somebody runs `qvtctl rollout approve %s`",
+                  UTF8_WORD(qvt_slice_text(release->service)));
+    release->has_hinted_at_trial = true;
+}
+
+/* An earlier run of the command may have approved the step. */
+static const char *find_earlier_pass(struct release *release, uint64_t rollout)
+{
+    struct session *session = release->waiting.session;
+    Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &command_rollout_wait.rpc);
+    request->number = rollout;
+    request->timeline = true;
+
+    const rollout_answer *answer = ask_tracker(session, &command_rollout_wait.rpc, &request->base);
+    for (size_t i = 0; answer != NULL && i < answer->n_timeline; i++) {
+        const char *why = answer->timeline[i]->why;
+        if (strncmp(why, HAS_PASSED THE_TRIAL, strlen(HAS_PASSED THE_TRIAL)) == 0) {
+            return request_copy_text(release->memory, why + strlen(HAS_PASSED));
+        }
+    }
+    return NULL;
+}
+
+const char *trial_describe_pass(struct release *release)
+{
+    const struct trial *trial = release->trial;
+    const rollout_message *rollout = release->seen.answer != NULL ? release->seen.answer->rollout : NULL;
+    if (rollout == NULL || !begins_at_zero(rollout->steps, rollout->n_steps)) {
+        return NULL;
+    }
+
+    if (trial != NULL && trial->rollout == rollout->number && trial->verdict.result == TRIAL_PASSED) {
+        return describe_own_pass(release);
+    }
+    return find_earlier_pass(release, rollout->number);
+}

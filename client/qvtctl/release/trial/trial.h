@@ -1,0 +1,32 @@
+/* The trial of a release: --try and --test ask the new build while it waits at 0 %, and approve or reject it.
+ *
+ * Without these flags, release->trial stays NULL. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_TRIAL_H
+#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_TRIAL_H
+
+#include "client/qvtctl/release/release.h"
+
+/* Checks the flags, and sets release->trial. */
+enum exit_code trial_prepare(struct release *release);
+
+/* Refuses a release whose trial could not run. Call it after a look, and before anything starts. */
+enum exit_code trial_check_setup(struct release *release);
+
+/* Call it with each new look. It takes the token of testers out of the look, so that the release never prints it. */
+void trial_take_token(struct release *release);
+
+/* Does what is due after the last look, and may take further looks. Returns EXIT_FROZEN if the trial cannot tell. A
+ * later look shows the rollback after a failed trial. */
+enum exit_code trial_advance(struct release *release);
+
+/* If the rollout waits at 0 % and the release has no trial, this says once how it can go on. */
+void trial_hint_at_flags(struct release *release);
+
+/* Warns if the rollout has gone on although the trial has not passed. */
+void trial_warn_if_overruled(struct release *release);
+
+/* Says what the rollout of the last look has passed, such as "the trial of 2 pages". NULL: it has passed no trial. The
+ * text lives in the release's memory. */
+const char *trial_describe_pass(struct release *release);
+
+#endif

@@ -1,0 +1,17 @@
+/* Loads a page and its assets from the new build, and from the old one as far as the verdict needs that. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_TRIAL_VISIT_H
+#define QVT_CLIENT_QVTCTL_RELEASE_TRIAL_VISIT_H
+
+#include "client/qvtctl/release/trial/judge.h"
+
+/* One URL of --try. */
+struct tried_url {
+    struct address address;
+    struct trial_verdict verdict; /* of the last try */
+    bool has_shown_page;          /* it has not led to another origin */
+};
+
+/* Tries the URL once, and sets its results. `tester` asks the new build. */
+void visit_url(struct tried_url *url, const struct fetch_tester *tester, bool has_old_build);
+
+#endif
