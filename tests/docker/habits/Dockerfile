@@ -1,0 +1,9 @@
+ARG BASE
+FROM ${BASE}
+USER root
+COPY shop.py /
+STOPSIGNAL SIGQUIT
+ENTRYPOINT ["python3", "/shop.py"]
+CMD ["web"]
+ARG VERSION
+ENV VERSION=${VERSION}
