@@ -432,6 +432,17 @@ void trial_warn_if_overruled(struct release *release)
     }
 }
 
+/* The tracker waits for the time or the approval only after the build's silos have started. If a failed try has
+ * crashed them, the tries go on, so that the build is rejected. */
+static bool can_try_build(const struct release *release)
+{
+    const struct sighting *seen = &release->seen;
+    if (sighting_waits_for(seen, WAIT(SILOS))) {
+        return release->trial->verdict.result == TRIAL_FAILED;
+    }
+    return sighting_waits_for(seen, WAIT(TIME)) || sighting_waits_for(seen, WAIT(APPROVAL));
+}
+
 enum exit_code trial_advance(struct release *release)
 {
     const struct trial *trial = release->trial;
@@ -456,8 +467,7 @@ enum exit_code trial_advance(struct release *release)
         return send_verdict(release, rollout);
     }
 
-    /* The tracker names these two waits only after the build's silos have started. */
-    if (!sighting_waits_for(&release->seen, WAIT(APPROVAL)) && !sighting_waits_for(&release->seen, WAIT(TIME))) {
+    if (!can_try_build(release)) {
         return EXIT_DONE;
     }
 
