@@ -25,6 +25,9 @@ qvt_script_test(integration_qvtctl_pipelines
 qvt_script_test(integration_qvtctl_release
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_release.py"
     LABELS integration)
+qvt_script_test(integration_qvtctl_trial
+    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_trial.py"
+    LABELS integration slow)
 qvt_script_test(integration_qvtctl_guard
     COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_guard.py"
     LABELS integration)

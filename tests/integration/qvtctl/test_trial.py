@@ -1,0 +1,230 @@
+#!/usr/bin/python3
+"""`qvtctl release` with --try and --test, through HAProxy. The unit tests trial_* have the rules for single answers."""
+
+import gzip
+import json
+import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+from test_qvtctl import REFUSED, USAGE, harness
+from test_release import FROZEN, KUBECTL, ROLLED_BACK, TIME_OVER, last_line
+from manual import Reader
+
+SITE = "http://127.0.0.1:8000"
+AS_TESTER = f'curl -s -o /dev/null -H "$QVT_TESTER_HEADER" {SITE}/tested'
+TOKEN = '(?<!storeId":")[0-9a-f]{32}'
+
+
+def answer(body="", kind="text/html", status=200, **headers):
+    """Returns a route. In its texts, TOKEN stands for what the tester has sent."""
+    def send(request):
+        token = request.headers.get("qvt-tester", "")
+        request.send_response(status)
+        for name, value in {"content_type": kind, **headers}.items():
+            request.send_header(name.replace("_", "-"), value.replace("TOKEN", token))
+        request.end_headers()
+        request.wfile.write(body if isinstance(body, bytes) else body.replace("TOKEN", token).encode())
+    return send
+
+
+def redirect(location):
+    return answer(status=302, location=location)
+
+
+def page(*scripts, title="Shop"):
+    return answer(f"<title>{title}</title>" + "".join(f"<script src='{script}'></script>" for script in scripts))
+
+
+def never_end(request):
+    answer()(request)
+    while True:
+        request.wfile.write(bytes(65536))
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.requests.append(self)
+        path = self.path.partition("?")[0]
+        usual = answer(kind="text/javascript") if path.endswith(".js") else page("/app.js")
+        try:
+            self.server.routes.get(path, usual)(self)
+        except ConnectionError:
+            pass  # the trial hangs up on an answer that is too large
+
+    def log_message(self, *_):
+        pass
+
+
+class Case(Reader):
+    """Build a is current. The builds' web servers run in this process."""
+
+    def setUp(self):
+        super().setUp()
+        self.old, self.new = self.web_server("a"), self.web_server("b")
+        for name, rights in ("ops", "admin"), ("ci", "deployer --services shop --silos '*'"), ("guest", "reader"):
+            self.succeed(f"umask 77; qvtctl token new --name {name} --cluster default --role {rights} >new")
+            self.succeed(f"sed -n 's/^token *//p' new >{name}; sed -n 's/^line *//p' new >>auth")
+        self.succeed("qvtd --store memory --cache-ttl 100ms --auth-file auth 2>qvtd.log & export tracker=$! QVT_TOKEN_FILE=ops")
+        self.repeat_until("qvtctl status")
+
+        self.assertIn("--try", last_line(self.release(0, f"--try {SITE}", build="a")))
+        self.succeed("PATH=$PATH:/usr/sbin TMPDIR=$PWD qvtctl route haproxy shop --run --listen 127.0.0.1:8000"
+                     " --cookie id --pin --access-log access.log --status-listen 127.0.0.1:8404 &>proxy.log &")
+        self.repeat_until("curl -sf 127.0.0.1:8404/healthz")
+        self.succeed("qvtctl policy set shop --steps 0%:approval,100%:100ms")
+
+    def web_server(self, name):
+        server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        server.routes, server.requests = {}, []
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        Path(self.folder, f"{name}.port").write_text(str(server.server_port))
+        return server
+
+    def command(self, flags, build="b", token="ci"):
+        start = "qvtctl silo run --address 127.0.0.1:$(cat $QVT_BUILD.port) -- sleep 1000 >>silos.log 2>&1 &"
+        return (f"{harness.BIN_DIR}/qvtctl release shop {build} --token-file {token} {flags}"
+                f" --start '{start} echo $! >$QVT_BUILD.pid' --stop 'kill $(cat $QVT_BUILD.pid)'")
+
+    def release(self, code, flags, **words):
+        result, output = self.type(self.command(flags, **words))
+        self.assertEqual(code, result, output)
+        self.assertNotRegex(output, TOKEN)
+        return output
+
+    def interrupt_at(self, words, flags):
+        self.succeed(f": >release.log; {self.command(flags)} &>release.log & job=$!")
+        self.repeat_until("cat release.log", words)
+        return self.succeed("kill -9 $job; wait $job; cat release.log")
+
+    def rollout(self):
+        return json.loads(self.succeed("qvtctl rollout status shop -o json"))["rollout"]
+
+
+class Pages(Case):
+    def test_a_good_build_passes_after_its_warm_up_and_the_trial_leaves_no_trace(self):
+        """A pin on the old silo would hold its drain for half an hour."""
+        foreign = self.web_server("foreign")
+        elsewhere = f"//127.0.0.1:{foreign.server_port}"
+        command_lines = []
+
+        def warm_up(request):
+            command_lines.append(subprocess.check_output(["ps", "-ww", "-C", "curl", "-o", "args"], text=True))
+            del self.new.routes["/cold"]
+            answer(status=503)(request)
+
+        def hint_early(request):
+            request.wfile.write(b"HTTP/1.1 103 Early Hints\r\n\r\n")
+            answer('"<script src=no.js></script>"', "application/json")(request)
+
+        self.old.routes = {"/": redirect("/home?qvt-tester=TOKEN"), "/login": redirect(f"{elsewhere}/TOKEN/.."),
+                           "/api": hint_early}
+        self.new.routes = {
+            **self.old.routes,
+            "/cold": warm_up,
+            "/home": page("big.js", "[1-3] ä.js", "cdn.js", f"{elsewhere}/a.js", title="&#27;[2J TOKEN"),
+            "/big.js": answer(gzip.compress(bytes(5 << 20)), "Text/JavaScript; charset=utf-8", content_encoding="gzip"),
+            "/cdn.js": redirect(f"{elsewhere}/TOKEN"),
+        }
+        Path(self.folder, ".curlrc").write_text("location\ncookie = a=b\n")
+
+        flags = f"--try={SITE}/{{,login,api,cold}}"
+        output = self.release(0, flags)
+        self.assertIn(f'/home has the title "\\x1b[2J {"x" * 32}" and 3 assets', output)
+        self.assertIn("/api has no title and 0 assets", output)
+        self.assertRegex(last_line(output), r"the trial of 3 pages \(no page was seen .*\), and is current")
+        self.assertEqual(last_line(output), last_line(self.release(0, flags)))
+
+        self.assertEqual([], foreign.requests)
+        self.assertIn("/[1-3]%20%C3%A4.js", [request.path for request in self.new.requests])
+        self.assertFalse(any("cookie" in request.headers for request in self.new.requests + self.old.requests))
+        self.assertEqual([], self.rollout()["endpoints"])
+        logs = self.succeed("cat *.log; qvtctl audit -o json")
+        self.assertNotIn(self.new.requests[0].headers["qvt-tester"], command_lines[0] + logs)
+
+    def test_a_broken_build_is_rolled_back_with_its_first_fault(self):
+        self.new.routes = {
+            "/busy": answer(status=429),
+            "/": page("gone.js"),
+            "/gone.js": answer(status=404),
+            "/spa": page("fallback"),
+            "/loop": redirect("/loop"),
+            "/closed": lambda request: None,
+            "/cut": answer("a", content_length="9"),
+            "/endless": never_end,
+        }
+        output = self.release(ROLLED_BACK, f"--try={SITE}/{{busy,,spa,loop,closed,cut,endless}} --test 'touch tested'")
+        for fault in ("429 because", '"text/html", and the old', "redirect loop, and the old",
+                      "/closed answered 50[23], and the old", "/cut .*, and the old", "more than 32 MiB"):
+            self.assertRegex(output, fault)
+
+        for shown in last_line(output), self.succeed("qvtctl rollout status shop"), self.succeed("qvtctl audit"):
+            self.assertIn("GET /gone.js answered 404, and the old build's scripts load", shown)
+        self.assertFalse(Path(self.folder, "tested").exists())
+
+    def test_a_build_is_not_compared_with_itself(self):
+        """The old server ends in the middle of the trial, so neither the tracker nor the proxy knows that yet."""
+        def end_old_server(request):
+            self.old.shutdown()
+            self.old.server_close()
+            answer(status=404)(request)
+
+        self.new.routes = {"/app.js": end_old_server}
+        self.assertIn("404, but with the old build, GET / answered 503", self.interrupt_at("tries again", f"--try {SITE}"))
+        self.assertNotIn("step", self.rollout())
+
+        self.new.routes = {}
+        self.assertIn("the trial of 1 page,", last_line(self.release(0, f"--try {SITE} --keep")))
+
+
+class OwnTest(Case):
+    def test_an_exit_code_counts_only_if_the_test_has_reached_the_build(self):
+        for flags, reason in ((f"--try {SITE} --test true", "code 0, but no request"),
+                              (f"--test '{AS_TESTER}; ./missing'", "cannot start"),
+                              ("--test false", "code 1, but no request"),
+                              ("--test 'sleep 1000' --start-timeout 1s -o json", "has not ended")):
+            self.assertRegex(last_line(self.release(FROZEN, flags)), f"{reason}.*rollout approve.*rollout rollback")
+        self.release(TIME_OVER, "--test 'sleep 1000' --for 3s")
+        self.assertNotIn("step", self.rollout())
+        self.assertIn("exit code 137", last_line(self.release(ROLLED_BACK, f"--test '{AS_TESTER}; kill -9 $$'")))
+
+    def test_the_trial_approves_no_later_step(self):
+        self.succeed("qvtctl policy set shop --steps 0%:approval,100%:approval")
+        self.interrupt_at("without --try or --test", "")
+        self.succeed(self.command(f"--keep --test '{AS_TESTER}; qvtctl rollout advance shop'") + " &>b.log & job=$!")
+        self.repeat_until("cat b.log", "step 2/2: waits for approval")
+
+        self.succeed(f"curl -s -b id=ann {SITE}")
+        self.repeat_until("qvtctl rollout status shop", "1 user")
+        self.assertNotIn("approved", self.rollout()["stepState"])
+        output = self.succeed("qvtctl rollout approve shop; wait $job && cat b.log")
+        self.assertIn("the trial with --test, has served about 1 user, and is current", last_line(output))
+
+
+class Refusals(Case):
+    def test_nothing_starts_if_a_trial_is_due_and_cannot_run(self):
+        flags = f"--try {SITE}"
+        self.assertIn("URL number 2 must begin", self.release(USAGE, f"{flags} --try /cart"))
+        self.assertIn("is empty", self.release(USAGE, "--test ' '"))
+        self.assertIn("needs the role deployer", self.release(REFUSED, flags, token="guest"))
+        self.assertIn("needs curl", self.succeed(f"! PATH=/none {self.command(flags)}"))
+        self.succeed("qvtctl policy set shop --steps 10%:1h,100%")
+        self.assertRegex(self.release(REFUSED, flags), "nothing was started.*policy set shop --steps 0%:approval,10%:1h,100%`")
+        self.assertFalse(Path(self.folder, "b.pid").exists())
+
+        Path(self.folder, "kubectl").write_text(KUBECTL)
+        self.succeed("chmod +x kubectl; echo live web >kubeconfig")
+        self.assertIn("has begun already", self.succeed(f"! PATH=$PWD:$PATH qvtctl release kubernetes shop {flags}"))
+
+        # A skipped build and a revert have no trial.
+        self.succeed("qvtctl rollout skip shop b --why hotfix")
+        for build in "b", "a":
+            self.release(0, f"{flags} --keep", build=build)
+        self.assertEqual([], self.old.requests + self.new.requests)
+
+
+if __name__ == "__main__":
+    harness.main()

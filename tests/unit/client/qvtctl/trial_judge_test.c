@@ -1,0 +1,157 @@
+#include "client/qvtctl/release/trial/judge.h"
+
+#include <CUnit/CUnit.h>
+
+#include "tests/support/suite.h"
+
+static const struct address HOME = {"http://shop.example", "/"};
+
+/* ---- one page or asset ---- */
+
+enum source { FROM_TARGET, FROM_ELSEWHERE };
+
+static enum load_result judge_answer(struct load_question question, enum source source, unsigned status,
+                                     const char *type)
+{
+    question.first = &HOME;
+    question.last = &HOME;
+    question.answer = &(struct fetch_answer){.status = status, .is_from_target = source == FROM_TARGET, .type = type};
+    return judge_load(&question).result;
+}
+
+static void a_page_counts_only_if_the_asked_build_has_answered(void)
+{
+    const struct load_question new = {.is_asset = false}, old = {.asks_old_build = true};
+    CU_ASSERT_EQUAL(judge_answer(new, FROM_TARGET, 200, "application/json"), LOAD_WORKS);
+    CU_ASSERT_EQUAL(judge_answer(new, FROM_TARGET, 400, ""), LOAD_FAILS);
+    CU_ASSERT_EQUAL(judge_answer(new, FROM_TARGET, 429, ""), LOAD_UNCLEAR);
+    CU_ASSERT_EQUAL(judge_answer(new, FROM_ELSEWHERE, 200, ""), LOAD_UNCLEAR);
+    CU_ASSERT_EQUAL(judge_answer(new, FROM_ELSEWHERE, 502, ""), LOAD_UNCLEAR);
+    CU_ASSERT_EQUAL(judge_answer(old, FROM_ELSEWHERE, 200, ""), LOAD_WORKS);
+    CU_ASSERT_EQUAL(judge_answer(old, FROM_TARGET, 200, ""), LOAD_UNCLEAR);
+}
+
+static void an_asset_needs_its_type_and_may_come_from_a_server_in_front(void)
+{
+    const struct load_question asset = {.is_asset = true}, at_cdn = {.is_asset = true, .redirect = REDIRECT_LEAVES};
+    CU_ASSERT_EQUAL(judge_answer(asset, FROM_TARGET, 200, "text/html"), LOAD_FAILS);
+    CU_ASSERT_EQUAL(judge_answer(asset, FROM_TARGET, 200, "application/x-javascript"), LOAD_WORKS);
+    CU_ASSERT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 200, "text/css"), LOAD_WORKS);
+    CU_ASSERT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 404, "text/css"), LOAD_FAILS);
+    CU_ASSERT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 502, "text/css"), LOAD_UNCLEAR);
+    CU_ASSERT_EQUAL(judge_answer(at_cdn, FROM_TARGET, 302, ""), LOAD_WORKS);
+}
+
+static void a_hang_is_a_failure_but_a_refused_connection_is_not(void)
+{
+    struct fetch_answer answer = {.end = FETCH_TOO_SLOW};
+    const struct load_question question = {.first = &HOME, .last = &HOME, .answer = &answer};
+    CU_ASSERT_EQUAL(judge_load(&question).result, LOAD_FAILS);
+    answer.end = FETCH_BROKEN;
+    CU_ASSERT_EQUAL(judge_load(&question).result, LOAD_UNCLEAR);
+}
+
+/* ---- the two builds ---- */
+
+static struct visit new, old;
+
+static void begin_with_good_pages(void)
+{
+    new = (struct visit){.address = HOME, .page = {.title = "Shop", .names_assets = true, .asset_count = 3}};
+    old = new;
+}
+
+static enum trial_result compare_builds(void)
+{
+    return judge_visits(&new, &old).result;
+}
+
+static void fail_assets(struct visit *visit, size_t count)
+{
+    visit->failed_assets = count;
+    visit->asset_load = (struct load){LOAD_FAILS, "GET /app.js answered 404"};
+}
+
+static void a_page_fails_only_where_the_old_one_works(void)
+{
+    begin_with_good_pages();
+    new.load.result = LOAD_FAILS;
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_FAILED);
+    old.load.result = LOAD_FAILS;
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    new.load.result = LOAD_WORKS;
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+}
+
+static void without_an_old_silo_no_build_fails(void)
+{
+    begin_with_good_pages();
+    CU_ASSERT_EQUAL(judge_visits(&new, NULL).result, TRIAL_PASSED);
+    fail_assets(&new, 1);
+    CU_ASSERT_EQUAL(judge_visits(&new, NULL).result, TRIAL_CANNOT_TELL);
+    new.load.result = LOAD_LEAVES;
+    CU_ASSERT_EQUAL(judge_visits(&new, NULL).result, TRIAL_CANNOT_TELL);
+}
+
+static void both_builds_may_leave_for_the_same_page(void)
+{
+    begin_with_good_pages();
+    new.load.result = LOAD_LEAVES;
+    new.address = (struct address){"https://login.example", "/auth?state=1"};
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_FAILED);
+
+    old.load.result = LOAD_LEAVES;
+    old.address = (struct address){"https://login.example", "/auth?state=2"};
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+    old.address = (struct address){"https://other.example", "/auth?state=1"};
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+}
+
+static void the_numbers_of_failed_assets_are_compared(void)
+{
+    begin_with_good_pages();
+    fail_assets(&new, 2);
+    const struct trial_verdict verdict = judge_visits(&new, &old);
+    EXPECT_TEXT(verdict.text, "GET /app.js answered 404, and the old build's scripts load");
+
+    fail_assets(&old, 1);
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_FAILED);
+    fail_assets(&old, 2);
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+}
+
+static void assets_that_were_not_loaded_speak_for_no_build(void)
+{
+    begin_with_good_pages();
+    fail_assets(&new, 1);
+    fail_assets(&old, 1);
+    new.has_skipped_assets = true;
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+
+    fail_assets(&new, 2);
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_FAILED);
+    old.has_skipped_assets = true;
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+}
+
+static void another_path_or_a_bare_page_needs_a_person(void)
+{
+    begin_with_good_pages();
+    new.address = (struct address){"http://shop.example", "/install"};
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    new.address = (struct address){"http://shop.example", "/;jsessionid=1F"};
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+
+    new.page.names_assets = false;
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    old.page.names_assets = false;
+    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+}
+
+SUITE_MAIN("trial/judge", SUITE_CASE(a_page_counts_only_if_the_asked_build_has_answered),
+           SUITE_CASE(an_asset_needs_its_type_and_may_come_from_a_server_in_front),
+           SUITE_CASE(a_hang_is_a_failure_but_a_refused_connection_is_not),
+           SUITE_CASE(a_page_fails_only_where_the_old_one_works), SUITE_CASE(without_an_old_silo_no_build_fails),
+           SUITE_CASE(both_builds_may_leave_for_the_same_page), SUITE_CASE(the_numbers_of_failed_assets_are_compared),
+           SUITE_CASE(assets_that_were_not_loaded_speak_for_no_build),
+           SUITE_CASE(another_path_or_a_bare_page_needs_a_person))
