@@ -67,6 +67,38 @@ run_tests() {
     done
 }
 
+# Runs test files in the background, as soon as fewer than $side_by_side others run. Adds the job to $logs.
+start_tests() {
+    local log=build/docker-tests/${1##*/}.log
+    while [ "$(jobs -pr | wc -l)" -ge "$side_by_side" ]; do
+        sleep 1
+    done
+    run_tests "$@" >"$log" 2>&1 &
+    logs[$!]=$log
+}
+
+run_all_tests() {
+    # The tests mostly wait. But if too many start containers at once, they slow each other down on two cores.
+    local side_by_side=3 longest=tests/docker/test_habits.py
+    local logs=() file job status=0
+    mkdir -p build/docker-tests
+    # Even if this script ends early, the tests need the daemon to remove their containers.
+    trap wait EXIT
+
+    start_tests "$longest"
+    # These use one subnet, so they run one after the other.
+    start_tests tests/docker/kubernetes*_test.py
+    for file in tests/docker/test_*.py; do
+        [ "$file" = "$longest" ] || start_tests "$file"
+    done
+
+    for job in "${!logs[@]}"; do
+        wait "$job" || status=1
+        cat "${logs[$job]}"
+    done
+    return $status
+}
+
 case ${1-} in
 build)
     export QVT_TAG=${QVT_TAG:-latest}
@@ -76,21 +108,11 @@ test)
     # The user's own images of that name stay as they are.
     export QVT_TAG=test
     install_compose
+    install_kubernetes
     build_all
     export QVT_COMPOSE=$compose
     ./dev build qvtd qvtctl >/dev/null
-    # The tests of Compose and those of Kubernetes mostly wait, so they run side by side.
-    (
-        install_kubernetes
-        run_tests tests/docker/kubernetes*_test.py
-    ) >build/kubernetes.log 2>&1 &
-    kubernetes=$!
-    # Also after a failure, they need the daemon to remove their containers.
-    trap wait EXIT
-    run_tests tests/docker/test_*.py
-    wait "$kubernetes" || status=$?
-    cat build/kubernetes.log
-    exit "${status-0}"
+    run_all_tests
     ;;
 soak)
     install_kubernetes
@@ -100,7 +122,7 @@ soak-compose)
     export QVT_TAG=test QVT_COMPOSE=$compose
     install_compose
     build_all
-    /usr/bin/python3 -B tests/docker/test_release.py Slow
+    /usr/bin/python3 -B tests/docker/test_release.py Slow SlowAgent
     ;;
 *)
     echo "usage: $0 build|test|soak|soak-compose" >&2

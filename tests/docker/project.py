@@ -14,6 +14,7 @@ COMPOSE = os.environ.get("QVT_COMPOSE", "docker-compose").split()
 TAG = os.environ.get("QVT_TAG", "latest")
 VERSION = os.environ["QVT_VERSION"]
 BASE = os.environ["QVT_BASE"]
+STORE_NET = "172.16.79"  # Docker gives 172.17 to 172.31 to the networks of other tests
 
 
 def run(*command, check=True, **more):
@@ -38,7 +39,7 @@ class Project:
         self.name = f"qvt-test-{os.getpid()}"
         self.files = files
         ports = {variable: "0" for variable in port_variables(files)}
-        self.environment = {**os.environ, **ports, "QVT_TAG": TAG}
+        self.environment = {**os.environ, **ports, "QVT_TAG": TAG, "QVT_STORE_NET": STORE_NET}
         self.containers = {}
 
     def compose(self, *words, **more):

@@ -1,7 +1,7 @@
 ARG BASE
 FROM ${BASE}
-USER root
 COPY shop.py /
+USER root
 STOPSIGNAL SIGQUIT
 ENTRYPOINT ["python3", "/shop.py"]
 CMD ["web"]
