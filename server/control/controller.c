@@ -47,6 +47,7 @@ qvt_status controller_new(struct controller **out, const struct controller_optio
     balancer_init(&controller->balancer, options->replica, options->store, options->tracker);
     past_moves_init(&controller->past_moves);
     proxies_init(&controller->proxies, options->replica, options->store, options->tracker);
+    controller->drains.proxies = &controller->proxies;
 
     *out = controller;
     return QVT_OK;

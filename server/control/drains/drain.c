@@ -14,6 +14,8 @@
 
 #include "base/check.h"
 #include "base/minmax.h"
+#include "rules/agent.h"
+#include "server/control/guard/proxies.h"
 
 /* One change has at most so many steps. */
 enum { STEPS_MAX = 256 };
@@ -205,6 +207,33 @@ static const struct registry_silo *silo_of(const struct drains *drains, const st
     return registry_silo(replica_registry(drains->replica), open->drain.silo_id);
 }
 
+static bool has_pinned_users(const struct proxies *proxies, const struct registry_silo *silo)
+{
+    for (size_t i = 0; proxies != NULL && i < proxies->count; i++) {
+        const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(proxies->list[i].report, silo->incarnation);
+        if (calls != NULL && calls->takes_pins && calls->pin_idle != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns when the drain times out, which ends its pins. A silo asks for more time if it has pinned users. An agent that is
+ * away cannot ask, so its drain gets that time here. The silo may be NULL. */
+static int64_t update_late_us(const struct drains *drains, struct open_drain *open, const struct registry_silo *silo)
+{
+    const struct registry_drain *drain = &open->drain;
+    const int64_t late_us = open->announced_us + drain->timeout_us;
+    if (silo == NULL || drain->is_timeout_fixed || drain->pins != DRAIN_PINS_UNSPECIFIED) {
+        return late_us;
+    }
+
+    if (silo->suspect && silo_view_has_label(silo, AGENT_LABEL) && has_pinned_users(drains->proxies, silo)) {
+        open->postponed_us = open->announced_us + (int64_t)DRAIN_PINNED_TIMEOUT_MS * 1000;
+    }
+    return later_of(late_us, open->postponed_us);
+}
+
 /* Adds a step if the drain is ready for its next phase. Returns when to look at it again. */
 static int64_t judge_running_drain(const struct drains *drains, struct open_drain *open, int64_t now_us,
                                    struct drains_steps *steps)
@@ -213,7 +242,7 @@ static int64_t judge_running_drain(const struct drains *drains, struct open_drai
     const struct registry_silo *silo = silo_of(drains, open);
     int64_t cached_us = open->announced_us + (int64_t)drains->acks.source.cache_ttl_ms * 1000;
     int64_t held_us = cached_us;
-    int64_t late_us = open->announced_us + drain->timeout_us;
+    int64_t late_us = update_late_us(drains, open, silo);
     if (drain->awaited_until_us != 0) {
         return INT64_MAX; /* it was put back, and waits until its silo registers again */
     }

@@ -15,6 +15,7 @@ struct open_drain {
     uint64_t hash;
     struct registry_drain drain;  /* holds a reference to its image */
     int64_t announced_us;         /* INT64_MAX: it waits in the queue */
+    int64_t postponed_us;         /* the drain does not time out before this moment, because its agent was away */
     bool is_seen;                 /* found_us is set */
     int64_t found_us;             /* when the tracker had last answered a find before the announcement */
     bool is_told;                 /* the silo was told that it is UNREACHABLE */
@@ -46,6 +47,7 @@ struct drains {
     struct replica *replica;
     struct store *store;
     struct drains_gate gate;
+    const struct proxies *proxies; /* borrowed; set it after drains_init; may be NULL */
     struct acks acks;
     struct open_drains open;
     struct drains_steps *steps; /* room for the steps of one command; NULL: none yet */
