@@ -60,6 +60,8 @@ ALLOWED = {
     ("client/lib/local/cluster.c", "local_cluster_put"): KEPT,
     ("client/lib/local/write.c", "decide"): KEPT,
     ("client/qvtctl/cli/commands/audit.c", "read_moment"): "people give an age, and entries keep a wall time",
+    ("client/qvtctl/release/trial/trial.c", "is_skip_ordered"):
+        "a skip ends at a wall time; with a wrong clock, a policy without 0 % is refused late or needlessly",
     ("client/qvtctl/cli/commands/store.c", "make_first"): KEPT,
     ("client/qvtctl/cli/output/table.c", "table_add_age"): SHOWN,
     ("client/qvtctl/cli/commands/snapshot.c", "snapshot_from_lists"): KEPT,
