@@ -28,6 +28,7 @@ set(suites
     unit/server/app
     unit/client/lib
     unit/client/qvtctl
+    unit/client/qvtctl/agent
     golden
     unit/json
     conformance

@@ -82,9 +82,6 @@ class AgentCase(unittest.TestCase):
     def await_log(self, text):
         self.wait(lambda: text in docker("logs", self.agent).stderr, f"the agent logs '{text}'")
 
-    def await_rollout(self, text):
-        self.wait(lambda: text in self.qvtctl("rollout list"), f"a rollout is {text}")
-
     def add_build(self, variables):
         """Starts one more container of the shop, and returns it."""
         before = self.project.containers("shop")
@@ -152,6 +149,7 @@ class Containers(AgentCase):
         self.assertIn("cannot find Docker's socket", self.compose("run --rm -e DOCKER_HOST=unix:///none qvt-agent", 1))
         self.assertIn("no Compose project", self.project.shell(
             f"docker run --rm --network none -u 0 --volumes-from {self.agent} qvt-any:{TAG} qvtctl agent compose a:1", 1))
+        self.assertRegex(self.project.shell("./qvtctl agent compose a:1", 1), "not in a Docker container|does not know the agent")
         for words in ("shop", "shop:0", "shop:http", ":80", "shop:80:8080", "shop:80 shop:81"):
             self.assertRegex(self.project.shell(f"./qvtctl agent compose {words}", 2), "not SERVICE:PORT|given twice")
 
@@ -175,6 +173,12 @@ class Health(AgentCase):
         self.await_log("shop-2: the silo goes on serving")
         self.await_version("1")
 
+        docker("stop", self.agent)
+        docker("exec", second, "touch", "/tmp/well")
+        self.wait(lambda: inspect(second)["State"]["Health"]["Status"] == "healthy", "Docker's check passes")
+        docker("start", self.agent)
+        self.wait(lambda: not self.await_status(second, "ACTIVE").get("unhealthy"), "the next agent reports the recovery")
+
         docker("kill", "-s", "HUP", second)
         docker("exec", second, "curl", "--noproxy", "*", "localhost:8080/crash", check=False)
         self.assertIn("crashedAt", self.await_status(second, "DEAD"))
@@ -185,9 +189,17 @@ class Builds(AgentCase):
         self.start("  shop: {<<: *app, restart: always}")
         self.await_version("1")
 
+        self.qvtctl("policy set shop --steps 50%:1h,100%:1s")
         looping = self.add_build("COMMAND=false")
-        self.await_rollout("ROLLED_BACK")
+        self.wait(lambda: "ROLLED_BACK" in self.qvtctl("rollout list"), "the crash loop is rolled back")
         docker("rm", "-f", looping)
+
+        broken = self.add_build("VERSION=broken")
+        self.await_status(broken, "ACTIVE")
+        docker("restart", self.agent)
+        with self.visits():
+            self.wait(lambda: self.qvtctl("rollout list").count("ROLLED_BACK") == 2, "the failing build is rolled back")
+        docker("rm", "-f", broken)
 
         # The first health check never comes.
         self.project.replace("restart: always", 'healthcheck: {test: [CMD, "true"], interval: 1h}')
@@ -247,8 +259,13 @@ class Absence(AgentCase):
 
         for name, label in (("wrapper", "a=b"), ("host", f"qvt/agent={self.project.name}@0123456789ab")):
             self.qvtctl(f"silo register shop_{name} --address 127.0.0.1:{len(name)} --type shop=0 --ttl 5m --label {label}")
-        docker("stop", self.agent)
+        self.kill_agent()
+        docker("stop", new)
         docker("rm", "-f", old)
+        self.wait(lambda: f'cannot look up the address "{self.name("shop-2")}"' in docker("logs", self.proxy).stderr,
+                  "the proxy misses the container")
+        docker("start", new)
+        self.await_version("2")
         self.start_agent(new)
         self.wait(lambda: self.silos()[before["siloId"]]["status"].endswith("DEAD"), "the vanished container leaves")
         self.assertNotIn("crashedAt", self.silos()[before["siloId"]])

@@ -98,7 +98,12 @@ static void send_heartbeats(struct agent *agent, int64_t now_ms)
 
 static void advance_silos(struct agent *agent)
 {
+    /* Only the tracker knows whether a script in a container has started the wrapper. */
     sweep_advance(&agent->sweep, session_now_ms());
+    if (!agent->sweep.has_looked) {
+        return;
+    }
+
     for (size_t i = 0; i < CONTAINERS_MAX; i++) {
         if (agent->containers.items[i].id[0] != '\0') {
             advance_container(agent, &agent->containers.items[i], &agent->places[i]);

@@ -11,10 +11,10 @@ enum {
     EXIT_BY_SIGNAL = 128 /* Docker adds this to the signal that has killed a program */
 };
 
-struct container *containers_find(struct containers *containers, const char *id)
+static struct container *find_by_id(struct containers *containers, const char *id)
 {
-    for (size_t i = 0; i < CONTAINERS_MAX && id[0] != '\0'; i++) {
-        if (strncmp(containers->items[i].id, id, strlen(id)) == 0) {
+    for (size_t i = 0; i < CONTAINERS_MAX; i++) {
+        if (strcmp(containers->items[i].id, id) == 0) {
             return &containers->items[i];
         }
     }
@@ -71,7 +71,7 @@ static void apply_life_event(struct container *container, struct container_event
 
 void containers_apply_event(struct containers *containers, const char *id, struct container_event event, int64_t now_ms)
 {
-    struct container *container = containers_find(containers, id);
+    struct container *container = find_by_id(containers, id);
     if (container == NULL && !event.is_replayed) {
         container = add_container(containers, id);
     }
@@ -98,7 +98,7 @@ void containers_apply_event(struct containers *containers, const char *id, struc
 void containers_apply_listing(struct containers *containers, const char *id, const struct container_listing *listing,
                               int64_t asked_ms)
 {
-    struct container *container = containers_find(containers, id);
+    struct container *container = find_by_id(containers, id);
     if (container == NULL && listing->is_running) {
         container = add_container(containers, id);
     }

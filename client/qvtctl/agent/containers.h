@@ -12,7 +12,7 @@
 #include "client/qvtctl/agent/compose_build.h"
 
 enum {
-    CONTAINERS_MAX = 64, /* each silo takes about 15 descriptors, and a process often has only 1,024 */
+    CONTAINERS_MAX = 50, /* each silo takes about 16 descriptors, and a process often has only 1,024 */
     CONTAINER_ID_SIZE = 65,
     CONTAINER_ADDRESS_SIZE = 64,
     CONTAINER_LAG_MS = 3000,  /* a list and the events may disagree for so long, although no event was lost */
@@ -63,9 +63,6 @@ struct containers {
     int64_t listed_ms; /* when the agent asked for the last list; 0: none has come */
     bool was_full;     /* a container found no room */
 };
-
-/* Finds a container by its id, or by the beginning of that. NULL: there is none. */
-struct container *containers_find(struct containers *containers, const char *id);
 
 void containers_apply_event(struct containers *containers, const char *id, struct container_event event,
                             int64_t now_ms);

@@ -110,6 +110,8 @@ static void compare_page(struct sweep *sweep, const Quark__Version__V1__ListSilo
     }
     if (sweep->service < sweep->feed->options->service_count) {
         ask_for_silos(sweep, page->next_page_token);
+    } else {
+        sweep->has_looked = true;
     }
 }
 
@@ -117,6 +119,7 @@ static void compare_page(struct sweep *sweep, const Quark__Version__V1__ListSilo
 static void handle_failed_call(struct sweep *sweep, int64_t now_ms)
 {
     const qvt_error *error = &sweep->call.error;
+    sweep->has_looked = true;
     if (session_is_unreachable(error->status)) {
         sweep->orphan_count = 0;
         sweep->due_ms = now_ms + RETRY_MS;

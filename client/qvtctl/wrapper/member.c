@@ -12,6 +12,9 @@
  * slots. */
 enum { HANDOVER_DEADLINE_MS = 30000 };
 
+static const qvt_health WORST_HEALTH = {.cpu_percent = 100, .memory_percent = 100, .latency_ms = 1000};
+static const qvt_health BEST_HEALTH = {.latency_ms = 0};
+
 /* --- on the threads of libqvt --- */
 
 enum event_kind {
@@ -148,6 +151,9 @@ void member_join(struct member *member)
     if (life_start(&member->silo, &member->life, member->detached, &error) != QVT_OK) {
         (void)report_error(&error);
         member->state.has_left = true;
+    } else if (member->detached != NULL) {
+        /* The tracker keeps the health that an earlier process has reported. */
+        qvt_client_set_health(qvt_silo_client(member->silo), &BEST_HEALTH);
     }
 }
 
@@ -260,11 +266,9 @@ uint64_t member_incarnation(const struct member *member)
 
 void member_set_unhealthy(struct member *member, bool is_unhealthy)
 {
-    static const qvt_health worst = {.cpu_percent = 100, .memory_percent = 100, .latency_ms = 1000},
-                            best = {.latency_ms = 0};
     if (member->silo != NULL && member->state.is_unhealthy != is_unhealthy) {
         member->state.is_unhealthy = is_unhealthy;
-        qvt_client_set_health(qvt_silo_client(member->silo), is_unhealthy ? &worst : &best);
+        qvt_client_set_health(qvt_silo_client(member->silo), is_unhealthy ? &WORST_HEALTH : &BEST_HEALTH);
         member_ask_tracker(member);
     }
 }

@@ -7,6 +7,7 @@
 
 #include "quark/version/v1/silo.pb-c.h"
 #include "common/credentials/caller.h"
+#include "rules/agent.h"
 #include "server/replica/replica_state.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/world.h"
@@ -23,6 +24,30 @@ static void a_silo_expires_when_its_lease_is_over_and_not_before(void)
     EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_SUSPECT SILO_EXPIRED");
     CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "LEASE_EXPIRED");
+    world_deinit(&world);
+}
+
+static void the_silo_of_an_agent_expires_an_hour_late_and_has_not_crashed(void)
+{
+    struct world world;
+    struct given_silo given;
+    world_init(&world);
+    given_silo(&given, "a");
+    given_label(&given, AGENT_LABEL, "shop@host");
+    const struct command command = command_register(&given);
+    replica_submit(world.replica, &command, world_on_outcome, &world);
+    world_settle(&world);
+    CU_ASSERT_EQUAL(world_register(&world, "b", 1, 60000), QVT_OK);
+
+    world_advance_ms(&world, AGENT_AWAITED_US / 1000);
+    CU_ASSERT_EQUAL(world_silo(&world, "b")->status, SILO_STATUS_DEAD);
+    CU_ASSERT_NOT_EQUAL(world_silo(&world, "b")->crashed_at_us, 0);
+    CU_ASSERT(world_silo(&world, "a")->suspect);
+    CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
+
+    world_advance_ms(&world, AGENT_AWAITED_US / 1000 + 16000);
+    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_DEAD);
+    CU_ASSERT_EQUAL(world_silo(&world, "a")->crashed_at_us, 0);
     world_deinit(&world);
 }
 
@@ -387,6 +412,7 @@ static void a_superseding_silo_has_its_team_before_its_first_heartbeat(void)
 }
 
 SUITE_MAIN("server/replica/liveness", SUITE_CASE(a_silo_expires_when_its_lease_is_over_and_not_before),
+           SUITE_CASE(the_silo_of_an_agent_expires_an_hour_late_and_has_not_crashed),
            SUITE_CASE(heartbeats_keep_a_silo_alive_without_touching_the_log),
            SUITE_CASE(a_silo_that_misses_two_heartbeats_is_suspect),
            SUITE_CASE(one_missed_heartbeat_is_enough_where_that_is_set), SUITE_CASE(one_missed_heartbeat_is_forgiven),
