@@ -219,8 +219,12 @@ class Slow(Release):
             self.release(22, "PORT: 9999", "OTHER: x", "--for 0")
             self.assertIn("standby", self.release(0, "scale: 2", "scale: 1", "--keep"))
             self.assertEqual(1, len(self.containers() ^ first))
-            self.assertIn("takes no steps", self.release(0, "OTHER: x", ""))
-            self.assertLess(self.containers(), first)
+        self.assertEqual({"1"}, set(answers))
+
+        # A revert ends the pins, so it would log visitors out.
+        self.assertIn("takes no steps", self.release(0, "OTHER: x", ""))
+        self.assertLess(self.containers(), first)
+        with Visitors(self.proxy) as answers:
             self.build_image(1, "rebuilt")
             self.release(0, "", "")
         self.assertEqual({"1", "rebuilt"}, set(answers))
@@ -273,8 +277,8 @@ def volume_at(container, path):
 class WithAgent(unittest.TestCase):
     def setUp(self):
         self.project = project = UserProject()
+        self.addCleanup(self.remove_images)
         self.addCleanup(project.remove)
-        self.addCleanup(project.compose, "--profile '*' down -v --timeout 0 --rmi local")
         project.shell("mkdir image journal; touch journal/events image/app; chmod +x image/app")
         project.write("image/app", APP)
         project.write("image/Dockerfile", APP_DOCKERFILE)
@@ -282,6 +286,11 @@ class WithAgent(unittest.TestCase):
         project.write(".env", "PASSWORD=hunter2\n")
         project.write("qvt.env", "QVT_APP=shop\nQVT_APP_PORT=8080\nQVT_PUBLISH=127.0.0.1:\n")
         project.replace("--insecure", "--insecure --cache-ttl 1s", "compose.qvt.yaml")
+
+    def remove_images(self):
+        """`down --rmi` removes the names of one image side by side, and Docker sometimes fails at that."""
+        for name in docker("images", "--format", "{{.Repository}}", f"{self.project.name}-*").stdout.split():
+            docker("rmi", "--no-prune", name)
 
     def start(self, steps="100%:1s"):
         self.project.up()
@@ -336,9 +345,12 @@ class Agent(WithAgent):
         for setting, error in (("container_name: one", "container_name"), ('ports: ["81:80"]', "publishes a port"),
                                ("network_mode: bridge", "network_mode"), ("network_mode: 'service:db'", "another container's"),
                                ("networks: {back: {ipv4_address: 10.9.9.9}}", "ipv4_address"),
+                               ("pre_start: [{command: /app migrate}]", "pre_start"),
                                ("networks: [back]", "shares no network with qvt-agent")):
             self.project.write("more.yaml", f"services: {{shop: {{{setting}}}}}\nnetworks: {{back: }}\n")
             self.assertIn(error, self.release(2, "-f compose.yaml -f more.yaml"))
+        self.project.write("more.yaml", "services: {worker: {network_mode: 'service:shop'}}")
+        self.assertIn("worker would lose its network", self.release(2, "-f compose.yaml -f more.yaml"))
         self.assertIn("agent compose worker:PORT", self.project.shell("./qvtctl release compose worker", 2))
         self.assertIn("qvt-agent does not run", self.release(1))
         self.assertEqual(set(), self.project.containers())
@@ -369,8 +381,10 @@ class Agent(WithAgent):
         project.shell("rm journal/fail")
         project.replace("sleep 1000", "sleep 2000")
         self.assertIn("may bypass", self.release())
-        self.assertEqual(["migrate 2", "shop 2", "pre_stop 1", "shop stops 1", "worker stops 1", "worker 2"], self.take_events("worker 2"))
-        self.assertEqual("photo\nhunter3hello for 5$", project.compose("exec -T shop cat /uploads/file /run/secrets/password /greeting /started"))
+        self.assertEqual(["migrate 2", "shop 2", "pre_stop 1", "shop stops 1", "worker stops 1", "worker 2"],
+                         self.take_events("worker 2"))
+        self.assertEqual("photo\nhunter3hello for 5$",
+                         project.compose("exec -T shop cat /uploads/file /run/secrets/password /greeting /started"))
         self.assertEqual(db, project.containers("db"))
 
         project.shell("./qvtctl policy set shop --steps 0%:approval,100%:1s")
@@ -459,6 +473,20 @@ class SlowAgent(WithAgent):
         project.shell("./qvtctl rollout approve shop")
         self.assertIn("changed during the release", self.end_release(release, 1))
         self.assertEqual(workers, project.containers("worker"))
+
+    def test_builds_that_do_not_start_leave_no_container(self):
+        project = self.project
+        self.start("0%:approval,100%:1s")
+        project.write("compose.override.yaml", "services: {shop: {command: sleep 1000, init: true}}")
+        project.shell("docker compose up -d; rm compose.override.yaml")
+        until(lambda: "RUNNING" in project.shell("./qvtctl rollout list"), "the rollout")
+        self.assertIn("rejecting build", self.release())
+        self.await_version("1")
+
+        good = project.containers("shop")
+        self.add_to_shop("post_start: [{command: 'false'}]")
+        self.assertIn("no new container of shop is left", self.release(1))
+        self.assertEqual((1, good), (len(good), project.containers("shop")))
 
     def test_a_release_ends_without_its_agent_and_the_next_run_finishes_it(self):
         project = self.project

@@ -8,6 +8,8 @@
 #include "client/qvtctl/release/compose/compose.h"
 #include "client/qvtctl/release/losers.h"
 
+#define ACTION(name) QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_##name
+
 enum {
     ASK_EVERY_MS = 5000,        /* each question starts two programs, which is too costly for every look */
     AWAY_PATIENCE_MS = 60000,   /* a restart of the agent must not end the release */
@@ -147,15 +149,13 @@ static const char *find_only_build(const struct containers *all)
     return NULL;
 }
 
-static enum exit_code skip_steps_of(struct release *release, const char *build)
+static enum exit_code control_build(struct release *release, const char *build, Quark__Version__V1__BuildAction action)
 {
     Quark__Version__V1__ControlBuildRequest *request =
         ask_new_request(release->waiting.session, &command_rollout_skip.rpc);
     request->service = release->service;
     request->build = request_copy_text(release->memory, build);
-    request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
-
-    release_print(release, "build %s serves alone, so it becomes current without steps", build);
+    request->action = action;
     return release_write(release, &command_rollout_skip.rpc, &request->base);
 }
 
@@ -172,7 +172,8 @@ static enum exit_code adopt_only_build(struct compose *self, const char *name)
         }
 
         if (!has_skipped && build.eligible > 0) {
-            if (skip_steps_of(release, name) != EXIT_DONE) {
+            release_print(release, "build %s serves alone, so it becomes current without steps", name);
+            if (control_build(release, name, ACTION(SKIP)) != EXIT_DONE) {
                 break;
             }
             has_skipped = !release->waiting.is_unreachable;
@@ -191,11 +192,25 @@ static enum exit_code adopt_only_build(struct compose *self, const char *name)
 
 enum exit_code agent_settle(struct compose *self)
 {
+    struct release *release = &self->release;
     EXIT_TRY(await_silos(self));
 
     const char *only_build = find_only_build(&self->before);
     if (only_build == NULL) {
         return EXIT_DONE;
+    }
+
+    /* The user has asked for a trial of this very build, and a current build gets none. */
+    if (release->trial != NULL && strcmp(only_build, self->build) == 0) {
+        return EXIT_DONE;
+    }
+
+    /* The user goes back from a build that does not work. Its open rollout would pass for that of a later release. */
+    const struct build_state build = release_find(release, only_build);
+    if (release->seen.is_current && build.is_target && build.eligible == 0) {
+        release_print(release, "rejecting build %s, which has replaced the current one and does not serve", only_build);
+        EXIT_TRY(control_build(release, only_build, ACTION(REJECT)));
+        return release_look(release);
     }
     return adopt_only_build(self, only_build);
 }

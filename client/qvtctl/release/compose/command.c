@@ -128,6 +128,33 @@ static enum exit_code start_stopped(struct release *release)
     return start_containers((struct compose *)release, 0);
 }
 
+/* How long a program may take to end after its drain. 0: its stop_grace_period. With the wrapper, that period also covers
+ * a drain, and a program that hangs would use it all. */
+static unsigned grace_after_drain_s(const struct compose *self)
+{
+    if (self->agent != NULL) {
+        return 0;
+    }
+    return 1 + (command_milliseconds(self->release.drain_time, WRAPPER_GRACE_MS) - 1) / 1000;
+}
+
+/* A container runs on if Compose has failed at its secrets or its post_start hook. The next run would release it. */
+static enum exit_code remove_half_started(const struct compose *self, struct containers *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        struct container *container = &all->items[i];
+        container->is_marked =
+            container_has_build(container, self->build) && !containers_have_id(&self->before, container->id);
+        if (container->is_marked) {
+            container_show_log(self, container);
+        }
+    }
+
+    EXIT_TRY(containers_remove_marked(self, all, grace_after_drain_s(self)));
+    failure_advise(self->release.failure, "fix the cause, and run `%s` again", self->release.command);
+    return failure_add(self->release.failure, EXIT_REFUSED, "no new container of %s is left", self->service->key);
+}
+
 static enum exit_code start(struct release *release)
 {
     struct compose *self = (struct compose *)release;
@@ -139,6 +166,7 @@ static enum exit_code start(struct release *release)
 
     /* The last step of a rollout needs the service's whole size, so a smaller scale applies only afterwards. */
     const service_message *service = release->seen.is_current ? NULL : release->seen.service;
+    const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
     const enum exit_code code = start_containers(self, max_size(find_scale(self), service != NULL ? service->size : 0));
 
     struct containers all;
@@ -146,6 +174,11 @@ static enum exit_code start(struct release *release)
     const struct container *own = find_own(self, &all);
     if (own != NULL) {
         volumes_warn_of_left(self, own);
+    }
+
+    /* release.c has the rules for a start that has timed out. */
+    if (code != EXIT_DONE && self->is_untried && session_now_ms() < late_ms) {
+        return remove_half_started(self, &all);
     }
     return code;
 }
@@ -172,16 +205,6 @@ static void show_log(struct release *release)
 }
 
 /* ---- after the rollout ---- */
-
-/* How long a program may take to end after its drain. 0: its stop_grace_period. With the wrapper, that period also covers
- * a drain, and a program that hangs would use it all. */
-static unsigned grace_after_drain_s(const struct compose *self)
-{
-    if (self->agent != NULL) {
-        return 0;
-    }
-    return 1 + (command_milliseconds(self->release.drain_time, WRAPPER_GRACE_MS) - 1) / 1000;
-}
 
 static enum exit_code stop(struct release *release, const char *build)
 {

@@ -3,9 +3,12 @@
 #include <string.h>
 
 #include "base/minmax.h"
+#include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/compose/compose.h"
 
 #define NO_BUILD_YET "unknown"
+
+enum { STABLE_HASH_MINOR = 29 }; /* see warn_of_early_compose */
 
 const struct document_node *file_find_service(const struct compose *self, const char *name)
 {
@@ -130,6 +133,10 @@ static const char *find_fault(const struct compose *self)
     if (has_fixed_address(service)) {
         return "has an ipv4_address or ipv6_address, which two containers cannot share; give it to the proxy";
     }
+    if (document_first(service, "pre_start") != NULL) {
+        return "has pre_start hooks, which Compose skips while an old container runs; make each a service that "
+               "depends_on names with service_completed_successfully";
+    }
 
     const char *mode = document_text(service, "network_mode");
     if (strcmp(mode, "host") == 0) {
@@ -181,6 +188,19 @@ static enum exit_code check_shared_network(const struct compose *self, const str
                        other->key);
 }
 
+static enum exit_code check_own_network(const struct compose *self, const struct document_node *other)
+{
+    char mode[COMPOSE_NAME_MAX];
+    (void)snprintf(mode, sizeof mode, "service:%s", self->service->key);
+    if (strcmp(document_text(other, "network_mode"), mode) == 0) {
+        return failure_add(
+            self->release.failure, EXIT_USAGE,
+            "service %s would lose its network with the old container, because it has `network_mode: %s`", other->key,
+            mode);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code check_service(const struct compose *self)
 {
     const char *name = self->service->key;
@@ -201,6 +221,7 @@ static enum exit_code check_service(const struct compose *self)
         return EXIT_DONE;
     }
     for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
+        EXIT_TRY(check_own_network(self, each));
         if (each == self->agent || runs_words(each, WORDS("route", "haproxy", name))) {
             EXIT_TRY(check_shared_network(self, each));
         }
@@ -255,6 +276,21 @@ static void choose_tools(struct compose *self)
     self->compose = tool_extend(plain, WORDS("--profile", "*"));
 }
 
+/* Early versions of Compose 2 count depends_on in a container's hash, but leave it out with --no-deps. */
+static void warn_of_early_compose(const struct compose *self)
+{
+    if (document_first(self->service, "depends_on") == NULL) {
+        return;
+    }
+
+    const char *version = command_or_empty(tool_read_line(&self->plain_compose, WORDS("version", "--short")));
+    if (strncmp(version, "2.", 2) == 0 && strtol(version + 2, NULL, 10) < STABLE_HASH_MINOR) {
+        report_notice(
+            "warning: with Compose %s, the next `up -d` may replace the released containers; 2.29.7 keeps them",
+            version);
+    }
+}
+
 enum exit_code file_open(struct compose *self)
 {
     const char *name = self->release.invocation->argument;
@@ -271,6 +307,7 @@ enum exit_code file_open(struct compose *self)
         file_set_build(NO_BUILD_YET);
     } else {
         self->agent = find_agent(self, self->service);
+        warn_of_early_compose(self);
     }
     return check_service(self);
 }
