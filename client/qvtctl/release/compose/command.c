@@ -139,10 +139,12 @@ static unsigned grace_after_drain_s(const struct compose *self)
 }
 
 /* A container runs on if Compose has failed at its secrets or its post_start hook. The next run would release it. */
-static enum exit_code remove_half_started(const struct compose *self, struct containers *all)
+static enum exit_code remove_half_started(const struct compose *self)
 {
-    for (size_t i = 0; i < all->count; i++) {
-        struct container *container = &all->items[i];
+    struct containers all;
+    EXIT_TRY(containers_list(self, self->service, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        struct container *container = &all.items[i];
         container->is_marked =
             container_has_build(container, self->build) && !containers_have_id(&self->before, container->id);
         if (container->is_marked) {
@@ -150,7 +152,7 @@ static enum exit_code remove_half_started(const struct compose *self, struct con
         }
     }
 
-    EXIT_TRY(containers_remove_marked(self, all, grace_after_drain_s(self)));
+    EXIT_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
     failure_advise(self->release.failure, "fix the cause, and run `%s` again", self->release.command);
     return failure_add(self->release.failure, EXIT_REFUSED, "no new container of %s is left", self->service->key);
 }
@@ -178,7 +180,7 @@ static enum exit_code start(struct release *release)
 
     /* release.c has the rules for a start that has timed out. */
     if (code != EXIT_DONE && self->is_untried && session_now_ms() < late_ms) {
-        return remove_half_started(self, &all);
+        return remove_half_started(self);
     }
     return code;
 }
