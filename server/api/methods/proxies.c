@@ -252,6 +252,7 @@ static qvt_status report_proxy(struct read *read, const void *message, qvt_error
     if (proxies_of(read) != NULL) {
         QVT_TRY(proxies_add_report(proxies_of(read), report, error));
         struct calls *calls = controller_calls(read->cluster->controller);
+        calls_count_without_agent(calls, proxies_of(read), report);
         const rollout_message *rollout = ballots_add_proxy_votes(&calls->ballots, report);
         calls->has_changed = true;
         encode_uint(&read->encoder, REPORT_PROXY_RESPONSE_FIELD_USERS_MOVED,

@@ -13,6 +13,8 @@
 #include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
+#include "rules/agent.h"
+#include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 
@@ -545,6 +547,32 @@ bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const s
 
     return calls->types.count > 0 && build != NULL &&
            registry_open_rollout(registry_of(calls), build_service(build)->image) != NULL;
+}
+
+static bool has_lowest_proxy_id(const struct proxies *proxies, const proxy_report *report)
+{
+    const proxy_report *other;
+    for (size_t cursor = 0; (other = proxies_next(proxies, report->actor_type, &cursor)) != NULL;) {
+        if (other->proxy_id < report->proxy_id) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Each tracker knows the calls of all proxies. So the reports of only one proxy take the place of heartbeats. */
+void calls_count_without_agent(struct calls *calls, struct proxies *proxies, const proxy_report *report)
+{
+    Quark__Version__V1__HeartbeatRequest empty;
+    quark__version__v1__heartbeat_request__init(&empty);
+
+    for (size_t i = 0; i < report->n_silos; i++) {
+        const struct registry_silo *silo = registry_silo_with(registry_of(calls), report->silos[i]->incarnation);
+        if (silo != NULL && silo->suspect && silo_view_has_label(silo, AGENT_LABEL) &&
+            has_lowest_proxy_id(proxies, report)) {
+            (void)calls_count_heartbeat(calls, proxies, silo, &empty);
+        }
+    }
 }
 
 struct verdict_counts calls_sum(const struct calls_of_type *type)

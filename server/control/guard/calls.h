@@ -68,6 +68,10 @@ void calls_remove(struct calls *calls, const struct calls_of_type *type);
 bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
                            const Quark__Version__V1__HeartbeatRequest *heartbeat);
 
+/* Counts the proxies' calls for the report's silos whose agent is away. These silos serve without heartbeats, so a bad
+ * build would otherwise keep its users. Call it after proxies_add_report. */
+void calls_count_without_agent(struct calls *calls, struct proxies *proxies, const proxy_report *report);
+
 /* The counts of all trackers. */
 struct verdict_counts calls_sum(const struct calls_of_type *type);
 
