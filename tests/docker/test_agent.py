@@ -124,7 +124,7 @@ class Containers(AgentCase):
         self.start(f"""
   shop: {{<<: *app, scale: 2}}
   worker: {{<<: *app, command: sleep 600}}
-  my_api: {{<<: *app, container_name: "${{COMPOSE_PROJECT_NAME}}_my_api"}}
+  my_api: {{<<: *app, container_name: "${{COMPOSE_PROJECT_NAME}}_my_api", healthcheck: {{test: [CMD, "false"]}}}}
   long: {{<<: *app, container_name: "${{COMPOSE_PROJECT_NAME}}-{"Long" * 20}"}}
   apart: {{<<: *app, networks: [back]}}
   deaf: {{<<: *app, command: sleep 600, healthcheck: {{test: [CMD, "true"], interval: 2s}}}}
@@ -186,7 +186,7 @@ class Health(AgentCase):
 
 class Builds(AgentCase):
     def test_bad_builds_are_rolled_back_and_a_lone_build_always_serves(self):
-        self.start("  shop: {<<: *app, restart: always}")
+        self.start("  shop: {<<: *app, restart: always}", "--ttl 6s")
         self.await_version("1")
 
         self.qvtctl("policy set shop --steps 50%:1h,100%:1s")
@@ -196,9 +196,10 @@ class Builds(AgentCase):
 
         broken = self.add_build("VERSION=broken")
         self.await_status(broken, "ACTIVE")
-        docker("restart", self.agent)
+        docker("kill", self.agent)
         with self.visits():
             self.wait(lambda: self.qvtctl("rollout list").count("ROLLED_BACK") == 2, "the failing build is rolled back")
+        self.wait(lambda: all(self.get().startswith("1 ") for _ in range(20)), "its visitors go back")
         docker("rm", "-f", broken)
 
         # The first health check never comes.

@@ -75,6 +75,9 @@ static void advance_container(struct agent *agent, struct container *container, 
         if (place->silo == NULL) {
             log_missing_silo(place, container, strerror(errno));
         }
+
+        /* A registration counts as a heartbeat, so the other silos must follow. */
+        agent->heartbeat_due_ms = earlier_of(agent->heartbeat_due_ms, session_now_ms() + FIRST_HEARTBEAT_EVERY_MS);
     } else if (container->is_running && container_runs_wrapper(container)) {
         log_missing_silo(place, container, "the container runs `qvtctl silo run` itself");
     } else {

@@ -19,6 +19,7 @@ enum {
     HURRIED_CHECK_MS = 100,   /* while a container starts or stops, each pause adds to the downtime */
     HURRIED_FOR_MS = 30000,   /* a container that never listens must not keep the agent busy */
     START_PATIENCE_MS = 3000, /* for so long, the log does not mention that a new container is not ready */
+    FIRST_HEALTH_MS = 15000,  /* a health check that never passes must not keep a site down when it gets qvt */
     REFUSED_PAUSE_MS = 10000  /* a silo that the tracker refuses must not flood the log */
 };
 
@@ -92,10 +93,11 @@ static void log_wait(const struct container_silo *silo)
 }
 
 /* Docker's first health check may come 30 s after a restart. Without qvt, the container would serve meanwhile. So a
- * service that has served before does not wait for it, unless another silo is healthy. */
+ * service that has served before does not wait for it, unless another silo is healthy. A new one waits briefly. */
 static bool is_needed_now(struct container_silo *silo, int64_t now_ms)
 {
-    return silo->service->has_served && silo->port == PORT_OPEN && silo->verdict == CHECK_FAILED &&
+    const bool may_skip_health = silo->service->has_served || now_ms - silo->began_ms >= FIRST_HEALTH_MS;
+    return may_skip_health && silo->port == PORT_OPEN && silo->verdict == CHECK_FAILED &&
            readiness_is_last_resort(&silo->readiness, now_ms);
 }
 
