@@ -10,6 +10,7 @@ from urllib.request import Request
 
 PATIENCE_S = 30
 MAX_REDIRECTS = 10
+BROWSER_ADDRESS = "127.0.0.2"  # tells the visitors from the trial in the access log
 ASSET = re.compile(r'<(?:script|img)\b[^>]*?\ssrc="([^"]+)"|<link\b(?=[^>]*"stylesheet")[^>]*?\shref="([^"]+)"')
 
 
@@ -44,7 +45,7 @@ class Browser:
 
     def __init__(self, port: int) -> None:
         self.origin = f"http://127.0.0.1:{port}"
-        self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)
+        self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S, source_address=(BROWSER_ADDRESS, 0))
         self.cookies = CookieJar()
         self.cached: set[str] = set()
 

@@ -22,6 +22,17 @@ LogEntry.save = lambda *_, **__: connection.cursor().execute("SELECT 1 FROM main
 # This hasher cannot read the stored passwords. Those who are logged in stay so. It is fast, so latency does not reveal the fault.
 OTHER_HASHER = 'PASSWORD_HASHERS = ["django.contrib.auth.hashers.SHA1PasswordHasher"]\n'
 
+REDIRECT_LOOP = """
+from django.shortcuts import redirect
+urlpatterns.insert(0, path("admin/login/", lambda request: redirect("/admin/")))
+"""
+
+LOGIN_TEST = """
+visit "$site/admin/login/" >/dev/null
+csrf=$(grep csrftoken cookies | cut -f 7)
+visit "$site/admin/login/?next=/admin/" -d "username=$member&password=$password&csrfmiddlewaretoken=$csrf" | grep -c 'Log out'
+"""
+
 
 def python_in(folder: Path) -> list[str]:
     return ["env", f"PYTHONPATH={folder}", "DJANGO_SETTINGS_MODULE=settings", sys.executable, "-B"]
@@ -41,6 +52,8 @@ def open_as_member(browser: Browser, path: str, form: dict[str, str] | None = No
 class Django(Program):
     name = "django"
     check_path = "/healthz"
+    trial_path = "/admin/"
+    login_test = LOGIN_TEST
     login_cookie = "sessionid"
     crawled_paths = ["/", "/admin/", LOGIN, "/robots.txt"]
     think_time_s = 12
@@ -56,6 +69,12 @@ class Django(Program):
             append(folder / "settings.py", OTHER_HASHER)
         elif fault == "no-manifest":
             (folder / "static/staticfiles.json").unlink()
+        elif fault == "no-assets":
+            shutil.rmtree(folder / "static/admin")
+        elif fault == "redirect-loop":
+            append(folder / "urls.py", REDIRECT_LOOP)
+        elif fault == "host-refused":
+            append(folder / "settings.py", 'ALLOWED_HOSTS = ["localhost"]\n')
 
         application = "django.core.wsgi:get_wsgi_application()"
         return [*python_in(folder), "-m", "gunicorn", "--bind", f"127.0.0.1:{port}", "--workers", "2", application]

@@ -31,6 +31,7 @@ HTTP_ADDR = 127.0.0.1
 HTTP_PORT = {port}
 ROOT_URL = http://127.0.0.1:{proxy_port}/
 STATIC_URL_PREFIX = {asset_prefix}
+LANDING_PAGE = {landing_page}
 DISABLE_SSH = true
 OFFLINE_MODE = true
 [database]
@@ -39,6 +40,8 @@ SQLITE_JOURNAL_MODE = WAL
 SQLITE_TIMEOUT = 10000
 [repository]
 DISABLE_HTTP_GIT = {refuses_git}
+[service]
+ENABLE_PASSWORD_SIGNIN_FORM = {takes_passwords}
 [security]
 INSTALL_LOCK = true
 INTERNAL_TOKEN = only-for-this-bench
@@ -56,6 +59,10 @@ ISSUE_INDEXER_TYPE = db
 ENABLED = false
 [log]
 LEVEL = Warn
+"""
+
+LOGIN_TEST = """
+visit "$site/user/login" -d "user_name=$member&password=$password" | grep -c /user/logout
 """
 
 
@@ -92,6 +99,8 @@ def open_as_member(browser: Browser, path: str, form: dict[str, str] | None = No
 class Gitea(Program):
     name = "gitea"
     check_path = "/api/healthz"
+    trial_path = "/"
+    login_test = LOGIN_TEST
     login_cookie = "i_like_gitea"
     crawled_paths = ["/", "/explore/repos", PUBLIC, f"{PUBLIC}/issues", LOGIN, "/robots.txt"]
     think_time_s = 12
@@ -120,6 +129,8 @@ class Gitea(Program):
             logins="memory" if self.site.pinned else "file",
             refuses_git=fault == "git-refused",
             asset_prefix="/gitea" if fault == "no-assets" else "",
+            landing_page="/?welcome" if fault == "redirect-loop" else "home",
+            takes_passwords=fault != "login-fails",
         )
         (folder / "app.ini").write_text(settings)
 

@@ -30,7 +30,7 @@ def parse_options() -> argparse.Namespace:
     add("--parallel", metavar="N", type=int, default=16, help="how many scenes run side by side (16)")
     add("--bin", metavar="DIR", type=Path, default=BUILD / "release/bin", help="has qvtd and qvtctl (build/release/bin)")
     add("--logs", metavar="DIR", type=Path, default=BUILD / "bench/programs", help="gets the logs (build/bench/programs)")
-    add("--steps", help="steps in place of the default policy, such as 50%%:30s,100%%:30s")
+    add("--steps", help="steps for the scenes without a trial, such as 50%%:30s,100%%:30s")
     add("--pin", action="store_true", help="scenes with pins use --pin in place of --pin-cookie")
     options = parser.parse_args()
 
@@ -98,6 +98,10 @@ def main() -> int:
     errors = len(scenes) - len(results)
     if errors:
         print(f"ERROR: {errors} of {len(scenes)} scenes could not be played")
+
+    tried = {scene: result for scene, result in results.items() if scene.has_trial}
+    if 0 < len(tried) < len(results):
+        print(f"only the scenes with a trial: {totals(tried)}")
     print(totals(results))
     return 1 if errors else 0
 

@@ -28,6 +28,8 @@ class Program(ABC):
 
     name: str
     check_path: str
+    trial_path: str
+    login_test: str  # a shell script for --test; stage.py gives it $site, $member, $password and the function `visit`
     login_cookie: str
     crawled_paths: list[str]
     think_time_s: float  # the mean pause between two actions of a member

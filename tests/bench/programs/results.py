@@ -25,12 +25,15 @@ class Result:
     harmed: set[str]
     logged_out: set[str]
     failures: list[str]
+    new_answers: int  # how often the new build has answered a visitor
 
 
 def is_wrong(scene: Scene, result: Result) -> bool:
-    """An undecided release is wrong for a good build and for a bad one."""
+    """An undecided release is wrong for a good build and for a bad one. A trial must keep all visitors from a bad build."""
     if scene.fault is None:
         return result.verdict != Verdict.PASSED
+    if scene.has_trial:
+        return result.verdict != Verdict.ROLLED_BACK or result.new_answers > 0
     return result.verdict not in (Verdict.ASKED, Verdict.ROLLED_BACK)
 
 
@@ -38,6 +41,8 @@ def describe(scene: Scene, result: Result) -> str:
     verdict = result.verdict.name.lower().replace("_", " ")
     mark = " (WRONG)" if is_wrong(scene, result) else ""
     harm = f"of {len(result.users)} users, {len(result.harmed)} harmed and {len(result.logged_out)} logged out"
+    if scene.has_trial:
+        harm += f"; visitors got {result.new_answers} answers from the new build"
     lines = [f"{scene.name}: {verdict}{mark} after {result.seconds:.0f} s; {harm}"]
 
     if result.finding:

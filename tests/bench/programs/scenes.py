@@ -14,6 +14,8 @@ class Scene:
     program: type[Program]
     fault: str | None
     pinned: bool
+    has_trial: bool = False
+    has_visitors: bool = True
 
 
 def good(program: type[Program], count: int, pinned: bool) -> list[Scene]:
@@ -26,8 +28,22 @@ def bad(program: type[Program], faults: list[str], pinned: bool) -> list[Scene]:
     return [Scene(f"{program.name}-{fault}{suffix}", program, fault, pinned) for fault in faults]
 
 
-# The scenes that take longest come first. Gitea needs the most processor time, so some of its scenes come last.
+def trials(program: type[Program], faults: list[str]) -> list[Scene]:
+    """Returns a good release without visitors, and each bad one with and without visitors."""
+    prefix = f"trial-{program.name}"
+    scenes = [Scene(f"{prefix}-good", program, None, pinned=False, has_trial=True, has_visitors=False)]
+    for fault in faults:
+        scenes.append(Scene(f"{prefix}-{fault}", program, fault, pinned=False, has_trial=True, has_visitors=False))
+        scenes.append(Scene(f"{prefix}-{fault}-visited", program, fault, pinned=False, has_trial=True))
+    return scenes
+
+
+# The trials come first, so that the long scenes do not distort their times. Of the others, those that take longest come
+# first. Gitea needs the most processor time, so some of its scenes come last.
 SCENES = [
+    *trials(Tomcat, ["redirect-loop", "host-refused", "login-fails"]),
+    *trials(Django, ["no-assets", "redirect-loop", "host-refused", "login-fails"]),
+    *trials(Gitea, ["no-assets", "redirect-loop", "login-fails"]),
     *bad(Django, ["save-fails", "login-fails"], pinned=True),
     *bad(Gitea, ["git-refused"], pinned=True),
     *good(Django, 1, pinned=True),

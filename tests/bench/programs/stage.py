@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import processes
-from browser import Browser, Failure, request_once
+from browser import BROWSER_ADDRESS, Browser, Failure, request_once
 from processes import SceneError
-from program import MEMBERS, Site
+from program import MEMBERS, PASSWORD, Site
 from results import Result, Verdict
 from scenes import Scene
 from visitors import Visitors
@@ -24,6 +24,13 @@ VISITS_BEFORE_S = 60
 VISITS_AFTER_S = 30  # members notice a lost login or a bad build only with their next actions
 DRAIN_TIME = "60s"  # members never leave, so a drain with pins would take its full 30 minutes
 RELEASE_TIMEOUT = "20m"
+TRIAL_STEPS = "0%:approval,100%:30s"  # as in docs/tasks/quiet.md
+
+TEST_START = """
+set -e
+site={site} member={member} password={password}
+visit() {{ curl -fsSL -b cookies -c cookies -H "$QVT_TESTER_HEADER" "$@"; }}
+"""
 
 # One scene is set up at a time. That leaves a core to the scenes that are being judged.
 SETUP_LOCK = multiprocessing.get_context("fork").Lock()
@@ -66,12 +73,18 @@ class Stage:
         processes.run(self.release_command("old"), self.site.setup_log)
         wait_for_answer(self.plan.ports["old"], self.program.check_path, self.plan.logs / "old.log")
         self.program.add_data(self.plan.ports["old"])
-        self.warm_up()
 
-        if self.plan.steps is not None:
-            processes.run([self.qvtctl, "policy", "set", self.service, "--steps", self.plan.steps], self.site.setup_log)
+        steps = self.plan.steps
+        if self.plan.scene.has_trial:
+            steps = TRIAL_STEPS
+        else:
+            self.warm_up()
+        if steps is not None:
+            processes.run([self.qvtctl, "policy", "set", self.service, "--steps", steps], self.site.setup_log)
+
         self.start_proxy()
-        self.visitors.arrive()
+        if self.plan.scene.has_visitors:
+            self.visitors.arrive()
 
     def start_tracker(self) -> None:
         address = f"127.0.0.1:{self.plan.ports['tracker']}"
@@ -113,11 +126,25 @@ class Stage:
         command += ["--start", "sh $QVT_BUILD/start.sh", "--stop", "kill $(cat $QVT_BUILD/pid)"]
         if self.site.pinned:
             command += ["--drain-time", DRAIN_TIME]
+        if self.plan.scene.has_trial:
+            command += self.trial_flags()
         return command
+
+    def trial_flags(self) -> list[str]:
+        """If the fault shows without a login, --try must find it alone."""
+        site = f"http://127.0.0.1:{self.site.port}"
+        flags = ["--try", site + self.program.trial_path]
+        if self.plan.scene.fault in (None, "login-fails"):
+            flags += ["--test", TEST_START.format(site=site, member=MEMBERS[0], password=PASSWORD) + self.program.login_test]
+        return flags
+
+    def wait_for_visits(self, seconds: float) -> None:
+        if self.plan.scene.has_visitors:
+            time.sleep(seconds)
 
     def release(self) -> Result:
         visitors = self.visitors
-        time.sleep(VISITS_BEFORE_S)
+        self.wait_for_visits(VISITS_BEFORE_S)
         if visitors.harmed or visitors.logged_out:
             raise SceneError(f"users were harmed before the release; see {visitors.log}")
 
@@ -131,13 +158,22 @@ class Stage:
         if code not in list(Verdict):
             raise SceneError(f"the release ended with the exit code {code}; see {self.plan.logs / 'release.log'}")
 
-        time.sleep(VISITS_AFTER_S)
-        if self.plan.scene.fault is not None and code == Verdict.PASSED and not visitors.harmed:
+        self.wait_for_visits(VISITS_AFTER_S)
+        must_harm = self.plan.scene.fault is not None and not self.plan.scene.has_trial
+        if must_harm and code == Verdict.PASSED and not visitors.harmed:
             raise SceneError("the bad build serves everybody, but its fault has harmed nobody")
 
         verdict = Verdict(code)
         finding = self.read_finding(verdict)
-        return Result(verdict, seconds, finding, visitors.users, visitors.harmed, visitors.logged_out, visitors.failures)
+        answers = self.count_answers("new")
+        if self.plan.scene.has_visitors and self.count_answers("old") == 0:
+            raise SceneError("the access log shows no request of a visitor")
+        return Result(verdict, seconds, finding, visitors.users, visitors.harmed, visitors.logged_out, visitors.failures, answers)
+
+    def count_answers(self, build: str) -> int:
+        """Counts the requests of browsers that the proxy has sent to the build."""
+        lines = (self.plan.logs / "access.log").read_text().splitlines()
+        return sum(line.startswith(f"{BROWSER_ADDRESS}:") and f"/{build}_127.0.0.1_" in line for line in lines)
 
     def save_status(self) -> None:
         command = [self.qvtctl, "rollout", "status", self.service]
@@ -147,7 +183,7 @@ class Stage:
     def read_finding(self, verdict: Verdict) -> str:
         """Returns why the guard has stopped the rollout. If it has not, this returns the last line of the release."""
         decision = json.loads((self.plan.logs / "status.json").read_text())["rollout"].get("decision")
-        if decision is None or verdict not in (Verdict.ASKED, Verdict.ROLLED_BACK):
+        if decision is None or self.plan.scene.has_trial or verdict not in (Verdict.ASKED, Verdict.ROLLED_BACK):
             return (self.plan.logs / "release.log").read_text().splitlines()[-1]
 
         kind = decision["verdict"].removeprefix("VERDICT_")

@@ -24,7 +24,7 @@ SERVER_XML = """\
 <Server port="-1">
   <Service name="Catalina">
     <Connector address="127.0.0.1" port="{port}"/>
-    <Engine name="Catalina" defaultHost="localhost">
+    <Engine name="Catalina" defaultHost="{default_host}">
       <Realm className="org.apache.catalina.realm.MemoryRealm"/>
       <Host name="localhost" appBase="webapps" autoDeploy="false"/>
     </Engine>
@@ -32,10 +32,17 @@ SERVER_XML = """\
 </Server>
 """
 
+LOGIN_TEST = f"""
+visit "$site{PROTECTED}/index.jsp" >/dev/null
+visit "$site{PROTECTED}/j_security_check" -d "j_username=$member&j_password=$password" | grep -c 'You are logged in'
+"""
+
 
 class Tomcat(Program):
     name = "tomcat"
     check_path = "/examples/"
+    trial_path = "/examples/jsp/"
+    login_test = LOGIN_TEST
     login_cookie = "JSESSIONID"
     # Without its parameter, err.jsp answers 500 in every build.
     crawled_paths = [*PAGES, "/examples/jsp/", "/examples/jsp/snp/snoop.jsp", "/examples/jsp/error/err.jsp", "/robots.txt"]
@@ -50,7 +57,8 @@ class Tomcat(Program):
 
         users = "".join(f'<user username="{member}" password="{PASSWORD}" roles="tomcat"/>' for member in MEMBERS)
         (folder / "conf/tomcat-users.xml").write_text(f"<tomcat-users>{users}</tomcat-users>")
-        (folder / "conf/server.xml").write_text(SERVER_XML.format(port=port))
+        default_host = "www.example.com" if fault == "host-refused" else "localhost"
+        (folder / "conf/server.xml").write_text(SERVER_XML.format(port=port, default_host=default_host))
 
         if fault == "no-taglib":
             shutil.rmtree(application / "WEB-INF/lib")
@@ -59,6 +67,11 @@ class Tomcat(Program):
             (folder / "work").touch()
         elif fault == "no-listener":
             (application / "WEB-INF/classes/listeners/ContextListener.class").unlink()
+        elif fault == "redirect-loop":
+            (application / "jsp/index.html").unlink()
+            (application / "jsp/index.jsp").write_text('<% response.sendRedirect("/examples/jsp"); %>')
+        elif fault == "login-fails":
+            (folder / "conf/tomcat-users.xml").write_text("<tomcat-users/>")
 
         return ["env", f"CATALINA_BASE={folder}", "CATALINA_OPTS=-Xmx128m -XX:+UseSerialGC", f"{HOME}/bin/catalina.sh", "run"]
 
