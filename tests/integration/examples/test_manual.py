@@ -29,6 +29,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
 http.server.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Handler).serve_forever()
 """
 
+SHOP_WITH_LOGIN = """
+import sys, flask
+app = flask.Flask("shop")
+app.secret_key = "only-for-this-test"
+
+@app.get("/")
+def home():
+    return "Log out" if flask.session else "Log in"
+
+@app.post("/login")
+def log_in():
+    flask.session["user"] = flask.request.form["user"]
+    return flask.redirect("/")
+
+app.run(port=int(sys.argv[1]))
+"""
+
 
 class Tours(Reader):
     """Pages that start their own tracker."""
@@ -87,6 +104,25 @@ class Tours(Reader):
         self.follow(way_out)
         self.succeed("for job in '%?--run' '%?silo run' %qvtd; do pid=$(jobs -p \"$job\"); kill $pid; wait $pid; done")
         self.assertEqual({"one"}, set(self.succeed("touch enough; wait $visitor; cat answers").split()))
+
+    def test_a_quiet_site(self):
+        Path(self.folder, "shop.py").write_text(SHOP_WITH_LOGIN)
+        Path(self.folder, "login.txt").write_text("user=probe&password=secret")
+        Path(self.folder, "start.sh").write_text(
+            "port=$(cat $QVT_BUILD.port)\n"
+            "qvtctl silo run --port $port -- python3 shop.py $port >$QVT_BUILD.log 2>&1 & echo $! >$QVT_BUILD.pid\n")
+        Path(self.folder, "stop.sh").write_text("kill $(cat $QVT_BUILD.pid)\n")
+        for build in ("first", "41d07e5", "9f3c2ab"):
+            Path(self.folder, f"{build}.port").write_text(str(harness.free_port()))
+
+        self.succeed("chmod +x start.sh stop.sh; QVT_CACHE_TTL=100ms qvtd --store memory 2>qvtd.log &")
+        self.succeed("qvtctl route haproxy shop --run --listen 127.0.0.1:8000 --cookie visitor 2>proxy.log &")
+        self.succeed("qvtctl release shop first --start ./start.sh --stop ./stop.sh")
+        self.repeat_until("curl -fsS 127.0.0.1:8000", "Log in")
+
+        page = read("tasks/quiet.md").replace("https://shop.example.com", "http://127.0.0.1:8000")
+        self.follow(page.replace("100%:30s", "100%:1s"))
+        self.succeed("grep 'POST /login' 9f3c2ab.log")
 
     def test_a_secured_tracker(self):
         self.follow(section(read("tasks/secure.md"), "1. Make a CA and a certificate", "If the tracker is a service"))
