@@ -361,7 +361,7 @@ static const struct flag flags[] = {
     {"--namespace", "NAME", "as for kubectl", OPTION(STRING, struct kubernetes, namespace), .short_name = "-n"},
     {"--context", "NAME", "as for kubectl", OPTION(STRING, struct kubernetes, context)},
     RELEASE_SERVICE_FLAG,
-    RELEASE_TIME_FLAGS,
+    RELEASE_SHARED_FLAGS,
     {.name = NULL},
 };
 

@@ -83,7 +83,7 @@ struct release {
 };
 
 #define RELEASE_OPTION(kind, member) OPTION(kind, struct release, member)
-#define RELEASE_TIME_FLAGS                                                                                             \
+#define RELEASE_SHARED_FLAGS                                                                                           \
     {"--try", "URL", "load this page and its assets from the new build before any visitor does; may be repeated",      \
      RELEASE_OPTION(STRING, urls), .is_list = true},                                                                   \
         {"--test", "COMMAND", "run your own test at that point; it must send the header in $QVT_TESTER_HEADER",        \

@@ -81,7 +81,7 @@ static const struct flag flags[] = {
      OPTION(STRING, struct shell, start)},
     {"--stop", "COMMAND", "stops the silos of $QVT_BUILD", OPTION(STRING, struct shell, stop)},
     {"--logs", "COMMAND", "prints the log of $QVT_BUILD", OPTION(STRING, struct shell, logs)},
-    RELEASE_TIME_FLAGS,
+    RELEASE_SHARED_FLAGS,
     RELEASE_STOP_FLAGS,
     {.name = NULL},
 };

@@ -342,7 +342,7 @@ static const struct flag flags[] = {
     {"--empty-volume", "PATH", "accept that this anonymous volume starts empty; may be repeated",
      OPTION(STRING, struct compose, empty_volumes), .is_list = true},
     RELEASE_SERVICE_FLAG,
-    RELEASE_TIME_FLAGS,
+    RELEASE_SHARED_FLAGS,
     RELEASE_STOP_FLAGS,
     {.name = NULL},
 };
