@@ -375,7 +375,7 @@ class Agent(WithAgent):
         project.write("compose.override.yaml", refusal.split("\n\n")[1])
 
         project.write("journal/fail", "")
-        self.assertRegex(self.release(1), r"(?s)\| the table is locked.*migrate has failed")
+        self.assertRegex(self.release(1), r"(?s)\| the table is locked.*migrate has failed.*do not run `docker compose up`")
         self.assertEqual(["migrate 2"], self.take_events())
 
         project.shell("rm journal/fail")

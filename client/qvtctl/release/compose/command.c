@@ -82,7 +82,12 @@ static enum exit_code before_start(struct release *release)
     }
 
     if (dependencies_meet(self, self->service) != EXIT_DONE) {
-        return failure_add(release->failure, EXIT_REFUSED, "no container of %s was started", self->service->key);
+        (void)failure_add(release->failure, EXIT_REFUSED, "no container of %s was started", self->service->key);
+        if (own == NULL && containers_count_running(&self->before, NULL) > 0) {
+            (void)failure_add(release->failure, EXIT_REFUSED,
+                              "do not run `docker compose up` now, because it would stop the old build first");
+        }
+        return EXIT_REFUSED;
     }
     if (self->agent != NULL) {
         return workers_prepare(self);
@@ -310,9 +315,10 @@ static void explain(struct release *release, enum exit_code code)
         (void)failure_add(release->failure, code, "the migration stays (%s)", self->migrated);
     }
     if (code == EXIT_ROLLED_BACK) {
-        (void)failure_add(
-            release->failure, code,
-            "the Compose file still names the bad image or settings, so change it before `docker compose up`");
+        const bool is_built = document_find(self->service, "build") != NULL;
+        (void)failure_add(release->failure, code,
+                          "the Compose file still names the bad image or settings, so %s before `docker compose up`",
+                          is_built ? "undo your change and run `docker compose build`" : "change it");
     }
 }
 

@@ -29,6 +29,8 @@ enum exit_code workers_prepare(struct compose *self)
                 request_append(self->release.memory, (void **)&self->workers, &self->worker_count, sizeof *worker);
             *worker = (struct worker){each, dependencies_include(self, each)};
             EXIT_TRY(build_align_image(self, each));
+        } else if (all.count > 0) {
+            release_print(&self->release, "%s does not run, so the release neither starts nor updates it", each->key);
         }
     }
     return EXIT_DONE;
@@ -52,7 +54,7 @@ static enum exit_code update_worker(struct compose *self, const struct worker *w
     EXIT_TRY(build_check_unchanged(self));
     EXIT_TRY(dependencies_meet(self, service));
 
-    release_print(&self->release, "updating the worker %s", service->key);
+    release_print(&self->release, "bringing the worker %s up to date", service->key);
     struct tool up = containers_up_tool(self, service, file_read_scale(service, all.count));
     up.timeout_ms = INT64_MAX; /* the worker may use its whole stop_grace_period for its last job */
     return tool_run(&up, WORDS("--detach", "--no-build", service->key));
