@@ -57,7 +57,7 @@ class Program(harness.TestCase):
                   f"redis:{host},password=hush", "redis://localhost?auth=hush", f"redis://{host},password=a@hush",
                   f"redis+cluster://{host},password=hush", f"valkey+sentinel://{host}/master?password=hush",
                   f"sqlite:{self.folder}/{host},Password = hush", f"sqlite:{self.folder}/me:hush@{host}/0")
-        refusals = [run("--store", store) for store in stores]
+        refusals = [run("--store", store, "--grpc-listen=127.0.0.1:0", "--http-listen=127.0.0.1:0") for store in stores]
         refusals += [run(environment={"QVT_STORE": stores[0]}), run(stores[0]), run(f"--store me:hush@{host}")]
         for done in refusals:
             self.expect_refusal(done, code=78)
