@@ -169,6 +169,9 @@ class Health(AgentCase):
             docker(*command.format(first).split())
             self.assertNotIn("crashedAt", self.await_status(first, status), command)
 
+        # If a silo drained before it left, an agent that ends in between would leave that drain to the restarted container.
+        self.assertNotIn("DRAINING", self.await_status(first, "DEAD").get("scheduling", ""))
+
         docker("exec", second, "rm", "/tmp/well")
         self.await_log("shop-2: the silo goes on serving")
         self.await_version("1")

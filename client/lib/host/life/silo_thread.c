@@ -544,6 +544,13 @@ static bool is_unanswered(qvt_status status)
     return status == QVT_UNAVAILABLE || status == QVT_DEADLINE_EXCEEDED;
 }
 
+/* A detached program's silo only unregisters. If it announced a drain first, and this process or the tracker ended
+ * before the next call, the program's next silo would inherit a drain that nobody cancels. */
+static bool announces_leaving(const qvt_silo *silo)
+{
+    return !has_crashed(silo) && !silo->client->registration.shares_instance;
+}
+
 /* If the tracker is unreachable, the silo still leaves: its lease ends by itself. A silo that was superseded sends
  * nothing more, because another process has its id. */
 static void leave(qvt_silo *silo)
@@ -556,7 +563,7 @@ static void leave(qvt_silo *silo)
 
     const bool was_hurried = atomic_load(&silo->is_hurried);
     bool is_announced = false;
-    if (!atomic_load(&silo->is_superseded) && !has_crashed(silo)) {
+    if (!atomic_load(&silo->is_superseded) && announces_leaving(silo)) {
         is_announced = announce(silo, QVT_PHASE_DRAINING);
     }
 
@@ -575,7 +582,7 @@ static void leave(qvt_silo *silo)
     bool is_unregistered = false;
     if (!atomic_load(&silo->is_superseded)) {
         enter_phase(silo, QVT_PHASE_SHUTTING_DOWN);
-        if (is_empty && !has_crashed(silo)) {
+        if (is_empty && announces_leaving(silo)) {
             (void)announce_and_wait(silo, QVT_PHASE_SHUTTING_DOWN);
         }
         is_unregistered = announce_and_wait(silo, QVT_PHASE_ENDED) && !atomic_load(&silo->is_superseded);
