@@ -133,10 +133,6 @@ static const char *find_fault(const struct compose *self)
     if (has_fixed_address(service)) {
         return "has an ipv4_address or ipv6_address, which two containers cannot share; give it to the proxy";
     }
-    if (document_first(service, "pre_start") != NULL) {
-        return "has pre_start hooks, which Compose skips while an old container runs; make each a service that "
-               "depends_on names with service_completed_successfully";
-    }
 
     const char *mode = document_text(service, "network_mode");
     if (strcmp(mode, "host") == 0) {
@@ -201,6 +197,22 @@ static enum exit_code check_own_network(const struct compose *self, const struct
     return EXIT_DONE;
 }
 
+/* A file with the wrapper gets only a warning, because files of 0.4.0 must keep working. */
+static enum exit_code check_pre_start(const struct compose *self)
+{
+    static const char fault[] = "has pre_start hooks, which Compose skips while an old container runs; make each a "
+                                "service that depends_on names with service_completed_successfully";
+    if (document_first(self->service, "pre_start") == NULL) {
+        return EXIT_DONE;
+    }
+    if (self->agent != NULL) {
+        return failure_add(self->release.failure, EXIT_USAGE, "service %s %s", self->service->key, fault);
+    }
+
+    report_notice("warning: service %s %s", self->service->key, fault);
+    return EXIT_DONE;
+}
+
 static enum exit_code check_service(const struct compose *self)
 {
     const char *name = self->service->key;
@@ -215,6 +227,7 @@ static enum exit_code check_service(const struct compose *self)
     if (fault != NULL) {
         return failure_add(self->release.failure, EXIT_USAGE, "service %s %s", name, fault);
     }
+    EXIT_TRY(check_pre_start(self));
 
     /* The wrapper may register any address, so the proxy may reach it in another way. */
     if (self->agent == NULL) {
