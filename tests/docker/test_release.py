@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests the rules of docs/reference/compose.md. `./dev soak` runs the classes whose names begin with Slow.
+"""Tests the rules of docs/reference/compose.md. `./dev soak compose` runs the classes whose names begin with Slow.
 
 The tests of the wrapper follow that page's recipe with a shop whose image has no shell, while visitors log in and buy.
 The shop keeps its logins in memory, and has no cookie of its own. So the test adds pins as docs/tasks/memory.md says.

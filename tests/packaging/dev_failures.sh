@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A failed test fails ./dev and .ci/run, also if it passes when it is repeated. The repetition has the same seed.
+# A failed part fails the soak, and the other parts still run.
 set -euo pipefail
 
 work=$(mktemp -d)
@@ -55,6 +56,34 @@ says '^1 passed, 2 failed$'
 must_fail in_dev dotnet_suite dotnet-tests test
 says 'Tests.Rare passed alone'
 says '^0 passed, 1 failed$'
+
+# in_soak PART...: runs made-up parts as ./dev soak does
+in_soak() {
+    bash -c 'source ./dev; source tests/soak.sh; root=$0 tree=
+        in_root() { "$@"; }
+        fail_early() { false; true; }
+        lack_a_tool() { exit 77; }
+        soak_good() { check good true; }
+        soak_bad() { check bad fail_early; check good true; }
+        soak_unbuilt() { require build false; say "went on"; }
+        soak_impossible() { check impossible lack_a_tool; }
+        run_parts 0 "$@"' "$work" "$@" >"$work/out" 2>&1
+}
+
+! QVT_SEED=42 in_soak bad unbuilt good || fail "a soak with failed parts succeeded"
+says '^bad .* 42 .* FAILED$'
+says '^unbuilt .* FAILED$'
+says '^good .* passed$'
+! grep -q 'went on' "$work/out" || fail "a part went on without its build"
+
+CI='' in_soak good impossible || fail "a skipped part failed the soak"
+says '^impossible .* skipped$'
+! CI=true in_soak good impossible || fail "a workflow may skip a part"
+
+./dev soak >"$work/out" 2>/dev/null
+diff <(cut -d' ' -f1 "$work/out") <(sed -n 's/^soak_\([a-z0-9]*\)().*/\1/p' tests/soak.sh) || fail "the list lacks a part"
+! ./dev soak fuzz fuss >"$work/out" 2>&1 || fail "the soak took an unknown part"
+says "no part 'fuss'"
 
 cp .ci/run "$work/.ci/run"
 cp "$work/fails_once" "$work/dev"

@@ -15,7 +15,7 @@ qvt_script_test(simulation_homes COMMAND simulation --homes --count 24 LABELS sl
 qvt_script_test(simulation_releases COMMAND simulation --releases --count 24 LABELS slow)
 qvt_script_test(simulation_services COMMAND simulation --services --count 6 LABELS slow)
 
-# Many stories are run only in an optimised build without sanitizers.
+# A mutant may need many stories, so only an optimised build without sanitizers has mutants.
 if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
     set(is_fast ON)
 else()
@@ -160,14 +160,3 @@ qvt_mutant(new_build_is_proven common/rules/rollouts/builds.c
 qvt_mutant(only_one_service_judged common/rules/placement.c
     "build->service != judged &&"
     "judged == NULL &&" --services)
-
-# The mass of the seeds, in shares that run beside each other.
-if(is_fast)
-    foreach(share RANGE 1 4)
-        math(EXPR from "1 + (${share} - 1) * 1500")
-        qvt_script_test(simulation_seeds_${share} COMMAND simulation --from ${from} --count 1500 LABELS slow)
-    endforeach()
-    qvt_script_test(simulation_seeds_homes COMMAND simulation --homes --from 400 --count 300 LABELS slow)
-    qvt_script_test(simulation_seeds_releases COMMAND simulation --releases --count 600 LABELS slow)
-    qvt_script_test(simulation_seeds_services COMMAND simulation --services --count 150 LABELS slow)
-endif()

@@ -15,7 +15,7 @@ from pathlib import Path
 import gitea
 from browser import Failure
 from processes import SceneError, free_ports
-from results import Result, describe, totals
+from results import Result, describe, is_wrong, totals
 from scenes import SCENES, Scene
 from stage import Plan, play
 
@@ -32,6 +32,7 @@ def parse_options() -> argparse.Namespace:
     add("--logs", metavar="DIR", type=Path, default=BUILD / "bench/programs", help="gets the logs (build/bench/programs)")
     add("--steps", help="steps for the scenes without a trial, such as 50%%:30s,100%%:30s")
     add("--pin", action="store_true", help="scenes with pins use --pin in place of --pin-cookie")
+    add("--strict", action="store_true", help="also exit with 1 after a wrong verdict, unless no proxy can see the fault")
     options = parser.parse_args()
 
     if options.parallel < 1:
@@ -103,6 +104,9 @@ def main() -> int:
     if 0 < len(tried) < len(results):
         print(f"only the scenes with a trial: {totals(tried)}")
     print(totals(results))
+
+    if options.strict and any(scene.is_detectable and is_wrong(scene, result) for scene, result in results.items()):
+        return 1
     return 1 if errors else 0
 
 

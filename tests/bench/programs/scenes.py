@@ -16,6 +16,7 @@ class Scene:
     pinned: bool
     has_trial: bool = False
     has_visitors: bool = True
+    is_detectable: bool = True  # False if the fault looks like a success to a proxy
 
 
 def good(program: type[Program], count: int, pinned: bool) -> list[Scene]:
@@ -53,5 +54,6 @@ SCENES = [
     *good(Django, 4, pinned=False),
     *bad(Tomcat, ["no-taglib", "no-work-folder", "no-listener"], pinned=True),
     *bad(Django, ["login-fails", "save-fails", "no-manifest"], pinned=False),
-    *bad(Gitea, ["git-refused", "no-assets", "old-template"], pinned=False),
+    *bad(Gitea, ["git-refused", "no-assets"], pinned=False),
+    Scene("gitea-old-template", Gitea, "old-template", pinned=False, is_detectable=False),
 ]

@@ -1,0 +1,232 @@
+# The parts of `./dev soak`: the proofs that take too long for CI. ./dev sources this file, and lends it its functions.
+# shellcheck shell=bash disable=SC2154 # ./dev sets the variables
+
+# The function soak_NAME runs the part NAME. The weekly workflow reads the first column.
+list_parts() {
+    cat <<'TEXT'
+simulation  7,800 stories of a whole cluster under faults
+mutants     plants faults in the product, which the simulation must find
+models      searches the large models of homes, and takes each of their rules back
+homes       kills real silos, trackers and links at each step of a move
+races       the client library under ThreadSanitizer
+fuzz        new inputs for each parser, for a minute each
+long        the other long tests: the guard's worlds, demos, floods, drains, and gRPC for C++
+clang       the analyzer for all files, and the unit tests compiled by clang
+arm64       a cross build, and some suites under qemu-user
+redis       the tests of Redis, on Valkey and Redis 8
+haproxy     the tests of the proxy, on the HAProxy of Debian 13 and of Debian experimental
+dotnet      long upgrades of Orleans, and the oldest Orleans that qvt supports
+kubernetes  long releases with the controllers of Kubernetes
+compose     long releases with Docker Compose
+systemd     releases, reboots and power cuts on an emulated host; needs root
+programs    good and bad releases of Tomcat, Django and Gitea (./dev bench programs)
+TEXT
+}
+
+part_names() { list_parts | cut -d' ' -f1; }
+
+# These parts try something new with each seed, so `./dev soak MINUTES` repeats them.
+random_parts=(simulation homes races fuzz)
+
+# require NAME COMMAND...: a check that the rest of the part needs. If it fails, the part ends.
+require() {
+    check "$@"
+    [ "$failed" = 0 ] || exit 1
+}
+
+skip_part() {
+    say "skip  $1"
+    exit 77
+}
+
+# ---- the parts
+
+soak_simulation() {
+    local simulation=("$root/build/simulation/tests/bin/simulation" --from "$QVT_SEED")
+    require build-simulation build simulation simulation
+
+    check_beside "simulation-from-$QVT_SEED" "${simulation[@]}" --count 6000
+    check_beside "homes-from-$QVT_SEED" "${simulation[@]}" --homes --count 1000
+    check_beside "releases-from-$QVT_SEED" "${simulation[@]}" --releases --count 600
+    check_beside "services-from-$QVT_SEED" "${simulation[@]}" --services --count 200
+    report_all
+}
+
+soak_mutants() {
+    require build-mutants build simulation simulation_mutants
+    suite mutants simulation --no-tests=error -R '^simulation_mutant_'
+}
+
+soak_models() {
+    local searches
+    for searches in rules large; do
+        check_beside "model-$searches" "$root/tests/model/check.sh" "$root/build/model/$searches" "$searches"
+    done
+    report_all
+}
+
+soak_homes() {
+    require build-asan build asan
+    suite "homes-proofs-$QVT_SEED" asan --no-tests=error -R '^integration_homes_proofs_all$'
+}
+
+soak_races() {
+    require build-tsan build_tsan
+    tsan_suite "races-$QVT_SEED" --no-tests=error
+}
+
+soak_fuzz() {
+    local target targets
+    mapfile -t targets < <(ls "$root/tests/fuzz/corpus")
+    require build-fuzz build fuzz "${targets[@]/#/fuzz_}"
+
+    for target in "${targets[@]}"; do
+        check "fuzz-$target-$QVT_SEED" fuzz_for 60 "$target"
+    done
+}
+
+soak_long() {
+    require npm-web-programs npm_install "$root/tests/integration/web_programs"
+    require build-asan build asan
+    suite soak-tests asan --no-tests=error -L soak -E '^integration_homes_proofs_all$'
+}
+
+soak_clang() {
+    require build-clang build clang -k 0
+    check tidy check_tidy
+    suite clang-tests clang --no-tests=error -LE "$long|soak"
+}
+
+build_arm64() {
+    "$root/tests/packaging/arm64.sh" unpack
+    build arm64 -k 0 {common,client,server,examples,tools/generator,tools/packaging}/all tests/unit/{base,rules,rpc/wire,rpc/http2}/all
+}
+
+soak_arm64() {
+    [ "$(uname -m)" != aarch64 ] || skip_part "this machine is arm64, so all other tests cover that processor"
+    install_packages arm64
+    require build-arm64 build_arm64
+
+    suite arm64-tests arm64 --no-tests=error -R '^(base|rules|rpc_wire|rpc_http2)_' -LE soak
+    check arm64-programs "$root/tests/packaging/arm64.sh" test
+}
+
+soak_redis() {
+    local server
+    require build-asan build asan
+    for server in valkey redis-8; do
+        check "redis-suites-on-$server" "$root/tests/integration/redis/other_servers.sh" "$server" "$root/build/asan"
+    done
+}
+
+soak_haproxy() {
+    local debian
+    require build-asan build asan
+    for debian in trixie experimental; do
+        check "routes-with-haproxy-of-$debian" "$root/tests/integration/qvtctl/other_haproxy.sh" "$debian" "$root/build/asan"
+    done
+}
+
+soak_dotnet() {
+    require build-tracker build release qvtd qvtctl
+    dotnet_suite dotnet-soak soak
+    dotnet_suite dotnet-oldest-orleans test-oldest
+}
+
+soak_kubernetes() {
+    require build-tracker build release qvtd qvtctl
+    check kubernetes-stories "$root/docker/run.sh" soak
+}
+
+soak_compose() {
+    require build-tracker build release qvtd qvtctl
+    check compose-stories in_docker soak-compose
+}
+
+soak_systemd() {
+    if [[ $(id -u) != 0 || $(uname -m) != x86_64 ]] || ! grep -qsx ID=debian /etc/os-release; then
+        skip_part "the test host needs root, and Debian on x86-64"
+    fi
+    install_packages systemd-test
+    require build-packages package_command
+    require systemd-image "$root/tests/systemd/make_image.sh" "$root/build/systemd/image"
+
+    check systemd-host "$python" -B "$root/tests/systemd/test_recipe.py" "$root/build/systemd/image" "$root/build/package"
+}
+
+soak_programs() { check real-programs bench_command programs --strict; }
+
+# ---- running them
+
+# Runs the part $1 in a subshell, so that its failure ends no other part. Adds a line to $results.
+run_part() {
+    local part=$1 begin=$SECONDS commit result
+    commit=$(in_root git describe --always --dirty --exclude '*')
+    say "part  $part"
+
+    # A subshell ignores `set -e` if it is the condition of `if` or `||`.
+    set +e
+    (
+        set -e
+        "soak_$part"
+        totals >&2
+        [ "$skipped" = 0 ] || exit 77
+    )
+    case $? in
+    0) result=passed ;;
+    77) result=skipped ;;
+    *) result=FAILED ;;
+    esac
+    set -e
+
+    # Nobody reads the output of a green workflow, so a skip must not pass there.
+    if [[ $result = FAILED || ($result = skipped && ${CI-} = true) ]]; then
+        soak_status=1
+    fi
+    results+=("$(result_line "$part" "$commit" "$QVT_SEED" "$((SECONDS - begin)) s" "$result")")
+}
+
+result_line() { printf '%-11s %-15s %-10s %7s  %s\n' "$@"; }
+
+# run_parts MINUTES PART...: runs each part once. Then it repeats the random parts with new seeds until the minutes are over.
+run_parts() {
+    local end=$((SECONDS + $1 * 60)) part turn results=() soak_status=0
+    use_seed "${QVT_SEED-}"
+    for part in "${@:2}"; do
+        run_part "$part"
+    done
+
+    for ((turn = 0; SECONDS < end; turn++)); do
+        use_seed ''
+        run_part "${random_parts[turn % ${#random_parts[@]}]}"
+    done
+
+    result_line part commit seed time result
+    printf '%s\n' "${results[@]}"
+    return "$soak_status"
+}
+
+soak() {
+    local minutes=0 part parts=("$@")
+    case $* in
+    '' | list | --list | -h | --help)
+        say "usage: ./dev soak PART... | all | MINUTES"
+        list_parts
+        return
+        ;;
+    esac
+
+    if [[ $* =~ ^[1-9][0-9]*$ ]]; then
+        minutes=$1
+    fi
+    if [[ $* = all || $minutes != 0 ]]; then
+        mapfile -t parts < <(part_names)
+    fi
+    for part in "${parts[@]}"; do
+        grep -qxFe "$part" < <(part_names) || die "the soak has no part '$part'; its parts are: $(part_names | xargs)"
+    done
+
+    install_packages build generate test
+    prepare_checks
+    run_parts "$minutes" "${parts[@]}"
+}
