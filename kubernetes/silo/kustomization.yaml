@@ -11,7 +11,7 @@ configMapGenerator:
   - name: tracker # for libqvt and qvtctl
     literals:
       - QVT_ENDPOINTS=qvtd-stable.qvt.svc:7070
-      - QVT_CLIENT_TLS_SERVER_NAME=qvtd.qvt.svc # a certificate may have only this name
+      - QVT_CLIENT_TLS_SERVER_NAME=qvtd.qvt.svc # needed only if the certificate lacks the name qvtd-stable
       - QVT_CLIENT_TLS_CA=/etc/qvt/ca.crt
       - QVT_TOKEN_FILE=/etc/qvt/token
   - name: deletion-cost

@@ -144,8 +144,8 @@ class Case(harness.TestCase):
 
     def set_steps(self, steps):
         """Applies the manual's policy with other steps."""
-        commands = replace(block("sh", "qvtctl apply"), r"\[.*\]", json.dumps(steps.split(",")))
-        self.shell(commands if self.keeps_current else replace(commands, "keepCurrent: true, ", ""))
+        commands = replace(block("sh", "--keep-current"), r"--steps \S+", f"--steps {steps}")
+        self.shell(commands if self.keeps_current else replace(commands, "--keep-current ", ""))
 
     def expect(self, pods):
         self.kubelet.until(lambda: self.kubelet.count() == pods, f"the pods {pods}")

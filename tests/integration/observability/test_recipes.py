@@ -72,7 +72,7 @@ class Recipes(harness.TestCase):
         self.addCleanup(self.outside.shutdown)
         self.prometheus = f"127.0.0.1:{harness.free_port()}"
         self.start_monitoring(f"127.0.0.1:{self.outside.server_port}", f"127.0.0.1:{harness.free_port()}")
-        self.write("qvt.yaml", block("# qvt.yaml", {"1%:10m": "1%:1s", '"100%"': '"100%:1s"'}))
+
         self.write("release.sh", block("# release.sh BUILD", {"./deploy.sh": "echo"}))
         self.write("check.sh", block("# check.sh", {"prometheus:9090": self.prometheus}))
 
@@ -135,7 +135,7 @@ class Recipes(harness.TestCase):
             return json.load(answer)["data"]["result"]
 
     def test_a_good_build_turns_green_and_bad_builds_turn_red(self):
-        self.succeeds(block("qvtctl apply"))
+        self.succeeds(block("qvtctl policy set", {"1%:10m": "1%:1s", "100%": "100%:1s"}))
         self.deploy(OLD, OLD_TYPES)
 
         job = self.spawn(f"./release.sh {GOOD}")
