@@ -95,7 +95,7 @@ uint64_t comparison_count_timed(const struct comparison_calls *calls)
     return count_from(calls, 0);
 }
 
-void comparison_join(struct comparison_calls *sum, const struct comparison_calls *calls)
+void comparison_join(struct comparison_calls *restrict sum, const struct comparison_calls *restrict calls)
 {
     sum->ok += calls->ok;
     sum->failed += calls->failed;
@@ -385,7 +385,8 @@ static struct comparison count_bad_calls(const struct comparison_calls *target, 
 struct comparison comparison_make(const struct comparison_calls *target, const struct comparison_calls *current)
 {
     const struct comparison_test test = {.kind = COMPARISON_SLOWER};
-    for (size_t mark = 0; mark < count_marks(&test); mark++) {
+    const bool may_be_slower = comparison_count_timed(target) >= COMPARISON_BAD_MIN;
+    for (size_t mark = 0; may_be_slower && mark < count_marks(&test); mark++) {
         struct measure measure = measure_by(current, &test, mark);
         if (is_larger(share_of(target, measure), share_of(current, measure), RATIO_MIN, COMPARISON_EVIDENCE)) {
             return count_bad_calls(target, current, measure.first_slow);

@@ -155,7 +155,7 @@ uint64_t comparison_count_placed(const struct comparison_calls *calls);
 /* How many of the calls have a latency. */
 uint64_t comparison_count_timed(const struct comparison_calls *calls);
 
-void comparison_join(struct comparison_calls *sum, const struct comparison_calls *calls);
+void comparison_join(struct comparison_calls *restrict sum, const struct comparison_calls *restrict calls);
 void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides);
 
 /* What a sum has gained since it was `before`. No number falls below 0. */

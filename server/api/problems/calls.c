@@ -22,6 +22,10 @@ static const struct traffic *traffic_of(const struct problems *problems)
 
 static void add_calls(struct recent_calls *sum, const struct traffic *traffic, const struct traffic_entry *entry)
 {
+    if (entry == NULL) {
+        return;
+    }
+
     const int64_t now_us = traffic_now_us(traffic);
     const struct recent_calls calls = {traffic_sum(entry, (struct traffic_period){now_us - SHORT_US, now_us}),
                                        traffic_sum(entry, (struct traffic_period){now_us - LONG_US, now_us})};

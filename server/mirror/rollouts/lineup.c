@@ -11,10 +11,25 @@
 
 /* ---- policies and rollouts ---- */
 
+static const rollout_policy_message *rollout_policy_of(const struct image *image)
+{
+    const policy_message *policy = policy_of(image);
+    return policy == NULL ? NULL : policy->rollout;
+}
+
+/* Each reading of a lineup calls this, so it merges the policies only if both have settings. */
 rollout_policy_message rollout_policy_in_force(const struct image *own, const struct image *general)
 {
-    struct rollout_settings settings;
-    rollout_settings_resolve(&settings, NULL, policy_of(own), policy_of(general), NULL);
+    const rollout_policy_message *own_values = rollout_policy_of(own), *general_values = rollout_policy_of(general);
+    struct rollout_settings settings = {.values = QUARK__VERSION__V1__ROLLOUT_POLICY__INIT};
+    if (own_values != NULL && general_values != NULL) {
+        rollout_settings_resolve(&settings, NULL, policy_of(own), policy_of(general), NULL);
+    } else if (own_values != NULL) {
+        settings.values = *own_values;
+    } else if (general_values != NULL) {
+        settings.values = *general_values;
+    }
+
     settings.values.tolerate = NULL;
     return settings.values;
 }

@@ -338,9 +338,10 @@ bool rollout_next_lacked_type(const struct registry *registry, const rollout_mes
         *rest = ((const struct registry_silo *)lineup.builds[0].sample)->versions;
     }
 
-    while (silo_view_next_version(rest, out)) {
-        if (!stays_offered(registry, rollout, out->actor_type)) {
-            return true;
+    qvt_slice actor_type;
+    for (qvt_slice offer = *rest; silo_view_next_type(rest, &actor_type); offer = *rest) {
+        if (!stays_offered(registry, rollout, actor_type)) {
+            return silo_view_next_version(&offer, out);
         }
     }
     return false;
