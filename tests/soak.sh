@@ -9,6 +9,7 @@ mutants     plants faults in the product, which the simulation must find
 models      searches the large models of homes, and takes each of their rules back
 homes       kills real silos, trackers and links at each step of a move
 races       the client library under ThreadSanitizer
+caches      compares 200,000 answers of a client's cache with the tracker's, while the cluster changes
 fuzz        new inputs for each parser, for a minute each
 long        the other long tests: the guard's worlds, demos, floods, drains, and gRPC for C++
 clang       the analyzer for all files, and the unit tests compiled by clang
@@ -75,6 +76,12 @@ soak_races() {
     tsan_suite "races-$QVT_SEED" --no-tests=error
 }
 
+# This test keeps both cores of a small machine busy, so no other test runs beside it.
+soak_caches() {
+    require build-asan build asan
+    suite caches asan --no-tests=error -R '^integration_libqvt_snapshot_storm_long$'
+}
+
 soak_fuzz() {
     local target targets
     mapfile -t targets < <(ls "$root/tests/fuzz/corpus")
@@ -88,7 +95,7 @@ soak_fuzz() {
 soak_long() {
     require npm-web-programs npm_install "$root/tests/integration/web_programs"
     require build-asan build asan
-    suite soak-tests asan --no-tests=error -L soak -E '^integration_homes_proofs_all$'
+    suite soak-tests asan --no-tests=error -L soak -E 'homes_proofs_all|snapshot_storm_long'
 }
 
 soak_clang() {
