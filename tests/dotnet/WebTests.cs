@@ -21,7 +21,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
     public override async Task InitializeAsync()
     {
         await Tracker.StartAsync(durable: false, "--cache-ttl=2s");
-        await Qvtctl(FromThePage("policy set").Replace("5%:10m,25%:5m,50%:5m,100%:5m", "25%:15s,100%:5s", StringComparison.Ordinal));
+        await Qvtctl(PolicyWithShortSteps());
     }
 
     public override async Task DisposeAsync()
@@ -64,6 +64,8 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
     [InlineData("visitor")]
     public async Task ABuildWithABrokenPartIsRolledBack(string part)
     {
+        // Short steps leave 4 s to warm up. On a busy machine, the guard could stop the build as slower before it sees the failures.
+        await Qvtctl(PolicyWithShortSteps().Replace("100ms", "10s", StringComparison.Ordinal));
         await StartSite();
         Task<TestSilo> starting = Start("bad", broken: part);
         List<string?> answers = await VisitDuring(EndOfRollout(starting));
@@ -83,6 +85,9 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
         // The new silo has all users, so its stop is the hardest one.
         Assert.DoesNotContain(null, await VisitDuring((await starting).Host.StopAsync()));
     }
+
+    private static string PolicyWithShortSteps() =>
+        FromThePage("policy set").Replace("5%:10m,25%:5m,50%:5m,100%:5m", "25%:15s,100%:5s", StringComparison.Ordinal);
 
     private static string FromThePage(string command) =>
         File.ReadLines($"{Places.Root}/docs/tasks/orleans.md").Single(line => line.StartsWith($"qvtctl {command}"))["qvtctl ".Length..];
