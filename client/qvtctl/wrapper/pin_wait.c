@@ -54,6 +54,9 @@ static void follow_proxies(struct pin_wait *wait, const struct pins_view *pins, 
     wait->has_digest = pins->reported_ms != 0;
     if (!pins->have_proxies_stopped) {
         wait->proxied_ms = now_ms;
+        if (!wait->lacks_tracker) {
+            wait->told_ms = now_ms;
+        }
     }
 }
 
@@ -99,7 +102,8 @@ bool pin_wait_is_port_idle(const struct pin_wait *wait, int64_t idle_ms)
 }
 
 /* If the tracker has ended before the proxies, only the port shows their end. It also shows a proxy that has started
- * since the tracker's last answer. While a tracker answers, a proxy that has crashed does not count as stopped. */
+ * since the tracker's last answer. While a tracker answers, a proxy that has crashed does not count as stopped.
+ * So the quiet time begins only when the tracker falls silent, and a short pause of the tracker logs nobody out. */
 bool pin_wait_have_proxies_stopped(const struct pin_wait *wait)
 {
     const struct port_use *use = &wait->watch.use;
@@ -108,7 +112,7 @@ bool pin_wait_have_proxies_stopped(const struct pin_wait *wait)
     }
 
     if (wait->lacks_tracker && use->check_bytes != 0) {
-        return port_use_shows_stop(use, wait->looked_ms);
+        return port_use_shows_stop(use, wait->told_ms, wait->looked_ms);
     }
     return port_use_confirms_stop(use, wait->proxied_ms, wait->looked_ms);
 }

@@ -10,6 +10,7 @@
 struct pin_wait {
     int64_t used_ms;    /* when the silo may last have had a pinned user; 0: it never had one */
     int64_t proxied_ms; /* when the wrapper last had no word from the tracker that all proxies have stopped */
+    int64_t told_ms;    /* the same, but only while a tracker answered */
     int64_t looked_ms;
     uint64_t proxies_digest;
     bool has_digest, has_unseen;

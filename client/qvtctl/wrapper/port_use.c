@@ -72,7 +72,7 @@ bool port_use_confirms_stop(const struct port_use *use, int64_t stopped_ms, int6
     return is_quiet || has_only_noise;
 }
 
-bool port_use_shows_stop(const struct port_use *use, int64_t now_ms)
+bool port_use_shows_stop(const struct port_use *use, int64_t since_ms, int64_t now_ms)
 {
-    return use->check_bytes != 0 && port_use_confirms_stop(use, use->proxy_ms, now_ms);
+    return use->check_bytes != 0 && port_use_confirms_stop(use, later_of(use->proxy_ms, since_ms), now_ms);
 }

@@ -32,7 +32,8 @@ void port_use_record_gap(struct port_use *use, int64_t now_ms);
 /* Whether no user comes any more, given that the tracker has said since stopped_ms that all proxies have stopped. */
 bool port_use_confirms_stop(const struct port_use *use, int64_t stopped_ms, int64_t now_ms);
 
-/* Whether the port alone shows that all proxies have stopped, and that no user comes any more. */
-bool port_use_shows_stop(const struct port_use *use, int64_t now_ms);
+/* Whether the port alone shows that all proxies have stopped, and that no user comes any more. Only the time after
+ * since_ms counts. */
+bool port_use_shows_stop(const struct port_use *use, int64_t since_ms, int64_t now_ms);
 
 #endif

@@ -218,6 +218,13 @@ class Slow(PinDrainCase):
         self.stays(12, clicks=False)
         self.proxy.kill()
         self.stays(25, clicks=False)
+
+        # A short pause of the tracker must not make the crash look like a shutdown.
+        self.server.process.send_signal(signal.SIGSTOP)
+        try:
+            self.stays(5, clicks=False)
+        finally:
+            self.server.process.send_signal(signal.SIGCONT)
         self.run_proxy()
         self.stays(1)
 

@@ -39,7 +39,7 @@ static int seconds_to_stop(enum tracker tracker, struct client one, struct clien
         if (tracker == SAYS_STOPPED && port_use_confirms_stop(&use, START_MS, now_ms)) {
             return second;
         }
-        if (tracker == IS_AWAY && port_use_shows_stop(&use, now_ms)) {
+        if (tracker == IS_AWAY && port_use_shows_stop(&use, START_MS, now_ms)) {
             return second;
         }
     }
@@ -76,14 +76,15 @@ static void a_silent_connection_may_be_a_user_but_holds_no_stop(void)
 
     port_use_record(&use, &(struct port_connection){USER_BYTES, START_MS, START_MS}, now_ms);
     CU_ASSERT_EQUAL(use.visited_ms, now_ms);
-    CU_ASSERT_TRUE(port_use_shows_stop(&use, now_ms));
+    CU_ASSERT_TRUE(port_use_shows_stop(&use, START_MS, now_ms));
+    CU_ASSERT_FALSE(port_use_shows_stop(&use, now_ms - 5000, now_ms));
 }
 
 static void missing_evidence_shows_no_stop(void)
 {
     struct port_use use = {.since_ms = START_MS};
     const int64_t now_ms = START_MS + 60000;
-    CU_ASSERT_FALSE(port_use_shows_stop(&use, now_ms));
+    CU_ASSERT_FALSE(port_use_shows_stop(&use, START_MS, now_ms));
 
     port_use_record_gap(&use, now_ms);
     CU_ASSERT_FALSE(port_use_confirms_stop(&use, START_MS, now_ms));
