@@ -10,6 +10,7 @@ import socket
 import ssl
 import subprocess
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -138,6 +139,28 @@ class Calls(ProxyCase):
 
 
 class Requests(ProxyCase):
+    def test_a_request_finds_the_healthy_silo_if_the_routes_change_between_its_tries(self):
+        self.begin()
+        vanishing = self.add("a")
+        self.add("b")
+        self.route().until_says("silos 2,")
+        key = next(key for key in KEYS if self.get(key, "/?connection=close") == "a")
+
+        # With a full backlog, the port ignores connections, like a machine without power. Each try then takes 3 s.
+        # Meanwhile the checks fail, and b moves to the first place.
+        vanishing.shutdown()
+        vanishing.socket.listen(0)
+        filler = self.enterContext(socket.socket())
+        filler.setblocking(False)
+        filler.connect_ex(("127.0.0.1", vanishing.port))
+
+        answers = []
+        with ThreadPoolExecutor(8) as pool:
+            for _ in range(8):
+                answers.append(pool.submit(self.get, key))
+                time.sleep(0.25)
+        self.assertEqual(["b"] * 8, [answer.result() for answer in answers])
+
     def test_a_refused_request_goes_to_the_next_silo_and_has_the_proxys_headers(self):
         self.begin(flags=["--header=qvt-actor", "--cookie=visitor"])
         dying = [self.add(name) for name in "ab"]

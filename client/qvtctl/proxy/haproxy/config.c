@@ -150,18 +150,23 @@ static void print_frontend(const struct printing *printing)
 
 static void print_second_frontend(const struct printing *printing)
 {
-    fprintf(printing->out,
-            "\n# The backend sends a request here if a silo has refused it. Each such try adds a + to qvt-hops.\n"
-            "listen %s" HAPROXY_AGAIN "\n"
-            "    bind %s\n"
-            "    mode http\n"
-            "    http-request set-var(txn.qvt_again) bool(1)\n"
-            "    http-request set-var(txn.qvt_slot) req.hdr_val(qvt-slot)\n"
-            "    http-request set-var(txn.qvt_hops) req.hdr(qvt-hops)\n"
-            "    http-request set-var(txn.qvt_pin,ifnotempty) req.hdr(qvt-pin)\n"
-            "    http-request set-header qvt-hops %%[var(txn.qvt_hops)]+\n"
-            "    no log\n",
-            printing->config->backend, printing->inherited[0] != '\0' ? printing->inherited : printing->again);
+    fprintf(
+        printing->out,
+        "\n# The backend sends a request here if a silo has refused it. Each such try adds a + to qvt-hops.\n"
+        "listen %s" HAPROXY_AGAIN "\n"
+        "    bind %s\n"
+        "    mode http\n"
+        "    http-request set-var(txn.qvt_again) bool(1)\n"
+        "    http-request set-var(txn.qvt_slot) req.hdr_val(qvt-slot)\n"
+        "    http-request set-var(txn.qvt_pin,ifnotempty) req.hdr(qvt-pin)\n"
+        "    # If the map has changed since the last try, the request begins again with the slot's first server.\n"
+        "    http-request set-var(txn.qvt_map) 'str(" HAPROXY_DIGEST_KEY "),%s,empty)'\n"
+        "    http-request set-var(txn.qvt_hops) req.hdr(qvt-hops) if { req.hdr(qvt-map),strcmp(txn.qvt_map) eq 0 }\n"
+        "    http-request set-header qvt-map %%[var(txn.qvt_map)]\n"
+        "    http-request set-header qvt-hops %%[var(txn.qvt_hops)]+\n"
+        "    no log\n",
+        printing->config->backend, printing->inherited[0] != '\0' ? printing->inherited : printing->again,
+        printing->map);
     drops_print_frontend_rules(printing->out);
     print_frontend_end(printing);
 }
