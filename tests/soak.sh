@@ -161,7 +161,10 @@ soak_systemd() {
     check systemd-host "$python" -B "$root/tests/systemd/test_recipe.py" "$root/build/systemd/image" "$root/build/package"
 }
 
-soak_programs() { check real-programs bench_command programs --strict; }
+soak_programs() {
+    require build-tracker build release qvtd qvtctl
+    check real-programs bench_command programs --strict --bin "$root/build/release/bin"
+}
 
 # ---- running them
 
