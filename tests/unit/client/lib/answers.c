@@ -99,11 +99,17 @@ void answer_find(struct buf *out, const qvt_found_silo *silos, size_t count, int
     answer.position = position(STORE_ID);
     answer.has_cache_ttl = true;
     answer.cache_ttl.seconds = 10;
-    answer.has_age = true;
-    answer.age.nanos = 500000000;
     answer.silos.funcs.encode = write_found;
     answer.silos.arg = &found;
     answer.empty_reason = (quark_version_v1_EmptyReason)empty_reason;
+    encode(out, quark_version_v1_FindCompatibleSilosResponse_fields, &answer);
+}
+
+void answer_find_age(struct buf *out)
+{
+    quark_version_v1_FindCompatibleSilosResponse answer = quark_version_v1_FindCompatibleSilosResponse_init_zero;
+    answer.has_age = true;
+    answer.age.nanos = 500000000;
     encode(out, quark_version_v1_FindCompatibleSilosResponse_fields, &answer);
 }
 

@@ -17,6 +17,10 @@ void answer_heartbeat_age(struct buf *out);
 /* Appends wants_votes to a HeartbeatResponse. */
 void answer_heartbeat_wants_votes(struct buf *out);
 void answer_find(struct buf *out, const qvt_found_silo *silos, size_t count, int empty_reason);
+
+/* Appends an age of 500 ms to the answer to a find. A client leaves a tracker whose answers have an age. */
+void answer_find_age(struct buf *out);
+
 void answer_capabilities(struct buf *out, const char *silo_id, const qvt_actor_version *versions, size_t count);
 void answer_capabilities_page(struct buf *out, const char *silo_id, const qvt_actor_version *versions, size_t count,
                               const char *next_page);

@@ -234,7 +234,8 @@ static void another_type_is_watched_beside_the_first(void)
     CU_ASSERT_EQUAL(finds_of_tracker(), before);
     pthread_mutex_lock(&tracker.lock);
     CU_ASSERT_EQUAL(walks, 2);
-    CU_ASSERT_EQUAL(strlen(types), strlen("Order Cart "));
+    CU_ASSERT_EQUAL(streams, 2);
+    CU_ASSERT(strcmp(types, "Order Cart ") == 0 || strcmp(types, "Cart Order ") == 0);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
 }

@@ -210,10 +210,13 @@ static void find_shows_every_member_of_the_answer(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_find_result *result = NULL;
-    qvt_client *client = start_registered();
+    qvt_client *client = tracker_connect(NULL);
+    tracker.knows_silo = true;
+    tracker.is_cut = true;
     request.actor_type = "Order";
     CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     qvt_client_free(client);
+
     CU_ASSERT_EQUAL_FATAL(qvt_find_result_count(result), 2);
     const qvt_found_silo *second = qvt_find_result_silo(result, 1);
     EXPECT_TEXT(qvt_find_result_silo(result, 0)->silo_id, "a");
@@ -388,13 +391,31 @@ static void tracker_that_comes_or_goes_is_left_for_another(void)
     unsigned asked, before = fake_rpc_left_endpoints();
     CU_ASSERT_EQUAL(find_failing(1, "WARMING_UP", know_two_endpoints, false, &asked), QVT_OK);
     CU_ASSERT_EQUAL(asked, 2);
-    /* The answer has an age, so the client leaves the second tracker too. */
-    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 2);
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 1);
     CU_ASSERT_EQUAL(find_failing(1, "SHUTTING_DOWN", NULL, false, &asked), QVT_OK);
     CU_ASSERT_EQUAL(asked, 2);
     CU_ASSERT_EQUAL(find_failing(1, "BEHIND", know_two_endpoints, false, &asked), QVT_OK);
     CU_ASSERT_EQUAL(asked, 2);
-    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 6);
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 3);
+}
+
+static void tracker_is_left_after_a_find_only_if_the_answer_has_an_age(void)
+{
+    const unsigned before = fake_rpc_left_endpoints();
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    qvt_find_result *result = NULL;
+    qvt_client *client = tracker_connect(know_two_endpoints);
+
+    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    qvt_find_result_free(result);
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before);
+
+    tracker.is_cut = true;
+    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    qvt_find_result_free(result);
+    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 1);
+
+    qvt_client_free(client);
 }
 
 static void write_goes_to_the_other_trackers_within_its_time(void)
@@ -555,6 +576,7 @@ SUITE_MAIN("client", SUITE_CASE(registration_sends_silo_and_versions_and_keeps_w
            SUITE_CASE(question_whose_connection_breaks_is_asked_again),
            SUITE_CASE(slow_answer_is_taken_although_the_call_was_repeated),
            SUITE_CASE(write_goes_to_the_other_trackers_within_its_time),
-           SUITE_CASE(tracker_that_comes_or_goes_is_left_for_another), SUITE_CASE(free_cancels_what_is_under_way),
-           SUITE_CASE(threads_share_a_client), SUITE_CASE(callbacks_that_call_the_library_are_refused),
-           SUITE_CASE(bad_options_are_refused_with_the_field))
+           SUITE_CASE(tracker_that_comes_or_goes_is_left_for_another),
+           SUITE_CASE(tracker_is_left_after_a_find_only_if_the_answer_has_an_age),
+           SUITE_CASE(free_cancels_what_is_under_way), SUITE_CASE(threads_share_a_client),
+           SUITE_CASE(callbacks_that_call_the_library_are_refused), SUITE_CASE(bad_options_are_refused_with_the_field))

@@ -187,6 +187,9 @@ static void serve_find(struct fake_call *call)
         return;
     }
     answer_find(&call->answer, found, tracker.knows_silo ? 2 : 0, tracker.knows_silo ? 0 : 1);
+    if (tracker.is_cut) {
+        answer_find_age(&call->answer);
+    }
 }
 
 static void serve_page(struct fake_call *call)

@@ -27,7 +27,7 @@ struct tracker {
     bool hold_heartbeats;
     uint32_t ttl_ms;       /* that is granted */
     uint32_t remaining_ms; /* that heartbeats answer */
-    bool is_cut;           /* from its store: heartbeats answer with an age */
+    bool is_cut;           /* from its store: the answers to heartbeats and finds have an age */
     bool wants_votes;
     unsigned methods; /* entries of CallCount.methods in all heartbeats */
     bool hold_finds;
