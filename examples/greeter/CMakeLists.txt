@@ -6,7 +6,7 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(QVTRPC REQUIRED IMPORTED_TARGET qvtrpc)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET libprotobuf-c)
 find_path(NANOPB_INCLUDE pb_decode.h PATH_SUFFIXES nanopb REQUIRED)
-find_library(NANOPB_ARCHIVE libprotobuf-nanopb.a REQUIRED)
+find_library(NANOPB_LIBRARY protobuf-nanopb REQUIRED)
 find_program(PROTOC_GEN_QVT protoc-gen-qvt REQUIRED)
 find_program(PROTOC_GEN_C protoc-gen-c-optional REQUIRED)
 
@@ -30,7 +30,7 @@ target_link_libraries(greeter_server PRIVATE PkgConfig::QVTRPC PkgConfig::PROTOB
 
 add_executable(greeter_client client.c greeter.pb.c greeter.methods.c greeter.client.c)
 target_include_directories(greeter_client PRIVATE "${made}" "${NANOPB_INCLUDE}")
-target_link_libraries(greeter_client PRIVATE PkgConfig::QVTRPC "${NANOPB_ARCHIVE}")
+target_link_libraries(greeter_client PRIVATE PkgConfig::QVTRPC "${NANOPB_LIBRARY}")
 
 # Both need what one command makes.
 add_dependencies(greeter_server greeter_generated)

@@ -146,6 +146,20 @@ class CMake(unittest.TestCase):
         said = run("pkg-config", "--variable=includedir", config, env={**os.environ, "PKG_CONFIG_PATH": str(config.parent)})
         self.assertEqual((prefix / "include").resolve(), Path(said.strip()).resolve())
 
+    def test_nanopb_that_has_only_a_shared_library(self):
+        """Debian has only an archive, so the test makes the shared library from it."""
+        nanopb = Path(tempfile.mkdtemp(dir=self.work))
+        shared = nanopb / "lib/libprotobuf-nanopb.so"
+        shared.parent.mkdir()
+        run("cc", "-shared", "-o", shared, "-Wl,--whole-archive", "-l:libprotobuf-nanopb.a", "-Wl,--no-whole-archive")
+
+        build = self.build(self.source, "Ninja", "-DQVT_PROGRAMS=OFF", f"-DCMAKE_PREFIX_PATH={nanopb}")
+        self.assertIn(str(shared), run("readelf", "-d", build / "lib/libqvt.so"))
+
+        run("cmake", "--install", build, "--prefix", nanopb)
+        self.check_shop(self.build(self.shop("find_package(qvt REQUIRED)"), "Ninja", f"-DCMAKE_PREFIX_PATH={nanopb}"), "")
+        self.assertIn("-lprotobuf-nanopb", run("pkg-config", "--static", "--libs", next(nanopb.rglob("qvt.pc"))))
+
     def test_cross_build_runs_new_programs_only_in_an_emulator(self):
         def commands(*options):
             build = tempfile.mkdtemp(dir=self.work)

@@ -38,16 +38,17 @@ endif()
 add_library(dep::protobuf_c_headers INTERFACE IMPORTED GLOBAL)
 target_include_directories(dep::protobuf_c_headers INTERFACE ${DEP_protobuf_c_INCLUDE_DIRS})
 
-# nanopb ships neither a pkg-config file nor a shared library.
+# nanopb has no pkg-config file. Its archive is preferred, because libqvt then contains it and needs no further library.
 set(QVT_MODULE_OF_nanopb nanopb)
 find_path(QVT_NANOPB_INCLUDE pb_decode.h PATH_SUFFIXES nanopb)
-find_library(QVT_NANOPB_ARCHIVE NAMES libprotobuf-nanopb.a)
-mark_as_advanced(QVT_NANOPB_INCLUDE QVT_NANOPB_ARCHIVE)
-if(QVT_NANOPB_INCLUDE AND QVT_NANOPB_ARCHIVE)
-    add_library(dep::nanopb STATIC IMPORTED GLOBAL)
+find_library(QVT_NANOPB_LIBRARY NAMES libprotobuf-nanopb.a protobuf-nanopb NAMES_PER_DIR)
+mark_as_advanced(QVT_NANOPB_INCLUDE QVT_NANOPB_LIBRARY)
+if(QVT_NANOPB_INCLUDE AND QVT_NANOPB_LIBRARY)
+    add_library(dep::nanopb UNKNOWN IMPORTED GLOBAL)
     set_target_properties(dep::nanopb PROPERTIES
-        IMPORTED_LOCATION "${QVT_NANOPB_ARCHIVE}"
+        IMPORTED_LOCATION "${QVT_NANOPB_LIBRARY}"
         INTERFACE_INCLUDE_DIRECTORIES "${QVT_NANOPB_INCLUDE}")
+    string(REGEX MATCH "\\.a$" QVT_NANOPB_IS_ARCHIVE "${QVT_NANOPB_LIBRARY}")
 endif()
 
 function(qvt_require)

@@ -7,6 +7,10 @@ string(REGEX REPLACE "/$" "" QVT_PREFIX_FROM_PKGCONFIG "${QVT_PREFIX_FROM_PKGCON
 
 set(qvt_needs gnutls nghttp2 uv z)
 set(qvtrpc_needs protobuf-c ${qvt_needs})
+if(NOT QVT_NANOPB_IS_ARCHIVE)
+    list(APPEND qvt_needs protobuf-nanopb)
+    set(QVT_NANOPB_FLAG " -lprotobuf-nanopb")
+endif()
 foreach(name IN ITEMS qvtrpc qvt)
     list(JOIN ${name}_needs " " archive_needs)
     if(TARGET ${name}_shared)
