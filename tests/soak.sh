@@ -14,6 +14,8 @@ fuzz        new inputs for each parser, for a minute each
 long        the other long tests: the guard's worlds, demos, floods, drains, and gRPC for C++
 clang       the analyzer for all files, and the unit tests compiled by clang
 arm64       a cross build, and some suites under qemu-user
+debian12    the README's first commands in a bare Debian 12; needs root
+releases    programs and data of the four oldest releases beside today's
 redis       the tests of Redis, on Valkey and Redis 8
 haproxy     the tests of the proxy, on the HAProxy of Debian 13 and of Debian experimental
 dotnet      long upgrades of Orleans, and the oldest Orleans that qvt supports
@@ -29,12 +31,6 @@ part_names() { list_parts | cut -d' ' -f1; }
 # These parts try something new with each seed, so `./dev soak MINUTES` repeats them.
 random_parts=(simulation homes races fuzz)
 
-# require NAME COMMAND...: a check that the rest of the part needs. If it fails, the part ends.
-require() {
-    check "$@"
-    [ "$failed" = 0 ] || exit 1
-}
-
 skip_part() {
     say "skip  $1"
     exit 77
@@ -46,40 +42,38 @@ soak_simulation() {
     local simulation=("$root/build/simulation/tests/bin/simulation" --from "$QVT_SEED")
     require build-simulation build simulation simulation
 
-    check_beside "simulation-from-$QVT_SEED" "${simulation[@]}" --count 6000
-    check_beside "homes-from-$QVT_SEED" "${simulation[@]}" --homes --count 1000
-    check_beside "releases-from-$QVT_SEED" "${simulation[@]}" --releases --count 600
-    check_beside "services-from-$QVT_SEED" "${simulation[@]}" --services --count 200
-    report_all
+    in_background check "simulation-from-$QVT_SEED" "${simulation[@]}" --count 6000
+    in_background check "homes-from-$QVT_SEED" "${simulation[@]}" --homes --count 1000
+    in_background check "releases-from-$QVT_SEED" "${simulation[@]}" --releases --count 600
+    in_background check "services-from-$QVT_SEED" "${simulation[@]}" --services --count 200
 }
 
 soak_mutants() {
     require build-mutants build simulation simulation_mutants
-    suite mutants simulation --no-tests=error -R '^simulation_mutant_'
+    suite mutants simulation -L mutant
 }
 
 soak_models() {
     local searches
     for searches in rules large; do
-        check_beside "model-$searches" "$root/tests/model/check.sh" "$root/build/model/$searches" "$searches"
+        in_background check "model-$searches" "$root/tests/model/check.sh" "$root/build/model/$searches" "$searches"
     done
-    report_all
 }
 
 soak_homes() {
     require build-asan build asan
-    suite "homes-proofs-$QVT_SEED" asan --no-tests=error -R '^integration_homes_proofs_all$'
+    suite "homes-proofs-$QVT_SEED" asan -L homes
 }
 
 soak_races() {
     require build-tsan build_tsan
-    tsan_suite "races-$QVT_SEED" --no-tests=error
+    suite "races-$QVT_SEED" tsan -L threads
 }
 
 # This test keeps both cores of a small machine busy, so no other test runs beside it.
 soak_caches() {
     require build-asan build asan
-    suite caches asan --no-tests=error -R '^integration_libqvt_snapshot_storm_long$'
+    suite caches asan -L caches
 }
 
 soak_fuzz() {
@@ -95,13 +89,13 @@ soak_fuzz() {
 soak_long() {
     require npm-web-programs npm_install "$root/tests/integration/web_programs"
     require build-asan build asan
-    suite soak-tests asan --no-tests=error -L soak -E 'homes_proofs_all|snapshot_storm_long'
+    suite soak-tests asan -L soak -LE 'homes|caches'
 }
 
 soak_clang() {
     require build-clang build clang -k 0
     check tidy check_tidy
-    suite clang-tests clang --no-tests=error -LE "$long|soak"
+    suite clang-tests clang -L quick
 }
 
 build_arm64() {
@@ -114,8 +108,21 @@ soak_arm64() {
     install_packages arm64
     require build-arm64 build_arm64
 
-    suite arm64-tests arm64 --no-tests=error -R '^(base|rules|rpc_wire|rpc_http2)_' -LE soak
+    suite arm64-tests arm64 -L arm64 -LE soak
     check arm64-programs "$root/tests/packaging/arm64.sh" test
+}
+
+soak_debian12() {
+    [ "$(id -u)" = 0 ] || skip_part "only root can install a Debian into a folder"
+    check fresh-debian-12 fresh_command 12
+}
+
+soak_releases() {
+    local release
+    require build-release build release
+    for release in de8478f ca7bfb4 98141e6 d63d2b7; do
+        check "before-$release" test_optimised "before/test_$release.py"
+    done
 }
 
 soak_redis() {
@@ -168,7 +175,7 @@ soak_programs() {
 
 # ---- running them
 
-# Runs the part $1 in a subshell, so that its failure ends no other part. Adds a line to $results.
+# Runs the part $1 in a subshell, so that its failure ends no other part. Adds a line to $summary.
 run_part() {
     local part=$1 begin=$SECONDS commit result
     commit=$(in_root git describe --always --dirty --exclude '*')
@@ -178,9 +185,10 @@ run_part() {
     set +e
     (
         set -e
+        prepare_checks
         "soak_$part"
         totals >&2
-        [ "$skipped" = 0 ] || exit 77
+        [ "$(count skip)" = 0 ] || exit 77
     )
     case $? in
     0) result=passed ;;
@@ -193,26 +201,28 @@ run_part() {
     if [[ $result = FAILED || ($result = skipped && ${CI-} = true) ]]; then
         soak_status=1
     fi
-    results+=("$(result_line "$part" "$commit" "$QVT_SEED" "$((SECONDS - begin)) s" "$result")")
+    summary+=("$(result_line "$part" "$commit" "$QVT_SEED" "$((SECONDS - begin)) s" "$result")")
 }
 
 result_line() { printf '%-11s %-15s %-10s %7s  %s\n' "$@"; }
 
+new_seed() { echo $((SRANDOM % 999999999 + 1)); }
+
 # run_parts MINUTES PART...: runs each part once. Then it repeats the random parts with new seeds until the minutes are over.
 run_parts() {
-    local end=$((SECONDS + $1 * 60)) part turn results=() soak_status=0
-    use_seed "${QVT_SEED-}"
+    local end=$((SECONDS + $1 * 60)) part turn summary=() soak_status=0
+    use_seed "${QVT_SEED:-$(new_seed)}"
     for part in "${@:2}"; do
         run_part "$part"
     done
 
     for ((turn = 0; SECONDS < end; turn++)); do
-        use_seed ''
+        use_seed "$(new_seed)"
         run_part "${random_parts[turn % ${#random_parts[@]}]}"
     done
 
     result_line part commit seed time result
-    printf '%s\n' "${results[@]}"
+    printf '%s\n' "${summary[@]}"
     return "$soak_status"
 }
 
@@ -236,7 +246,6 @@ soak() {
         grep -qxFe "$part" < <(part_names) || die "the soak has no part '$part'; its parts are: $(part_names | xargs)"
     done
 
-    install_packages build generate test
-    prepare_checks
+    install_for_long_tests
     run_parts "$minutes" "${parts[@]}"
 }

@@ -16,7 +16,7 @@ jobs:
       image: debian:12
       # The tests start Docker's engine, and make network namespaces.
       options: --privileged --init
-      volumes: [/var/lib/docker]
+      volumes: [/var/lib/qvt-docker] # where docker/daemon.sh keeps its data
     steps:
       - name: Install what the steps below need
         run: |

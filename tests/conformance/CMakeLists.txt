@@ -20,17 +20,16 @@ qvt_program(interop_server
 if(NOT QVT_TESTS)
     return()
 endif()
-find_program(QVT_PROTOC protoc)
-if(QVT_PROTOC)
-    qvt_script_test(conformance_generated
-        COMMAND tests/conformance/compare.sh "$<TARGET_FILE:protoc-gen-qvt>")
-endif()
+qvt_script_test(conformance_generated
+    COMMAND tests/conformance/compare.sh "$<TARGET_FILE:protoc-gen-qvt>"
+    NEEDS protoc-gen-qvt
+    LABELS generated)
 qvt_script_test(conformance_node
-    COMMAND /usr/bin/python3 tests/conformance/run_node.py
+    COMMAND ${QVT_PYTHON} tests/conformance/run_node.py
     LABELS conformance)
 # Shared by every build: it takes long, and only the C++ libraries of the machine matter to it.
 qvt_script_test(conformance_cpp
-    COMMAND /usr/bin/python3 tests/conformance/run_cpp.py "${CMAKE_SOURCE_DIR}/build/conformance"
+    COMMAND ${QVT_PYTHON} tests/conformance/run_cpp.py "${CMAKE_SOURCE_DIR}/build/conformance"
     LABELS conformance soak
     TIMEOUT 1800
     SERIAL)

@@ -5,8 +5,8 @@ set -euo pipefail
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-mkdir -p "$work"/build/{log,passed,sample} "$work/.ci"
-unset QVT_SEED
+mkdir -p "$work"/build/{log,sample} "$work/.ci"
+export QVT_SEED=42
 
 fail() {
     echo "dev_failures: $*"
@@ -26,41 +26,53 @@ cat >"$work/build/sample/CTestTestfile.cmake" <<CMAKE
 add_test(good true)
 add_test(rare "$work/fails_once")
 add_test(rare_and_broken false)
+set_tests_properties(good rare PROPERTIES LABELS quick)
 CMAKE
+ln -s sample "$work/build/asan"
 
 # must_fail COMMAND...: the command fails, after it has run fails_once twice with one seed
 must_fail() {
     rm -f "$work/seeds"
     ! "$@" >"$work/out" 2>&1 || fail "the run succeeded: $*"
     [ "$(uniq -c "$work/seeds" | awk '{ print $1 }')" = 2 ] || fail "the seeds were: $(cat "$work/seeds")"
-    says "QVT_SEED=$(head -n 1 "$work/seeds")\$"
+    says 'QVT_SEED=42$'
 }
 
 says() { grep -q "$1" "$work/out" || fail "the output lacks: $1"; }
 
-# in_dev FUNCTION ARGUMENT...: runs one suite as ./dev test does
+# in_dev FUNCTION ARGUMENT...: runs one suite as ./dev test --all does
 in_dev() {
-    bash -c 'source ./dev; root=$0 dotnet=$0/fails_once tree=; use_seed "${QVT_SEED-}"; "$@"; totals' "$work" "$@"
+    bash -c 'source ./dev; root=$0 dotnet=$0/fails_once; use_seed "$QVT_SEED"; prepare_checks; "$@"; totals' "$work" "$@"
 }
 
-must_fail in_dev suite tests sample -E broken
-says 'rare passed alone'
-says '^1 passed, 1 failed$'
+# quick_tests: ./dev test with the sample in place of the real build
+quick_tests() {
+    bash -c 'source ./dev; root=$0; install_packages() { :; }; build() { :; }; test_command' "$work"
+}
 
-QVT_SEED=42 must_fail in_dev suite tests sample
-says 'QVT_SEED=42$'
+must_fail quick_tests
+says 'rare passed alone'
+says '1 tests failed out of 2$'
+
+QVT_SEED='' quick_tests >"$work/out" 2>&1 || fail "good tests failed"
+[ "$(tail -n 1 "$work/seeds")" = 1 ] || fail "without QVT_SEED, the seed is not 1"
+
+must_fail in_dev suite tests sample
 says 'rare passed alone'
 says 'rare_and_broken fails alone too'
-says '^1 passed, 2 failed$'
+says '^checks: 0 passed, 1 failed$'
+
+! in_dev suite tests sample -L unknown >"$work/out" 2>&1 || fail "a suite without tests passed"
+! in_dev in_background check broken false >"$work/out" 2>&1 || fail "a failure in the background was lost"
 
 must_fail in_dev dotnet_suite dotnet-tests test
 says 'Tests.Rare passed alone'
-says '^0 passed, 1 failed$'
+says '^checks: 0 passed, 1 failed$'
 
 # in_soak PART...: runs made-up parts as ./dev soak does
 in_soak() {
-    bash -c 'source ./dev; source tests/soak.sh; root=$0 tree=
-        in_root() { "$@"; }
+    bash -c 'source ./dev; source tests/soak.sh; root=$0
+        in_root() { echo a-commit; }
         fail_early() { false; true; }
         lack_a_tool() { exit 77; }
         soak_good() { check good true; }
@@ -70,11 +82,14 @@ in_soak() {
         run_parts 0 "$@"' "$work" "$@" >"$work/out" 2>&1
 }
 
-! QVT_SEED=42 in_soak bad unbuilt good || fail "a soak with failed parts succeeded"
+! in_soak bad unbuilt good || fail "a soak with failed parts succeeded"
 says '^bad .* 42 .* FAILED$'
 says '^unbuilt .* FAILED$'
 says '^good .* passed$'
 ! grep -q 'went on' "$work/out" || fail "a part went on without its build"
+
+QVT_SEED='' in_soak good || fail "a good part failed"
+says '^good .* [0-9]\{2,\} .* s  passed$'
 
 CI='' in_soak good impossible || fail "a skipped part failed the soak"
 says '^impossible .* skipped$'
@@ -87,4 +102,7 @@ says "no part 'fuss'"
 
 cp .ci/run "$work/.ci/run"
 cp "$work/fails_once" "$work/dev"
-must_fail "$work/.ci/run"
+rm "$work/seeds"
+! "$work/.ci/run" >"$work/out" 2>&1 || fail "CI passed although its first step failed"
+says '^# ./dev test --all$'
+[ "$(tail -n 1 "$work/out")" = 'FAIL  ./dev lint' ] || fail "CI does not end with the step that failed"

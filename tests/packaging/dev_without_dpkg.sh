@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# On a system without dpkg, ./dev run builds if it can. Otherwise it lists what is missing and names Docker.
+# On a system without dpkg and nproc, ./dev run builds if it can. Otherwise it lists what is missing and names Docker.
 set -euo pipefail
 
 work=$(mktemp -d)
@@ -32,7 +32,7 @@ CMAKE
 printf '#include <stdio.h>\nint main(void) { int unused; return puts("serving") < 0; }\n' >"$work/tree/main.c"
 
 cp -s /usr/bin/* "$work/bin" 2>/dev/null || true
-rm -f "$work"/bin/{dpkg,apt}*
+rm -f "$work"/bin/{dpkg*,apt*,nproc}
 run() { env PATH="$work/bin" "$@" "$work/tree/dev" run >"$work/out" 2>&1; }
 
 run || fail "it failed although all libraries are there"
@@ -44,3 +44,9 @@ says 'missing libraries: gnutls, libnghttp2' libmicrohttpd sqlite3 Docker
 rm "$work/bin/cmake"
 ! run || fail "it ran without cmake"
 says 'missing programs: cmake$' libuv1-dev Docker
+
+rm "$work/bin/uname"
+printf '#!/bin/sh\necho Darwin\n' >"$work/bin/uname"
+chmod +x "$work/bin/uname"
+! run || fail "it ran on macOS"
+says 'only on Linux' 'docker compose -p qvt'

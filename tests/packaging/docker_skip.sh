@@ -44,13 +44,13 @@ PATH=$bin:$PATH docker/daemon.sh sh -c 'exit 5' || status=$?
 # And ./dev counts it as skipped, with the reason.
 cat >"$work/check.sh" <<'SH'
 source ./dev
-root=$1 tree=
-mkdir -p "$root/build/log" "$root/build/passed"
+root=$1
+prepare_checks
 cannot() { echo "docker: no kernel for it" >&2; exit 77; }
 check docker cannot
 totals
 SH
 bash "$work/check.sh" "$work" >"$work/out" 2>&1 || fail "a skipped check fails: $(cat "$work/out")"
 grep -q '^skip  docker: docker: no kernel for it$' "$work/out" || fail "./dev says $(cat "$work/out")"
-grep -q '^0 passed, 0 failed, 1 skipped$' "$work/out" || fail "./dev counts $(cat "$work/out")"
+grep -q '^checks: 0 passed, 0 failed, 1 skipped$' "$work/out" || fail "./dev counts $(cat "$work/out")"
 echo "docker_skip: told"

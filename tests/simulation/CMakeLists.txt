@@ -1,7 +1,7 @@
 # Only the host of libqvt, because other parts of the library have the same names as parts of the tracker.
 set(host actor.c host.c packet.c slot.c targets.c)
 list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/lib/host/homes/")
-qvt_library(simulation_host SOURCES ${host} INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base)
+qvt_library(simulation_host SOURCES ${host} INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base dep::nanopb)
 
 qvt_library(simulation_world
     SOURCES admin.c build_judge.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c homed_silo.c
@@ -10,10 +10,10 @@ qvt_library(simulation_world
     LINK qvt_api qvt_store qvt_propose simulation_host qvt_base)
 
 # Some stories under the sanitizers; their mass is run without.
-qvt_test(simulation SOURCES main.c LINK simulation_world ARGS --count 100 LABELS slow)
-qvt_script_test(simulation_homes COMMAND simulation --homes --count 24 LABELS slow)
-qvt_script_test(simulation_releases COMMAND simulation --releases --count 24 LABELS slow)
-qvt_script_test(simulation_services COMMAND simulation --services --count 6 LABELS slow)
+qvt_test(simulation SOURCES main.c LINK simulation_world ARGS --count 100 LABELS slow computing)
+qvt_script_test(simulation_homes COMMAND simulation --homes --count 24 LABELS slow computing)
+qvt_script_test(simulation_releases COMMAND simulation --releases --count 24 LABELS slow computing)
+qvt_script_test(simulation_services COMMAND simulation --services --count 6 LABELS slow computing)
 
 # A mutant may need many stories, so only an optimised build without sanitizers has mutants.
 if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
@@ -48,7 +48,7 @@ function(qvt_mutant name file from to)
     set(mutated "${CMAKE_CURRENT_BINARY_DIR}/mutant_${name}.c")
     file(CONFIGURE OUTPUT "${mutated}" CONTENT "${code}" @ONLY)
     qvt_test(simulation_mutant_${name} SOURCES main.c "${mutated}" LINK simulation_world
-        ARGS --expect-broken --from ${seed} --count 10000 ${ARGN} LABELS slow)
+        ARGS --expect-broken --from ${seed} --count 10000 ${ARGN} LABELS soak mutant)
     add_dependencies(simulation_mutants simulation_mutant_${name})
 endfunction()
 

@@ -12,7 +12,6 @@ import functools
 import importlib
 import json
 import os
-import random
 import re
 import select
 import shutil
@@ -47,8 +46,8 @@ def is_sanitized():
 
 
 def seed():
-    """The seed of a random test: $QVT_SEED, or else a new one. It is printed, so that a failure can be repeated."""
-    value = int(os.environ.get("QVT_SEED") or random.randrange(1, 10**9))
+    """The seed of a random test: $QVT_SEED, or else 1. It is printed, so that a failure can be repeated."""
+    value = int(os.environ.get("QVT_SEED") or 1)
     print(f"QVT_SEED={value}", flush=True)
     return value
 

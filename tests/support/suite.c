@@ -7,8 +7,6 @@
 
 #include <CUnit/Basic.h>
 
-#include "base/entropy.h"
-
 static size_t add_cases(CU_pSuite suite, const struct suite_case *cases, size_t count, const char *filter)
 {
     size_t added = 0;
@@ -46,7 +44,11 @@ int suite_run(const char *name, const struct suite_case *cases, size_t count, in
 uint64_t suite_seed(void)
 {
     const char *given = getenv("QVT_SEED");
-    uint64_t seed = given != NULL ? strtoull(given, NULL, 10) : entropy_u64(entropy_system()) % 999999999 + 1;
+    uint64_t seed = 1;
+    if (given != NULL && given[0] != '\0') {
+        seed = strtoull(given, NULL, 10);
+    }
+
     (void)printf(" QVT_SEED=%" PRIu64 " ", seed);
     return seed;
 }

@@ -29,8 +29,7 @@ int suite_run(const char *name, const struct suite_case *cases, size_t count, in
         return suite_run((name), cases, sizeof(cases) / sizeof(cases[0]), argc, argv);                                 \
     }
 
-/* The seed of a random walk: $QVT_SEED in decimal if set, else a fresh one. Printed, so that a failure can be
- * repeated. */
+/* The seed of a random walk: $QVT_SEED in decimal, or else 1. It is printed, so that a failure can be repeated. */
 uint64_t suite_seed(void);
 
 /* Expect a text; on a difference print both, and fail. */

@@ -10,15 +10,31 @@
 #
 #   qvt_test(<name> SOURCES <file>... [LINK <target>...] [ARGS <arg>...] [LABELS <label>...])
 #       A CUnit executable, linked to dep::cunit and registered with ctest under <name>.
-#       With the label `integration` or `slow`, a test runs only in `./dev test --all`. With `soak`, only in `./dev soak`.
 #
-#   qvt_script_test(<name> COMMAND <word>... [LABELS <label>...] [TIMEOUT <seconds>] [SERIAL])
+#   qvt_script_test(<name> COMMAND <word>... [NEEDS <target>...] [LABELS <label>...] [TIMEOUT <seconds>] [SERIAL] [MAY_SKIP])
 #       A test that is no CUnit executable. It runs at the source root with QVT_BIN_DIR (this build's bin/),
 #       QVT_LIB_DIR (lib/), QVT_TEST_BIN_DIR and QVT_SOURCE_DIR in its environment.
+#       A quick test lists the programs that it runs in NEEDS. With MAY_SKIP, the exit code 77 means that it cannot run here.
 #
 #   qvt_fuzz(<name> SOURCES <file>... [LINK <target>...])
 #       A target that defines LLVMFuzzerTestOneInput. The fuzz preset makes fuzz_<name> of it; every other build a
 #       test that replays tests/fuzz/corpus/<name>/*.
+#
+# Each test has one of four labels, which says when it runs:
+#
+#   quick    in `./dev test`. This is the default. The target quick_tests builds what these tests need.
+#   long     in `./dev test --all`. This is the default for a test with the label `integration`, `conformance` or `slow`.
+#   soak     in `./dev soak`
+#   lint     in `./dev lint`
+#
+# docs/internals/testing.md lists the other labels. The tests of a folder also get the labels in QVT_FOLDER_LABELS.
+
+if(QVT_TESTS)
+    add_custom_target(quick_tests)
+endif()
+
+# Debian's own Python, because it has the modules of Debian's packages.
+set(QVT_PYTHON /usr/bin/python3 -B)
 
 set(QVT_TEST_ENVIRONMENT
     "QVT_SOURCE_DIR=${PROJECT_SOURCE_DIR}"
@@ -71,7 +87,20 @@ function(qvt_program name)
     endif()
 endfunction()
 
+# ARGN has the targets that the test needs.
 function(qvt_set_test_properties name labels timeout)
+    list(APPEND labels ${QVT_FOLDER_LABELS})
+    if(NOT labels MATCHES "(^|;)(quick|long|soak|lint)(;|$)")
+        if(labels MATCHES "(^|;)(integration|conformance|slow)(;|$)")
+            list(APPEND labels long)
+        else()
+            list(APPEND labels quick)
+        endif()
+    endif()
+    if(ARGN AND "quick" IN_LIST labels)
+        add_dependencies(quick_tests ${ARGN})
+    endif()
+
     # Ends what hangs. A machine that is busy with something else takes several times as long as one that is not.
     if(NOT timeout)
         set(timeout 600)
@@ -89,24 +118,32 @@ function(qvt_test name)
     qvt_apply_warnings(${name} OFF)
     target_link_libraries(${name} PRIVATE ${arg_LINK} dep::cunit)
     add_test(NAME ${name} COMMAND ${name} ${arg_ARGS} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
-    qvt_set_test_properties(${name} "${arg_LABELS}" "")
+    qvt_set_test_properties(${name} "${arg_LABELS}" "" ${name})
 endfunction()
 
 # Runs a test that links test_alloc once more, with its allocations failing for good: see tests/support/alloc.h. Only the
 # cases whose names contain the text, if one is given.
 function(qvt_repeat_without_memory name)
     add_test(NAME ${name}_without_memory COMMAND ${name} ${ARGN} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
-    qvt_set_test_properties(${name}_without_memory "" "")
+    qvt_set_test_properties(${name}_without_memory "" "" ${name})
     set_property(TEST ${name}_without_memory APPEND PROPERTY ENVIRONMENT QVT_ALLOC_STAY_OUT=1)
 endfunction()
 
 function(qvt_script_test name)
-    cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL" "TIMEOUT" "COMMAND;LABELS")
+    cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;MAY_SKIP" "TIMEOUT" "COMMAND;NEEDS;LABELS")
     add_test(NAME ${name} COMMAND ${arg_COMMAND} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
-    qvt_set_test_properties(${name} "${arg_LABELS}" "${arg_TIMEOUT}")
+    qvt_set_test_properties(${name} "${arg_LABELS}" "${arg_TIMEOUT}" ${arg_NEEDS})
     if(arg_SERIAL)
         set_tests_properties(${name} PROPERTIES RUN_SERIAL ON)
     endif()
+    if(arg_MAY_SKIP)
+        set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
+    endif()
+endfunction()
+
+# Adds a label to tests of the current folder that exist already.
+function(qvt_label_tests label)
+    set_property(TEST ${ARGN} APPEND PROPERTY LABELS ${label})
 endfunction()
 
 function(qvt_fuzz name)
@@ -121,6 +158,6 @@ function(qvt_fuzz name)
         target_link_options(${target} PRIVATE -fsanitize=fuzzer)
     else()
         target_sources(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests/fuzz/replay.c")
-        qvt_script_test(${target} COMMAND ${target} "${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${name}")
+        qvt_script_test(${target} COMMAND ${target} "${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${name}" NEEDS ${target})
     endif()
 endfunction()

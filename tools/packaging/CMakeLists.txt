@@ -78,10 +78,11 @@ install(FILES systemd/qvtd.sysusers DESTINATION lib/sysusers.d RENAME qvtd.conf)
 if(QVT_TESTS)
     qvt_script_test(packaging_run_packages
         COMMAND tests/packaging/run_packages.sh "$<TARGET_FILE:qvtd>" "$<TARGET_FILE:qvtctl>" LABELS slow)
-    qvt_script_test(packaging_cmake COMMAND /usr/bin/python3 -B tests/packaging/test_cmake.py LABELS slow)
+    qvt_script_test(packaging_cmake COMMAND ${QVT_PYTHON} tests/packaging/test_cmake.py LABELS slow computing)
     qvt_script_test(packaging_dev_failures COMMAND tests/packaging/dev_failures.sh)
     qvt_script_test(packaging_dev_without_dpkg COMMAND tests/packaging/dev_without_dpkg.sh)
     qvt_script_test(packaging_docker_skip COMMAND tests/packaging/docker_skip.sh)
     qvt_script_test(packaging_systemd
-        COMMAND tests/packaging/systemd.sh tools/packaging/systemd/qvtd.service.in tools/packaging/systemd/qvtd.sysusers)
+        COMMAND tests/packaging/systemd.sh tools/packaging/systemd/qvtd.service.in tools/packaging/systemd/qvtd.sysusers
+        LABELS integration)
 endif()

@@ -30,5 +30,5 @@ endforeach()
 add_custom_target(completions ALL DEPENDS ${completions})
 
 if(QVT_TESTS)
-    qvt_script_test(packaging_manual COMMAND tests/packaging/manual.sh ${pages})
+    qvt_script_test(packaging_manual COMMAND tests/packaging/manual.sh ${pages} NEEDS manual)
 endif()

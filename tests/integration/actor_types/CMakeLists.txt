@@ -1,6 +1,6 @@
 if(TARGET qvt_shared)
     qvt_script_test(integration_actor_types
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
-            /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_actor_types.py"
+            ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_actor_types.py"
         LABELS integration)
 endif()

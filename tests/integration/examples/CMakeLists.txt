@@ -1,33 +1,34 @@
 if(TARGET hello_silo)
     qvt_script_test(integration_examples
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_examples.py"
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_examples.py"
         LABELS integration)
     qvt_script_test(integration_examples_upgrade
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade.py"
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade.py"
         LABELS integration)
     qvt_script_test(integration_examples_bad_releases
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_bad_releases.py"
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_bad_releases.py"
         LABELS integration soak)
     qvt_script_test(integration_examples_builds
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_builds.py"
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_builds.py"
         LABELS integration soak)
     qvt_script_test(integration_examples_outages
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_outages.py"
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_outages.py"
         LABELS integration soak
         SERIAL)
     qvt_script_test(integration_examples_manual
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
-            /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py"
+            ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py"
         LABELS integration slow
         TIMEOUT 1200)
     # It takes minutes, so it starts first.
     set_tests_properties(integration_examples_manual PROPERTIES COST 200)
     qvt_script_test(integration_examples_readme
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
-            /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py" -k readme
-        LABELS integration)
+            ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py" -k readme
+        NEEDS qvtd qvtctl qvt_shared
+        LABELS integration quick)
     qvt_script_test(integration_examples_install
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
-            /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_install.py"
+            ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_install.py"
         LABELS integration)
 endif()

@@ -10,14 +10,14 @@ target_sources(libqvt_alike PRIVATE told.c)
 target_sources(libqvt_snapshot PRIVATE told.c)
 
 qvt_script_test(integration_libqvt
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_libqvt.py"
-    LABELS integration)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_libqvt.py"
+    LABELS integration threads)
 qvt_script_test(integration_libqvt_watch
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_watch.py"
-    LABELS integration)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_watch.py"
+    LABELS integration threads)
 qvt_script_test(integration_libqvt_proxy
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_proxy.py"
-    LABELS integration)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_proxy.py"
+    LABELS integration threads)
 qvt_require(cunit)
 foreach(program IN ITEMS lives quiet)
     add_executable(libqvt_${program} ${program}.c)
@@ -28,46 +28,47 @@ foreach(program IN ITEMS lives quiet)
     target_link_libraries(libqvt_${program} PRIVATE test_support qvt_shared dep::cunit)
 endforeach()
 qvt_script_test(integration_libqvt_lives
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_lives.py"
-    LABELS integration)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_lives.py"
+    NEEDS qvtd libqvt_lives libqvt_quiet
+    LABELS integration quick threads)
 
 qvt_script_test(integration_libqvt_sleep
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_sleep.py"
-    LABELS integration slow)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_sleep.py"
+    LABELS integration slow threads)
 
 foreach(test IN ITEMS hangs mailbox_example methods successor tracker_stops upgrades)
     qvt_script_test(integration_libqvt_${test}
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_${test}.py"
-        LABELS integration)
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${test}.py"
+        LABELS integration threads)
 endforeach()
 
 # A small fleet, and the whole one: 20 silos on 3 replicas.
 qvt_script_test(integration_libqvt_fleet
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_fleet.py"
-    LABELS integration)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_fleet.py"
+    LABELS integration threads)
 qvt_script_test(integration_libqvt_fleet_of_20
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_fleet.py" 20 3
-    LABELS integration soak)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_fleet.py" 20 3
+    LABELS integration soak threads)
 qvt_script_test(integration_libqvt_restart
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_restart.py"
-    LABELS integration)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_restart.py"
+    LABELS integration threads)
 qvt_script_test(integration_libqvt_first_hour
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_first_hour.py"
-    LABELS integration)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_first_hour.py"
+    LABELS integration threads)
 qvt_script_test(integration_libqvt_symbols
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_symbols.py"
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_symbols.py"
     LABELS integration)
 qvt_script_test(integration_libqvt_alike
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_alike.py"
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_alike.py"
     LABELS integration)
 qvt_script_test(integration_libqvt_snapshot
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py"
-    LABELS integration)
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py"
+    LABELS integration threads)
 qvt_script_test(integration_libqvt_snapshot_storm
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py" 5000
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py" 5000
     LABELS integration soak
     TIMEOUT 900)
 qvt_script_test(integration_libqvt_snapshot_storm_long
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py" 200000
-    LABELS integration soak
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_snapshot.py" 200000
+    LABELS integration soak caches
     TIMEOUT 3600)

@@ -7,11 +7,11 @@ target_link_libraries(network_host PRIVATE qvt_shared dep::uv)
 # These tests mostly wait, so each class is a test of its own, and they run side by side.
 foreach(class IN ITEMS HostNames OneName TcpBalancer BalancerOfTheManual OnlyTracker)
     qvt_script_test(integration_network_failover_${class}
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_failover.py" ${class}
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_failover.py" ${class}
         LABELS integration slow)
 endforeach()
 foreach(class IN ITEMS Clients Redis)
     qvt_script_test(integration_network_lookups_${class}
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_lookups.py" ${class}
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_lookups.py" ${class}
         LABELS integration slow)
 endforeach()

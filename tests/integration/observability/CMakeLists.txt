@@ -1,15 +1,15 @@
 qvt_script_test(integration_observability
-    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_observability.py"
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_observability.py"
     LABELS integration)
 
 qvt_script_test(integration_observability_rollouts
-    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_rollouts.py"
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_rollouts.py"
     LABELS integration)
 
 qvt_script_test(integration_observability_recipes
-    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_recipes.py"
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_recipes.py"
     LABELS integration)
 
 qvt_script_test(integration_observability_targets
-    COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_targets.py"
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_targets.py"
     LABELS integration)

@@ -1,12 +1,19 @@
-foreach(suite IN ITEMS builds claims clusters commands copies cut_off decisions drains emptied failover homes judge probe proxies refusals replicas rollouts shared_votes silent_proxies votes writable tls standstill managed)
+set(QVT_FOLDER_LABELS redis)
+
+qvt_script_test(integration_redis_commands
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_commands.py"
+    NEEDS qvtd qvtctl
+    LABELS integration quick)
+
+foreach(suite IN ITEMS builds claims clusters copies cut_off decisions drains emptied failover homes judge probe proxies refusals replicas rollouts shared_votes silent_proxies votes writable tls standstill managed)
     qvt_script_test(integration_redis_${suite}
-        COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
         LABELS integration)
 endforeach()
 
 # Real faults, one after the other: what breaks Redis breaks it for whoever measures time beside it.
 foreach(suite IN ITEMS balance faults clock topologies)
     qvt_script_test(integration_redis_${suite}
-        COMMAND /usr/bin/python3 "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
         LABELS integration slow)
 endforeach()

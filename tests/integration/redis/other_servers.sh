@@ -28,4 +28,4 @@ mkdir -p "$prefix/path"
 ln -sf ../bin/redis-server "$prefix/path/"
 export PATH=$prefix/path:$PATH
 redis-server --version
-exec ctest --test-dir "$build" --output-on-failure --no-tests=error -R '^(integration|store)_redis_' "$@"
+exec ctest --test-dir "$build" --output-on-failure --no-tests=error -L redis "$@"

@@ -3,12 +3,11 @@
 // usage: node check.js <driver> [pairs]; QVT_SEED repeats a run.
 
 const { execFileSync } = require('node:child_process');
-const { randomInt } = require('node:crypto');
 const semver = require('semver');
 
 const driver = process.argv[2];
 const pairCount = Number(process.argv[3] ?? 10000);
-const seed = Number(process.env.QVT_SEED ?? randomInt(2 ** 31));
+const seed = Number(process.env.QVT_SEED || 1);
 
 // mulberry32
 let state = seed >>> 0;

@@ -1,5 +1,5 @@
 foreach(suite IN ITEMS snapshot clusters)
     qvt_script_test(integration_${suite}
-        COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
+        COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${suite}.py"
         LABELS integration)
 endforeach()

@@ -3,5 +3,5 @@ target_include_directories(traced PRIVATE "${PROJECT_SOURCE_DIR}/client/include"
 set_target_properties(traced PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${QVT_TEST_DIR}")
 
 qvt_script_test(integration_tracing
-    COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/test_tracing.py"
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_tracing.py"
     LABELS integration)

@@ -1,3 +1,5 @@
+set(QVT_FOLDER_LABELS arm64)
+
 foreach(module IN ITEMS amount arena awake base64 blob buf check clock descriptors entropy error hex histogram list log percent portable secret_file secrets status table text_source trim utf8 wire)
     qvt_test(base_${module}_test SOURCES ${module}_test.c LINK test_support qvt_base)
 endforeach()

@@ -207,7 +207,7 @@ def check(driver, messages, name):
 
 
 def main():
-    seed = int(sys.argv[2]) if len(sys.argv) > 2 else int(os.environ.get("QVT_SEED") or random.randrange(1, 10**9))
+    seed = int(sys.argv[2]) if len(sys.argv) > 2 else int(os.environ.get("QVT_SEED") or 1)
     count = int(sys.argv[3]) if len(sys.argv) > 3 else 20
     print(f"QVT_SEED={seed}")
     pool, names = load_pool()

@@ -1,3 +1,5 @@
+set(QVT_FOLDER_LABELS threads)
+
 add_library(client_headers OBJECT headers_c99.c)
 set_target_properties(client_headers PROPERTIES C_STANDARD 99)
 target_compile_options(client_headers PRIVATE "$<$<COMPILE_LANGUAGE:C>:-pedantic-errors>")
@@ -7,6 +9,7 @@ endif()
 target_include_directories(client_headers PRIVATE
     "${CMAKE_SOURCE_DIR}/client/include" "${CMAKE_SOURCE_DIR}/common/base/include")
 target_link_libraries(client_headers PRIVATE qvt_warnings)
+add_dependencies(quick_tests client_headers)
 
 qvt_library(client_answers SOURCES answers.c watch_answers.c LINK qvt_client)
 qvt_test(client_options_test SOURCES options_test.c LINK test_support qvt_client)

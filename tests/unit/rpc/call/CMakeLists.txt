@@ -39,3 +39,7 @@ qvt_test(test_rpc_tls SOURCES tls_test.c raw_client.c LINK qvt_rpc test_support 
 foreach(side IN ITEMS client server both)
     qvt_repeat_without_memory(test_rpc_${side}_memory)
 endforeach()
+
+set(client_tests answers compress streams texts grpcio memory memory_without_memory server)
+list(TRANSFORM client_tests PREPEND test_rpc_client_)
+qvt_label_tests(threads ${client_tests})

@@ -1,3 +1,5 @@
+set(QVT_FOLDER_LABELS arm64)
+
 foreach(module IN ITEMS frames output pool queue)
     qvt_test(rpc_http2_${module}_test SOURCES ${module}_test.c LINK test_support test_alloc qvt_rpc)
 endforeach()

@@ -1,3 +1,5 @@
+set(QVT_FOLDER_LABELS arm64)
+
 foreach(module IN ITEMS details frame gzip mapping metadata timeout)
     qvt_test(rpc_wire_${module}_test SOURCES ${module}_test.c LINK test_support qvt_rpc)
 endforeach()

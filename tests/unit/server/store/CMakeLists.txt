@@ -22,3 +22,5 @@ qvt_test(store_leases_test SOURCES leases_test.c LINK qvt_store test_support)
 qvt_test(store_redis_time_test SOURCES redis_time_test.c LINK test_store_scene test_support)
 
 qvt_test(store_redis_addresses_test SOURCES redis_addresses_test.c LINK test_store_scene test_support)
+
+qvt_label_tests(redis store_redis_test store_redis_time_test store_redis_addresses_test)

@@ -1,0 +1,10 @@
+# The checks of `./dev lint`. They read the sources, and need nothing built.
+foreach(name IN ITEMS layers sources conditionals reasons clocks references)
+    qvt_script_test(lint_${name} COMMAND ${QVT_PYTHON} tools/lint/${name}.py LABELS lint)
+endforeach()
+qvt_script_test(lint_itself COMMAND ${QVT_PYTHON} tools/lint/test_lint.py LABELS lint)
+
+qvt_script_test(lint_format COMMAND tools/lint/linters.sh c LABELS lint MAY_SKIP)
+qvt_script_test(lint_python COMMAND tools/lint/linters.sh python LABELS lint)
+qvt_script_test(lint_shell COMMAND tools/lint/linters.sh shell LABELS lint)
+qvt_script_test(lint_dotnet COMMAND client/dotnet/run.sh lint LABELS lint MAY_SKIP)
