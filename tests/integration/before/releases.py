@@ -66,6 +66,10 @@ class Case(harness.TestCase):
     def versions(self):
         return (self.before, TODAY)
 
+    @property
+    def both_ways(self):
+        return ((self.before, TODAY), (TODAY, self.before))
+
     def run_tracker(self, build, store, *flags):
         shares = build == TODAY and store.startswith("redis")
         server = harness.Server(store=store, args=[harness.LONG_LEASES, *flags, *(self.sharing_flags if shares else ())])
