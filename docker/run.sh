@@ -5,6 +5,7 @@ set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
+logs=build/log/docker
 
 if docker compose version >/dev/null 2>&1; then
     compose="docker compose"
@@ -59,45 +60,81 @@ install_compose() {
     install_from_conda_forge compose docker-compose docker-compose=5
 }
 
+# run_tests FILE...: runs each file with its output in a log of its own. An empty file beside the log marks that it passed.
 run_tests() {
-    local file
+    local file log
     for file in "$@"; do
-        echo "# ${file##*/}"
-        /usr/bin/python3 -B "$file"
+        log=$logs/${file##*/}.log
+        if /usr/bin/python3 -B "$file" >"$log" 2>&1; then
+            touch "$log.passed"
+        fi
     done
 }
 
-# Runs test files in the background, as soon as fewer than $side_by_side others run. Adds the job to $logs.
+# Runs test files in the background, as soon as fewer than $side_by_side others run.
 start_tests() {
-    local log=build/docker-tests/${1##*/}.log
     while [ "$(jobs -pr | wc -l)" -ge "$side_by_side" ]; do
         sleep 1
     done
-    run_tests "$@" >"$log" 2>&1 &
-    logs[$!]=$log
+    run_tests "$@" &
+}
+
+# report FILE...: prints the logs, those of failed files last. It ends with the names of the files that failed.
+report() {
+    local file failed=()
+    for file in "$@"; do
+        if [ -e "$logs/${file##*/}.log.passed" ]; then
+            show_log "$file"
+        else
+            failed+=("$file")
+        fi
+    done
+    for file in "${failed[@]}"; do
+        show_log "$file"
+    done
+
+    echo "files: $(($# - ${#failed[@]})) passed, ${#failed[@]} failed"
+    for file in "${failed[@]}"; do
+        echo "FAIL  $file, whole output in $logs/${file##*/}.log"
+    done
+    [ ${#failed[@]} = 0 ]
+}
+
+show_log() {
+    echo "# ${1##*/}"
+    cat "$logs/${1##*/}.log"
+}
+
+# forget_results FILE...
+forget_results() {
+    local file
+    mkdir -p "$logs"
+    for file in "$@"; do
+        rm -f "$logs/${file##*/}".log{,.passed}
+    done
 }
 
 run_all_tests() {
     # The tests mostly wait. But if too many start containers at once, they slow each other down on two cores.
-    local side_by_side=3 longest=tests/docker/test_habits.py
-    local logs=() file job status=0
-    mkdir -p build/docker-tests
+    local side_by_side=3 longest=tests/docker/test_habits.py file
+    local kubernetes=(tests/docker/kubernetes*_test.py) compose=(tests/docker/test_*.py)
+    forget_results "${kubernetes[@]}" "${compose[@]}"
     # Even if this script ends early, the tests need the daemon to remove their containers.
     trap wait EXIT
 
     start_tests "$longest"
     # These use one subnet, so they run one after the other.
-    start_tests tests/docker/kubernetes*_test.py
-    for file in tests/docker/test_*.py; do
+    start_tests "${kubernetes[@]}"
+    for file in "${compose[@]}"; do
         [ "$file" = "$longest" ] || start_tests "$file"
     done
 
-    for job in "${!logs[@]}"; do
-        wait "$job" || status=1
-        cat "${logs[$job]}"
-    done
-    return $status
+    wait
+    report "${kubernetes[@]}" "${compose[@]}"
 }
+
+# The tests of this script source it for its functions.
+[ "${BASH_SOURCE[0]}" = "$0" ] || return 0
 
 case ${1-} in
 build)
@@ -116,7 +153,7 @@ test)
     ;;
 soak)
     install_kubernetes
-    run_tests tests/docker/kubernetes*_soak.py
+    /usr/bin/python3 -B tests/docker/kubernetes_rollout_soak.py
     ;;
 soak-compose)
     export QVT_TAG=test QVT_COMPOSE=$compose

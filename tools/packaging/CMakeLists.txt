@@ -81,6 +81,7 @@ if(QVT_TESTS)
     qvt_script_test(packaging_cmake COMMAND ${QVT_PYTHON} tests/packaging/test_cmake.py LABELS slow computing)
     qvt_script_test(packaging_dev_failures COMMAND tests/packaging/dev_failures.sh)
     qvt_script_test(packaging_dev_without_dpkg COMMAND tests/packaging/dev_without_dpkg.sh)
+    qvt_script_test(packaging_docker_report COMMAND tests/packaging/docker_report.sh)
     qvt_script_test(packaging_docker_skip COMMAND tests/packaging/docker_skip.sh)
     qvt_script_test(packaging_systemd
         COMMAND tests/packaging/systemd.sh tools/packaging/systemd/qvtd.service.in tools/packaging/systemd/qvtd.sysusers
