@@ -1,6 +1,6 @@
 # An ordinary HTTP service (examples/any) behind HAProxy, with the tracker of compose.yaml. docs/tasks/keep-state.md explains it.
 #
-#   alias any='docker compose -f docker/compose.yaml -f docker/compose.any.yaml'
+#   alias any='docker compose -p qvt -f docker/compose.yaml -f docker/compose.any.yaml'
 #   any up --build -d                                   then, after 30 s: curl -X POST localhost:8000/orders/ann
 #   any up -d v2                                         the tracker starts a rollout of the good build
 #   any exec router qvtctl rollout wait orders v2
@@ -17,6 +17,7 @@
 # QVT_PROXY_PORT and QVT_SITE_PORT choose other ports. With a secured tracker, give the routers QVT_TOKEN with the role proxy.
 x-any: &any
   image: qvt-any:${QVT_TAG:-latest}
+  pull_policy: never
   environment:
     QVT_ENDPOINTS: qvtd:7070
   read_only: true
@@ -40,8 +41,15 @@ x-router: &router
   stop_grace_period: 35s
 
 services:
+  # The first service builds the image of all.
   v1:
     <<: *silo
+    build:
+      context: ..
+      dockerfile: docker/Dockerfile
+      target: any
+      args:
+        BASE: ${QVT_BASE:-debian:bookworm-slim}
     command: --build v1 -- python3 /examples/any/orders.py 0.0.0.0 8080 v1
     scale: 3
   v2:
@@ -58,12 +66,6 @@ services:
   # Only one silo has the state of an order, so no other silo or fallback may answer for it.
   router:
     <<: *router
-    build:
-      context: ..
-      dockerfile: docker/Dockerfile
-      target: any
-      args:
-        BASE: ${QVT_BASE:-debian:bookworm-slim}
     command: >-
       qvtctl route haproxy orders --run --listen 0.0.0.0:8000 --path-segment 2
       --state /var/lib/qvt/routes --status-listen 0.0.0.0:8404 --access-log -

@@ -1,11 +1,14 @@
 # Three trackers that share one Redis with automatic fail-over, and two silos with different versions.
 #
-#   docker compose -f docker/compose.ha.yaml up --build -d
+#   docker compose -p qvt -f docker/compose.ha.yaml up --build -d
 #   curl localhost:7081/v1/actor-types/HelloActor/compatible-silos
 #
 # There is no load balancer: clients know all three trackers and go to the next one if theirs is gone. Try it: kill a
 # tracker, a Redis server or a Sentinel.
+#
+# Only the first service of each image builds it, because Docker may refuse two builds of one name at the same time.
 x-base: &base
+  pull_policy: never
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   read_only: true
@@ -13,10 +16,6 @@ x-base: &base
 
 x-redis: &redis
   <<: *base
-  build:
-    context: redis
-    args:
-      BASE: ${QVT_BASE:-debian:bookworm-slim}
   image: qvt-redis:${QVT_TAG:-latest}
   # A replica is not ready while it copies the data of the master.
   healthcheck:
@@ -42,14 +41,6 @@ x-sentinel: &sentinel
 
 x-qvtd: &qvtd
   <<: *base
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
-    target: server
-    args:
-      BASE: ${QVT_BASE:-debian:bookworm-slim}
-      VERSION: ${QVT_VERSION:-0.5.0}
-      REVISION: ${QVT_REVISION:-unknown}
   image: qvt:${QVT_TAG:-latest}
   # There is no TLS and no --auth-file, so whoever reaches the ports may do everything. Only this machine and the
   # containers of this network can reach them. To serve others, use certificates and tokens (docs/tasks/secure.md).
@@ -67,14 +58,6 @@ x-qvtd: &qvtd
 
 x-silo: &silo
   <<: *base
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
-    target: silo
-    args:
-      BASE: ${QVT_BASE:-debian:bookworm-slim}
-      VERSION: ${QVT_VERSION:-0.5.0}
-      REVISION: ${QVT_REVISION:-unknown}
   image: qvt-silo:${QVT_TAG:-latest}
   environment:
     QVT_ENDPOINTS: qvtd-1:7070,qvtd-2:7070,qvtd-3:7070
@@ -85,6 +68,10 @@ x-silo: &silo
 services:
   redis-1:
     <<: *redis
+    build:
+      context: redis
+      args:
+        BASE: ${QVT_BASE:-debian:bookworm-slim}
     command: ["server"]
     volumes: ["redis-1:/data"]
     networks: {store: {ipv4_address: "${QVT_STORE_NET:-172.30.79}.2"}}
@@ -117,6 +104,14 @@ services:
 
   qvtd-1:
     <<: *qvtd
+    build:
+      context: ..
+      dockerfile: docker/Dockerfile
+      target: server
+      args:
+        BASE: ${QVT_BASE:-debian:bookworm-slim}
+        VERSION: ${QVT_VERSION:-0.6.0}
+        REVISION: ${QVT_REVISION:-unknown}
     ports:
       - "127.0.0.1:${QVT_GRPC_PORT_1:-7071}:7070"
       - "127.0.0.1:${QVT_HTTP_PORT_1:-7081}:7080"
@@ -133,6 +128,14 @@ services:
 
   silo-1:
     <<: *silo
+    build:
+      context: ..
+      dockerfile: docker/Dockerfile
+      target: silo
+      args:
+        BASE: ${QVT_BASE:-debian:bookworm-slim}
+        VERSION: ${QVT_VERSION:-0.6.0}
+        REVISION: ${QVT_REVISION:-unknown}
     command: [hello-1, 1.0.0, silo-1]
   silo-2:
     <<: *silo

@@ -1,6 +1,6 @@
 # Adds Prometheus and Grafana. Name this file after compose.yaml or compose.ha.yaml:
 #
-#   docker compose -f docker/compose.yaml -f docker/compose.observability.yaml up --build -d
+#   docker compose -p qvt -f docker/compose.yaml -f docker/compose.observability.yaml up --build -d
 #
 # Grafana is at http://127.0.0.1:3000 with the dashboard "qvt"; Prometheus, with the alerts, at http://127.0.0.1:9090.
 services:

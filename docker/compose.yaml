@@ -1,6 +1,6 @@
 # One tracker. Its database is in a volume, and its ports are on this machine's loopback.
 #
-#   docker compose -f docker/compose.yaml up --build -d        then: curl localhost:7080/v1/status
+#   docker compose -p qvt -f docker/compose.yaml up --build -d        then: curl localhost:7080/v1/status
 #
 # QVT_GRPC_PORT and QVT_HTTP_PORT choose other ports. QVT_BASE names another Debian 12 image as the base.
 services:
@@ -11,7 +11,7 @@ services:
       target: server
       args:
         BASE: ${QVT_BASE:-debian:bookworm-slim}
-        VERSION: ${QVT_VERSION:-0.5.0}
+        VERSION: ${QVT_VERSION:-0.6.0}
         REVISION: ${QVT_REVISION:-unknown}
     image: qvt:${QVT_TAG:-latest}
     # There is no TLS and no --auth-file, so whoever reaches the ports may do everything. Only this machine and the

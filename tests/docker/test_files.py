@@ -2,7 +2,10 @@
 """Every combination of the compose files is one that Compose takes, and compose.qvt.yaml follows its variables."""
 
 import json
+import re
 import unittest
+
+import yaml
 
 import project
 
@@ -13,6 +16,19 @@ class Files(unittest.TestCase):
         for files in ((single,), (many,), (single, watched), (many, watched), (single, "compose.any.yaml")):
             with self.subTest(files):
                 project.Project(*files).compose("config", "--quiet")
+
+    def test_only_the_first_service_of_an_image_builds_it(self):
+        """Docker may refuse two builds of one name at a time. Compose 1 takes the services in order, and pulls what is missing."""
+        for name in "compose.yaml", "compose.ha.yaml", "compose.any.yaml":
+            images = set()
+            for service, settings in yaml.safe_load((project.ROOT / "docker" / name).read_text())["services"].items():
+                self.assertEqual(settings["image"] not in images, "build" in settings, f"{service} in {name}")
+                images.add(settings["image"])
+
+    def test_each_documented_command_names_the_project(self):
+        """Without a name, the project would be called `docker`, and share its volumes with other projects of that name."""
+        found = project.run("git", "grep", "-n", "-E", "compose .*-f docker/", "--", ":!tests", cwd=project.ROOT).stdout
+        self.assertEqual([], [line for line in found.splitlines() if not re.search("compose -p qvt -f docker/", line)])
 
 
 class IncludedFile(unittest.TestCase):

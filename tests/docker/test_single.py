@@ -29,7 +29,8 @@ class Single(project.TestCase):
     def type(self, command, check=True):
         """Runs a command of the manual with this project's name, image and port. Returns what it printed."""
         if "docker compose" in command:
-            command = command.replace("docker compose", " ".join([*project.COMPOSE, "-p", self.project.name]))
+            self.assertIn("docker compose -p qvt ", command)
+            command = command.replace("docker compose -p qvt", " ".join([*project.COMPOSE, "-p", self.project.name]))
             command = command.replace("--build", "--no-build")
             if command.endswith(" down"):
                 self.project.containers.clear()
@@ -58,7 +59,7 @@ class Single(project.TestCase):
         self.assertIn(project.VERSION, said)
 
     def test_defaults_of_the_files_name_the_version(self):
-        for name in ("Dockerfile", "compose.yaml"):
+        for name in ("Dockerfile", "compose.yaml", "compose.ha.yaml"):
             text = (project.ROOT / "docker" / name).read_text()
             self.assertRegex(text, rf"VERSION(:-|=){project.VERSION}\b", name)
 
