@@ -50,7 +50,7 @@ soak_simulation() {
 
 soak_mutants() {
     require build-mutants build simulation simulation_mutants
-    suite mutants simulation -L mutant
+    suite mutants simulation -L mutants
 }
 
 soak_models() {

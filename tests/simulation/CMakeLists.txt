@@ -48,7 +48,7 @@ function(qvt_mutant name file from to)
     set(mutated "${CMAKE_CURRENT_BINARY_DIR}/mutant_${name}.c")
     file(CONFIGURE OUTPUT "${mutated}" CONTENT "${code}" @ONLY)
     qvt_test(simulation_mutant_${name} SOURCES main.c "${mutated}" LINK simulation_world
-        ARGS --expect-broken --from ${seed} --count 10000 ${ARGN} LABELS soak mutant)
+        ARGS --expect-broken --from ${seed} --count 10000 ${ARGN} LABELS soak mutants)
     add_dependencies(simulation_mutants simulation_mutant_${name})
 endfunction()
 

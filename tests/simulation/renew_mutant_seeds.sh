@@ -6,7 +6,7 @@ here=$(dirname "$(realpath "$0")")
 build=$here/../../build/simulation
 log=$build/mutants.log
 
-ctest --test-dir "$build" --label-regex mutant --verbose "$@" >"$log" || {
+ctest --test-dir "$build" --label-regex mutants --verbose "$@" >"$log" || {
     sed -n '/tests passed/,$p' "$log"
     echo "a mutant was not found; see $log" >&2
     exit 1
