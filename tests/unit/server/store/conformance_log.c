@@ -564,7 +564,7 @@ static void walk_step(struct store_log *log, struct model *model, uint64_t *seed
     for (size_t i = 0; i < count; i++) {
         changes[i] = random_change(model, seed);
     }
-    uint64_t keep_from = model->head.revision < 40 ? 1 : model->head.revision - 40;
+    uint64_t keep_from = model->head.revision <= 40 ? 1 : model->head.revision - 40; /* there is no revision 0 */
     struct store_append append = {
         .expected = &before, .changes = changes, .change_count = count, .keep_from = keep_from};
     struct appended answer;
