@@ -117,20 +117,20 @@ forget_results() {
 run_all_tests() {
     # The tests mostly wait. But if too many start containers at once, they slow each other down on two cores.
     local side_by_side=3 longest=tests/docker/test_habits.py file
-    local kubernetes=(tests/docker/kubernetes*_test.py) compose=(tests/docker/test_*.py)
-    forget_results "${kubernetes[@]}" "${compose[@]}"
+    local kubernetes=(tests/docker/kubernetes*_test.py) others=(tests/docker/test_*.py)
+    forget_results "${kubernetes[@]}" "${others[@]}"
     # Even if this script ends early, the tests need the daemon to remove their containers.
     trap wait EXIT
 
     start_tests "$longest"
     # These use one subnet, so they run one after the other.
     start_tests "${kubernetes[@]}"
-    for file in "${compose[@]}"; do
+    for file in "${others[@]}"; do
         [ "$file" = "$longest" ] || start_tests "$file"
     done
 
     wait
-    report "${kubernetes[@]}" "${compose[@]}"
+    report "${kubernetes[@]}" "${others[@]}"
 }
 
 # The tests of this script source it for its functions.

@@ -2,7 +2,6 @@
 """Every combination of the compose files is one that Compose takes, and compose.qvt.yaml follows its variables."""
 
 import json
-import re
 import unittest
 
 import yaml
@@ -28,7 +27,7 @@ class Files(unittest.TestCase):
     def test_each_documented_command_names_the_project(self):
         """Without a name, the project would be called `docker`, and share its volumes with other projects of that name."""
         found = project.run("git", "grep", "-n", "-E", "compose .*-f docker/", "--", ":!tests", cwd=project.ROOT).stdout
-        self.assertEqual([], [line for line in found.splitlines() if not re.search("compose -p qvt -f docker/", line)])
+        self.assertEqual([], [line for line in found.splitlines() if "compose -p qvt -f docker/" not in line])
 
 
 class IncludedFile(unittest.TestCase):

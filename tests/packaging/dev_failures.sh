@@ -64,6 +64,8 @@ says '^checks: 0 passed, 1 failed$'
 
 ! in_dev suite tests sample -L unknown >"$work/out" 2>&1 || fail "a suite without tests passed"
 ! in_dev in_background check broken false >"$work/out" 2>&1 || fail "a failure in the background was lost"
+! in_dev in_background sh -c 'kill -9 $$' >"$work/out" 2>&1 || fail "a check that was killed passed"
+says 'without a result'
 
 must_fail in_dev dotnet_suite dotnet-tests test
 says 'Tests.Rare passed alone'

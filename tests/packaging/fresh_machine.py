@@ -125,12 +125,18 @@ class FreshMachine(manual.Reader):
         self.assertNotIn("did not run", ending)
         print(next(line for line in ending.splitlines() if line.startswith("100% tests passed")))
 
+    def build_the_long_tests(self):
+        build = self.start("cmake", "--build", "build/asan", "--", "-k", "0")
+        output = build.stdout.read()
+        self.assertEqual(0, build.wait(), output[-20000:])
+
     def measure(self, name, step):
         """Returns the sizes of the packages that the step has installed."""
         before, begin = self.machine.packages(), time.monotonic()
         step()
         added = {package: size for package, size in self.machine.packages().items() if package not in before}
-        print(f"{name}: {time.monotonic() - begin:.0f} s, {len(added)} packages with {sum(added.values()) / 1e6:.0f} MB", flush=True)
+        seconds, megabytes = time.monotonic() - begin, sum(added.values()) / 1e6
+        print(f"{name}: {seconds:.0f} s, {len(added)} packages with {megabytes:.0f} MB", flush=True)
         return added
 
     def test_the_first_commands_of_the_readme(self):
@@ -139,6 +145,7 @@ class FreshMachine(manual.Reader):
 
         self.assertLess(sum(added.values()) / 1e6, TEST_PACKAGES_MB_MAX)
         self.assertEqual(set(), HEAVY_PACKAGES & set(self.machine.packages()))
+        self.build_the_long_tests()
 
 
 if __name__ == "__main__":
