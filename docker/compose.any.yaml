@@ -41,15 +41,9 @@ x-router: &router
   stop_grace_period: 35s
 
 services:
-  # The first service builds the image of all.
   v1:
     <<: *silo
-    build:
-      context: ..
-      dockerfile: docker/Dockerfile
-      target: any
-      args:
-        BASE: ${QVT_BASE:-debian:bookworm-slim}
+    depends_on: [router]
     command: --build v1 -- python3 /examples/any/orders.py 0.0.0.0 8080 v1
     scale: 3
   v2:
@@ -64,8 +58,15 @@ services:
     profiles: [releases]
 
   # Only one silo has the state of an order, so no other silo or fallback may answer for it.
+  # This service builds the image of all. Those that start with it depend on it, so that Compose 1 builds the image first.
   router:
     <<: *router
+    build:
+      context: ..
+      dockerfile: docker/Dockerfile
+      target: any
+      args:
+        BASE: ${QVT_BASE:-debian:bookworm-slim}
     command: >-
       qvtctl route haproxy orders --run --listen 0.0.0.0:8000 --path-segment 2
       --state /var/lib/qvt/routes --status-listen 0.0.0.0:8404 --access-log -
@@ -90,6 +91,7 @@ services:
 
   load:
     <<: *any
+    depends_on: [router]
     command:
       - sh
       - -ec

@@ -6,7 +6,8 @@
 # There is no load balancer: clients know all three trackers and go to the next one if theirs is gone. Try it: kill a
 # tracker, a Redis server or a Sentinel.
 #
-# Only the first service of each image builds it, because Docker may refuse two builds of one name at the same time.
+# Only the first service of each image builds it, because Docker may refuse two builds of one name at the same time. The
+# other services of that image depend on the first, so that Compose 1 builds the image before it looks for it.
 x-base: &base
   pull_policy: never
   cap_drop: [ALL]
@@ -49,7 +50,7 @@ x-qvtd: &qvtd
     store:
     default:
       aliases: [qvtd]
-  depends_on:
+  depends_on: &sentinels
     sentinel-1: {condition: service_healthy}
     sentinel-2: {condition: service_healthy}
     sentinel-3: {condition: service_healthy}
@@ -62,7 +63,7 @@ x-silo: &silo
   environment:
     QVT_ENDPOINTS: qvtd-1:7070,qvtd-2:7070,qvtd-3:7070
   networks: [default]
-  depends_on:
+  depends_on: &tracker
     qvtd-1: {condition: service_healthy}
 
 services:
@@ -77,11 +78,13 @@ services:
     networks: {store: {ipv4_address: "${QVT_STORE_NET:-172.30.79}.2"}}
   redis-2:
     <<: *redis
+    depends_on: [redis-1]
     command: ["server", "${QVT_STORE_NET:-172.30.79}.2"]
     volumes: ["redis-2:/data"]
     networks: {store: {ipv4_address: "${QVT_STORE_NET:-172.30.79}.3"}}
   redis-3:
     <<: *redis
+    depends_on: [redis-1]
     command: ["server", "${QVT_STORE_NET:-172.30.79}.2"]
     volumes: ["redis-3:/data"]
     networks: {store: {ipv4_address: "${QVT_STORE_NET:-172.30.79}.4"}}
@@ -117,11 +120,13 @@ services:
       - "127.0.0.1:${QVT_HTTP_PORT_1:-7081}:7080"
   qvtd-2:
     <<: *qvtd
+    depends_on: {<<: *sentinels, qvtd-1: {condition: service_started}}
     ports:
       - "127.0.0.1:${QVT_GRPC_PORT_2:-7072}:7070"
       - "127.0.0.1:${QVT_HTTP_PORT_2:-7082}:7080"
   qvtd-3:
     <<: *qvtd
+    depends_on: {<<: *sentinels, qvtd-1: {condition: service_started}}
     ports:
       - "127.0.0.1:${QVT_GRPC_PORT_3:-7073}:7070"
       - "127.0.0.1:${QVT_HTTP_PORT_3:-7083}:7080"
@@ -139,6 +144,7 @@ services:
     command: [hello-1, 1.0.0, silo-1]
   silo-2:
     <<: *silo
+    depends_on: {<<: *tracker, silo-1: {condition: service_started}}
     command: [hello-2, 1.1.0, silo-2]
 
 networks:

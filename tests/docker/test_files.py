@@ -16,13 +16,15 @@ class Files(unittest.TestCase):
             with self.subTest(files):
                 project.Project(*files).compose("config", "--quiet")
 
-    def test_only_the_first_service_of_an_image_builds_it(self):
-        """Docker may refuse two builds of one name at a time. Compose 1 takes the services in order, and pulls what is missing."""
-        for name in "compose.yaml", "compose.ha.yaml", "compose.any.yaml":
-            images = set()
-            for service, settings in yaml.safe_load((project.ROOT / "docker" / name).read_text())["services"].items():
-                self.assertEqual(settings["image"] not in images, "build" in settings, f"{service} in {name}")
-                images.add(settings["image"])
+    def test_one_service_builds_each_image_before_the_others_need_it(self):
+        """Docker may refuse two builds of one name at a time. Compose 1 pulls an image that it has not built yet."""
+        for file in "compose.yaml", "compose.ha.yaml", "compose.any.yaml":
+            services = yaml.safe_load((project.ROOT / "docker" / file).read_text())["services"]
+            for name, service in services.items():
+                builders = [each for each, other in services.items() if "build" in other and other["image"] == service["image"]]
+                self.assertEqual(1, len(builders), f"{name} in {file}")
+                if "profiles" not in service:
+                    self.assertIn(builders[0], [name, *service.get("depends_on", [])], f"{name} in {file}")
 
     def test_each_documented_command_names_the_project(self):
         """Without a name, the project would be called `docker`, and share its volumes with other projects of that name."""
