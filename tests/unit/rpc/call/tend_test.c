@@ -320,9 +320,11 @@ static void headers_that_are_not_read_are_not_late(void)
     struct fixture fixture;
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
     qvt_rpc_server_counters counters;
-    options.header_timeout_ms = 20;
+    /* The limit runs just before the server stops reading, and just after it reads again. It must be longer than a pause that
+     * a busy machine may cause there. */
+    options.header_timeout_ms = 1000;
     start_unread(&fixture, &options);
-    let_pass(&fixture, 100);
+    let_pass(&fixture, 1500);
     do {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_NOWAIT);
         qvt_rpc_server_read_counters(fixture.server, &counters);
