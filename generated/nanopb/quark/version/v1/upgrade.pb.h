@@ -18,7 +18,7 @@ typedef enum _quark_version_v1_Standing {
     quark_version_v1_Standing_STANDING_UNSPECIFIED = 0,
     /* The build is new, or its rollout was undone or replaced. */
     quark_version_v1_Standing_STANDING_UNTRIED = 1,
-    /* The current build, and up to three that were current before it. */
+    /* The current build, and up to three that were current before it. Earlier ones stay proven while they have silos. */
     quark_version_v1_Standing_STANDING_PROVEN = 2,
     /* A finding or an operator stopped the build. Only a rollout that is started by hand tries it again. */
     quark_version_v1_Standing_STANDING_REJECTED = 3
@@ -57,7 +57,9 @@ typedef enum _quark_version_v1_Verdict {
     /* Somebody froze the rollout, or it could not begin. The rollout's `reason` says why. */
     quark_version_v1_Verdict_VERDICT_STOPPED = 5,
     /* The target refuses, redirects or empties answers that the current version gives. The comparison's `votes` has the numbers. */
-    quark_version_v1_Verdict_VERDICT_ANSWERS_DIFFER = 6
+    quark_version_v1_Verdict_VERDICT_ANSWERS_DIFFER = 6,
+    /* The silos of the target ask for a version that no silo has. The rollout's `reason` names it. */
+    quark_version_v1_Verdict_VERDICT_FINDS_NO_VERSION = 7
 } quark_version_v1_Verdict;
 
 /* What a user has got from an endpoint. */
@@ -554,6 +556,10 @@ typedef struct _quark_version_v1_Rollout {
     /* Output only: how long the last step waits for earlier users, from SET_DRAIN_TIME. Absent: the old silos' own limit holds. */
     bool has_drain_time;
     google_protobuf_Duration drain_time;
+    /* Output only: the rollout is frozen at its start, because callers would lose their silos. StartRollout checks that again. */
+    bool cuts_off_callers;
+    /* Output only: the rollout completed, and none of the known callers could get its target. */
+    bool unreached;
     /* Output only: the most silos of the target that were ready at a time. Their successors get these places, also in a pause. */
     uint32_t admitted;
     /* Output only: by an operator's order, the steps take no time and need no approval. */
@@ -640,8 +646,8 @@ extern "C" {
 #define _quark_version_v1_BadVersionAction_ARRAYSIZE ((quark_version_v1_BadVersionAction)(quark_version_v1_BadVersionAction_BAD_VERSION_ACTION_ROLL_BACK+1))
 
 #define _quark_version_v1_Verdict_MIN quark_version_v1_Verdict_VERDICT_UNSPECIFIED
-#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_ANSWERS_DIFFER
-#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_ANSWERS_DIFFER+1))
+#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_FINDS_NO_VERSION
+#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_FINDS_NO_VERSION+1))
 
 #define _quark_version_v1_VoteKind_MIN quark_version_v1_VoteKind_VOTE_KIND_UNSPECIFIED
 #define _quark_version_v1_VoteKind_MAX quark_version_v1_VoteKind_VOTE_KIND_NOT_REDIRECTED
@@ -707,7 +713,7 @@ extern "C" {
 #define quark_version_v1_Crash_init_default      {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default}
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_default, 0, 0}
-#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_default, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, false, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -727,7 +733,7 @@ extern "C" {
 #define quark_version_v1_Crash_init_zero         {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero}
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_zero, 0, 0}
-#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0}
+#define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, false, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
@@ -901,6 +907,8 @@ extern "C" {
 #define quark_version_v1_Rollout_earlier_users_tag 42
 #define quark_version_v1_Rollout_moved_users_tag 43
 #define quark_version_v1_Rollout_drain_time_tag  44
+#define quark_version_v1_Rollout_cuts_off_callers_tag 45
+#define quark_version_v1_Rollout_unreached_tag   46
 #define quark_version_v1_Rollout_admitted_tag    60
 #define quark_version_v1_Rollout_skipped_tag     61
 #define quark_version_v1_Rollout_service_deleted_tag 62
@@ -1201,6 +1209,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  zero_keys,        41) \
 X(a, STATIC,   SINGULAR, UENUM,    earlier_users,    42) \
 X(a, STATIC,   SINGULAR, UINT32,   moved_users,      43) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  drain_time,       44) \
+X(a, STATIC,   SINGULAR, BOOL,     cuts_off_callers,  45) \
+X(a, STATIC,   SINGULAR, BOOL,     unreached,        46) \
 X(a, STATIC,   SINGULAR, UINT32,   admitted,         60) \
 X(a, STATIC,   SINGULAR, BOOL,     skipped,          61) \
 X(a, STATIC,   SINGULAR, BOOL,     service_deleted,  62) \

@@ -216,6 +216,12 @@ PB_BIND(quark_version_v1_ResumeExpiryResponse, quark_version_v1_ResumeExpiryResp
 PB_BIND(quark_version_v1_ListServicesRequest, quark_version_v1_ListServicesRequest, AUTO)
 
 
+PB_BIND(quark_version_v1_NeedingCaller, quark_version_v1_NeedingCaller, AUTO)
+
+
+PB_BIND(quark_version_v1_BuildNeed, quark_version_v1_BuildNeed, AUTO)
+
+
 PB_BIND(quark_version_v1_ListServicesResponse, quark_version_v1_ListServicesResponse, AUTO)
 
 

@@ -166,7 +166,9 @@ typedef enum _quark_version_v1_ProblemKind {
     /* A silo: its drain waits for pinned users. This is no fault. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_DRAIN_AWAITS_USERS = 41,
     /* An actor type: all its silos fail the checks of a proxy. */
-    quark_version_v1_ProblemKind_PROBLEM_KIND_ALL_CHECKS_FAIL = 42
+    quark_version_v1_ProblemKind_PROBLEM_KIND_ALL_CHECKS_FAIL = 42,
+    /* A service: callers need one of its builds, which has no share or loses it in the open rollout. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_BUILD_NEEDED = 43
 } quark_version_v1_ProblemKind;
 
 typedef enum _quark_version_v1_Severity {
@@ -215,7 +217,7 @@ typedef enum _quark_version_v1_RolloutWait {
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_RECOVERY = 8,
     /* The target reports no calls, although calls were to be expected. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_ANSWERS = 9,
-    /* Callers still use an actor type that the target lacks. */
+    /* Callers still use an actor type that the target lacks, or they need a build that cannot read the target's states. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_CALLERS = 10,
     /* The step has too few calls for a comparison. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_COMPARISON = 11,
@@ -232,7 +234,9 @@ typedef enum _quark_version_v1_RolloutWait {
     /* A silo of the target has not passed the check of a proxy yet. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_START = 17,
     /* Users are still pinned to the old silos, and their busy endpoints have not been seen on the target. */
-    quark_version_v1_RolloutWait_ROLLOUT_WAIT_EARLIER_USERS = 18
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_EARLIER_USERS = 18,
+    /* The silos of the target ask for a version that no silo has. After 10 s, that is a finding. */
+    quark_version_v1_RolloutWait_ROLLOUT_WAIT_VERSION = 19
 } quark_version_v1_RolloutWait;
 
 typedef enum _quark_version_v1_TrafficPeriod {
@@ -706,11 +710,18 @@ typedef struct _quark_version_v1_FindCompatibleSilosRequest {
     /* Never offer an older version than `version`. Left out: as the policy says. */
     bool has_no_older;
     bool no_older;
+    /* Answer with the route of the actor's slot, as GetRoutes has it. Call its first silo. Without an actor id, each pick takes a
+ random slot. */
+    bool pick;
+    /* The silo whose process asks, whatever `caller` says. Empty: the process is no silo, or `caller` is the silo's id. */
+    pb_callback_t silo_id;
     /* The answer is not older than this position. */
     bool has_min_position;
     quark_version_v1_Position min_position;
     /* The tracker checks the newest state in the store before it answers. */
     bool linearizable;
+    /* A person only looks, and calls no actor. Such a find keeps no build and stops no rollout. CheckStop still counts it. */
+    bool look;
 } quark_version_v1_FindCompatibleSilosRequest;
 
 /* A silo that can serve the request. */
@@ -1192,6 +1203,30 @@ typedef struct _quark_version_v1_ListServicesRequest {
     bool linearizable;
 } quark_version_v1_ListServicesRequest;
 
+/* A caller that only one build can serve, and what it asks for. */
+typedef struct _quark_version_v1_NeedingCaller {
+    /* A silo id or the name of a program. Empty: the caller did not say it. */
+    pb_callback_t name;
+    pb_callback_t actor_type;
+    pb_callback_t version;
+    pb_callback_t range;
+} quark_version_v1_NeedingCaller;
+
+/* A build that has no share, or loses it in the open rollout, and that must keep running. */
+typedef struct _quark_version_v1_BuildNeed {
+    pb_callback_t service;
+    /* As in the service's Build. */
+    uint64_t key;
+    /* How many silos the build has left for its callers. */
+    uint32_t silos;
+    /* At most 20. Empty: the tracker may not know all callers, and no other build has the versions of this one. */
+    pb_callback_t callers;
+    /* For people: who needs the build. It completes "the build is needed, because". */
+    pb_callback_t why;
+    /* The need is about to end by itself: its callers drain, or the tracker is about to know all callers. */
+    bool brief;
+} quark_version_v1_BuildNeed;
+
 typedef struct _quark_version_v1_ListServicesResponse {
     bool has_position;
     quark_version_v1_Position position;
@@ -1204,6 +1239,8 @@ typedef struct _quark_version_v1_ListServicesResponse {
     pb_callback_t next_page_token;
     /* For people: what needs attention in the services of this page. */
     pb_callback_t warnings;
+    /* The needed builds of these services. With `linearizable`, the tracker first asks the other trackers for their callers. */
+    pb_callback_t needs;
 } quark_version_v1_ListServicesResponse;
 
 typedef struct _quark_version_v1_StartRolloutRequest {
@@ -1653,7 +1690,8 @@ typedef struct _quark_version_v1_DrainSiloRequest {
     google_protobuf_Duration timeout;
     /* ENDED ends the silo's pins at once. With `incarnation`, the request only changes a running drain, and may say AWAITED. */
     quark_version_v1_DrainPins pins;
-    /* The silo drains only because a release no longer needs its build. The tracker cancels the drain if that changes. */
+    /* The silo drains only because a release no longer needs its build. The tracker cancels the drain if that changes. If callers
+ need the build, it refuses with FAILED_PRECONDITION, reason BUILD_NEEDED, or with UNAVAILABLE if that need is brief. */
     bool by_release;
     /* Compared with the etag of the silo's last drain. */
     pb_callback_t if_match;
@@ -2009,6 +2047,13 @@ typedef struct _quark_version_v1_DemandCount {
     /* Left out: as the type's policy says. */
     bool has_no_older;
     bool no_older;
+    /* As in a find. */
+    pb_callback_t silo_id;
+    /* The process has asked this earlier and may ask it again, although `finds` is 0. This keeps a build that only such a
+ question needs, but holds no rollout. */
+    bool idle;
+    /* The finds had no actor id, and were no picks. */
+    bool without_actor;
 } quark_version_v1_DemandCount;
 
 typedef struct _quark_version_v1_WatchRequest {
@@ -2291,8 +2336,8 @@ extern "C" {
 #define _quark_version_v1_ExpiryPause_ARRAYSIZE ((quark_version_v1_ExpiryPause)(quark_version_v1_ExpiryPause_EXPIRY_PAUSE_NEW_LEASES+1))
 
 #define _quark_version_v1_ProblemKind_MIN quark_version_v1_ProblemKind_PROBLEM_KIND_UNSPECIFIED
-#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_ALL_CHECKS_FAIL
-#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_ALL_CHECKS_FAIL+1))
+#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_BUILD_NEEDED
+#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_BUILD_NEEDED+1))
 
 #define _quark_version_v1_Severity_MIN quark_version_v1_Severity_SEVERITY_UNSPECIFIED
 #define _quark_version_v1_Severity_MAX quark_version_v1_Severity_SEVERITY_CRITICAL
@@ -2303,8 +2348,8 @@ extern "C" {
 #define _quark_version_v1_RestoreOutcome_ARRAYSIZE ((quark_version_v1_RestoreOutcome)(quark_version_v1_RestoreOutcome_RESTORE_OUTCOME_NOT_REGISTERED+1))
 
 #define _quark_version_v1_RolloutWait_MIN quark_version_v1_RolloutWait_ROLLOUT_WAIT_UNSPECIFIED
-#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_EARLIER_USERS
-#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_EARLIER_USERS+1))
+#define _quark_version_v1_RolloutWait_MAX quark_version_v1_RolloutWait_ROLLOUT_WAIT_VERSION
+#define _quark_version_v1_RolloutWait_ARRAYSIZE ((quark_version_v1_RolloutWait)(quark_version_v1_RolloutWait_ROLLOUT_WAIT_VERSION+1))
 
 #define _quark_version_v1_TrafficPeriod_MIN quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_UNSPECIFIED
 #define _quark_version_v1_TrafficPeriod_MAX quark_version_v1_TrafficPeriod_TRAFFIC_PERIOD_STOP
@@ -2410,6 +2455,8 @@ extern "C" {
 
 #define quark_version_v1_RestoredRecord_kind_ENUMTYPE quark_version_v1_RecordKind
 #define quark_version_v1_RestoredRecord_outcome_ENUMTYPE quark_version_v1_RestoreOutcome
+
+
 
 
 
@@ -2538,7 +2585,7 @@ extern "C" {
 #define quark_version_v1_ListSiloCapabilitiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetActorTypeVersionRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetActorTypeVersionResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_AssemblyVersionInfo_init_default}
-#define quark_version_v1_FindCompatibleSilosRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, 0, 0, false, 0, false, quark_version_v1_Position_init_default, 0}
+#define quark_version_v1_FindCompatibleSilosRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, 0, 0, false, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0, 0}
 #define quark_version_v1_CompatibleSilo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_DroppedSilo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_DropReason_MIN, {{NULL}, NULL}}
 #define quark_version_v1_FindCompatibleSilosResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_default}
@@ -2581,7 +2628,9 @@ extern "C" {
 #define quark_version_v1_ResumeExpiryRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ResumeExpiryResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ListServicesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
-#define quark_version_v1_ListServicesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_NeedingCaller_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_BuildNeed_init_default  {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_ListServicesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, 0}
 #define quark_version_v1_RolloutProgress_init_default {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2636,7 +2685,7 @@ extern "C" {
 #define quark_version_v1_MoveActorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Home_init_default, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0}
+#define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_WatchRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, false, quark_version_v1_Position_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_WatchResponse_init_default {false, quark_version_v1_Position_init_default, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_default}}
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
@@ -2678,7 +2727,7 @@ extern "C" {
 #define quark_version_v1_ListSiloCapabilitiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetActorTypeVersionRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetActorTypeVersionResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_AssemblyVersionInfo_init_zero}
-#define quark_version_v1_FindCompatibleSilosRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, 0, 0, false, 0, false, quark_version_v1_Position_init_zero, 0}
+#define quark_version_v1_FindCompatibleSilosRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, 0, 0, false, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0, 0}
 #define quark_version_v1_CompatibleSilo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_DroppedSilo_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_DropReason_MIN, {{NULL}, NULL}}
 #define quark_version_v1_FindCompatibleSilosResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_zero}
@@ -2721,7 +2770,9 @@ extern "C" {
 #define quark_version_v1_ResumeExpiryRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_ResumeExpiryResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ListServicesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
-#define quark_version_v1_ListServicesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_NeedingCaller_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_BuildNeed_init_zero     {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_ListServicesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, 0}
 #define quark_version_v1_RolloutProgress_init_zero {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, false, 0, _quark_version_v1_RolloutWait_MIN, 0, false, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2776,7 +2827,7 @@ extern "C" {
 #define quark_version_v1_MoveActorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Home_init_zero, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0}
+#define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_WatchRequest_init_zero  {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_WatchResponse_init_zero {false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_zero}}
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
@@ -2957,8 +3008,11 @@ extern "C" {
 #define quark_version_v1_FindCompatibleSilosRequest_explain_tag 10
 #define quark_version_v1_FindCompatibleSilosRequest_limit_tag 11
 #define quark_version_v1_FindCompatibleSilosRequest_no_older_tag 12
+#define quark_version_v1_FindCompatibleSilosRequest_pick_tag 13
+#define quark_version_v1_FindCompatibleSilosRequest_silo_id_tag 14
 #define quark_version_v1_FindCompatibleSilosRequest_min_position_tag 15
 #define quark_version_v1_FindCompatibleSilosRequest_linearizable_tag 16
+#define quark_version_v1_FindCompatibleSilosRequest_look_tag 17
 #define quark_version_v1_CompatibleSilo_silo_id_tag 1
 #define quark_version_v1_CompatibleSilo_address_tag 2
 #define quark_version_v1_CompatibleSilo_port_tag 3
@@ -3155,12 +3209,23 @@ extern "C" {
 #define quark_version_v1_ListServicesRequest_page_token_tag 8
 #define quark_version_v1_ListServicesRequest_min_position_tag 15
 #define quark_version_v1_ListServicesRequest_linearizable_tag 16
+#define quark_version_v1_NeedingCaller_name_tag  1
+#define quark_version_v1_NeedingCaller_actor_type_tag 2
+#define quark_version_v1_NeedingCaller_version_tag 3
+#define quark_version_v1_NeedingCaller_range_tag 4
+#define quark_version_v1_BuildNeed_service_tag   1
+#define quark_version_v1_BuildNeed_key_tag       2
+#define quark_version_v1_BuildNeed_silos_tag     3
+#define quark_version_v1_BuildNeed_callers_tag   4
+#define quark_version_v1_BuildNeed_why_tag       5
+#define quark_version_v1_BuildNeed_brief_tag     6
 #define quark_version_v1_ListServicesResponse_position_tag 1
 #define quark_version_v1_ListServicesResponse_cache_ttl_tag 2
 #define quark_version_v1_ListServicesResponse_age_tag 3
 #define quark_version_v1_ListServicesResponse_services_tag 4
 #define quark_version_v1_ListServicesResponse_next_page_token_tag 5
 #define quark_version_v1_ListServicesResponse_warnings_tag 6
+#define quark_version_v1_ListServicesResponse_needs_tag 7
 #define quark_version_v1_StartRolloutRequest_cluster_tag 1
 #define quark_version_v1_StartRolloutRequest_rollout_tag 2
 #define quark_version_v1_StartRolloutRequest_replace_tag 3
@@ -3516,6 +3581,9 @@ extern "C" {
 #define quark_version_v1_DemandCount_caller_tag  6
 #define quark_version_v1_DemandCount_contract_fingerprint_tag 7
 #define quark_version_v1_DemandCount_no_older_tag 8
+#define quark_version_v1_DemandCount_silo_id_tag 9
+#define quark_version_v1_DemandCount_idle_tag    10
+#define quark_version_v1_DemandCount_without_actor_tag 11
 #define quark_version_v1_WatchRequest_cluster_tag 1
 #define quark_version_v1_WatchRequest_actor_types_tag 2
 #define quark_version_v1_WatchRequest_silo_ids_tag 3
@@ -3954,8 +4022,11 @@ X(a, CALLBACK, SINGULAR, STRING,   caller,            9) \
 X(a, STATIC,   SINGULAR, BOOL,     explain,          10) \
 X(a, STATIC,   SINGULAR, UINT32,   limit,            11) \
 X(a, STATIC,   OPTIONAL, BOOL,     no_older,         12) \
+X(a, STATIC,   SINGULAR, BOOL,     pick,             13) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,          14) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  min_position,     15) \
-X(a, STATIC,   SINGULAR, BOOL,     linearizable,     16)
+X(a, STATIC,   SINGULAR, BOOL,     linearizable,     16) \
+X(a, STATIC,   SINGULAR, BOOL,     look,             17)
 #define quark_version_v1_FindCompatibleSilosRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_FindCompatibleSilosRequest_DEFAULT NULL
 #define quark_version_v1_FindCompatibleSilosRequest_min_position_MSGTYPE quark_version_v1_Position
@@ -4404,19 +4475,40 @@ X(a, STATIC,   SINGULAR, BOOL,     linearizable,     16)
 #define quark_version_v1_ListServicesRequest_DEFAULT NULL
 #define quark_version_v1_ListServicesRequest_min_position_MSGTYPE quark_version_v1_Position
 
+#define quark_version_v1_NeedingCaller_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   name,              1) \
+X(a, CALLBACK, SINGULAR, STRING,   actor_type,        2) \
+X(a, CALLBACK, SINGULAR, STRING,   version,           3) \
+X(a, CALLBACK, SINGULAR, STRING,   range,             4)
+#define quark_version_v1_NeedingCaller_CALLBACK pb_default_field_callback
+#define quark_version_v1_NeedingCaller_DEFAULT NULL
+
+#define quark_version_v1_BuildNeed_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   service,           1) \
+X(a, STATIC,   SINGULAR, FIXED64,  key,               2) \
+X(a, STATIC,   SINGULAR, UINT32,   silos,             3) \
+X(a, CALLBACK, REPEATED, MESSAGE,  callers,           4) \
+X(a, CALLBACK, SINGULAR, STRING,   why,               5) \
+X(a, STATIC,   SINGULAR, BOOL,     brief,             6)
+#define quark_version_v1_BuildNeed_CALLBACK pb_default_field_callback
+#define quark_version_v1_BuildNeed_DEFAULT NULL
+#define quark_version_v1_BuildNeed_callers_MSGTYPE quark_version_v1_NeedingCaller
+
 #define quark_version_v1_ListServicesResponse_FIELDLIST(X, a) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
 X(a, CALLBACK, REPEATED, MESSAGE,  services,          4) \
 X(a, CALLBACK, SINGULAR, STRING,   next_page_token,   5) \
-X(a, CALLBACK, REPEATED, STRING,   warnings,          6)
+X(a, CALLBACK, REPEATED, STRING,   warnings,          6) \
+X(a, CALLBACK, REPEATED, MESSAGE,  needs,             7)
 #define quark_version_v1_ListServicesResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_ListServicesResponse_DEFAULT NULL
 #define quark_version_v1_ListServicesResponse_position_MSGTYPE quark_version_v1_Position
 #define quark_version_v1_ListServicesResponse_cache_ttl_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_ListServicesResponse_age_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_ListServicesResponse_services_MSGTYPE quark_version_v1_Service
+#define quark_version_v1_ListServicesResponse_needs_MSGTYPE quark_version_v1_BuildNeed
 
 #define quark_version_v1_StartRolloutRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
@@ -5111,7 +5203,10 @@ X(a, CALLBACK, SINGULAR, STRING,   range,             4) \
 X(a, STATIC,   SINGULAR, UENUM,    mode,              5) \
 X(a, CALLBACK, SINGULAR, STRING,   caller,            6) \
 X(a, STATIC,   OPTIONAL, FIXED64,  contract_fingerprint,   7) \
-X(a, STATIC,   OPTIONAL, BOOL,     no_older,          8)
+X(a, STATIC,   OPTIONAL, BOOL,     no_older,          8) \
+X(a, CALLBACK, SINGULAR, STRING,   silo_id,           9) \
+X(a, STATIC,   SINGULAR, BOOL,     idle,             10) \
+X(a, STATIC,   SINGULAR, BOOL,     without_actor,    11)
 #define quark_version_v1_DemandCount_CALLBACK pb_default_field_callback
 #define quark_version_v1_DemandCount_DEFAULT NULL
 
@@ -5377,6 +5472,8 @@ extern const pb_msgdesc_t quark_version_v1_RestoreSnapshotResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_ResumeExpiryRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_ResumeExpiryResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_ListServicesRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_NeedingCaller_msg;
+extern const pb_msgdesc_t quark_version_v1_BuildNeed_msg;
 extern const pb_msgdesc_t quark_version_v1_ListServicesResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_StartRolloutRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_StartRolloutResponse_msg;
@@ -5519,6 +5616,8 @@ extern const pb_msgdesc_t quark_version_v1_TesterCalls_msg;
 #define quark_version_v1_ResumeExpiryRequest_fields &quark_version_v1_ResumeExpiryRequest_msg
 #define quark_version_v1_ResumeExpiryResponse_fields &quark_version_v1_ResumeExpiryResponse_msg
 #define quark_version_v1_ListServicesRequest_fields &quark_version_v1_ListServicesRequest_msg
+#define quark_version_v1_NeedingCaller_fields &quark_version_v1_NeedingCaller_msg
+#define quark_version_v1_BuildNeed_fields &quark_version_v1_BuildNeed_msg
 #define quark_version_v1_ListServicesResponse_fields &quark_version_v1_ListServicesResponse_msg
 #define quark_version_v1_StartRolloutRequest_fields &quark_version_v1_StartRolloutRequest_msg
 #define quark_version_v1_StartRolloutResponse_fields &quark_version_v1_StartRolloutResponse_msg
@@ -5649,6 +5748,8 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_RestoreSnapshotResponse_size depends on runtime parameters */
 /* quark_version_v1_ResumeExpiryRequest_size depends on runtime parameters */
 /* quark_version_v1_ListServicesRequest_size depends on runtime parameters */
+/* quark_version_v1_NeedingCaller_size depends on runtime parameters */
+/* quark_version_v1_BuildNeed_size depends on runtime parameters */
 /* quark_version_v1_ListServicesResponse_size depends on runtime parameters */
 /* quark_version_v1_StartRolloutRequest_size depends on runtime parameters */
 /* quark_version_v1_StartRolloutResponse_size depends on runtime parameters */

@@ -3025,7 +3025,7 @@ const ProtobufCMessageDescriptor quark__version__v1__step_state__descriptor =
   (ProtobufCMessageInit) quark__version__v1__step_state__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[47] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descriptors[49] =
 {
   {
     "number",
@@ -3544,6 +3544,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "cuts_off_callers",
+    45,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, cuts_off_callers),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unreached",
+    46,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Rollout, unreached),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "admitted",
     60,
     PROTOBUF_C_LABEL_NONE,
@@ -3596,13 +3620,14 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   28,   /* field[28] = absolute */
   34,   /* field[34] = accepted_findings */
   2,   /* field[2] = actor_types */
-  46,   /* field[46] = actor_types_left_out */
-  43,   /* field[43] = admitted */
+  48,   /* field[48] = actor_types_left_out */
+  45,   /* field[45] = admitted */
   21,   /* field[21] = automatic */
   7,   /* field[7] = changed_at */
   15,   /* field[15] = crashes */
   16,   /* field[16] = current_crashes */
   31,   /* field[31] = current_run_time */
+  43,   /* field[43] = cuts_off_callers */
   12,   /* field[12] = decision */
   42,   /* field[42] = drain_time */
   40,   /* field[40] = earlier_users */
@@ -3621,8 +3646,8 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   10,   /* field[10] = require_comparison */
   13,   /* field[13] = rolled_back_as */
   24,   /* field[24] = service */
-  45,   /* field[45] = service_deleted */
-  44,   /* field[44] = skipped */
+  47,   /* field[47] = service_deleted */
+  46,   /* field[46] = skipped */
   6,   /* field[6] = started_at */
   5,   /* field[5] = state */
   4,   /* field[4] = step */
@@ -3636,6 +3661,7 @@ static const unsigned quark__version__v1__rollout__field_indices_by_name[] = {
   32,   /* field[32] = tester_token */
   29,   /* field[29] = tolerate */
   27,   /* field[27] = undone */
+  44,   /* field[44] = unreached */
   35,   /* field[35] = unseen_endpoints */
   36,   /* field[36] = unseen_types */
   20,   /* field[20] = whole_build */
@@ -3645,9 +3671,9 @@ static const ProtobufCIntRange quark__version__v1__rollout__number_ranges[4 + 1]
 {
   { 1, 0 },
   { 40, 38 },
-  { 60, 43 },
-  { 70, 46 },
-  { 0, 47 }
+  { 60, 45 },
+  { 70, 48 },
+  { 0, 49 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
 {
@@ -3657,7 +3683,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   "Quark__Version__V1__Rollout",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Rollout),
-  47,
+  49,
   quark__version__v1__rollout__field_descriptors,
   quark__version__v1__rollout__field_indices_by_name,
   4,  quark__version__v1__rollout__number_ranges,
@@ -4090,7 +4116,7 @@ const ProtobufCEnumDescriptor quark__version__v1__bad_version_action__descriptor
   quark__version__v1__bad_version_action__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[7] =
+static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[8] =
 {
   { "VERDICT_UNSPECIFIED", "QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED", 0 },
   { "VERDICT_NOT_WORSE", "QUARK__VERSION__V1__VERDICT__VERDICT_NOT_WORSE", 1 },
@@ -4099,15 +4125,17 @@ static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_numb
   { "VERDICT_CRASHES", "QUARK__VERSION__V1__VERDICT__VERDICT_CRASHES", 4 },
   { "VERDICT_STOPPED", "QUARK__VERSION__V1__VERDICT__VERDICT_STOPPED", 5 },
   { "VERDICT_ANSWERS_DIFFER", "QUARK__VERSION__V1__VERDICT__VERDICT_ANSWERS_DIFFER", 6 },
+  { "VERDICT_FINDS_NO_VERSION", "QUARK__VERSION__V1__VERDICT__VERDICT_FINDS_NO_VERSION", 7 },
 };
 static const ProtobufCIntRange quark__version__v1__verdict__value_ranges[] = {
-{0, 0},{0, 7}
+{0, 0},{0, 8}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[7] =
+static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[8] =
 {
   { "VERDICT_ANSWERS_DIFFER", 6 },
   { "VERDICT_CRASHES", 4 },
   { "VERDICT_FAILS_MORE", 2 },
+  { "VERDICT_FINDS_NO_VERSION", 7 },
   { "VERDICT_NOT_WORSE", 1 },
   { "VERDICT_SLOWER", 3 },
   { "VERDICT_STOPPED", 5 },
@@ -4120,9 +4148,9 @@ const ProtobufCEnumDescriptor quark__version__v1__verdict__descriptor =
   "Verdict",
   "Quark__Version__V1__Verdict",
   "quark.version.v1",
-  7,
+  8,
   quark__version__v1__verdict__enum_values_by_number,
-  7,
+  8,
   quark__version__v1__verdict__enum_values_by_name,
   1,
   quark__version__v1__verdict__value_ranges,

@@ -52,7 +52,7 @@ typedef enum _Quark__Version__V1__Standing {
    */
   QUARK__VERSION__V1__STANDING__STANDING_UNTRIED = 1,
   /*
-   * The current build, and up to three that were current before it.
+   * The current build, and up to three that were current before it. Earlier ones stay proven while they have silos.
    */
   QUARK__VERSION__V1__STANDING__STANDING_PROVEN = 2,
   /*
@@ -114,7 +114,11 @@ typedef enum _Quark__Version__V1__Verdict {
   /*
    * The target refuses, redirects or empties answers that the current version gives. The comparison's `votes` has the numbers.
    */
-  QUARK__VERSION__V1__VERDICT__VERDICT_ANSWERS_DIFFER = 6
+  QUARK__VERSION__V1__VERDICT__VERDICT_ANSWERS_DIFFER = 6,
+  /*
+   * The silos of the target ask for a version that no silo has. The rollout's `reason` names it.
+   */
+  QUARK__VERSION__V1__VERDICT__VERDICT_FINDS_NO_VERSION = 7
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__VERDICT)
 } Quark__Version__V1__Verdict;
 /*
@@ -1067,6 +1071,14 @@ struct  Quark__Version__V1__Rollout
    */
   Google__Protobuf__Duration *drain_time;
   /*
+   * Output only: the rollout is frozen at its start, because callers would lose their silos. StartRollout checks that again.
+   */
+  protobuf_c_boolean cuts_off_callers;
+  /*
+   * Output only: the rollout completed, and none of the known callers could get its target.
+   */
+  protobuf_c_boolean unreached;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -1078,7 +1090,7 @@ struct  Quark__Version__V1__Rollout
 };
 #define QUARK__VERSION__V1__ROLLOUT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0,NULL, 0, QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_UNSPECIFIED, 0, NULL, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0,NULL, 0, 0,NULL, 0, QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_UNSPECIFIED, NULL, 0, NULL, NULL, NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0,NULL, 0, QUARK__VERSION__V1__EARLIER_USERS__EARLIER_USERS_UNSPECIFIED, 0, NULL, 0, 0, 0, (char *)protobuf_c_empty_string }
 
 
 typedef enum {

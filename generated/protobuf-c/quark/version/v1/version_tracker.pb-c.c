@@ -3079,6 +3079,96 @@ void   quark__version__v1__list_services_request__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__list_services_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__needing_caller__init
+                     (Quark__Version__V1__NeedingCaller         *message)
+{
+  static const Quark__Version__V1__NeedingCaller init_value = QUARK__VERSION__V1__NEEDING_CALLER__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__needing_caller__get_packed_size
+                     (const Quark__Version__V1__NeedingCaller *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__needing_caller__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__needing_caller__pack
+                     (const Quark__Version__V1__NeedingCaller *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__needing_caller__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__needing_caller__pack_to_buffer
+                     (const Quark__Version__V1__NeedingCaller *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__needing_caller__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__NeedingCaller *
+       quark__version__v1__needing_caller__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__NeedingCaller *)
+     protobuf_c_message_unpack (&quark__version__v1__needing_caller__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__needing_caller__free_unpacked
+                     (Quark__Version__V1__NeedingCaller *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__needing_caller__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__build_need__init
+                     (Quark__Version__V1__BuildNeed         *message)
+{
+  static const Quark__Version__V1__BuildNeed init_value = QUARK__VERSION__V1__BUILD_NEED__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__build_need__get_packed_size
+                     (const Quark__Version__V1__BuildNeed *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__build_need__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__build_need__pack
+                     (const Quark__Version__V1__BuildNeed *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__build_need__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__build_need__pack_to_buffer
+                     (const Quark__Version__V1__BuildNeed *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__build_need__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__BuildNeed *
+       quark__version__v1__build_need__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__BuildNeed *)
+     protobuf_c_message_unpack (&quark__version__v1__build_need__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__build_need__free_unpacked
+                     (Quark__Version__V1__BuildNeed *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__build_need__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__list_services_response__init
                      (Quark__Version__V1__ListServicesResponse         *message)
 {
@@ -8891,7 +8981,7 @@ const ProtobufCMessageDescriptor quark__version__v1__get_actor_type_version_resp
   (ProtobufCMessageInit) quark__version__v1__get_actor_type_version_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_request__field_descriptors[14] =
+static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_request__field_descriptors[17] =
 {
   {
     "cluster",
@@ -9038,6 +9128,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "pick",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__FindCompatibleSilosRequest, pick),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silo_id",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__FindCompatibleSilosRequest, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "min_position",
     15,
     PROTOBUF_C_LABEL_NONE,
@@ -9061,6 +9175,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "look",
+    17,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__FindCompatibleSilosRequest, look),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__find_compatible_silos_request__field_indices_by_name[] = {
   4,   /* field[4] = actor_id */
@@ -9070,19 +9196,21 @@ static const unsigned quark__version__v1__find_compatible_silos_request__field_i
   5,   /* field[5] = contract_fingerprint */
   9,   /* field[9] = explain */
   10,   /* field[10] = limit */
-  13,   /* field[13] = linearizable */
-  12,   /* field[12] = min_position */
+  15,   /* field[15] = linearizable */
+  16,   /* field[16] = look */
+  14,   /* field[14] = min_position */
   6,   /* field[6] = mode */
   11,   /* field[11] = no_older */
+  12,   /* field[12] = pick */
   3,   /* field[3] = range */
   7,   /* field[7] = selector */
+  13,   /* field[13] = silo_id */
   2,   /* field[2] = version */
 };
-static const ProtobufCIntRange quark__version__v1__find_compatible_silos_request__number_ranges[2 + 1] =
+static const ProtobufCIntRange quark__version__v1__find_compatible_silos_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 15, 12 },
-  { 0, 14 }
+  { 0, 17 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__find_compatible_silos_request__descriptor =
 {
@@ -9092,10 +9220,10 @@ const ProtobufCMessageDescriptor quark__version__v1__find_compatible_silos_reque
   "Quark__Version__V1__FindCompatibleSilosRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__FindCompatibleSilosRequest),
-  14,
+  17,
   quark__version__v1__find_compatible_silos_request__field_descriptors,
   quark__version__v1__find_compatible_silos_request__field_indices_by_name,
-  2,  quark__version__v1__find_compatible_silos_request__number_ranges,
+  1,  quark__version__v1__find_compatible_silos_request__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__find_compatible_silos_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -12714,7 +12842,187 @@ const ProtobufCMessageDescriptor quark__version__v1__list_services_request__desc
   (ProtobufCMessageInit) quark__version__v1__list_services_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__list_services_response__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__needing_caller__field_descriptors[4] =
+{
+  {
+    "name",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__NeedingCaller, name),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "actor_type",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__NeedingCaller, actor_type),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "version",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__NeedingCaller, version),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "range",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__NeedingCaller, range),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__needing_caller__field_indices_by_name[] = {
+  1,   /* field[1] = actor_type */
+  0,   /* field[0] = name */
+  3,   /* field[3] = range */
+  2,   /* field[2] = version */
+};
+static const ProtobufCIntRange quark__version__v1__needing_caller__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__needing_caller__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.NeedingCaller",
+  "NeedingCaller",
+  "Quark__Version__V1__NeedingCaller",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__NeedingCaller),
+  4,
+  quark__version__v1__needing_caller__field_descriptors,
+  quark__version__v1__needing_caller__field_indices_by_name,
+  1,  quark__version__v1__needing_caller__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__needing_caller__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__build_need__field_descriptors[6] =
+{
+  {
+    "service",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BuildNeed, service),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "key",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BuildNeed, key),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "silos",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BuildNeed, silos),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "callers",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__BuildNeed, n_callers),
+    offsetof(Quark__Version__V1__BuildNeed, callers),
+    &quark__version__v1__needing_caller__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "why",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BuildNeed, why),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "brief",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BuildNeed, brief),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__build_need__field_indices_by_name[] = {
+  5,   /* field[5] = brief */
+  3,   /* field[3] = callers */
+  1,   /* field[1] = key */
+  0,   /* field[0] = service */
+  2,   /* field[2] = silos */
+  4,   /* field[4] = why */
+};
+static const ProtobufCIntRange quark__version__v1__build_need__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 6 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__build_need__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.BuildNeed",
+  "BuildNeed",
+  "Quark__Version__V1__BuildNeed",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__BuildNeed),
+  6,
+  quark__version__v1__build_need__field_descriptors,
+  quark__version__v1__build_need__field_indices_by_name,
+  1,  quark__version__v1__build_need__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__build_need__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__list_services_response__field_descriptors[7] =
 {
   {
     "position",
@@ -12788,10 +13096,23 @@ static const ProtobufCFieldDescriptor quark__version__v1__list_services_response
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "needs",
+    7,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__ListServicesResponse, n_needs),
+    offsetof(Quark__Version__V1__ListServicesResponse, needs),
+    &quark__version__v1__build_need__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__list_services_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
   1,   /* field[1] = cache_ttl */
+  6,   /* field[6] = needs */
   4,   /* field[4] = next_page_token */
   0,   /* field[0] = position */
   3,   /* field[3] = services */
@@ -12800,7 +13121,7 @@ static const unsigned quark__version__v1__list_services_response__field_indices_
 static const ProtobufCIntRange quark__version__v1__list_services_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__list_services_response__descriptor =
 {
@@ -12810,7 +13131,7 @@ const ProtobufCMessageDescriptor quark__version__v1__list_services_response__des
   "Quark__Version__V1__ListServicesResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ListServicesResponse),
-  6,
+  7,
   quark__version__v1__list_services_response__field_descriptors,
   quark__version__v1__list_services_response__field_indices_by_name,
   1,  quark__version__v1__list_services_response__number_ranges,
@@ -18701,7 +19022,7 @@ const ProtobufCMessageDescriptor quark__version__v1__list_audit_entries_response
   (ProtobufCMessageInit) quark__version__v1__list_audit_entries_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__demand_count__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__demand_count__field_descriptors[11] =
 {
   {
     "actor_type",
@@ -18799,21 +19120,60 @@ static const ProtobufCFieldDescriptor quark__version__v1__demand_count__field_de
     0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "silo_id",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DemandCount, silo_id),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "idle",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DemandCount, idle),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "without_actor",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DemandCount, without_actor),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__demand_count__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
   5,   /* field[5] = caller */
   6,   /* field[6] = contract_fingerprint */
   2,   /* field[2] = finds */
+  9,   /* field[9] = idle */
   4,   /* field[4] = mode */
   7,   /* field[7] = no_older */
   3,   /* field[3] = range */
+  8,   /* field[8] = silo_id */
   1,   /* field[1] = version */
+  10,   /* field[10] = without_actor */
 };
 static const ProtobufCIntRange quark__version__v1__demand_count__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__demand_count__descriptor =
 {
@@ -18823,7 +19183,7 @@ const ProtobufCMessageDescriptor quark__version__v1__demand_count__descriptor =
   "Quark__Version__V1__DemandCount",
   "quark.version.v1",
   sizeof(Quark__Version__V1__DemandCount),
-  8,
+  11,
   quark__version__v1__demand_count__field_descriptors,
   quark__version__v1__demand_count__field_indices_by_name,
   1,  quark__version__v1__demand_count__number_ranges,
@@ -20619,7 +20979,7 @@ const ProtobufCEnumDescriptor quark__version__v1__expiry_pause__descriptor =
   quark__version__v1__expiry_pause__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[43] =
+static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[44] =
 {
   { "PROBLEM_KIND_UNSPECIFIED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNSPECIFIED", 0 },
   { "PROBLEM_KIND_UNPROVEN_BUILD_SERVES", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNPROVEN_BUILD_SERVES", 1 },
@@ -20664,17 +21024,19 @@ static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by
   { "PROBLEM_KIND_PROXY_SILENT", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_PROXY_SILENT", 40 },
   { "PROBLEM_KIND_DRAIN_AWAITS_USERS", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_DRAIN_AWAITS_USERS", 41 },
   { "PROBLEM_KIND_ALL_CHECKS_FAIL", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ALL_CHECKS_FAIL", 42 },
+  { "PROBLEM_KIND_BUILD_NEEDED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_BUILD_NEEDED", 43 },
 };
 static const ProtobufCIntRange quark__version__v1__problem_kind__value_ranges[] = {
-{0, 0},{0, 43}
+{0, 0},{0, 44}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[43] =
+static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[44] =
 {
   { "PROBLEM_KIND_ALL_CHECKS_FAIL", 42 },
   { "PROBLEM_KIND_BUILDS_SHARE_ADDRESS", 38 },
   { "PROBLEM_KIND_BUILD_HELD", 14 },
   { "PROBLEM_KIND_BUILD_LACKS_SILOS", 13 },
   { "PROBLEM_KIND_BUILD_LEFT_OVER", 15 },
+  { "PROBLEM_KIND_BUILD_NEEDED", 43 },
   { "PROBLEM_KIND_CALLERS_UNSERVED", 20 },
   { "PROBLEM_KIND_CONTRACT_CONFLICT", 22 },
   { "PROBLEM_KIND_CURRENT_BUILD_FAILS", 35 },
@@ -20721,9 +21083,9 @@ const ProtobufCEnumDescriptor quark__version__v1__problem_kind__descriptor =
   "ProblemKind",
   "Quark__Version__V1__ProblemKind",
   "quark.version.v1",
-  43,
+  44,
   quark__version__v1__problem_kind__enum_values_by_number,
-  43,
+  44,
   quark__version__v1__problem_kind__enum_values_by_name,
   1,
   quark__version__v1__problem_kind__value_ranges,
@@ -20797,7 +21159,7 @@ const ProtobufCEnumDescriptor quark__version__v1__restore_outcome__descriptor =
   quark__version__v1__restore_outcome__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[19] =
+static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by_number[20] =
 {
   { "ROLLOUT_WAIT_UNSPECIFIED", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_UNSPECIFIED", 0 },
   { "ROLLOUT_WAIT_NOTHING", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_NOTHING", 1 },
@@ -20818,11 +21180,12 @@ static const ProtobufCEnumValue quark__version__v1__rollout_wait__enum_values_by
   { "ROLLOUT_WAIT_VOTES", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_VOTES", 16 },
   { "ROLLOUT_WAIT_START", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_START", 17 },
   { "ROLLOUT_WAIT_EARLIER_USERS", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_EARLIER_USERS", 18 },
+  { "ROLLOUT_WAIT_VERSION", "QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_VERSION", 19 },
 };
 static const ProtobufCIntRange quark__version__v1__rollout_wait__value_ranges[] = {
-{0, 0},{0, 19}
+{0, 0},{0, 20}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[19] =
+static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_values_by_name[20] =
 {
   { "ROLLOUT_WAIT_ADDRESS", 15 },
   { "ROLLOUT_WAIT_ANSWERS", 9 },
@@ -20842,6 +21205,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__rollout_wait__enum_valu
   { "ROLLOUT_WAIT_START", 17 },
   { "ROLLOUT_WAIT_TIME", 2 },
   { "ROLLOUT_WAIT_UNSPECIFIED", 0 },
+  { "ROLLOUT_WAIT_VERSION", 19 },
   { "ROLLOUT_WAIT_VOTES", 16 },
 };
 const ProtobufCEnumDescriptor quark__version__v1__rollout_wait__descriptor =
@@ -20851,9 +21215,9 @@ const ProtobufCEnumDescriptor quark__version__v1__rollout_wait__descriptor =
   "RolloutWait",
   "Quark__Version__V1__RolloutWait",
   "quark.version.v1",
-  19,
+  20,
   quark__version__v1__rollout_wait__enum_values_by_number,
-  19,
+  20,
   quark__version__v1__rollout_wait__enum_values_by_name,
   1,
   quark__version__v1__rollout_wait__value_ranges,

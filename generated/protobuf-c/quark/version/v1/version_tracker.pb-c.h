@@ -93,6 +93,8 @@ typedef struct Quark__Version__V1__RestoreSnapshotResponse Quark__Version__V1__R
 typedef struct Quark__Version__V1__ResumeExpiryRequest Quark__Version__V1__ResumeExpiryRequest;
 typedef struct Quark__Version__V1__ResumeExpiryResponse Quark__Version__V1__ResumeExpiryResponse;
 typedef struct Quark__Version__V1__ListServicesRequest Quark__Version__V1__ListServicesRequest;
+typedef struct Quark__Version__V1__NeedingCaller Quark__Version__V1__NeedingCaller;
+typedef struct Quark__Version__V1__BuildNeed Quark__Version__V1__BuildNeed;
 typedef struct Quark__Version__V1__ListServicesResponse Quark__Version__V1__ListServicesResponse;
 typedef struct Quark__Version__V1__StartRolloutRequest Quark__Version__V1__StartRolloutRequest;
 typedef struct Quark__Version__V1__StartRolloutResponse Quark__Version__V1__StartRolloutResponse;
@@ -437,7 +439,11 @@ typedef enum _Quark__Version__V1__ProblemKind {
   /*
    * An actor type: all its silos fail the checks of a proxy.
    */
-  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ALL_CHECKS_FAIL = 42
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ALL_CHECKS_FAIL = 42,
+  /*
+   * A service: callers need one of its builds, which has no share or loses it in the open rollout.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_BUILD_NEEDED = 43
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__PROBLEM_KIND)
 } Quark__Version__V1__ProblemKind;
 typedef enum _Quark__Version__V1__Severity {
@@ -525,7 +531,7 @@ typedef enum _Quark__Version__V1__RolloutWait {
    */
   QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_ANSWERS = 9,
   /*
-   * Callers still use an actor type that the target lacks.
+   * Callers still use an actor type that the target lacks, or they need a build that cannot read the target's states.
    */
   QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_CALLERS = 10,
   /*
@@ -559,7 +565,11 @@ typedef enum _Quark__Version__V1__RolloutWait {
   /*
    * Users are still pinned to the old silos, and their busy endpoints have not been seen on the target.
    */
-  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_EARLIER_USERS = 18
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_EARLIER_USERS = 18,
+  /*
+   * The silos of the target ask for a version that no silo has. After 10 s, that is a finding.
+   */
+  QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_VERSION = 19
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_WAIT)
 } Quark__Version__V1__RolloutWait;
 typedef enum _Quark__Version__V1__TrafficPeriod {
@@ -1355,6 +1365,15 @@ struct  Quark__Version__V1__FindCompatibleSilosRequest
    */
   uint32_t limit;
   /*
+   * Answer with the route of the actor's slot, as GetRoutes has it. Call its first silo. Without an actor id, each pick takes a
+   * random slot.
+   */
+  protobuf_c_boolean pick;
+  /*
+   * The silo whose process asks, whatever `caller` says. Empty: the process is no silo, or `caller` is the silo's id.
+   */
+  char *silo_id;
+  /*
    * The answer is not older than this position.
    */
   Quark__Version__V1__Position *min_position;
@@ -1362,6 +1381,10 @@ struct  Quark__Version__V1__FindCompatibleSilosRequest
    * The tracker checks the newest state in the store before it answers.
    */
   protobuf_c_boolean linearizable;
+  /*
+   * A person only looks, and calls no actor. Such a find keeps no build and stops no rollout. CheckStop still counts it.
+   */
+  protobuf_c_boolean look;
   Quark__Version__V1__FindCompatibleSilosRequest__ContractFingerprintCase _contract_fingerprint_case;
   union {
     /*
@@ -1379,7 +1402,7 @@ struct  Quark__Version__V1__FindCompatibleSilosRequest
 };
 #define QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__find_compatible_silos_request__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, QUARK__VERSION__V1__SELECTOR__SELECTOR_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, NULL, 0, QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___CONTRACT_FINGERPRINT__NOT_SET, {0}, QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___NO_OLDER__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, QUARK__VERSION__V1__SELECTOR__SELECTOR_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0, QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___CONTRACT_FINGERPRINT__NOT_SET, {0}, QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___NO_OLDER__NOT_SET, {0} }
 
 
 /*
@@ -2231,6 +2254,59 @@ struct  Quark__Version__V1__ListServicesRequest
     , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, NULL, 0 }
 
 
+/*
+ * A caller that only one build can serve, and what it asks for.
+ */
+struct  Quark__Version__V1__NeedingCaller
+{
+  ProtobufCMessage base;
+  /*
+   * A silo id or the name of a program. Empty: the caller did not say it.
+   */
+  char *name;
+  char *actor_type;
+  char *version;
+  char *range;
+};
+#define QUARK__VERSION__V1__NEEDING_CALLER__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__needing_caller__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+/*
+ * A build that has no share, or loses it in the open rollout, and that must keep running.
+ */
+struct  Quark__Version__V1__BuildNeed
+{
+  ProtobufCMessage base;
+  char *service;
+  /*
+   * As in the service's Build.
+   */
+  uint64_t key;
+  /*
+   * How many silos the build has left for its callers.
+   */
+  uint32_t silos;
+  /*
+   * At most 20. Empty: the tracker may not know all callers, and no other build has the versions of this one.
+   */
+  size_t n_callers;
+  Quark__Version__V1__NeedingCaller **callers;
+  /*
+   * For people: who needs the build. It completes "the build is needed, because".
+   */
+  char *why;
+  /*
+   * The need is about to end by itself: its callers drain, or the tracker is about to know all callers.
+   */
+  protobuf_c_boolean brief;
+};
+#define QUARK__VERSION__V1__BUILD_NEED__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__build_need__descriptor) \
+    , (char *)protobuf_c_empty_string, 0, 0, 0,NULL, (char *)protobuf_c_empty_string, 0 }
+
+
 struct  Quark__Version__V1__ListServicesResponse
 {
   ProtobufCMessage base;
@@ -2248,10 +2324,15 @@ struct  Quark__Version__V1__ListServicesResponse
    */
   size_t n_warnings;
   char **warnings;
+  /*
+   * The needed builds of these services. With `linearizable`, the tracker first asks the other trackers for their callers.
+   */
+  size_t n_needs;
+  Quark__Version__V1__BuildNeed **needs;
 };
 #define QUARK__VERSION__V1__LIST_SERVICES_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__list_services_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL }
+    , NULL, NULL, NULL, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__StartRolloutRequest
@@ -3066,7 +3147,8 @@ struct  Quark__Version__V1__DrainSiloRequest
    */
   Quark__Version__V1__DrainPins pins;
   /*
-   * The silo drains only because a release no longer needs its build. The tracker cancels the drain if that changes.
+   * The silo drains only because a release no longer needs its build. The tracker cancels the drain if that changes. If callers
+   * need the build, it refuses with FAILED_PRECONDITION, reason BUILD_NEEDED, or with UNAVAILABLE if that need is brief.
    */
   protobuf_c_boolean by_release;
   /*
@@ -3684,6 +3766,19 @@ struct  Quark__Version__V1__DemandCount
    * Who asked: a silo id or the name of a program.
    */
   char *caller;
+  /*
+   * As in a find.
+   */
+  char *silo_id;
+  /*
+   * The process has asked this earlier and may ask it again, although `finds` is 0. This keeps a build that only such a
+   * question needs, but holds no rollout.
+   */
+  protobuf_c_boolean idle;
+  /*
+   * The finds had no actor id, and were no picks.
+   */
+  protobuf_c_boolean without_actor;
   Quark__Version__V1__DemandCount__ContractFingerprintCase _contract_fingerprint_case;
   union {
     uint64_t contract_fingerprint;
@@ -3698,7 +3793,7 @@ struct  Quark__Version__V1__DemandCount
 };
 #define QUARK__VERSION__V1__DEMAND_COUNT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__demand_count__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__DEMAND_COUNT___CONTRACT_FINGERPRINT__NOT_SET, {0}, QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, QUARK__VERSION__V1__DEMAND_COUNT___CONTRACT_FINGERPRINT__NOT_SET, {0}, QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET, {0} }
 
 
 struct  Quark__Version__V1__WatchRequest
@@ -5514,6 +5609,44 @@ Quark__Version__V1__ListServicesRequest *
 void   quark__version__v1__list_services_request__free_unpacked
                      (Quark__Version__V1__ListServicesRequest *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__NeedingCaller methods */
+void   quark__version__v1__needing_caller__init
+                     (Quark__Version__V1__NeedingCaller         *message);
+size_t quark__version__v1__needing_caller__get_packed_size
+                     (const Quark__Version__V1__NeedingCaller   *message);
+size_t quark__version__v1__needing_caller__pack
+                     (const Quark__Version__V1__NeedingCaller   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__needing_caller__pack_to_buffer
+                     (const Quark__Version__V1__NeedingCaller   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__NeedingCaller *
+       quark__version__v1__needing_caller__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__needing_caller__free_unpacked
+                     (Quark__Version__V1__NeedingCaller *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__BuildNeed methods */
+void   quark__version__v1__build_need__init
+                     (Quark__Version__V1__BuildNeed         *message);
+size_t quark__version__v1__build_need__get_packed_size
+                     (const Quark__Version__V1__BuildNeed   *message);
+size_t quark__version__v1__build_need__pack
+                     (const Quark__Version__V1__BuildNeed   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__build_need__pack_to_buffer
+                     (const Quark__Version__V1__BuildNeed   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__BuildNeed *
+       quark__version__v1__build_need__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__build_need__free_unpacked
+                     (Quark__Version__V1__BuildNeed *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__ListServicesResponse methods */
 void   quark__version__v1__list_services_response__init
                      (Quark__Version__V1__ListServicesResponse         *message);
@@ -7056,6 +7189,12 @@ typedef void (*Quark__Version__V1__ResumeExpiryResponse_Closure)
 typedef void (*Quark__Version__V1__ListServicesRequest_Closure)
                  (const Quark__Version__V1__ListServicesRequest *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__NeedingCaller_Closure)
+                 (const Quark__Version__V1__NeedingCaller *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__BuildNeed_Closure)
+                 (const Quark__Version__V1__BuildNeed *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__ListServicesResponse_Closure)
                  (const Quark__Version__V1__ListServicesResponse *message,
                   void *closure_data);
@@ -7356,6 +7495,8 @@ extern const ProtobufCMessageDescriptor quark__version__v1__restore_snapshot_res
 extern const ProtobufCMessageDescriptor quark__version__v1__resume_expiry_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__resume_expiry_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__list_services_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__needing_caller__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__build_need__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__list_services_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__start_rollout_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__start_rollout_response__descriptor;

@@ -265,6 +265,8 @@ static const struct json_field quark_version_v1_rollout_fields[] = {
     {"earlierUsers", ",\"earlierUsers\":", NULL, NULL},
     {"movedUsers", ",\"movedUsers\":", NULL, NULL},
     {"drainTime", ",\"drainTime\":", &google_protobuf_duration_json_type, NULL},
+    {"cutsOffCallers", ",\"cutsOffCallers\":", NULL, NULL},
+    {"unreached", ",\"unreached\":", NULL, NULL},
     {"admitted", ",\"admitted\":", NULL, NULL},
     {"skipped", ",\"skipped\":", NULL, NULL},
     {"serviceDeleted", ",\"serviceDeleted\":", NULL, NULL},

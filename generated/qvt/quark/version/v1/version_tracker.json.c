@@ -294,8 +294,11 @@ static const struct json_field quark_version_v1_find_compatible_silos_request_fi
     {"explain", ",\"explain\":", NULL, NULL},
     {"limit", ",\"limit\":", NULL, NULL},
     {"noOlder", ",\"noOlder\":", NULL, NULL},
+    {"pick", ",\"pick\":", NULL, NULL},
+    {"siloId", ",\"siloId\":", NULL, NULL},
     {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
     {"linearizable", ",\"linearizable\":", NULL, NULL},
+    {"look", ",\"look\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_find_compatible_silos_request_json_type = {
     &quark__version__v1__find_compatible_silos_request__descriptor, quark_version_v1_find_compatible_silos_request_fields, false, NULL, NULL};
@@ -706,6 +709,26 @@ static const struct json_field quark_version_v1_list_services_request_fields[] =
 const struct json_message_type quark_version_v1_list_services_request_json_type = {
     &quark__version__v1__list_services_request__descriptor, quark_version_v1_list_services_request_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_needing_caller_fields[] = {
+    {"name", ",\"name\":", NULL, NULL},
+    {"actorType", ",\"actorType\":", NULL, NULL},
+    {"version", ",\"version\":", NULL, NULL},
+    {"range", ",\"range\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_needing_caller_json_type = {
+    &quark__version__v1__needing_caller__descriptor, quark_version_v1_needing_caller_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_build_need_fields[] = {
+    {"service", ",\"service\":", NULL, NULL},
+    {"key", ",\"key\":", NULL, NULL},
+    {"silos", ",\"silos\":", NULL, NULL},
+    {"callers", ",\"callers\":", &quark_version_v1_needing_caller_json_type, NULL},
+    {"why", ",\"why\":", NULL, NULL},
+    {"brief", ",\"brief\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_build_need_json_type = {
+    &quark__version__v1__build_need__descriptor, quark_version_v1_build_need_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_list_services_response_fields[] = {
     {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
     {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
@@ -713,6 +736,7 @@ static const struct json_field quark_version_v1_list_services_response_fields[] 
     {"services", ",\"services\":", &quark_version_v1_service_json_type, NULL},
     {"nextPageToken", ",\"nextPageToken\":", NULL, NULL},
     {"warnings", ",\"warnings\":", NULL, NULL},
+    {"needs", ",\"needs\":", &quark_version_v1_build_need_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_list_services_response_json_type = {
     &quark__version__v1__list_services_response__descriptor, quark_version_v1_list_services_response_fields, false, NULL, NULL};
@@ -1343,6 +1367,9 @@ static const struct json_field quark_version_v1_demand_count_fields[] = {
     {"caller", ",\"caller\":", NULL, NULL},
     {"contractFingerprint", ",\"contractFingerprint\":", NULL, NULL},
     {"noOlder", ",\"noOlder\":", NULL, NULL},
+    {"siloId", ",\"siloId\":", NULL, NULL},
+    {"idle", ",\"idle\":", NULL, NULL},
+    {"withoutActor", ",\"withoutActor\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_demand_count_json_type = {
     &quark__version__v1__demand_count__descriptor, quark_version_v1_demand_count_fields, false, NULL, NULL};
@@ -1583,6 +1610,8 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_resume_expiry_request_json_type,
     &quark_version_v1_resume_expiry_response_json_type,
     &quark_version_v1_list_services_request_json_type,
+    &quark_version_v1_needing_caller_json_type,
+    &quark_version_v1_build_need_json_type,
     &quark_version_v1_list_services_response_json_type,
     &quark_version_v1_start_rollout_request_json_type,
     &quark_version_v1_start_rollout_response_json_type,
