@@ -30,6 +30,7 @@ qvt_library(qvt_api
         methods/homes.c
         methods/policy.c
         methods/proxies.c
+        methods/rollback_warnings.c
         methods/rollout.c
         methods/rollout_wait.c
         methods/rollout_warnings.c

@@ -412,6 +412,7 @@ qvt_status api_new(struct api **out, const struct api_options *options)
     api->options = *options;
     api->cache =
         (struct answer_cache){.bytes_max = options->find_cache_bytes, .on_served = finds_on_served, .data = api};
+    api->started_us = store_wall_us(options->store);
     api->found_us = INT64_MIN;
     api->silos_a_turn = SILOS_A_TURN;
     list_init(&api->ticking);

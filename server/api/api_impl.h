@@ -77,6 +77,7 @@ struct position_text {
 struct api {
     struct api_options options;
     struct registry *empty; /* clusters that nobody created are read from it */
+    int64_t started_us;     /* when this tracker started; store_wall_us */
     char tracker[17];       /* the name of this process among the trackers on the store: 16 random hex digits */
     struct cluster **clusters;
     size_t cluster_count;

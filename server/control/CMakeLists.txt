@@ -3,9 +3,12 @@ qvt_library(qvt_control
         controller.c
         exchange.c
         drains/acks.c
+        drains/callers.c
         drains/demand.c
         drains/demand_room.c
         drains/drain.c
+        drains/needing_callers.c
+        drains/needs.c
         drains/questions.c
         drains/stop_check.c
         drains/type_silos.c
@@ -26,5 +29,7 @@ qvt_library(qvt_control
         rollouts/builds.c
         rollouts/cut_off.c
         rollouts/earlier_wait.c
+        rollouts/missing_versions.c
+        rollouts/reach.c
         rollouts/rollout.c
     LINK qvt_replica qvt_store qvt_propose qvt_rules qvt_messages qvt_base)

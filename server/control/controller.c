@@ -11,6 +11,7 @@
 struct controller {
     struct controller_options options;
     struct demand demand;
+    struct callers callers;
     struct calls calls;
     struct rollouts rollouts;
     struct recordings recordings;
@@ -32,12 +33,14 @@ qvt_status controller_new(struct controller **out, const struct controller_optio
 
     controller->options = *options;
     demand_init(&controller->demand, options->replica, options->store, options->tracker);
+    callers_init(&controller->callers, options->replica, &controller->demand, options->started_us);
     calls_init(&controller->calls, options->replica, options->store, options->tracker);
 
-    rollouts_init(&controller->rollouts, options->replica, options->store, &controller->calls, &controller->demand,
+    rollouts_init(&controller->rollouts, options->replica, options->store, &controller->calls, &controller->callers,
                   &controller->proxies);
     recordings_init(&controller->recordings, &controller->calls.traffic);
-    builds_init(&controller->builds, options->replica, options->store, &controller->rollouts.witness);
+    builds_init(&controller->builds, options->replica, options->store, &controller->demand,
+                &controller->rollouts.witness);
     replica_set_witness(options->replica, &controller->rollouts.witness);
 
     drains_init(&controller->drains, &options->callers, &options->gate, options->replica, options->store,
@@ -56,6 +59,7 @@ qvt_status controller_new(struct controller **out, const struct controller_optio
 void controller_free(struct controller *controller)
 {
     if (controller != NULL) {
+        callers_deinit(&controller->callers);
         demand_deinit(&controller->demand);
         rollouts_deinit(&controller->rollouts);
         recordings_clear(&controller->recordings);
@@ -73,6 +77,11 @@ void controller_free(struct controller *controller)
 struct demand *controller_demand(struct controller *controller)
 {
     return &controller->demand;
+}
+
+struct needs *controller_needs(struct controller *controller)
+{
+    return callers_needs(&controller->callers);
 }
 
 struct calls *controller_calls(struct controller *controller)
@@ -123,6 +132,9 @@ static void forget_old_history(struct controller *controller, const struct chang
         past_moves_clear(&controller->past_moves);
         recordings_clear(&controller->recordings);
     }
+    if (is_another && replica_has_lost_history(replica, controller->store_id)) {
+        callers_on_loss(&controller->callers);
+    }
     if (is_deleted || (is_another && !replica_has_lost_history(replica, controller->store_id))) {
         traffic_forget(&controller->calls.traffic);
         attendance_clear(&controller->proxies.attendance);
@@ -134,6 +146,7 @@ static void forget_old_history(struct controller *controller, const struct chang
 void controller_on_change(struct controller *controller, const struct change *change)
 {
     if (controller != NULL) {
+        callers_on_change(&controller->callers, change);
         forget_old_history(controller, change);
         rollouts_on_change(&controller->rollouts, change);
         recordings_on_change(&controller->recordings, change);

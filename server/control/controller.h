@@ -4,7 +4,7 @@
 #ifndef QVT_SERVER_CONTROL_CONTROLLER_H
 #define QVT_SERVER_CONTROL_CONTROLLER_H
 
-#include "server/control/drains/demand.h"
+#include "server/control/drains/callers.h"
 #include "server/control/drains/drain.h"
 #include "server/control/guard/calls.h"
 #include "server/control/guard/proxies.h"
@@ -19,6 +19,7 @@ struct controller_options {
     struct replica *replica;
     struct store *store;
     const char *tracker; /* the name of this tracker among those that share the store; outlives the controller */
+    int64_t started_us;  /* when this tracker started; the store's wall clock */
     struct acks_source callers;
     struct drains_gate gate;
 };
@@ -31,6 +32,9 @@ void controller_free(struct controller *controller);
 
 /* Who asks for which version. Borrowed. */
 struct demand *controller_demand(struct controller *controller);
+
+/* Which builds callers need, by the finds that are counted until now. Valid as from callers_needs. */
+struct needs *controller_needs(struct controller *controller);
 
 /* How calls end. Borrowed. */
 struct calls *controller_calls(struct controller *controller);

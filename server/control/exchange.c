@@ -83,6 +83,7 @@ static void on_collect(void *data, qvt_status status, const struct store_value *
     if (status == QVT_OK) {
         status = deliver_others(asking.exchange, values, count);
     }
+    asking.exchange->is_heard = status == QVT_OK;
     asking.on_done(asking.data, status);
 }
 
@@ -128,6 +129,11 @@ void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us)
     exchange->next_us = next_us;
     exchange->is_asking = true;
     exchange_ask(exchange, end_turn, exchange);
+}
+
+bool exchange_knows_others(const struct exchange *exchange)
+{
+    return !may_have_others(exchange) || (exchange->is_heard && replica_mirror_age_ms(exchange->replica) == 0);
 }
 
 int64_t exchange_deadline_us(const struct exchange *exchange)

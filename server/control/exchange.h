@@ -31,6 +31,7 @@ struct exchange {
     const char *tracker; /* the name of this tracker among the others */
     int64_t next_us;     /* when to publish and read again; store_monotonic_us */
     bool is_asking;
+    bool is_heard; /* the last try to read the values of the others has succeeded */
 };
 
 /* Everything is borrowed. The exchange must stay until the replica is closed. */
@@ -47,6 +48,9 @@ void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *dat
 
 /* Publishes and reads if the exchange last did so at least every_us ago. */
 void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us);
+
+/* Whether the subject has recent values of all other trackers. True if the store is not shared. */
+bool exchange_knows_others(const struct exchange *exchange);
 
 /* When exchange_turn has something to do; INT64_MAX: never. */
 int64_t exchange_deadline_us(const struct exchange *exchange);

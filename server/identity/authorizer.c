@@ -632,6 +632,15 @@ bool authorizer_reads(const struct authorizer *authorizer, uint64_t caller, cons
     return authorizer_role(authorizer, caller, cluster) >= ROLE_READER;
 }
 
+bool authorizer_may_register(const struct authorizer *authorizer, uint64_t caller, const char *cluster,
+                             const char *silo_id)
+{
+    const struct action action = {.cluster = cluster, .silo_id = silo_id, .least = ROLE_SILO};
+    const struct proof *proof = proof_of(authorizer, caller);
+    enum authorizer_reason reason;
+    return proof != NULL && find_grant(proof->credential, &action, &reason) != NULL;
+}
+
 enum role authorizer_role(const struct authorizer *authorizer, uint64_t caller, const char *cluster)
 {
     const struct action action = {.cluster = cluster, .least = ROLE_READER, .is_for_proxies = true};

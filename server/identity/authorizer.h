@@ -76,6 +76,10 @@ bool authorizer_reads_all(const struct authorizer *authorizer, uint64_t caller);
 /* Whether the caller may read the cluster with this name (NULL: every cluster). This is neither logged nor counted. */
 bool authorizer_reads(const struct authorizer *authorizer, uint64_t caller, const char *cluster);
 
+/* Whether the caller may register this silo in the cluster, likewise. */
+bool authorizer_may_register(const struct authorizer *authorizer, uint64_t caller, const char *cluster,
+                             const char *silo_id);
+
 /* The caller's highest role in the cluster, likewise. */
 enum role authorizer_role(const struct authorizer *authorizer, uint64_t caller, const char *cluster);
 

@@ -5,6 +5,7 @@ target_sources(qvtctl_commands PRIVATE
     failure.c
     kubernetes.c
     losers.c
+    needed.c
     release.c
     shell.c
     success.c

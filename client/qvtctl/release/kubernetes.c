@@ -12,6 +12,7 @@
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/release/needed.h"
 #include "client/qvtctl/release/release.h"
 
 #define HASH_FIELD "metadata.labels['pod-template-hash']"
@@ -314,9 +315,28 @@ static enum exit_code undo_rollout(const struct kubernetes *self)
 
 /* ---- the end of the release ---- */
 
-/* `kubectl rollout status` would fail after a rollout that took longer than progressDeadlineSeconds. */
-static enum exit_code wait_for_pods(const struct kubernetes *self)
+/* Whether the tracker holds a new pod, so that the Deployment keeps one of a needed build. The release has won already,
+ * so it does not wait for a tracker here. */
+static bool holds_pod(struct release *release, struct needed_wait *wait)
 {
+    const struct sighting *seen = &release->seen;
+    if (release_look_once(release) != QVT_OK || seen->service == NULL) {
+        return false;
+    }
+
+    for (size_t i = 0; i < seen->service->n_builds; i++) {
+        const need_message *need = build_find_need(seen->service->builds[i], seen->needs, seen->need_count);
+        if (need != NULL && needed_is_lasting(release, build_name(seen->service->builds[i]), need, wait)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `kubectl rollout status` would fail after a rollout that took longer than progressDeadlineSeconds. */
+static enum exit_code wait_for_pods(struct kubernetes *self, bool has_won)
+{
+    struct needed_wait wait = {.since_ms = 0};
     const struct document_node *deployment;
     const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;
     release_print(&self->release, "waiting for the pods of deployment %s", self->name);
@@ -330,7 +350,7 @@ static enum exit_code wait_for_pods(const struct kubernetes *self)
             return failure_add(self->kubectl.failure, EXIT_REPLACED, "a later release has changed deployment %s",
                                self->name);
         }
-        if (is_complete(deployment)) {
+        if (is_complete(deployment) || (has_won && holds_pod(&self->release, &wait))) {
             return EXIT_DONE;
         }
     }
@@ -340,14 +360,32 @@ static enum exit_code wait_for_pods(const struct kubernetes *self)
                        "not all pods of deployment %s have become ready within --start-timeout", self->name);
 }
 
+/* An undo would end all pods of the rejected build. So it waits until no caller needs that build. */
+static enum exit_code take_back(struct kubernetes *self)
+{
+    struct release *release = &self->release;
+    struct needed_wait wait = {.since_ms = 0};
+    const need_message *need;
+    while ((need = release_find(release, release->build).need) != NULL) {
+        if (needed_is_lasting(release, release->build, need, &wait)) {
+            return EXIT_DONE;
+        }
+        waiting_pause();
+        EXIT_TRY(release_look(release));
+    }
+
+    EXIT_TRY(undo_rollout(self));
+    self->revision = NULL; /* an undo gets a new revision */
+    return wait_for_pods(self, false);
+}
+
 static enum exit_code finish(struct release *release, bool has_won)
 {
     struct kubernetes *self = (struct kubernetes *)release;
-    if (!has_won) {
-        EXIT_TRY(undo_rollout(self));
-        self->revision = NULL; /* an undo gets a new revision */
+    if (has_won) {
+        return wait_for_pods(self, true);
     }
-    return wait_for_pods(self);
+    return take_back(self);
 }
 
 static enum exit_code run(const struct invocation *invocation)

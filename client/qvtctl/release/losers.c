@@ -6,6 +6,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/release/needed.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 #define PHASE(name) QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_##name
@@ -21,6 +22,7 @@ struct loser {
     const char *name;
     bool drains;
     bool has_printed_wait;
+    struct needed_wait needed;
     const silo_message *stuck_silo; /* its drain has timed out; NULL: none. Valid until the next look */
     bool is_stopped;
     bool is_done;
@@ -123,8 +125,8 @@ enum exit_code losers_cancel_unmarked_drains(struct release *release, const stru
     return EXIT_DONE;
 }
 
-/* The drain waits in no queue, because the service does not need the silo. may_be_cancelled: the tracker cancels the
- * drain if the build is current. */
+/* The drain waits in no queue, because the service does not need the silo. may_be_cancelled: the tracker refuses or
+ * cancels the drain if the build is needed. */
 static enum exit_code begin_drain(struct release *release, const silo_message *silo, bool may_be_cancelled)
 {
     static const struct rpc DRAIN = {RPC(DRAIN_SILO, drain_silo), NULL, NULL};
@@ -149,7 +151,8 @@ static enum exit_code keep_stuck_loser(struct release *release, const struct los
 }
 
 /* Clears *is_empty unless the silo has drained. */
-static enum exit_code drain_silo(struct release *release, struct loser *loser, const silo_message *silo, bool *is_empty)
+static enum exit_code drain_silo(struct release *release, struct loser *loser, const silo_message *silo, bool is_forced,
+                                 bool *is_empty)
 {
     const Quark__Version__V1__Drain *drain = get_drain(release->waiting.session, silo);
     const Quark__Version__V1__DrainPhase phase = drain != NULL ? drain->phase : PHASE(UNSPECIFIED);
@@ -174,7 +177,7 @@ static enum exit_code drain_silo(struct release *release, struct loser *loser, c
     if (is_draining(silo)) {
         return EXIT_DONE;
     }
-    return begin_drain(release, silo, true);
+    return begin_drain(release, silo, !is_forced);
 }
 
 /* A silo that joins has no callers. One that keeps crashing would never end a drain. */
@@ -189,7 +192,7 @@ static enum exit_code drain_and_stop(struct release *release, struct loser *lose
     bool is_empty = true;
     for (size_t i = 0; i < build->silo_count; i++) {
         if (needs_drain(build->silos[i], build)) {
-            EXIT_TRY(drain_silo(release, loser, build->silos[i], &is_empty));
+            EXIT_TRY(drain_silo(release, loser, build->silos[i], build->need != NULL, &is_empty));
         }
     }
 
@@ -268,11 +271,16 @@ static enum exit_code advance_loser(struct release *release, struct loser *loser
     const struct build_state build = release_find(release, loser->name);
     const char *need = find_need(release, &build);
     loser->stuck_silo = NULL;
-    if (need == NULL && !is_standby(release, &build)) {
+    const bool may_go = need == NULL && !is_standby(release, &build);
+    if (may_go && (build.need == NULL || release->force)) {
         return drain_and_stop(release, loser, &build);
     }
 
     loser->drains = false;
+    if (may_go) {
+        loser->is_done = needed_is_lasting(release, loser->name, build.need, &loser->needed);
+        return EXIT_DONE;
+    }
     if (release->seen.is_current) {
         EXIT_TRY(losers_cancel_unmarked_drains(release, &build));
     }

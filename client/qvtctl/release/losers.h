@@ -15,7 +15,8 @@ void losers_add(struct losers *losers, const struct release *release, const char
 struct losers losers_find_running(const struct release *release);
 
 /* Stops each build when it has no share and has drained. Returns EXIT_ROLLED_BACK or EXIT_REPLACED if the release's own
- * build stops being current meanwhile. A build that must keep running fails the release, but the others still stop. */
+ * build stops being current meanwhile. A build that callers need keeps running, and so does one that cannot stop. Only
+ * the second fails the release. The others still stop. */
 enum exit_code losers_stop(struct release *release, struct losers *losers);
 
 /* Drains a silo that the current build no longer needs. Call it after each look. Clears *is_empty unless the silo has

@@ -14,6 +14,7 @@
 #include "client/qvtctl/release/losers.h"
 #include "client/qvtctl/release/success.h"
 #include "client/qvtctl/release/trial/trial.h"
+#include "rules/guard/finding.h"
 #include "rules/guard/start.h"
 #include "rules/rollouts/build_key.h"
 #include "rules/validate.h"
@@ -127,13 +128,18 @@ enum exit_code release_look(struct release *release)
     return EXIT_DONE;
 }
 
+static bool is_needed(const qvt_error *refusal)
+{
+    return refusal->reason != NULL && strcmp(refusal->reason, "BUILD_NEEDED") == 0;
+}
+
 enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request)
 {
     static char why[] = "qvtctl release";
     struct session *session = release->waiting.session;
     *(char **)request_field(&session->memory, request, "why").member = why;
 
-    if (ask_tracker(session, rpc, request) != NULL || silo_is_gone(&session->error)) {
+    if (ask_tracker(session, rpc, request) != NULL || silo_is_gone(&session->error) || is_needed(&session->error)) {
         return EXIT_DONE;
     }
     return release_handle_failed_call(release);
@@ -172,6 +178,9 @@ struct build_state release_find(const struct release *release, const char *name)
             if (state.record == NULL) {
                 state.record = build;
             }
+            if (state.need == NULL) {
+                state.need = build_find_need(build, release->seen.needs, release->seen.need_count);
+            }
             state.is_current |= build == service_current(service);
             state.is_target |= service_has_target(service, build);
             state.slots += build->slots;
@@ -204,13 +213,27 @@ static enum exit_code skip_steps(struct release *release)
     return code;
 }
 
-static enum exit_code start_rollout(struct release *release)
+static ProtobufCMessage *new_start_request(const struct release *release)
 {
     struct session *session = release->waiting.session;
     ProtobufCMessage *request = ask_new_request(session, &command_rollout_start.rpc);
     *(char **)request_field(&session->memory, request, "rollout.actor_types.actor_type").member = release->service;
     *(char **)request_field(&session->memory, request, "rollout.target_version").member = release->build;
-    return release_write(release, &command_rollout_start.rpc, request);
+    return request;
+}
+
+static bool cuts_off_callers(const struct sighting *seen)
+{
+    return seen->answer != NULL && rollout_cuts_off_callers(seen->answer->rollout);
+}
+
+/* An earlier run may have ended because the rollout would cut callers off. The tracker checks that again. If it refuses,
+ * the rollout stays frozen, and the next look says why. */
+static void check_callers_again(const struct release *release)
+{
+    if (cuts_off_callers(&release->seen)) {
+        (void)ask_tracker(release->waiting.session, &command_rollout_start.rpc, new_start_request(release));
+    }
 }
 
 static enum exit_code yield_to_later_rollout(const struct release *release)
@@ -250,7 +273,7 @@ static enum exit_code ask_for_rollout(struct release *release, const struct buil
     if (service->rollout != 0) {
         return yield_to_later_rollout(release);
     }
-    return start_rollout(release);
+    return release_write(release, &command_rollout_start.rpc, new_start_request(release));
 }
 
 /* ---- a build that does not come up ---- */
@@ -603,6 +626,17 @@ static enum exit_code finish_winner(struct release *release, struct losers *othe
     return EXIT_DONE;
 }
 
+/* If the rollout would cut callers off, the build is not to blame, and `rollout resume` would lose calls. */
+static void explain_freeze(struct release *release)
+{
+    if (cuts_off_callers(&release->seen)) {
+        failure_advise(release->failure, "remove that cause and run `%s` again, or run `qvtctl rollout rollback %s`",
+                       release->command, UTF8_WORD(qvt_slice_text(release->service)));
+    } else {
+        release->platform->show_log(release);
+    }
+}
+
 static enum exit_code run(struct session *session, const struct invocation *invocation)
 {
     struct release *release = invocation->options;
@@ -624,11 +658,12 @@ static enum exit_code run(struct session *session, const struct invocation *invo
                   release->seen.is_current ? ", which is current already" : "");
 
     EXIT_TRY(start(release));
+    check_callers_again(release);
     enum exit_code result = follow_rollout(release);
     if (result == EXIT_DONE) {
         result = finish_winner(release, &others);
     } else if (result == EXIT_FROZEN) {
-        release->platform->show_log(release);
+        explain_freeze(release);
     }
 
     /* A rollback can also come during finish(), while the losers drain. */

@@ -62,6 +62,7 @@ struct release {
     Google__Protobuf__Duration *start_timeout;
     Google__Protobuf__Duration *drain_time;
     protobuf_c_boolean keep;
+    protobuf_c_boolean force;
     struct text_list urls; /* of --try */
     char *test;
 
@@ -96,6 +97,7 @@ struct release {
     }
 #define RELEASE_STOP_FLAGS                                                                                             \
     {"--keep", NULL, "leave the old build running as a standby", RELEASE_OPTION(BOOL, keep)},                          \
+        {"--force", NULL, "stop a build even if callers need it", RELEASE_OPTION(BOOL, force)},                        \
     {                                                                                                                  \
         "--drain-time", "DURATION", "how long a drain (60s), or the wait for pinned users (30m), may take",            \
             RELEASE_OPTION(MESSAGE, drain_time)                                                                        \
@@ -137,8 +139,8 @@ enum exit_code release_fail_by_rollout(struct release *release, enum exit_code c
 /* Asks for the rollout, the service and its silos, until a tracker answers or the time is over. */
 enum exit_code release_look(struct release *release);
 
-/* Sends a request that changes something. Returns EXIT_DONE even if the tracker is unreachable, because the next look
- * shows what is missing. */
+/* Sends a request that changes something. Returns EXIT_DONE even if the tracker is unreachable or refuses to drain a
+ * needed build, because the next look shows that. */
 enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
 
 /* What the last look has shown of the builds that match a name. */
@@ -146,6 +148,7 @@ struct build_state {
     const build_message *record; /* the most trusted of these builds; NULL: the tracker knows none */
     bool is_current;
     bool is_target;
+    const need_message *need; /* why callers need one of them; NULL: they need none */
     uint32_t slots;
     uint32_t eligible;
     silo_message **silos; /* the live silos */

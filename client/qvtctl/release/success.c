@@ -62,6 +62,11 @@ void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has passed %s, and is current", trial);
     } else if (served[0] != '\0') {
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has passed with %s, and is current", served);
+    } else if (release->seen.answer != NULL && release->seen.answer->rollout->unreached) {
+        (void)utf8_format(
+            out, SUCCESS_TEXT_MAX,
+            "has served no request that the guard could judge, but is current; it is untested, because no "
+            "known caller can get it");
     } else {
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has served no request that the guard could judge, but is current; %s",
                           release->trial != NULL ? "--try and --test check only a build that waits at 0 %"

@@ -71,9 +71,10 @@ enum comparison_verdict {
     COMPARISON_NOT_WORSE = VERDICT_NOT_WORSE,
     COMPARISON_FAILS_MORE = VERDICT_FAILS_MORE,
     COMPARISON_SLOWER = VERDICT_SLOWER,
-    COMPARISON_ANSWERS_DIFFER = VERDICT_ANSWERS_DIFFER, /* rules/guard/votes.h */
-    COMPARISON_CRASHES = VERDICT_CRASHES,               /* rules/guard/crashes.h */
-    COMPARISON_STOPPED = VERDICT_STOPPED                /* somebody froze the rollout */
+    COMPARISON_ANSWERS_DIFFER = VERDICT_ANSWERS_DIFFER,     /* rules/guard/votes.h */
+    COMPARISON_CRASHES = VERDICT_CRASHES,                   /* rules/guard/crashes.h */
+    COMPARISON_FINDS_NO_VERSION = VERDICT_FINDS_NO_VERSION, /* server/control/rollouts/missing_versions.h */
+    COMPARISON_STOPPED = VERDICT_STOPPED                    /* somebody froze the rollout */
 };
 
 /* A verdict, and the numbers that people are shown for it. */

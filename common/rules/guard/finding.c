@@ -52,6 +52,12 @@ bool finding_asks(const Quark__Version__V1__Rollout *rollout)
     return (int)rollout->state == ROLLOUT_STATE_FROZEN && votes != NULL && votes->question;
 }
 
+/* An older tracker resumes a rollout without clearing the field. */
+bool rollout_cuts_off_callers(const Quark__Version__V1__Rollout *rollout)
+{
+    return rollout->cuts_off_callers && (int)rollout->state == ROLLOUT_STATE_FROZEN && rollout->decision == NULL;
+}
+
 bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison)
 {
     return comparison != NULL && comparison->votes != NULL && comparison->target != NULL &&

@@ -38,6 +38,9 @@ const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version_
 /* Whether the rollout is frozen because of a change that may be meant. */
 bool finding_asks(const Quark__Version__V1__Rollout *rollout);
 
+/* Whether the rollout is still frozen at its start, because callers would lose their silos. */
+bool rollout_cuts_off_callers(const Quark__Version__V1__Rollout *rollout);
+
 /* Whether the votes are the finding, and do not only explain the sums of calls. Such a comparison repeats its votes as
  * calls, for programs that know no votes. NULL is fine. */
 bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison);

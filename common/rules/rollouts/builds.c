@@ -270,7 +270,8 @@ static void close_rollout(struct lineup *lineup)
     lineup_sort(lineup);
 }
 
-/* A build that waits for its first rollout goes on waiting, because a pause may have held it back. */
+/* A build that waits for its first rollout goes on waiting, because a pause may have held it back. An old proven build
+ * with silos stays proven, because callers may need it. Otherwise a restart of its silos would start a rollout to it. */
 void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us)
 {
     move_build(lineup, find_index(lineup, key), 0);
@@ -279,7 +280,8 @@ void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us)
 
     for (uint32_t i = lineup->count; i-- > 1;) {
         struct build *build = &lineup->builds[i];
-        const bool is_too_old = build->standing == STANDING_PROVEN && i >= LINEUP_PROVEN_MAX;
+        const bool is_too_old =
+            build->standing == STANDING_PROVEN && i >= LINEUP_PROVEN_MAX && build->silos.running == 0;
         const bool has_left = build->standing == STANDING_UNTRIED && build->left_us != 0;
         if (is_too_old || has_left) {
             set_standing(build, STANDING_UNTRIED, now_us);

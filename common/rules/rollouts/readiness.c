@@ -8,6 +8,14 @@ uint32_t readiness_places(uint32_t needed, uint32_t admitted, bool is_held)
     return is_held ? min_u32(admitted, places) : places;
 }
 
+uint32_t readiness_places_beside_need(const struct lineup *lineup, uint32_t admitted)
+{
+    if (lineup->keeps_current) {
+        return admitted;
+    }
+    return max_u32(admitted, readiness_places(lineup->size, admitted, false));
+}
+
 enum readiness readiness_judge(const struct lineup *lineup, const struct build *build, bool was_ready, uint32_t places)
 {
     bool must_serve = build->basis_points > 0 && !lineup_has_proven_silos(lineup, 0);

@@ -19,6 +19,9 @@ enum readiness {
  * next. */
 uint32_t readiness_places(uint32_t needed, uint32_t admitted, bool is_held);
 
+/* How many silos of a proven build may be ready while callers need another build. admitted: as above. */
+uint32_t readiness_places_beside_need(const struct lineup *lineup, uint32_t admitted);
+
 /* Judges a silo of the build. The lineup has its shares. places: as readiness_places says. */
 enum readiness readiness_judge(const struct lineup *lineup, const struct build *build, bool was_ready, uint32_t places);
 

@@ -63,10 +63,11 @@ static bool find_flagged(const struct rollout_plan_question *question, unsigned 
     return false;
 }
 
-/* Votes come first, because their finding names an endpoint. */
+/* A missing version comes first, because it causes failed calls. Votes are next, because they name an endpoint. */
 static bool find_fault(const struct rollout_plan_question *question, struct rollout_plan *plan)
 {
-    static const enum rollout_flag faults[] = {ROLLOUT_OUTVOTED, ROLLOUT_WORSE, ROLLOUT_CRASHES};
+    static const enum rollout_flag faults[] = {ROLLOUT_FINDS_NO_VERSION, ROLLOUT_OUTVOTED, ROLLOUT_WORSE,
+                                               ROLLOUT_CRASHES};
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
         if (find_flagged(question, faults[i], plan)) {
             plan->next = question->rolls_back ? ROLLOUT_ROLLS_BACK : ROLLOUT_FREEZES;
@@ -107,6 +108,9 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (find_flagged(question, ROLLOUT_UNHEARD, plan)) {
         return ROLLOUT_WAITS_FOR_EXPIRY;
     }
+    if (question->misses_version) {
+        return ROLLOUT_WAITS_FOR_VERSION;
+    }
     if (find_flagged(question, ROLLOUT_HARMED, plan)) {
         return ROLLOUT_WAITS_FOR_RECOVERY;
     }
@@ -134,7 +138,7 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     if (expects_calls && find_flagged(question, ROLLOUT_SILENT, plan)) {
         return ROLLOUT_WAITS_FOR_ANSWERS;
     }
-    if (question->lacks_type && question->next_basis_points == 0) {
+    if ((question->lacks_type || question->bars_callers) && question->next_basis_points == 0) {
         return ROLLOUT_WAITS_FOR_CALLERS;
     }
     if (expects_calls && question->require_comparison && !question->has_passed &&

@@ -1,5 +1,7 @@
 #include "server/api/find/demand.h"
 
+#include <string.h>
+
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "quark/version/v1/version_tracker.fields.h"
@@ -10,18 +12,38 @@
 /* Longer names of callers are cut. */
 enum { CALLER_BYTES_MAX = 256 };
 
-/* `name` is the caller's name from the request. If it is empty, the name of the credential counts. */
-static void count_question(const struct cluster *cluster, uint64_t caller, const struct demand_question *question,
-                           qvt_slice name, uint64_t finds)
+static bool may_register(const struct cluster *cluster, uint64_t caller, qvt_slice silo_id)
 {
-    const struct api *api = cluster->api;
-    if (name.len == 0 && api->options.authorizer != NULL) {
-        name = qvt_slice_text(authorizer_name(api->options.authorizer, caller));
+    const struct authorizer *authorizer = cluster->api->options.authorizer;
+    char text[CALLER_BYTES_MAX + 1];
+    if (authorizer == NULL || silo_id.len == 0) {
+        return authorizer == NULL;
     }
 
+    memcpy(text, silo_id.data, silo_id.len);
+    text[silo_id.len] = '\0';
+    return authorizer_may_register(authorizer, caller, cluster->name, text);
+}
+
+/* The report has the names from the request. If it has no caller's name, the name of the credential counts. */
+static void count_question(const struct cluster *cluster, uint64_t caller, const struct demand_question *question,
+                           struct demand_report *report)
+{
+    const struct api *api = cluster->api;
+    struct demand_asker *who = &report->who;
+    if (who->name.len == 0) {
+        who->name = who->silo_id;
+    }
+    if (who->name.len == 0 && api->options.authorizer != NULL) {
+        who->name = qvt_slice_text(authorizer_name(api->options.authorizer, caller));
+    }
+
+    who->name.len = utf8_cut(who->name, CALLER_BYTES_MAX);
+    who->silo_id.len = utf8_cut(who->silo_id, CALLER_BYTES_MAX);
+    who->is_verified = may_register(cluster, caller, demand_silo_id(who));
+
     struct demand *demand = controller_demand(cluster->controller);
-    name.len = utf8_cut(name, CALLER_BYTES_MAX);
-    demand_record(demand, replica_registry(cluster->replica), question, name, finds, demand_now_us(demand));
+    demand_record(demand, replica_registry(cluster->replica), question, report, demand_now_us(demand));
 }
 
 void finds_count(struct cluster *cluster, uint64_t caller,
@@ -43,7 +65,12 @@ void finds_count(struct cluster *cluster, uint64_t caller,
             request->_no_older_case != QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_REQUEST___NO_OLDER__NOT_SET,
         .no_older = request->no_older,
     };
-    count_question(cluster, caller, &question, qvt_slice_text(request->caller), 1);
+    struct demand_report report = {
+        .who = {qvt_slice_text(request->caller), qvt_slice_text(request->silo_id), .is_look = request->look},
+        .finds = 1,
+        .lacks_actor = request->actor_id[0] == '\0' && !request->pick,
+    };
+    count_question(cluster, caller, &question, &report);
 }
 
 void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark__Version__V1__DemandCount *reported)
@@ -59,16 +86,22 @@ void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark_
         .has_no_older = reported->_no_older_case != QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET,
         .no_older = reported->no_older,
     };
+    struct demand_report report = {
+        .who = {.name = qvt_slice_text(reported->caller), .silo_id = qvt_slice_text(reported->silo_id)},
+        .finds = reported->finds,
+        .is_idle = reported->idle,
+        .lacks_actor = reported->without_actor,
+    };
 
     /* Finds can hold up a drain, so those of a proxy count only for its own types. */
     struct authorizer *authorizer = cluster->api->options.authorizer;
     if (authorizer == NULL ||
         authorizer_admit_routes(authorizer, caller, "Watch", cluster->name, question.actor_type, NULL) == QVT_OK) {
-        count_question(cluster, caller, &question, qvt_slice_text(reported->caller), reported->finds);
+        count_question(cluster, caller, &question, &report);
     }
 }
 
-static void read_field(struct demand_question *question, qvt_slice *name, const struct wire_field *field)
+static void read_field(struct demand_question *question, struct demand_report *report, const struct wire_field *field)
 {
     switch (field->number) {
     case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_ACTOR_TYPE: question->actor_type = field->bytes; break;
@@ -79,7 +112,11 @@ static void read_field(struct demand_question *question, qvt_slice *name, const 
         question->fingerprint = field->value;
         break;
     case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_MODE: question->mode = (enum proto_compatibility_mode)field->value; break;
-    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_CALLER: *name = field->bytes; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_CALLER: report->who.name = field->bytes; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_SILO_ID: report->who.silo_id = field->bytes; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_LOOK: report->who.is_look = field->value != 0; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_ACTOR_ID: report->lacks_actor &= field->bytes.len == 0; break;
+    case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_PICK: report->lacks_actor &= field->value == 0; break;
     case FIND_COMPATIBLE_SILOS_REQUEST_FIELD_NO_OLDER:
         question->has_no_older = true;
         question->no_older = field->value != 0;
@@ -92,15 +129,15 @@ static void read_field(struct demand_question *question, qvt_slice *name, const 
 void finds_on_served(void *data, const struct cluster *cluster, uint64_t caller, qvt_slice request, uint64_t served)
 {
     struct demand_question question = {.mode = COMPATIBILITY_MODE_UNSPECIFIED};
-    qvt_slice name = qvt_slice_make(NULL, 0);
+    struct demand_report report = {.finds = served, .lacks_actor = true};
     struct wire_field field;
     (void)data;
 
     while (wire_next(&request, &field)) {
-        read_field(&question, &name, &field);
+        read_field(&question, &report, &field);
     }
 
-    count_question(cluster, caller, &question, name, served);
+    count_question(cluster, caller, &question, &report);
 }
 
 void finds_turn(struct api *api, int64_t now_us)
@@ -120,4 +157,10 @@ struct demand *finds_demand(const struct cluster *cluster)
 {
     answer_cache_count(&cluster->api->cache);
     return controller_demand(cluster->controller);
+}
+
+struct needs *finds_needs(const struct cluster *cluster)
+{
+    (void)finds_demand(cluster);
+    return controller_needs(cluster->controller);
 }

@@ -24,4 +24,7 @@ int64_t finds_deadline_us(const struct api *api);
 /* The demand of the cluster, with every find that this tracker has answered until now. */
 struct demand *finds_demand(const struct cluster *cluster);
 
+/* Which builds callers need, by these finds. Valid as from callers_needs. */
+struct needs *finds_needs(const struct cluster *cluster);
+
 #endif

@@ -1,9 +1,9 @@
 /* The methods about drains: DrainSilo, CancelDrain, GetDrain and ListDrains. Also the stop check that server/control
  * asks for before a queued drain begins.
  *
- * DrainSilo runs the stop check for its silo, and then submits the command. A careful request first asks the other
- * trackers for their callers. The answer has the drain's record, its position in the queue, and the result of the
- * check.
+ * DrainSilo runs the stop check for its silo, and then submits the command. A careful request, and that of a release,
+ * first asks the other trackers for their callers. The answer has the drain's record, its position in the queue, and
+ * the result of the check.
  *
  * Unless it is forced, a careful drain is refused with BLOCKED if the check says so, and with STORE_UNAVAILABLE if
  * the other trackers cannot be asked. A drain that is queued already is not refused with BLOCKED. */
@@ -345,7 +345,7 @@ static void serve_drain(struct api *api, qvt_rpc_unary *unary, const void *messa
     struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = request}};
     qvt_error error;
     qvt_status status = check_stop(api, unary, &command.drain_silo, &error);
-    if (status == QVT_OK && !knows_all_callers && !request->force) {
+    if (status == QVT_OK && !knows_all_callers && request->careful && !request->force) {
         status = qvt_error_set(&error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE",
                                "the store does not answer, so the other trackers cannot be asked for their callers");
     }
@@ -359,7 +359,7 @@ static void serve_drain(struct api *api, qvt_rpc_unary *unary, const void *messa
 
 API_HANDLER(handle_drain_silo, DrainSilo)
 {
-    if (request->careful) {
+    if (request->careful || request->by_release) {
         stop_ask_others(self, unary, request->cluster, request, serve_drain);
     } else {
         serve_drain(self, unary, request, true);

@@ -17,6 +17,7 @@
 #include "server/api/handlers.h"
 #include "server/api/loads.h"
 #include "server/api/methods/audit.h"
+#include "server/api/methods/rollback_warnings.h"
 #include "server/api/methods/rollout_wait.h"
 #include "server/api/methods/rollout_warnings.h"
 #include "server/api/page.h"
@@ -150,7 +151,7 @@ static void warn_of_lacked(struct read *read, const rollout_message *rollout, qv
         buf_printf(encoder->out,
                    "build %s lacks the actor type \"%s\", which %s still uses, so the rollout does not complete",
                    build_name(rollout->target_build), UTF8_SHORT(actor_type),
-                   caller == NULL || caller->name.len == 0 ? "a caller" : UTF8_SHORT(caller->name)));
+                   caller == NULL || caller->who.name.len == 0 ? "a caller" : UTF8_SHORT(caller->who.name)));
     advice_append_within(encoder, "; ", &versions, read->cluster_name, " lists the callers");
     encode_end(encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, offset);
 }
@@ -370,6 +371,9 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
     encode_message(encoder, ANSWER_BODY, image_value(image));
     rollout_warn_of_control(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
                             &after, action, command->control_notes->ends_freeze);
+    if ((int)after.state == ROLLOUT_STATE_ROLLED_BACK) {
+        rollback_warn(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, cluster, rollout, is_preview);
+    }
     if (is_preview) {
         encode_uint(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_STATE_AFTER, after.state);
         loads_encode(encoder, fields, cluster, rollout, changes ? &after : rollout);

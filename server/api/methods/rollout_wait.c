@@ -184,12 +184,27 @@ static void describe_earlier_users(char out[ROLLOUT_WAIT_TEXT_MAX], const rollou
     }
 }
 
-static const char *explain_silence(const rollout_message *rollout)
+static const char *explain_silence(const rollout_message *rollout, const struct rollout_view *view)
 {
+    if (view->evidence->types[view->plan.type].lacks_actor_id && !rollout->proxied) {
+        return "Callers give no actor id, so their finds list the current build first. Let them give one, or pick";
+    }
     if (rollout->proxied) {
         return "Its requests hang, or no user reaches this build";
     }
     return "Its calls hang, or no caller gets this version, or its silos do not report their calls";
+}
+
+static void describe_callers(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target, const struct rollout_view *view)
+{
+    if (view->question.lacks_type) {
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "callers: %s lacks \"%s\", which was called in the last 10 minutes",
+                    target, UTF8_SHORT(view->evidence->lacked_type));
+    } else {
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                    "callers: the state floor of %s would bar a build that is needed, because %s", target,
+                    view->evidence->callers.barred);
+    }
 }
 
 void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
@@ -239,11 +254,12 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
     case ROLLOUT_WAITS_FOR_RECOVERY: describe_harm(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_ANSWERS:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "answers: \"%s\" is silent at %s, although %s were to be expected. %s",
-                    UTF8_SHORT_TEXT(actor_type), target, calls, explain_silence(rollout));
+                    UTF8_SHORT_TEXT(actor_type), target, calls, explain_silence(rollout, view));
         break;
-    case ROLLOUT_WAITS_FOR_CALLERS:
-        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "callers: %s lacks \"%s\", which was called in the last 10 minutes",
-                    target, UTF8_SHORT(view->evidence->lacked_type));
+    case ROLLOUT_WAITS_FOR_CALLERS: describe_callers(out, target, view); break;
+    case ROLLOUT_WAITS_FOR_VERSION:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "a version: the silos of %s ask for %s, which no silo can serve",
+                    target, view->evidence->callers.missing);
         break;
     case ROLLOUT_WAITS_FOR_COMPARISON:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "%s: the rollout has too few of them in this step for a comparison",
@@ -266,7 +282,8 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
     }
 }
 
-/* Appends the commands that end the wait. `rollout resume` is refused while a rollback would strand actors. */
+/* Appends the commands that end the wait. `rollout resume` is refused while a rollback would strand actors, and it
+ * loses calls while callers would be cut off. */
 static void append_commands(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
                             const struct rollout_view *view)
 {
@@ -285,7 +302,10 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
         const struct advice one_way = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)},
                                        .flag = "--one-way"};
         advice_append_within(encoder, "; run ", &rollback, cluster, " to undo it");
-        if (find_flagged(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
+        if (rollout_cuts_off_callers(rollout)) {
+            const struct advice start = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)}};
+            advice_append_within(encoder, ", or ", &start, cluster, " when the cause is gone");
+        } else if (find_flagged(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
             advice_append_within(encoder, ", or ", find_unreadable(rollout, view) != NULL ? &one_way : &resume, cluster,
                                  view->question.is_asking ? " if the change is meant" : " to go on");
         }
@@ -304,6 +324,7 @@ static enum proto_rollout_wait find_kind(enum rollout_wait wait)
     case ROLLOUT_WAITS_FOR_EXPIRY: return ROLLOUT_WAIT_HEARTBEATS;
     case ROLLOUT_WAITS_FOR_ADDRESS: return ROLLOUT_WAIT_ADDRESS;
     case ROLLOUT_WAITS_FOR_HOLDER: return ROLLOUT_WAIT_HOLDER;
+    case ROLLOUT_WAITS_FOR_VERSION: return ROLLOUT_WAIT_VERSION;
     case ROLLOUT_WAITS_FOR_FRESH_CALLS: return ROLLOUT_WAIT_FRESH_CALLS;
     case ROLLOUT_WAITS_FOR_RECOVERY: return ROLLOUT_WAIT_RECOVERY;
     case ROLLOUT_WAITS_FOR_ANSWERS: return ROLLOUT_WAIT_ANSWERS;

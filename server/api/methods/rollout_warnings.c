@@ -127,12 +127,12 @@ static size_t read_callers(const struct barrier *barrier, const struct demanded 
         }
         const struct demand_caller *caller = asked->list[i]->callers;
         for (; caller != NULL && count < CALLERS_READ; caller = caller->next) {
-            if (caller->name.len == 0) {
+            if (caller->who.name.len == 0 || caller->who.is_look) {
                 continue;
             }
             uint64_t finds = demand_finds(caller, demanded->now_us);
             if (finds > 0) {
-                callers[count++] = (struct question_caller){.name = caller->name, .finds = finds};
+                callers[count++] = (struct question_caller){.name = caller->who.name, .finds = finds};
             }
         }
     }

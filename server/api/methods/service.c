@@ -4,9 +4,50 @@
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/api/handlers.h"
+#include "server/api/methods/rollback_warnings.h"
+#include "server/api/methods/stop_check.h"
 #include "server/api/page.h"
 #include "server/api/problems/problems.h"
 #include "server/api/write.h"
+
+static void encode_needing_caller(struct encoder *encoder, const struct demand_caller *caller)
+{
+    const struct demand_question *question = &caller->asked->question;
+    size_t offset = encode_begin(encoder);
+    encode_bytes(encoder, NEEDING_CALLER_FIELD_NAME, caller->who.name);
+    encode_bytes(encoder, NEEDING_CALLER_FIELD_ACTOR_TYPE, question->actor_type);
+    encode_bytes(encoder, NEEDING_CALLER_FIELD_VERSION, question->version);
+    encode_bytes(encoder, NEEDING_CALLER_FIELD_RANGE, question->range);
+    encode_end(encoder, BUILD_NEED_FIELD_CALLERS, offset);
+}
+
+/* The needs are those of the mirror. For a moment after a loss of data, the list shows the records from before it. */
+static void encode_needs(struct read *read, const struct registry_service *listed)
+{
+    struct encoder *encoder = &read->encoder;
+    const struct registry_service *service = registry_service(replica_registry(read->cluster->replica), listed->name);
+    struct needs *needs = controller_needs(read->cluster->controller);
+
+    for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
+        const uint64_t key = service->message->builds[i]->key;
+        const struct build_need need = needs_of_build(needs, service, 0, key);
+        if (need.cause == NEED_NONE) {
+            continue;
+        }
+
+        const struct needing_callers callers = needs_list_callers(needs, key);
+        size_t offset = encode_begin(encoder);
+        encode_bytes(encoder, BUILD_NEED_FIELD_SERVICE, service->name);
+        encode_fixed64(encoder, BUILD_NEED_FIELD_KEY, key);
+        encode_uint(encoder, BUILD_NEED_FIELD_SILOS, need.silos);
+        for (size_t k = 0; k < callers.count; k++) {
+            encode_needing_caller(encoder, callers.list[k]);
+        }
+        encode_bytes(encoder, BUILD_NEED_FIELD_WHY, qvt_slice_text(need.why));
+        encode_uint(encoder, BUILD_NEED_FIELD_BRIEF, need_is_brief(need.cause));
+        encode_end(encoder, LIST_SERVICES_RESPONSE_FIELD_NEEDS, offset);
+    }
+}
 
 static qvt_status list_services(struct read *read, const void *message, qvt_error *error)
 {
@@ -37,6 +78,7 @@ static qvt_status list_services(struct read *read, const void *message, qvt_erro
             break;
         }
         problems_of_lineup(&problems, service->image);
+        encode_needs(read, service);
         if (only.len > 0) {
             break;
         }
@@ -46,9 +88,22 @@ static qvt_status list_services(struct read *read, const void *message, qvt_erro
     return QVT_OK;
 }
 
+/* If the other trackers could not be asked, the needs say so. */
+static void serve_list(struct api *api, qvt_rpc_unary *unary, const void *message, bool knows_all_callers)
+{
+    const Quark__Version__V1__ListServicesRequest *request = message;
+    (void)knows_all_callers;
+    read_serve(api, unary, &READ_PLAN(request, list_services));
+}
+
 API_HANDLER(handle_list_services, ListServices)
 {
-    read_serve(self, unary, &READ_PLAN(request, list_services));
+    const qvt_slice only = qvt_slice_text(request->name);
+    if (request->linearizable && (only.len == 0 || stop_may_have_needs(self, request->cluster, only))) {
+        stop_ask_others(self, unary, request->cluster, request, serve_list);
+    } else {
+        serve_list(self, unary, request, true);
+    }
 }
 
 /* The answer shows the service as it is now, because the command may have changed only its rollout. */
@@ -67,6 +122,10 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
     const struct image *open = registry_rollout(registry, service->message->rollout);
     encode_message(encoder, ANSWER_BODY, image_value(service->image));
     problems_of_lineup(&problems, service->image);
+    if ((int)command->control_build->action == BUILD_ACTION_REJECT) {
+        rollback_warn_of_rejection(encoder, CONTROL_BUILD_RESPONSE_FIELD_WARNINGS, cluster, service,
+                                   qvt_slice_text(command->control_build->build));
+    }
     if (open != NULL) {
         encode_message(encoder, CONTROL_BUILD_RESPONSE_FIELD_ROLLOUT, image_value(open));
     }

@@ -1,6 +1,7 @@
 /* CheckSiloReady. The call is a write until the silo was ready once, and a read from then on. */
 #include "server/mirror/rollouts/ready.h"
 #include "server/api/handlers.h"
+#include "server/api/methods/stop_check.h"
 #include "server/api/read.h"
 #include "server/api/write.h"
 
@@ -20,21 +21,25 @@ static qvt_status check_ready_before(struct read *read, const void *message, qvt
     return registry_check_ready(read->registry, silo, witness, &admission, error);
 }
 
-/* If a silo was ready before, the mirror alone can answer. So its probes succeed even if the store is unreachable. */
-static bool was_ready(const struct api *api, const Quark__Version__V1__CheckSiloReadyRequest *request)
+/* If the other trackers could not be asked, the needs say so. */
+static void serve_first_check(struct api *api, qvt_rpc_unary *unary, const void *message, bool knows_all_callers)
 {
-    const struct registry_silo *silo = cluster_peek_silo(api, request->cluster, request->silo_id);
-    return silo != NULL && registry_silo_was_ready(silo);
+    const Quark__Version__V1__CheckSiloReadyRequest *request = message;
+    const struct command command = {.kind = COMMAND_CHECK_READY, .readiness_check = request};
+    (void)knows_all_callers;
+    write_serve(api, unary, &(struct write_plan){.cluster = request->cluster, .request_id = "", .command = command});
 }
 
+/* If a silo was ready before, the mirror alone can answer. So its probes succeed even if the store is unreachable. */
 API_HANDLER(handle_check_silo_ready, CheckSiloReady)
 {
-    if (was_ready(self, request)) {
+    const struct registry_silo *silo = cluster_peek_silo(self, request->cluster, request->silo_id);
+    if (silo != NULL && registry_silo_was_ready(silo)) {
         read_serve(self, unary,
                    &(struct read_plan){.cluster = request->cluster, .request = request, .answer = check_ready_before});
+    } else if (silo != NULL && stop_may_have_needs(self, request->cluster, silo_view_build(silo).service)) {
+        stop_ask_others(self, unary, request->cluster, request, serve_first_check);
     } else {
-        const struct command command = {.kind = COMMAND_CHECK_READY, .readiness_check = request};
-        write_serve(self, unary,
-                    &(struct write_plan){.cluster = request->cluster, .request_id = "", .command = command});
+        serve_first_check(self, unary, request, true);
     }
 }

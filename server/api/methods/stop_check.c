@@ -69,6 +69,19 @@ void stop_ask_others(struct api *api, qvt_rpc_unary *unary, const char *cluster_
     exchange_ask(&finds_demand(cluster)->exchange, on_others_answered, waiting);
 }
 
+bool stop_may_have_needs(struct api *api, const char *cluster_requested, qvt_slice service)
+{
+    const char *name = NULL;
+    struct cluster *cluster = NULL;
+    if (cluster_look_up(api, cluster_requested, &name, &cluster, NULL) != QVT_OK || cluster == NULL) {
+        return false;
+    }
+
+    const struct registry *registry = replica_registry(cluster->replica);
+    const struct registry_service *record = registry_service(registry, service);
+    return record != NULL && needs_may_exist(registry, record);
+}
+
 /* ---- the check, and its parts in answers ---- */
 
 /* The rows of an answer take about ROWS_BYTES_MAX at most. The other two are estimates, without names and versions. */

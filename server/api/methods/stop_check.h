@@ -13,6 +13,9 @@ typedef void (*stop_go_on)(struct api *api, qvt_rpc_unary *unary, const void *re
 void stop_ask_others(struct api *api, qvt_rpc_unary *unary, const char *cluster_requested, const void *request,
                      stop_go_on go_on);
 
+/* Whether callers may need a build of the service with this name, so that the other trackers should be asked. */
+bool stop_may_have_needs(struct api *api, const char *cluster_requested, qvt_slice service);
+
 /* Appends why the row is not SAFE, as a sentence without a full stop. Not for STOP_CAUSE_QUESTION. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status stop_describe_cause(const struct stop_row *row, struct buf *out);
 

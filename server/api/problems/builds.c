@@ -19,6 +19,7 @@ struct subject {
     qvt_slice name;
     const struct owner_kind *kind;
     struct lineup lineup;
+    bool is_needed[LINEUP_BUILDS_MAX]; /* for each build of the lineup */
 };
 
 static struct problem begin_problem(const struct subject *subject, enum proto_problem_kind kind,
@@ -127,12 +128,13 @@ static void find_unproven(const struct subject *subject)
                  max_u32(missing, 1), noun, UTF8_SHORT(subject->kind->build_name(lineup->builds)), words.actors);
 }
 
-/* While a rejected build has a share, the actors need its silos, so nobody should drain them. */
+/* Nobody should drain a rejected build while it has a share, or while callers need it. */
 static void find_rejected_silos(const struct subject *subject, const struct build *build)
 {
     struct census census = {.subject = subject};
     char actors[96];
-    if (build->standing != STANDING_REJECTED || build->basis_points > 0) {
+    if (build->standing != STANDING_REJECTED || build->basis_points > 0 ||
+        subject->is_needed[build - subject->lineup.builds]) {
         return;
     }
 
@@ -278,6 +280,35 @@ static void find_skips(const struct subject *subject)
     }
 }
 
+/* Returns whether the build is needed. A need that is only suspected for a moment is no problem. */
+static bool find_need(const struct subject *subject, const struct build *build)
+{
+    struct problems *problems = subject->problems;
+    const struct registry_service *service =
+        registry_service(replica_registry(problems->cluster->replica), subject->name);
+    if (service == NULL || build->silos.running == 0) {
+        return false;
+    }
+
+    const struct build_need need =
+        needs_of_build(controller_needs(problems->cluster->controller), service, 0, build->key);
+    if (need.cause == NEED_NONE || need.cause == NEED_DOUBT) {
+        return need.cause == NEED_DOUBT;
+    }
+
+    struct problem problem = begin_problem(subject, PROBLEM_KIND_BUILD_NEEDED,
+                                           need_is_brief(need.cause) ? SEVERITY_NOTICE : SEVERITY_WARNING);
+    problems_add(
+        problems, &problem, "%sbuild %s of \"%s\" is %s, because %s. It has %" PRIu32 " %s left. It is free when %s",
+        build->standing == STANDING_REJECTED ? "the rejected " : "", UTF8_SHORT(service_build_name(build)),
+        UTF8_SHORT(subject->name), lineup_is_open(&subject->lineup) ? "needed after the rollout too" : "needed",
+        need.why, need.silos, need.silos == 1 ? "silo" : "silos",
+        need_is_brief(need.cause) ? "these silos have drained"
+                                  : "a policy gives such callers another build, or 10 minutes after they have "
+                                    "moved on");
+    return true;
+}
+
 /* Two deployments may have one name by mistake. */
 static void find_left_over(const struct subject *subject)
 {
@@ -289,11 +320,11 @@ static void find_left_over(const struct subject *subject)
     }
 
     for (const struct build *build = current + 1; build < lineup->builds + lineup->count; build++) {
-        if (build->silos.living > 0 && build->standing != STANDING_REJECTED) {
+        if (build->silos.living > 0 && build->standing != STANDING_REJECTED && !subject->is_needed[build - current]) {
             const struct problem problem = begin_problem(subject, PROBLEM_KIND_BUILD_LEFT_OVER, SEVERITY_WARNING);
             problems_add(subject->problems, &problem,
                          "service \"%s\" still has %" PRIu32 " silos of the earlier build %s beside the current one, "
-                         "%s. If these are two deployments, give each its own service",
+                         "%s. No caller needs them. If these are two deployments, give each its own service",
                          UTF8_SHORT(subject->name), build->silos.living, UTF8_SHORT(service_build_name(build)),
                          UTF8_SHORT(service_build_name(current)));
             return;
@@ -385,6 +416,7 @@ static void search_lineup(struct problems *problems, const struct image *record,
 
     find_unproven(&subject);
     for (uint32_t i = 0; i < subject.lineup.count; i++) {
+        subject.is_needed[i] = subject.kind == &OWNER_SERVICE && find_need(&subject, &subject.lineup.builds[i]);
         find_rejected_silos(&subject, &subject.lineup.builds[i]);
         if (subject.kind == &OWNER_SERVICE) {
             find_overload(&subject, &subject.lineup.builds[i]);

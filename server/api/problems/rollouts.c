@@ -133,6 +133,13 @@ static void add_frozen(const struct subject *subject)
     problem.command = advise_control(subject, is_one_way ? NULL : "rollout rollback");
     loads_describe(effect, subject->problems->cluster, subject->rollout);
 
+    if (rollout_cuts_off_callers(subject->rollout)) {
+        problem.command =
+            (struct advice){"rollout start", .arguments = {problem.subject, qvt_slice_text(subject->words.target)}};
+        problems_add(subject->problems, &problem, "%s is frozen, because %s; %s. Then start it again", subject->title,
+                     subject->rollout->reason, effect);
+        return;
+    }
     if (finding_asks(subject->rollout)) {
         add_question(subject, &problem, describe_decision(why, subject->rollout), effect);
         return;

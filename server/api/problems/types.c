@@ -9,6 +9,7 @@
 #include "server/api/find/demand.h"
 #include "server/api/problems/problems.h"
 #include "server/control/drains/versions.h"
+#include "server/control/rollouts/cut_off.h"
 
 static struct problem begin_problem(enum proto_problem_kind kind, enum proto_severity severity, const char *details,
                                     qvt_slice actor_type)
@@ -50,9 +51,9 @@ static void add_closed(struct problems *problems, qvt_slice actor_type)
 }
 
 /* If nobody has asked for a type, and its silos ended more than an hour ago, it was probably retired. */
-static void add_lost(struct problems *problems, const struct demand *demand, qvt_slice actor_type)
+static void add_lost(struct problems *problems, struct demand *demand, qvt_slice actor_type)
 {
-    const bool is_missed = demand_about(demand, actor_type)->count > 0 ||
+    const bool is_missed = cut_off_find_caller(demand, actor_type) != NULL ||
                            problems_is_recent(problems, registry_version_died_us(problems->registry, actor_type, NULL));
     const struct problem problem =
         begin_problem(PROBLEM_KIND_TYPE_LOST, is_missed ? SEVERITY_CRITICAL : SEVERITY_NOTICE, "versions", actor_type);
@@ -111,7 +112,7 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
 static void add_unserved(struct problems *problems, const struct caller_troubles *troubles)
 {
     const struct demand_question *question = &troubles->last->asked->question;
-    const qvt_slice version = question->version.len > 0 ? question->version : question->range;
+    const qvt_slice version = question_version(question);
     const struct problem problem = {.kind = PROBLEM_KIND_CALLERS_UNSERVED,
                                     .severity = SEVERITY_CRITICAL,
                                     .subject = question->actor_type,
@@ -125,7 +126,7 @@ static void add_unserved(struct problems *problems, const struct caller_troubles
                  "%" PRIu32 " %s no silo; last, %s asked for \"%s\"%s%s (%s): start silos that can serve them, or "
                  "change the policy",
                  count, count == 1 ? "caller gets" : "callers get",
-                 troubles->last->name.len == 0 ? "a caller without a name" : UTF8_SHORT(troubles->last->name),
+                 troubles->last->who.name.len == 0 ? "a caller without a name" : UTF8_SHORT(troubles->last->who.name),
                  UTF8_SHORT(question->actor_type), version.len == 0 ? "" : " ", UTF8_SHORT(version),
                  versions_reason_name(troubles->last_reason));
 }

@@ -2,11 +2,11 @@
  *
  * Each tracker publishes how often each caller asked in the last 10 minutes. It does so once a window, and at once when
  * a caller is new. The value of a tracker that has ended stays until it is 10 minutes old. Callers that asked nothing
- * for 10 minutes are forgotten.
+ * for 10 minutes are forgotten, unless they have said in that time that they may ask again.
  *
  * demand_room.h limits what is kept, including what other trackers publish. A caller that finds no room is counted
- * without its name. A question that finds no room is counted in the rest of its type. If a find cannot be counted at
- * all, or the wall clock steps, the demand is unknown for the next 10 minutes. */
+ * without its name, and at last without its build. A question that finds no room is counted in the rest of its type. If
+ * a find cannot be counted at all, or the wall clock steps, the demand is unknown for the next 10 minutes. */
 #include "server/control/drains/demand.h"
 
 #include <stdlib.h>
@@ -15,6 +15,8 @@
 #include "base/minmax.h"
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
+#include "server/mirror/rollouts/service.h"
+#include "server/control/drains/questions.h"
 
 /* ---- look-up ---- */
 
@@ -95,24 +97,32 @@ const struct demand_type *demand_about(const struct demand *demand, qvt_slice ac
 
 struct caller_key {
     const struct demand_asked *asked;
-    qvt_slice name;
+    const struct demand_asker *who;
 };
 
 static bool matches_caller(const void *item, const void *key)
 {
     const struct demand_caller *caller = item;
     const struct caller_key *wanted = key;
-    return caller->asked == wanted->asked && qvt_slice_equal(caller->name, wanted->name);
+    const struct demand_asker *one = &caller->who, *other = wanted->who;
+    return caller->asked == wanted->asked && qvt_slice_equal(one->name, other->name) &&
+           qvt_slice_equal(one->silo_id, other->silo_id) && one->build == other->build &&
+           one->is_look == other->is_look && one->is_verified == other->is_verified;
 }
 
-static uint64_t hash_caller(const struct demand_asked *asked, qvt_slice name)
+static uint64_t hash_caller(const struct demand_asked *asked, const struct demand_asker *who)
 {
-    return table_hash(name, (uintptr_t)asked);
+    const uint64_t hash = table_hash(who->name, (uintptr_t)asked + who->build);
+    if (who->silo_id.len == 0) {
+        return hash;
+    }
+    return table_hash(who->silo_id, hash);
 }
 
-static struct demand_caller *find_caller(const struct demand *demand, const struct demand_asked *asked, qvt_slice name)
+static struct demand_caller *find_caller(const struct demand *demand, const struct demand_asked *asked,
+                                         const struct demand_asker *who)
 {
-    return table_find(&demand->callers, hash_caller(asked, name), matches_caller, &(struct caller_key){asked, name});
+    return table_find(&demand->callers, hash_caller(asked, who), matches_caller, &(struct caller_key){asked, who});
 }
 
 /* ---- adding and forgetting ---- */
@@ -220,38 +230,62 @@ static struct demand_asked *keep_question_or_rest(struct demand *demand, const s
     return keep_question(demand, registry, &rest, caller);
 }
 
-/* Finds the caller, or adds it. If there is no room for its name, it returns the caller without a name. NULL: out of
- * memory. */
-static struct demand_caller *keep_caller(struct demand *demand, struct demand_asked *asked, qvt_slice name)
+static size_t name_bytes(const struct demand_asker *who)
 {
-    struct demand_caller *caller = find_caller(demand, asked, name);
-    if (caller == NULL && !room_fits_name(&demand->room, &asked->ticket, asked->caller_count)) {
-        name = qvt_slice_make(NULL, 0);
-        caller = find_caller(demand, asked, name);
-    }
-    if (caller != NULL) {
-        return caller;
-    }
+    return who->name.len + who->silo_id.len;
+}
 
+/* NULL: out of memory. */
+static struct demand_caller *add_caller(struct demand *demand, struct demand_asked *asked,
+                                        const struct demand_asker *who)
+{
     if (table_reserve(&demand->callers, 1) != QVT_OK) {
         return NULL;
     }
-    caller = calloc(1, sizeof *caller + name.len);
+    struct demand_caller *caller = calloc(1, sizeof *caller + name_bytes(who));
     if (caller == NULL) {
         return NULL;
     }
 
     uint8_t *text = (uint8_t *)(caller + 1);
-    caller->name = keep_text(&text, name);
+    caller->who = *who;
+    caller->who.name = keep_text(&text, who->name);
+    caller->who.silo_id = keep_text(&text, who->silo_id);
     caller->asked = asked;
-    caller->hash = hash_caller(asked, name);
+    caller->hash = hash_caller(asked, who);
 
     caller->next = asked->callers;
     asked->callers = caller;
     asked->caller_count++;
-    room_acquire_name(&demand->room, name);
+    room_acquire_name(&demand->room, name_bytes(who));
     table_add(&demand->callers, caller->hash, caller);
     return caller;
+}
+
+/* Finds the caller, or adds it. If there is no room for its name, it keeps only its build. Without that, the old silos
+ * of a large cluster would look like outside callers, and keep their own build alive. NULL: out of memory. */
+static struct demand_caller *keep_caller(struct demand *demand, struct demand_asked *asked, struct demand_asker who)
+{
+    struct demand_caller *caller = find_caller(demand, asked, &who);
+    if (caller == NULL && !room_fits_name(&demand->room, &asked->ticket, asked->caller_count)) {
+        who.name = who.silo_id = qvt_slice_make(NULL, 0);
+        caller = find_caller(demand, asked, &who);
+    }
+    if (caller == NULL && who.name.len == 0 && !room_fits_build(&demand->room)) {
+        who = (struct demand_asker){.is_look = who.is_look};
+        caller = find_caller(demand, asked, &who);
+    }
+
+    if (caller != NULL) {
+        return caller;
+    }
+    return add_caller(demand, asked, &who);
+}
+
+/* The newest window in which some tracker has heard from the caller. */
+static int64_t newest_window(const struct demand_caller *caller)
+{
+    return later_of(later_of(caller->window, caller->others_window), caller->idle_window);
 }
 
 /* Forgets the callers that asked nothing after the window `last`. Returns the list of the others. */
@@ -261,12 +295,13 @@ static struct demand_caller *keep_recent(struct demand *demand, struct demand_ca
     struct demand_caller *next = NULL;
     for (struct demand_caller *caller = callers; caller != NULL; caller = next) {
         next = caller->next;
-        if (caller->window > last || caller->others_window > last) {
+        if (newest_window(caller) > last) {
             caller->next = kept;
             kept = caller;
         } else {
             caller->asked->caller_count--;
-            room_release_name(&demand->room, caller->name);
+            demand->generation++;
+            room_release_name(&demand->room, name_bytes(&caller->who));
             table_remove(&demand->callers, caller->hash, caller);
             free(caller);
         }
@@ -287,6 +322,7 @@ static void keep_recent_questions(struct demand *demand, struct demand_type *typ
             if (asked->ticket.place == ROOM_OF_TYPE) {
                 type->in_own_room--;
             }
+            demand->generation++;
             room_release_question(&demand->room, &asked->ticket);
             free(asked);
         }
@@ -415,33 +451,67 @@ static void advance_window(struct demand_caller *caller, int64_t window)
     }
 }
 
+/* A silo id may get another build at its next start, so the build is looked up when the finds are counted. */
+static struct demand_asker identify(const struct registry *registry, struct demand_asker who, int64_t wall_us)
+{
+    if (qvt_slice_equal(who.silo_id, who.name)) {
+        who.silo_id.len = 0;
+    }
+
+    const struct registry_silo *silo = NULL;
+    if (demand_silo_id(&who).len > 0 && !who.is_look && registry_has_services(registry)) {
+        silo = registry_silo(registry, demand_silo_id(&who));
+    }
+    who.build = 0;
+    if (silo != NULL && silo->has_service && question_may_come_from(silo, wall_us)) {
+        who.build = registry_silo_build_key(silo);
+    }
+    return who;
+}
+
+static void count_finds(struct demand_caller *caller, const struct demand_report *report, int64_t wall_us)
+{
+    const int64_t window = demand_window(wall_us);
+    caller->last_us = wall_us;
+    caller->lacks_actor = report->lacks_actor;
+
+    advance_window(caller, window);
+    uint32_t *count = &caller->finds[window % DEMAND_WINDOWS];
+    uint32_t added = (uint32_t)min_u64(report->finds, UINT32_MAX - *count);
+    *count += added;
+    caller->sum += added;
+}
+
 void demand_record(struct demand *demand, const struct registry *registry, const struct demand_question *question,
-                   qvt_slice name, uint64_t finds, int64_t wall_us)
+                   const struct demand_report *report, int64_t wall_us)
 {
     int64_t window = demand_window(wall_us);
-    if (finds == 0) {
+    if (report->finds == 0 && !report->is_idle) {
         return;
     }
 
     demand_begin_window(demand, window);
-    struct demand_asked *asked = keep_question_or_rest(demand, registry, question, name);
+    struct demand_asked *asked = keep_question_or_rest(demand, registry, question, report->who.name);
     struct demand_caller *caller = NULL;
     if (asked != NULL) {
-        caller = keep_caller(demand, asked, name);
+        caller = keep_caller(demand, asked, identify(registry, report->who, wall_us));
     }
     if (caller == NULL) {
         demand->lost_us = wall_us;
         return;
     }
 
-    demand->has_new_question = demand->has_new_question || caller->window == 0;
-    caller->last_us = wall_us;
+    const bool is_new = caller->window == 0 && (report->finds > 0 || caller->own_idle_window == 0);
+    if (is_new) {
+        demand->has_new_question = true;
+        demand->generation++;
+    }
 
-    advance_window(caller, window);
-    uint32_t *count = &caller->finds[window % DEMAND_WINDOWS];
-    uint32_t added = (uint32_t)min_u64(finds, UINT32_MAX - *count);
-    *count += added;
-    caller->sum += added;
+    if (report->finds > 0) {
+        count_finds(caller, report, wall_us);
+    } else {
+        caller->idle_window = caller->own_idle_window = window;
+    }
 }
 
 /* ---- reading ---- */
@@ -449,6 +519,12 @@ void demand_record(struct demand *demand, const struct registry *registry, const
 const struct demand_type *demand_next(const struct demand *demand, size_t *cursor)
 {
     return table_next(&demand->types, cursor);
+}
+
+/* Whether the window is one of the last 10 minutes. */
+static bool is_recent(int64_t window, int64_t wall_us)
+{
+    return window > demand_window(wall_us) - DEMAND_WINDOWS;
 }
 
 /* As demand_finds, but only what this tracker counted. */
@@ -464,8 +540,22 @@ static uint64_t demand_own_finds(const struct demand_caller *caller, int64_t wal
 
 uint64_t demand_finds(const struct demand_caller *caller, int64_t wall_us)
 {
-    bool is_recent = caller->others_window > demand_window(wall_us) - DEMAND_WINDOWS;
-    return demand_own_finds(caller, wall_us) + (is_recent ? caller->others_finds : 0);
+    return demand_own_finds(caller, wall_us) + (is_recent(caller->others_window, wall_us) ? caller->others_finds : 0);
+}
+
+bool demand_is_active(const struct demand_caller *caller, int64_t wall_us)
+{
+    return !caller->who.is_look && is_recent(later_of(caller->window, caller->others_window), wall_us);
+}
+
+bool demand_may_ask(const struct demand_caller *caller, int64_t wall_us)
+{
+    return !caller->who.is_look && is_recent(newest_window(caller), wall_us);
+}
+
+int64_t demand_heard_us(const struct demand_caller *caller)
+{
+    return later_of(caller->last_us, caller->idle_window * DEMAND_WINDOW_US);
 }
 
 bool demand_was_asked(const struct demand_asked *asked, int64_t wall_us)
@@ -483,11 +573,24 @@ bool demand_has_rest(const struct demand_type *type, int64_t wall_us)
     return rest != NULL && demand_was_asked(rest, wall_us);
 }
 
+bool demand_may_have_rest(const struct demand_type *type, int64_t wall_us)
+{
+    const struct demand_asked *rest = find_rest(type);
+    const struct demand_caller *caller = rest == NULL ? NULL : rest->callers;
+    while (caller != NULL && !demand_may_ask(caller, wall_us)) {
+        caller = caller->next;
+    }
+    return caller != NULL;
+}
+
+int64_t demand_lost_us(const struct demand *demand)
+{
+    return later_of(demand->lost_us, demand->others_lost_us);
+}
+
 int64_t demand_since_us(const struct demand *demand)
 {
-    int64_t since_us = earlier_of(demand->since_us, demand->others_since_us);
-    int64_t lost_us = later_of(demand->lost_us, demand->others_lost_us);
-    return later_of(since_us, lost_us);
+    return later_of(earlier_of(demand->since_us, demand->others_since_us), demand_lost_us(demand));
 }
 
 bool demand_is_known(const struct demand *demand, int64_t wall_us)
@@ -512,10 +615,30 @@ struct placement_request demand_request(const struct demand_question *question)
 
 /* ---- the value that this tracker publishes ---- */
 
+static void encode_asker(const struct demand_asker *who, struct encoder *encoder)
+{
+    encode_bytes(encoder, QUESTION_CALLER_FIELD_NAME, who->name);
+    encode_bytes(encoder, QUESTION_CALLER_FIELD_SILO_ID, who->silo_id);
+    encode_uint(encoder, QUESTION_CALLER_FIELD_LOOK, who->is_look);
+    encode_uint(encoder, QUESTION_CALLER_FIELD_VERIFIED, who->is_verified);
+    if (who->build != 0) {
+        encode_fixed64(encoder, QUESTION_CALLER_FIELD_BUILD, who->build);
+    }
+}
+
+static void encode_idle_caller(const struct demand_caller *caller, struct encoder *encoder)
+{
+    size_t offset = encode_begin(encoder);
+    encode_asker(&caller->who, encoder);
+    encode_uint(encoder, QUESTION_CALLER_FIELD_WINDOW, (uint64_t)caller->own_idle_window);
+    encode_end(encoder, QUESTION_FIELD_IDLE_CALLERS, offset);
+}
+
 static void encode_caller(const struct demand_caller *caller, uint64_t finds, struct encoder *encoder)
 {
     size_t offset = encode_begin(encoder);
-    encode_bytes(encoder, QUESTION_CALLER_FIELD_NAME, caller->name);
+    encode_asker(&caller->who, encoder);
+    encode_uint(encoder, QUESTION_CALLER_FIELD_WITHOUT_ACTOR, caller->lacks_actor);
     encode_uint(encoder, QUESTION_CALLER_FIELD_WINDOW, (uint64_t)caller->window);
     encode_uint(encoder, QUESTION_CALLER_FIELD_FINDS, finds);
     if (demand_window(caller->last_us) == caller->window) {
@@ -550,6 +673,10 @@ static void encode_asked(const struct demand_asked *asked, int64_t wall_us, stru
         uint64_t finds = demand_own_finds(caller, wall_us);
         if (finds > 0) {
             encode_caller(caller, finds, encoder);
+            has_callers = true;
+        }
+        if (caller->own_idle_window > caller->window && is_recent(caller->own_idle_window, wall_us)) {
+            encode_idle_caller(caller, encoder);
             has_callers = true;
         }
     }
@@ -618,46 +745,74 @@ struct demand_decoder {
     struct demand_asked *asked; /* where the callers of the question are counted; NULL: not looked up yet */
 };
 
-static void decode_caller(struct demand_decoder *decoder, qvt_slice message)
+/* One QuestionCaller. */
+struct decoded_caller {
+    struct demand_report report;
+    int64_t window;
+    int64_t window_us;
+};
+
+static struct decoded_caller read_caller(qvt_slice message)
 {
-    struct demand *demand = decoder->demand;
-    qvt_slice name = qvt_slice_make(NULL, 0);
-    int64_t window = 0;
-    int64_t window_us = 0;
-    uint64_t finds = 0;
+    struct decoded_caller out = {.window = 0};
+    struct demand_asker *who = &out.report.who;
     struct wire_field field;
     while (wire_next(&message, &field)) {
         switch (field.number) {
-        case QUESTION_CALLER_FIELD_NAME: name = field.bytes; break;
-        case QUESTION_CALLER_FIELD_WINDOW: window = (int64_t)field.value; break;
-        case QUESTION_CALLER_FIELD_FINDS: finds = field.value; break;
-        case QUESTION_CALLER_FIELD_WINDOW_MS: window_us = (int64_t)(uint32_t)field.value * 1000; break;
+        case QUESTION_CALLER_FIELD_NAME: who->name = field.bytes; break;
+        case QUESTION_CALLER_FIELD_SILO_ID: who->silo_id = field.bytes; break;
+        case QUESTION_CALLER_FIELD_BUILD: who->build = field.value; break;
+        case QUESTION_CALLER_FIELD_LOOK: who->is_look = field.value != 0; break;
+        case QUESTION_CALLER_FIELD_VERIFIED: who->is_verified = field.value != 0; break;
+        case QUESTION_CALLER_FIELD_WITHOUT_ACTOR: out.report.lacks_actor = field.value != 0; break;
+        case QUESTION_CALLER_FIELD_FINDS: out.report.finds = field.value; break;
+        case QUESTION_CALLER_FIELD_WINDOW: out.window = (int64_t)field.value; break;
+        case QUESTION_CALLER_FIELD_WINDOW_MS: out.window_us = (int64_t)(uint32_t)field.value * 1000; break;
         default: break;
         }
     }
-    if (window <= demand_window(decoder->wall_us) - DEMAND_WINDOWS || window > demand_window(INT64_MAX / 2)) {
+    return out;
+}
+
+static void count_others_finds(struct demand_caller *caller, const struct decoded_caller *decoded)
+{
+    const int64_t asked_us = decoded->window * DEMAND_WINDOW_US + decoded->window_us;
+    if (asked_us >= caller->last_us) {
+        caller->last_us = asked_us;
+        caller->lacks_actor = decoded->report.lacks_actor;
+    }
+
+    caller->others_window = later_of(caller->others_window, decoded->window);
+    if (!caller->is_in_others) {
+        caller->others_finds = 0;
+    }
+    caller->others_finds += decoded->report.finds;
+    caller->is_in_others = true;
+}
+
+static void decode_caller(struct demand_decoder *decoder, qvt_slice message, bool is_idle)
+{
+    struct demand *demand = decoder->demand;
+    const struct decoded_caller decoded = read_caller(message);
+    if (!is_recent(decoded.window, decoder->wall_us) || decoded.window > demand_window(INT64_MAX / 2)) {
         return;
     }
 
     if (decoder->asked == NULL) {
-        decoder->asked = keep_question_or_rest(demand, decoder->registry, &decoder->question, name);
+        decoder->asked = keep_question_or_rest(demand, decoder->registry, &decoder->question, decoded.report.who.name);
     }
     struct demand_caller *caller = NULL;
     if (decoder->asked != NULL) {
-        caller = keep_caller(demand, decoder->asked, name);
-    }
-    if (caller == NULL) {
-        demand->others_lost_us = decoder->wall_us;
-        return;
+        caller = keep_caller(demand, decoder->asked, decoded.report.who);
     }
 
-    caller->last_us = later_of(caller->last_us, window * DEMAND_WINDOW_US + window_us);
-    caller->others_window = later_of(caller->others_window, window);
-    if (!caller->is_in_others) {
-        caller->others_finds = 0;
+    if (caller == NULL) {
+        demand->others_lost_us = decoder->wall_us;
+    } else if (is_idle) {
+        caller->idle_window = later_of(caller->idle_window, decoded.window);
+    } else {
+        count_others_finds(caller, &decoded);
     }
-    caller->others_finds += finds;
-    caller->is_in_others = true;
 }
 
 static void decode_question_field(struct demand_question *question, const struct wire_field *field)
@@ -687,8 +842,8 @@ static void decode_question(struct demand_decoder *decoder, qvt_slice message)
     decoder->question = (struct demand_question){.mode = COMPATIBILITY_MODE_UNSPECIFIED};
     decoder->asked = NULL;
     while (wire_next(&message, &field)) {
-        if (field.number == QUESTION_FIELD_CALLERS) {
-            decode_caller(decoder, field.bytes);
+        if (field.number == QUESTION_FIELD_CALLERS || field.number == QUESTION_FIELD_IDLE_CALLERS) {
+            decode_caller(decoder, field.bytes, field.number == QUESTION_FIELD_IDLE_CALLERS);
         } else {
             decode_question_field(&decoder->question, &field);
         }
@@ -742,6 +897,7 @@ void demand_apply_others(struct demand *demand, const struct registry *registry,
     }
 
     demand->others_hash = hash;
+    demand->generation++;
     reset_others(demand);
     for (size_t i = 0; i < count; i++) {
         decode_value(&decoder, values[i].value);

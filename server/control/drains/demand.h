@@ -31,19 +31,45 @@ struct demand_question {
 /* The question as a find for all silos that can serve it. */
 struct placement_request demand_request(const struct demand_question *question);
 
-/* Someone who asked a question. Read name, next, last_us and asked, and call demand_finds; the rest is private. */
+/* Who asks. Finds count for one caller if all these members are equal. Slices are borrowed. */
+struct demand_asker {
+    qvt_slice name;    /* a silo id or the name of a program; empty: the caller gave no name */
+    qvt_slice silo_id; /* the silo whose process asks, if `name` is not its id; empty: none */
+    uint64_t build;    /* the key of that silo's build, which demand_record looks up; 0: it has no service */
+    bool is_look;      /* a person only looks */
+    bool is_verified;  /* the credential may register the silo */
+};
+
+/* The id of the silo that the caller may be. */
+static inline qvt_slice demand_silo_id(const struct demand_asker *who)
+{
+    return who->silo_id.len > 0 ? who->silo_id : who->name;
+}
+
+/* What a tracker has heard from a caller at one time. */
+struct demand_report {
+    struct demand_asker who;
+    uint64_t finds;
+    bool is_idle;     /* the caller may ask again, even if `finds` is 0 */
+    bool lacks_actor; /* the finds had no actor id, and were no picks */
+};
+
+/* Someone who asked a question. The members from `hash` on are private; call the functions below for them. */
 struct demand_caller {
-    qvt_slice name; /* a silo id or the name of a program; empty: the caller gave no name */
+    struct demand_asker who;
     struct demand_caller *next;
     int64_t last_us; /* when some tracker last counted a find of it; wall clock */
     struct demand_asked *asked;
+    bool lacks_actor; /* as in its last report with finds */
     uint64_t hash;
     int64_t window; /* the newest one in which this tracker counted */
     uint32_t finds[DEMAND_WINDOWS];
     uint64_t sum;          /* the sum of `finds` */
     int64_t others_window; /* the same for the other trackers */
     uint64_t others_finds;
-    bool is_in_others; /* the newest values of the others name it */
+    bool is_in_others;       /* the newest values of the others name it */
+    int64_t idle_window;     /* the newest window in which it told some tracker that it may ask again */
+    int64_t own_idle_window; /* the same for this tracker */
 };
 
 /* A question and everybody who asked it. */
@@ -66,6 +92,7 @@ struct demand {
     struct table types;   /* struct demand_type */
     struct table callers; /* struct demand_caller, of all questions */
     struct demand_room room;
+    uint64_t generation;     /* grows when a caller comes or is forgotten, and when the other trackers have news */
     int64_t since_us;        /* this tracker counts since then; wall clock */
     int64_t others_since_us; /* the same for the tracker that counts longest; INT64_MAX: there is no other */
     int64_t lost_us;         /* when a find was last lost, because not even a rest had room; 0: never */
@@ -93,10 +120,10 @@ int64_t demand_now_us(struct demand *demand);
 /* Forgets all counts. Call this when the store has forgotten the cluster, and with it the trackers' values. */
 void demand_restart(struct demand *demand);
 
-/* Counts finds that were answered. caller may be empty. If there is no room for the question, they are counted in the
- * rest of its type. If even that fails, counting restarts: demand_since_us says so. */
+/* Counts finds that were answered. If there is no room for the question, they are counted in the rest of its type. If
+ * even that fails, counting restarts: demand_since_us says so. */
 void demand_record(struct demand *demand, const struct registry *registry, const struct demand_question *question,
-                   qvt_slice caller, uint64_t finds, int64_t wall_us);
+                   const struct demand_report *report, int64_t wall_us);
 
 /* The questions about the type; there may be none. Some may have no caller left who asked in the last 10 minutes.
  * Borrowed until the next demand_record or demand_turn. */
@@ -112,8 +139,23 @@ bool demand_was_asked(const struct demand_asked *asked, int64_t wall_us);
  * need. */
 bool demand_has_rest(const struct demand_type *type, int64_t wall_us);
 
+/* The same for the callers for which demand_may_ask is true. */
+bool demand_may_have_rest(const struct demand_type *type, int64_t wall_us);
+
 /* How often the caller asked the question in the last 10 minutes. */
 uint64_t demand_finds(const struct demand_caller *caller, int64_t wall_us);
+
+/* Whether the caller is a program, and asked the question in the last 10 minutes. */
+bool demand_is_active(const struct demand_caller *caller, int64_t wall_us);
+
+/* Whether it is active, or has said in that time that it may ask again. */
+bool demand_may_ask(const struct demand_caller *caller, int64_t wall_us);
+
+/* When the caller last asked, or said that it may ask again; wall clock. The second time is rounded down. */
+int64_t demand_heard_us(const struct demand_caller *caller);
+
+/* When some tracker last lost finds or forgot its counts; wall clock. 0: never. */
+int64_t demand_lost_us(const struct demand *demand);
 
 /* Since when finds are counted without a gap; wall clock. */
 int64_t demand_since_us(const struct demand *demand);

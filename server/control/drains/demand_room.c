@@ -109,14 +109,19 @@ bool room_fits_name(const struct demand_room *room, const struct room_ticket *qu
            (question->place != ROOM_OF_REST || callers < REST_NAMES);
 }
 
-void room_acquire_name(struct demand_room *room, qvt_slice name)
+bool room_fits_build(const struct demand_room *room)
 {
-    room->names++;
-    room->name_bytes += name.len;
+    return room->names < 2 * ROOM_CALLERS;
 }
 
-void room_release_name(struct demand_room *room, qvt_slice name)
+void room_acquire_name(struct demand_room *room, size_t bytes)
+{
+    room->names++;
+    room->name_bytes += bytes;
+}
+
+void room_release_name(struct demand_room *room, size_t bytes)
 {
     room->names--;
-    room->name_bytes -= name.len;
+    room->name_bytes -= bytes;
 }

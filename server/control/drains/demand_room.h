@@ -5,7 +5,7 @@
  *   is offered.
  * - Further questions about such types share a pool. Questions about other types have a smaller pool.
  * - One caller gets a quarter of a pool.
- * - If many names of callers are kept, each question may still keep a few. */
+ * - If many names of callers are kept, each question may still keep a few, and then the builds of its callers. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_DEMAND_ROOM_H
 #define QVT_SERVER_CONTROL_DRAINS_DEMAND_ROOM_H
 
@@ -50,7 +50,12 @@ void room_release_question(struct demand_room *room, const struct room_ticket *t
 
 /* Whether a question that has so many callers may keep the name of one more. */
 bool room_fits_name(const struct demand_room *room, const struct room_ticket *question, size_t callers);
-void room_acquire_name(struct demand_room *room, qvt_slice name);
-void room_release_name(struct demand_room *room, qvt_slice name);
+
+/* Whether one more caller without a name may keep its build. */
+bool room_fits_build(const struct demand_room *room);
+
+/* Each caller takes room for a name, even for one of 0 bytes. */
+void room_acquire_name(struct demand_room *room, size_t bytes);
+void room_release_name(struct demand_room *room, size_t bytes);
 
 #endif

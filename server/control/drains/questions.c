@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/minmax.h"
+#include "server/mirror/rollouts/service.h"
 
 /* Finds that a cache answered are counted up to this much later: libqvt reports them every 10 s. */
 #define COUNTED_LATE_US INT64_C(10000000)
@@ -104,7 +105,64 @@ size_t question_callers_merge(struct question_caller *callers, size_t count)
     return kept;
 }
 
-bool question_caller_has_died(const struct demand_caller *caller, const struct registry_silo *silo)
+bool question_may_come_from(const struct registry_silo *silo, int64_t counted_us)
 {
-    return silo != NULL && silo->status == SILO_STATUS_DEAD && caller->last_us <= silo->dead_since_us + COUNTED_LATE_US;
+    return silo->status != SILO_STATUS_DEAD || counted_us <= silo->dead_since_us + COUNTED_LATE_US;
+}
+
+const struct registry_silo *question_caller_silo(const struct registry *registry, const struct demand_caller *caller)
+{
+    if (demand_silo_id(&caller->who).len == 0) {
+        return NULL;
+    }
+
+    const struct registry_silo *silo = registry_silo(registry, demand_silo_id(&caller->who));
+    if (silo == NULL || !question_may_come_from(silo, demand_heard_us(caller))) {
+        return NULL;
+    }
+    return silo;
+}
+
+bool question_caller_has_died(const struct registry *registry, const struct demand_caller *caller)
+{
+    const struct registry_silo *silo = question_caller_silo(registry, caller);
+    if (caller->who.build == 0 || demand_silo_id(&caller->who).len == 0) {
+        return silo != NULL && !silo_lives(silo);
+    }
+    return !silo_lives(silo) || registry_silo_build_key(silo) != caller->who.build;
+}
+
+uint64_t question_caller_build(const struct registry *registry, const struct demand_caller *caller)
+{
+    if (caller->who.build != 0) {
+        return caller->who.build;
+    }
+
+    const struct registry_silo *silo = question_caller_silo(registry, caller);
+    if (silo == NULL) {
+        return 0;
+    }
+    return registry_silo_build_key(silo);
+}
+
+bool question_read(struct placement_asked *out, const struct demand_question *question,
+                   const struct type_offers *offers)
+{
+    const struct placement_request request = demand_request(question);
+    return !question->is_rest && placement_request_read(out, &request, &offers->rules, offers->state, NULL) == QVT_OK;
+}
+
+bool question_is_served(const struct demand_question *question, const struct type_offers *offers)
+{
+    struct placement_asked asked;
+    if (!question_read(&asked, question, offers)) {
+        return false;
+    }
+
+    for (uint32_t i = 0; i < offers->count; i++) {
+        if (type_offer_serves(offers, &offers->list[i], &asked.question)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -1,7 +1,8 @@
-/* Collects who has made a certain find (a question), for the list of versions and for the stop check. */
+/* Says who has made a certain find (a question), for the list of versions, the stop check and the needed builds. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_QUESTIONS_H
 #define QVT_SERVER_CONTROL_DRAINS_QUESTIONS_H
 
+#include "server/mirror/rollouts/type_offers.h"
 #include "server/control/drains/demand.h"
 
 /* Somebody who asked in the last 10 minutes, and how often. */
@@ -21,8 +22,30 @@ size_t question_callers_merge(struct question_caller *callers, size_t count);
 /* Puts those first who get no silo, and then those who asked most. Cuts the rest, and returns how many are left. */
 size_t question_callers_rank(struct question_caller *callers, size_t count);
 
-/* Whether the caller is this silo's process, and has ended with it. A caller that goes on after the silo's death only
- * has the same name. silo may be NULL. */
-bool question_caller_has_died(const struct demand_caller *caller, const struct registry_silo *silo);
+/* Whether finds that were counted at this time can be those of the silo's process. A caller that goes on after the
+ * silo's death only has the same name. */
+bool question_may_come_from(const struct registry_silo *silo, int64_t counted_us);
+
+/* The silo whose process the caller is or was. NULL: it is no silo. */
+const struct registry_silo *question_caller_silo(const struct registry *registry, const struct demand_caller *caller);
+
+/* Whether the caller was the process of a silo, and has ended with it. The silo's id may have another build by now. */
+bool question_caller_has_died(const struct registry *registry, const struct demand_caller *caller);
+
+/* The key of the build whose silo the caller is. 0: it is no silo, or its silo has no actor types. */
+uint64_t question_caller_build(const struct registry *registry, const struct demand_caller *caller);
+
+/* What the question names: its version, or else its range. Empty: it takes any version. */
+static inline qvt_slice question_version(const struct demand_question *question)
+{
+    return question->version.len > 0 ? question->version : question->range;
+}
+
+/* Turns the question into one for the offers of its type. False: the rules refuse it, so nobody serves it. */
+bool question_read(struct placement_asked *out, const struct demand_question *question,
+                   const struct type_offers *offers);
+
+/* Whether the version of one of these offers can serve the question. */
+bool question_is_served(const struct demand_question *question, const struct type_offers *offers);
 
 #endif

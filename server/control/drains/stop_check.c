@@ -314,18 +314,8 @@ static void read_rules(struct judge *judge, qvt_slice actor_type)
 /* A caller does not count if it is a silo that stops, or one that has died. */
 static bool caller_counts(const struct judge *judge, const struct demand_caller *caller)
 {
-    if (caller->name.len == 0) {
-        return true;
-    }
-    const struct registry_silo *silo = registry_silo(judge->plan->registry, caller->name);
-    if (silo == NULL) {
-        return true;
-    }
-
-    if (silo->status == SILO_STATUS_DEAD) {
-        return !question_caller_has_died(caller, silo);
-    }
-    return !type_silos_stops(&judge->silos, silo);
+    const struct registry_silo *silo = question_caller_silo(judge->plan->registry, caller);
+    return silo == NULL || (silo_lives(silo) && !type_silos_stops(&judge->silos, silo));
 }
 
 /* Appends the callers of the question who count. */
@@ -343,7 +333,7 @@ static qvt_status add_callers(struct judge *judge, const struct demand_asked *as
             return QVT_NO_MEMORY;
         }
         out->callers = callers;
-        callers[out->caller_count++] = (struct question_caller){.name = caller->name, .finds = finds};
+        callers[out->caller_count++] = (struct question_caller){.name = caller->who.name, .finds = finds};
     }
     return QVT_OK;
 }
@@ -397,7 +387,6 @@ static qvt_status add_asked_row(struct judge *judge, struct stop_row *rows, size
 {
     struct stop_check *out = judge->out;
     struct stop_row row = rows[first];
-    size_t joined = 0;
     row.first_caller = out->caller_count;
     for (size_t i = first; i < judge->asked->count && qvt_slice_equal(rows[i].version, row.version) &&
                            qvt_slice_equal(rows[i].range, row.range);
@@ -406,7 +395,6 @@ static qvt_status add_asked_row(struct judge *judge, struct stop_row *rows, size
             rows[i].silos_left == row.silos_left) {
             QVT_TRY(add_callers(judge, judge->asked->list[i]));
             rows[i].result = STOP_SAFE;
-            joined++;
         }
     }
 
@@ -415,10 +403,7 @@ static qvt_status add_asked_row(struct judge *judge, struct stop_row *rows, size
         return QVT_OK;
     }
     struct question_caller *callers = out->callers + row.first_caller;
-    if (joined > 1) {
-        count = question_callers_merge(callers, count);
-    }
-    row.caller_count = question_callers_rank(callers, count);
+    row.caller_count = question_callers_rank(callers, question_callers_merge(callers, count));
     out->caller_count = row.first_caller + row.caller_count;
     return add_row(judge, &row);
 }

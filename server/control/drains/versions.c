@@ -135,13 +135,30 @@ static struct version entry_of(const struct demand_question *question)
     return entry;
 }
 
-/* Why the caller gets no silo, if its question gets none for the reason `empty`. A silo that has died needs none. */
+/* Why the question gets no silo; UNSPECIFIED: it gets one. If the type has homes, each actor has only its holder. */
+static enum proto_empty_reason judge_question(const struct type_silos *silos, const struct type_offers *holders,
+                                              const struct demand_question *question)
+{
+    struct placement_asked asked;
+    if (holders->count == 0 || !question_read(&asked, question, holders)) {
+        return type_silos_left(silos, question, &holders->rules).empty;
+    }
+
+    for (uint32_t i = 0; i < holders->count; i++) {
+        if (!type_offer_serves(holders, &holders->list[i], &asked.question)) {
+            return EMPTY_REASON_NO_COMPATIBLE_VERSION;
+        }
+    }
+    return EMPTY_REASON_UNSPECIFIED;
+}
+
+/* Why the caller gets no silo, if its question gets none for the reason `empty`. A person who looks needs none, and
+ * neither does a silo that has died. */
 static enum proto_empty_reason unserved_reason(const struct registry *registry, const struct demand_caller *caller,
                                                enum proto_empty_reason empty)
 {
     bool is_unserved =
-        empty != EMPTY_REASON_UNSPECIFIED &&
-        (caller->name.len == 0 || !question_caller_has_died(caller, registry_silo(registry, caller->name)));
+        empty != EMPTY_REASON_UNSPECIFIED && !caller->who.is_look && !question_caller_has_died(registry, caller);
     return is_unserved ? empty : EMPTY_REASON_UNSPECIFIED;
 }
 
@@ -151,7 +168,6 @@ static qvt_status add_callers(const struct versions *versions, const struct dema
     const struct version key = entry_of(&asked->question);
     struct version *version = find_entry(versions, &key);
     QVT_ASSERT(version != NULL); /* make_entries made one for each question */
-    version->questions++;
 
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         uint64_t finds = demand_finds(caller, versions->wall_us);
@@ -165,7 +181,7 @@ static qvt_status add_callers(const struct versions *versions, const struct dema
         }
         enum proto_empty_reason unserved = unserved_reason(versions->registry, caller, empty);
         version->callers = callers;
-        callers[version->caller_count++] = (struct question_caller){caller->name, finds, unserved};
+        callers[version->caller_count++] = (struct question_caller){caller->who.name, finds, unserved};
 
         version->finds += finds;
         if (unserved != EMPTY_REASON_UNSPECIFIED && caller->last_us >= version->unserved_us) {
@@ -177,20 +193,18 @@ static qvt_status add_callers(const struct versions *versions, const struct dema
 }
 
 static qvt_status add_questions(struct versions *versions, const struct type_silos *silos,
-                                const struct demand_type *questions, const struct placement_rules *rules)
+                                const struct demand_type *questions, const struct type_offers *holders)
 {
     for (size_t i = 0; i < questions->count; i++) {
         const struct demand_asked *asked = questions->list[i];
         if (demand_was_asked(asked, versions->wall_us)) {
-            QVT_TRY(add_callers(versions, asked, type_silos_left(silos, &asked->question, rules).empty));
+            QVT_TRY(add_callers(versions, asked, judge_question(silos, holders, &asked->question)));
         }
     }
 
     for (size_t i = 0; i < versions->count; i++) {
         struct version *version = &versions->list[i];
-        if (version->questions > 1) {
-            version->caller_count = question_callers_merge(version->callers, version->caller_count);
-        }
+        version->caller_count = question_callers_merge(version->callers, version->caller_count);
         version->caller_count = question_callers_rank(version->callers, version->caller_count);
     }
     return QVT_OK;
@@ -323,23 +337,23 @@ static qvt_status make_entries(struct versions *versions, const struct type_silo
     return QVT_OK;
 }
 
-static qvt_status read_type(struct versions *versions, struct type_silos *silos, qvt_slice actor_type)
+static qvt_status read_type(struct versions *versions, struct type_silos *silos, struct type_offers *holders,
+                            qvt_slice actor_type)
 {
     const struct registry_type_state *state = registry_type_state(versions->registry, actor_type);
     const struct demand_type *questions = demand_about(versions->demand, actor_type);
     bool is_known =
         demand_is_known(versions->demand, versions->wall_us) && !demand_has_rest(questions, versions->wall_us);
-    struct placement_rules rules;
-    (void)registry_policy_for(versions->registry, actor_type, &rules);
 
     QVT_TRY(type_silos_read(silos, actor_type));
+    QVT_TRY(type_offers_read_holders(holders, versions->registry, actor_type));
     QVT_TRY(make_entries(versions, silos, questions, state));
-    QVT_TRY(add_questions(versions, silos, questions, &rules));
+    QVT_TRY(add_questions(versions, silos, questions, holders));
 
     set_states(versions, state, registry_type_has_service(silos->plan->registry, actor_type), is_known);
     set_states_of_builds(versions, silos);
     if (is_known) {
-        keep_last_resorts(versions, silos, questions, &rules);
+        keep_last_resorts(versions, silos, questions, &holders->rules);
     }
     return QVT_OK;
 }
@@ -347,13 +361,15 @@ static qvt_status read_type(struct versions *versions, struct type_silos *silos,
 qvt_status versions_read(struct versions *versions, qvt_slice actor_type)
 {
     const struct stop_plan plan = {.registry = versions->registry, .demand = versions->demand};
+    struct type_offers holders = {.count = 0};
     struct type_silos silos;
     versions_deinit(versions);
 
     qvt_status status = type_silos_init(&silos, &plan);
     if (status == QVT_OK) {
-        status = read_type(versions, &silos, actor_type);
+        status = read_type(versions, &silos, &holders, actor_type);
     }
+    type_offers_deinit(&holders);
     type_silos_deinit(&silos);
     return status;
 }
@@ -386,18 +402,18 @@ static void count_unserved(struct caller_troubles *out, const struct demand_call
     }
 }
 
-static qvt_status count_troubles(struct caller_troubles *out, struct type_silos *silos, const struct demand_type *type)
+static qvt_status count_troubles(struct caller_troubles *out, struct type_silos *silos, struct type_offers *holders,
+                                 const struct demand_type *type)
 {
     const struct stop_plan *plan = silos->plan;
-    struct placement_rules rules;
-    (void)registry_policy_for(plan->registry, type->name, &rules);
     QVT_TRY(type_silos_read(silos, type->name));
+    QVT_TRY(type_offers_read_holders(holders, plan->registry, type->name));
 
     if (demand_has_rest(type, plan->wall_us)) {
         out->rests++;
     }
     for (size_t i = 0; i < type->count; i++) {
-        enum proto_empty_reason empty = type_silos_left(silos, &type->list[i]->question, &rules).empty;
+        enum proto_empty_reason empty = judge_question(silos, holders, &type->list[i]->question);
         const struct demand_caller *caller = empty == EMPTY_REASON_UNSPECIFIED ? NULL : type->list[i]->callers;
         for (; caller != NULL; caller = caller->next) {
             if (plan->wall_us - caller->last_us < TROUBLE_US &&
@@ -414,14 +430,16 @@ qvt_status versions_count_troubles(struct caller_troubles *out, const struct reg
 {
     const struct stop_plan plan = {.registry = registry, .demand = demand, .wall_us = wall_us};
     const struct demand_type *type = NULL;
+    struct type_offers holders = {.count = 0};
     struct type_silos silos;
     size_t cursor = 0;
     *out = (struct caller_troubles){.rests = 0};
 
     qvt_status status = type_silos_init(&silos, &plan);
     while (status == QVT_OK && (type = demand_next(demand, &cursor)) != NULL) {
-        status = count_troubles(out, &silos, type);
+        status = count_troubles(out, &silos, &holders, type);
     }
+    type_offers_deinit(&holders);
     type_silos_deinit(&silos);
     return status;
 }

@@ -22,10 +22,9 @@ struct version {
     qvt_slice range; /* the range that the callers named instead */
     bool is_rest;    /* the entry is the type's rest (demand.h) */
     enum version_state state;
-    uint32_t silos;     /* silos that are not DEAD */
-    uint32_t eligible;  /* ACTIVE and SCHEDULABLE */
-    uint64_t finds;     /* finds that asked for exactly this version */
-    uint32_t questions; /* questions that name this version */
+    uint32_t silos;    /* silos that are not DEAD */
+    uint32_t eligible; /* ACTIVE and SCHEDULABLE */
+    uint64_t finds;    /* finds that asked for exactly this version */
     size_t caller_count;
     struct question_caller *callers;  /* as question_callers_rank orders them */
     enum proto_empty_reason unserved; /* why some of them would get no silo now */

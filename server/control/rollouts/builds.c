@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/minmax.h"
+#include "server/mirror/drains/drain.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/rollouts/version_facts.h"
 
@@ -10,6 +11,7 @@
 #define TICK_EVERY_US INT64_C(1000000)
 #define PAUSE_US INT64_C(50000)
 #define PAUSE_PER_LINEUP_US INT64_C(50)
+#define CALLERS_PAUSE_US INT64_C(200000)
 
 /* A longer time between two ticks means that the process stood still. */
 #define GAP_MAX_US (3 * TICK_EVERY_US)
@@ -175,9 +177,11 @@ static void tick_all(struct builds *builds, int64_t now_us)
 
 /* ---- turns ---- */
 
-void builds_init(struct builds *builds, struct replica *replica, struct store *store, struct rollout_witness *witness)
+void builds_init(struct builds *builds, struct replica *replica, struct store *store, const struct demand *demand,
+                 struct rollout_witness *witness)
 {
-    *builds = (struct builds){.replica = replica, .store = store, .tick_us = INT64_MAX, .due_us = INT64_MAX};
+    *builds = (struct builds){
+        .replica = replica, .store = store, .demand = demand, .tick_us = INT64_MAX, .due_us = INT64_MAX};
     witness->clocks = &builds->clocks;
 }
 
@@ -243,12 +247,27 @@ static int64_t next_tick_us(const struct builds *builds)
     return later_of(builds->tick_us, builds->may_tick_us);
 }
 
+/* A new caller may need a build that a release drains. INT64_MAX: no caller is new. */
+static int64_t next_callers_us(const struct builds *builds)
+{
+    return builds->generation == builds->demand->generation ? INT64_MAX : builds->callers_us + CALLERS_PAUSE_US;
+}
+
+static void look_at_callers(struct builds *builds, int64_t now_us)
+{
+    builds->generation = builds->demand->generation;
+    builds->callers_us = now_us;
+    if (builds->due_us == INT64_MAX && registry_has_release_drains(replica_registry(builds->replica))) {
+        builds->due_us = now_us;
+    }
+}
+
 int64_t builds_deadline_us(const struct builds *builds)
 {
     if (builds->is_busy || replica_ready(builds->replica, NULL) != QVT_OK) {
         return INT64_MAX;
     }
-    return earlier_of(builds->due_us, next_tick_us(builds));
+    return earlier_of(builds->due_us, earlier_of(next_tick_us(builds), next_callers_us(builds)));
 }
 
 void builds_turn(struct builds *builds, int64_t now_us)
@@ -260,6 +279,9 @@ void builds_turn(struct builds *builds, int64_t now_us)
 
     if (next_tick_us(builds) <= now_us) {
         tick_all(builds, now_us);
+    }
+    if (next_callers_us(builds) <= now_us) {
+        look_at_callers(builds, now_us);
     }
     if (builds->due_us <= now_us) {
         builds->due_us = INT64_MAX;

@@ -5,11 +5,14 @@
 #define QVT_SERVER_CONTROL_ROLLOUTS_BUILDS_H
 
 #include "server/mirror/rollouts/lineup.h"
-#include "server/replica/replica.h"
+#include "server/control/drains/demand.h"
 
 struct builds {
     struct replica *replica;
     struct store *store;
+    const struct demand *demand;
+    int64_t callers_us;  /* when new callers were last looked at; store_monotonic_us */
+    uint64_t generation; /* that of the demand at that time */
     struct table clocks; /* struct lineup_clock, of the lineups in which time matters */
     int64_t ticked_us;   /* store_monotonic_us, as are the next two */
     int64_t tick_us;     /* when to look at the lineups; INT64_MAX: after the next change */
@@ -20,7 +23,8 @@ struct builds {
 };
 
 /* Everything is borrowed. The witness gets the clocks. The builds must stay until the replica is closed. */
-void builds_init(struct builds *builds, struct replica *replica, struct store *store, struct rollout_witness *witness);
+void builds_init(struct builds *builds, struct replica *replica, struct store *store, const struct demand *demand,
+                 struct rollout_witness *witness);
 void builds_deinit(struct builds *builds);
 
 /* Call this after the change was applied to the mirror. change NULL: the mirror was reloaded. */

@@ -1,9 +1,14 @@
+/* A rollout can cut callers off in three ways:
+ *
+ * - An actor with a home runs at one version only. So while slots move, every holder must serve every caller.
+ * - A build that cannot read the saved states is no longer offered, even if callers need it.
+ * - The target may lack an actor type that is still in use.
+ *
+ * The first two keep a rollout from beginning, and the last two keep it from ending. */
 #include "server/control/rollouts/cut_off.h"
 
-#include <stdlib.h>
-
+#include "base/check.h"
 #include "base/utf8.h"
-#include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 
@@ -11,70 +16,152 @@
  * looks. */
 #define OWN_RULES_FINDS_MIN 10u
 
-/* The first caller with finds in the last 10 minutes, or NULL. *finds: those of all callers. */
+/* The first program with finds in the last 10 minutes, or NULL. *finds: those of all programs. */
 static const struct demand_caller *find_caller(const struct demand_asked *asked, int64_t now_us, uint64_t *finds)
 {
     const struct demand_caller *first = NULL;
     *finds = 0;
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+        if (!demand_is_active(caller, now_us)) {
+            continue;
+        }
         *finds += demand_finds(caller, now_us);
-        if (first == NULL && *finds > 0) {
+        if (first == NULL) {
             first = caller;
         }
     }
     return first;
 }
 
-/* ---- versions that the target cannot serve ---- */
-
-/* One actor type of the rollout. */
+/* One actor type of a rollout. */
 struct outlook {
+    struct callers *callers;
+    const struct registry *registry;
+    const rollout_message *rollout;
+    const rollout_type_message *type;
     qvt_slice actor_type;
-    struct placement_rules rules;
-    struct placement_state state; /* as it will be during the rollout */
-    struct placement_candidate *silos;
-    uint32_t silo_count;
+    const struct demand_type *questions;
+    int64_t now_us;
+    struct semver target;
+    struct type_offers offers;
 };
 
-/* Whether the question is served now, but the target could not serve it. */
-static bool is_cut_off(const struct outlook *outlook, const struct demand_question *question)
+/* False: the target is no version, or there is no memory. Otherwise end it with type_offers_deinit. */
+static bool outlook_init(struct outlook *outlook, struct callers *callers, const rollout_message *rollout,
+                         const rollout_type_message *type)
 {
-    const struct placement_request request = demand_request(question);
-    const struct placement_candidate target = {.version = outlook->state.target, .status = SILO_STATUS_ACTIVE};
-    struct placement_asked asked;
-    if (placement_request_read(&asked, &request, &outlook->rules, &outlook->state, NULL) != QVT_OK ||
-        home_judge(&asked.question, &target) == EMPTY_REASON_UNSPECIFIED) {
+    *outlook = (struct outlook){.callers = callers,
+                                .registry = replica_registry(callers->replica),
+                                .rollout = rollout,
+                                .type = type,
+                                .actor_type = qvt_slice_text(type->actor_type),
+                                .now_us = demand_now_us(callers->demand)};
+    outlook->questions = demand_about(callers->demand, outlook->actor_type);
+    return semver_read(&outlook->target, qvt_slice_text(rollout_target(rollout, type))) &&
+           type_offers_read(&outlook->offers, outlook->registry, outlook->actor_type) == QVT_OK;
+}
+
+/* Whether the target's version can serve the question. Its first silo may not be in the mirror yet. */
+static bool target_serves(const struct outlook *outlook, const struct demand_question *question)
+{
+    const struct placement_state during = {.target = &outlook->target, .basis_points = ROLLOUT_BASIS_POINTS_ALL};
+    struct type_offer offer = {.candidate = {.version = &outlook->target, .status = SILO_STATUS_ACTIVE}};
+    const struct type_offers alone = {.list = &offer, .count = 1, .rules = outlook->offers.rules, .state = &during};
+    return question_is_served(question, &alone);
+}
+
+/* ---- homes ---- */
+
+/* Whether silos of the rollout's current build ask this, and name the version that they have themselves. */
+static bool asks_for_own_version(const struct outlook *outlook, const struct demand_asked *asked)
+{
+    if (!rollout_has_service(outlook->rollout) || asked->question.range.len > 0 || asked->question.version.len == 0 ||
+        version_order(asked->question.version, outlook->type->from_version) != 0) {
         return false;
     }
 
-    for (uint32_t i = 0; i < outlook->silo_count; i++) {
-        if (home_judge(&asked.question, &outlook->silos[i]) == EMPTY_REASON_UNSPECIFIED) {
+    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+        if (demand_is_active(caller, outlook->now_us) &&
+            question_caller_build(outlook->registry, caller) == outlook->rollout->from_build->key) {
             return true;
         }
     }
     return false;
 }
 
-static qvt_status check_demand(const struct outlook *outlook, struct demand *demand, qvt_error *error)
+/* Whether both builds could call each other. The target is assumed to ask for its own version too. */
+static bool builds_serve_each_other(const struct outlook *outlook, const struct demand_question *question)
 {
-    int64_t now_us = demand_now_us(demand);
-    const struct demand_type *asked = demand_about(demand, outlook->actor_type);
-    for (size_t i = 0; i < asked->count; i++) {
-        const struct demand_question *question = &asked->list[i]->question;
-        uint64_t finds;
-        const struct demand_caller *caller = find_caller(asked->list[i], now_us, &finds);
-        const bool has_own_rules = question->mode != COMPATIBILITY_MODE_UNSPECIFIED || question->range.len > 0;
-        if (caller != NULL && (!has_own_rules || finds >= OWN_RULES_FINDS_MIN) && is_cut_off(outlook, question)) {
-            return qvt_error_set(
-                error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
-                "\"%s\" has homes, and %s asked for %s in the last 10 minutes, which the target cannot "
-                "serve: upgrade such callers first, or set a policy that gives them the target",
-                UTF8_SHORT(outlook->actor_type), caller->name.len == 0 ? "a caller" : UTF8_SHORT(caller->name),
-                UTF8_SHORT(question->range.len > 0 ? question->range : question->version));
-        }
+    struct demand_question of_target = *question;
+    of_target.version = qvt_slice_text(rollout_target(outlook->rollout, outlook->type));
+    of_target.has_fingerprint = false;
+
+    struct semver from;
+    struct type_offer offer = {.candidate = {.version = &from, .status = SILO_STATUS_ACTIVE}};
+    const struct placement_state before = {.current = &from};
+    const struct type_offers old = {.list = &offer, .count = 1, .rules = outlook->offers.rules, .state = &before};
+    return semver_read(&from, question->version) && question_is_served(&of_target, &old) &&
+           target_serves(outlook, question);
+}
+
+/* No order of releases helps here, because the callers are the silos that the rollout replaces. */
+static qvt_status refuse_own_calls(const struct outlook *outlook, const struct demand_question *question,
+                                   qvt_error *error)
+{
+    struct demand_question minor = *question;
+    minor.mode = COMPATIBILITY_MODE_MINOR;
+    minor.has_no_older = true;
+    minor.no_older = false;
+
+    char advice[QVT_ERROR_MESSAGE_MAX];
+    if (!builds_serve_each_other(outlook, &minor)) {
+        (void)utf8_format(advice, sizeof advice, "give the breaking version an actor type of its own");
+    } else if (question->mode != COMPATIBILITY_MODE_UNSPECIFIED || question->no_older ||
+               outlook->offers.rules.no_older) {
+        (void)utf8_format(advice, sizeof advice, "let these finds use the mode MINOR, without no_older");
+    } else {
+        (void)utf8_format(advice, sizeof advice, "`qvtctl policy set %s --mode minor` loses no call",
+                          UTF8_WORD(outlook->actor_type));
     }
 
-    if (demand_has_rest(asked, now_us)) {
+    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
+                         "\"%s\" has homes, and %s and %s could not call each other: %s",
+                         UTF8_SHORT(outlook->actor_type), UTF8_SHORT(question->version),
+                         rollout_target(outlook->rollout, outlook->type), advice);
+}
+
+static qvt_status check_homed_question(const struct outlook *outlook, const struct demand_asked *asked,
+                                       qvt_error *error)
+{
+    const struct demand_question *question = &asked->question;
+    const bool has_own_rules = question->mode != COMPATIBILITY_MODE_UNSPECIFIED || question->range.len > 0;
+    uint64_t finds;
+    const struct demand_caller *caller = find_caller(asked, outlook->now_us, &finds);
+    if (caller == NULL || !question_is_served(question, &outlook->offers)) {
+        return QVT_OK;
+    }
+
+    if (asks_for_own_version(outlook, asked) && !builds_serve_each_other(outlook, question)) {
+        return refuse_own_calls(outlook, question, error);
+    }
+    if ((has_own_rules && finds < OWN_RULES_FINDS_MIN) || target_serves(outlook, question)) {
+        return QVT_OK;
+    }
+    return qvt_error_set(error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
+                         "\"%s\" has homes, and %s asked for %s in the last 10 minutes, which the target cannot "
+                         "serve: upgrade such callers first, or set a policy that gives them the target",
+                         UTF8_SHORT(outlook->actor_type),
+                         caller->who.name.len == 0 ? "a caller" : UTF8_SHORT(caller->who.name),
+                         UTF8_SHORT(question->range.len > 0 ? question->range : question->version));
+}
+
+static qvt_status check_homes(const struct outlook *outlook, qvt_error *error)
+{
+    for (size_t i = 0; i < outlook->questions->count; i++) {
+        QVT_TRY(check_homed_question(outlook, outlook->questions->list[i], error));
+    }
+
+    if (demand_has_rest(outlook->questions, outlook->now_us)) {
         return qvt_error_set(error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
                              "\"%s\" has homes, and callers asked more different questions in the last 10 minutes than "
                              "the tracker keeps, so the target may not serve them all: stop that flood first",
@@ -83,29 +170,153 @@ static qvt_status check_demand(const struct outlook *outlook, struct demand *dem
     return QVT_OK;
 }
 
-qvt_status cut_off_check(const struct registry *registry, struct demand *demand, qvt_slice actor_type, qvt_slice target,
-                         qvt_error *error)
+/* ---- saved states ---- */
+
+/* The state schema that silos will have to read. */
+struct bar {
+    uint32_t schema;
+    bool is_floor; /* false: it is only what a target writes, which current builds need not read */
+};
+
+static bool is_barred(const struct type_offer *offer, struct bar bar)
 {
-    struct semver version;
-    if (!registry_type_has_homes(registry, actor_type) || !semver_read(&version, target)) {
+    const struct placement_build *build = offer->candidate.build;
+    return offer->candidate.has_schema && !state_schema_reads(&offer->candidate.schema, bar.schema) &&
+           (bar.is_floor || (build != NULL && build->trust > 0));
+}
+
+/* Whether the question has a silo now, and would have none behind the bar. */
+static bool loses_silos(const struct outlook *outlook, const struct demand_question *question, struct bar bar)
+{
+    const struct type_offers *offers = &outlook->offers;
+    struct placement_asked asked;
+    bool has_silo = false;
+    if (!question_read(&asked, question, offers) || target_serves(outlook, question)) {
+        return false;
+    }
+
+    for (const struct type_offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        if (offer->silos.offered > 0 && type_offer_serves(offers, offer, &asked.question)) {
+            if (!is_barred(offer, bar)) {
+                return false;
+            }
+            has_silo = true;
+        }
+    }
+    return has_silo;
+}
+
+/* Lists the callers that the bar would leave without a silo. */
+static struct needing_callers list_barred_callers(const struct outlook *outlook, const struct registry_service *service,
+                                                  struct bar bar)
+{
+    struct needing_callers barred = {.count = 0};
+    for (size_t i = 0; i < outlook->questions->count; i++) {
+        const struct demand_asked *asked = outlook->questions->list[i];
+        if (!loses_silos(outlook, &asked->question, bar)) {
+            continue;
+        }
+
+        struct needs *needs = callers_needs(outlook->callers);
+        for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+            if (needs_caller_remains(needs, service, caller)) {
+                needing_callers_add(&barred, caller);
+            }
+        }
+    }
+    return barred;
+}
+
+/* The first step of a rollout already bars the earlier builds that cannot read its target's states, unless the rollout
+ * is one-way. */
+static qvt_status check_earlier_builds(const struct outlook *outlook, uint32_t writes, qvt_error *error)
+{
+    const struct registry_service *service =
+        registry_service(outlook->registry, qvt_slice_text(outlook->rollout->service));
+    if (service == NULL || outlook->rollout->one_way || writes == 0) {
         return QVT_OK;
     }
 
-    struct outlook outlook = {
-        .actor_type = actor_type,
-        .state = {.target = &version, .basis_points = ROLLOUT_BASIS_POINTS_ALL},
-        .silo_count = registry_candidate_count(registry, actor_type),
-    };
-    outlook.silos = malloc((outlook.silo_count + 1) * (sizeof *outlook.silos + sizeof(struct registry_host)));
-    if (outlook.silos == NULL) {
+    const struct needing_callers barred = list_barred_callers(outlook, service, (struct bar){.schema = writes});
+    if (barred.count == 0) {
+        return QVT_OK;
+    }
+
+    char who[NEED_WHY_MAX];
+    needing_callers_describe(who, &barred);
+    return qvt_error_set(
+        error, QVT_FAILED_PRECONDITION, "CALLERS_CUT_OFF",
+        "%s, and only builds that cannot read the target's states serve that: upgrade such callers first", who);
+}
+
+qvt_status cut_off_check(struct callers *callers, const rollout_message *rollout, const rollout_type_message *type,
+                         uint32_t writes, qvt_error *error)
+{
+    struct outlook outlook;
+    struct semver version;
+    if (!semver_read(&version, qvt_slice_text(rollout_target(rollout, type)))) {
+        return QVT_OK;
+    }
+    if (!outlook_init(&outlook, callers, rollout, type)) {
         return QVT_NO_MEMORY;
     }
-    registry_candidates(registry, actor_type, outlook.silos, (void *)(outlook.silos + outlook.silo_count));
-    (void)registry_policy_for(registry, actor_type, &outlook.rules);
 
-    qvt_status status = check_demand(&outlook, demand, error);
-    free(outlook.silos);
+    qvt_status status;
+    if (outlook.offers.has_homes) {
+        status = check_homes(&outlook, error);
+    } else {
+        status = check_earlier_builds(&outlook, writes, error);
+    }
+    type_offers_deinit(&outlook.offers);
     return status;
+}
+
+/* Writes who needs a build that the floor would bar. A build may also be kept for callers that are not known. */
+static void describe_floor(char out[ROLLOUT_BARRED_MAX], const struct outlook *outlook,
+                           const struct registry_service *service, struct bar floor)
+{
+    const struct needing_callers barred = list_barred_callers(outlook, service, floor);
+    if (barred.count > 0) {
+        needing_callers_describe(out, &barred);
+        return;
+    }
+
+    for (uint32_t i = 0; i < outlook->offers.count && out[0] == '\0'; i++) {
+        const struct type_offer *offer = &outlook->offers.list[i];
+        if (offer->candidate.build == NULL || !is_barred(offer, floor)) {
+            continue;
+        }
+
+        const struct build_need need = needs_of_build(callers_needs(outlook->callers), service, 0, offer->build_key);
+        if (need.cause != NEED_NONE && !need_has_callers(need.cause)) {
+            (void)utf8_format(out, ROLLOUT_BARRED_MAX, "%s", need.why);
+        }
+    }
+}
+
+void cut_off_by_floors(char out[ROLLOUT_BARRED_MAX], struct callers *callers, const rollout_message *rollout)
+{
+    const struct registry *registry = replica_registry(callers->replica);
+    const struct registry_service *service = registry_service(registry, qvt_slice_text(rollout->service));
+    out[0] = '\0';
+
+    for (size_t i = 0; service != NULL && i < rollout->n_actor_types && out[0] == '\0'; i++) {
+        const rollout_type_message *type = rollout->actor_types[i];
+        const struct bar floor = {rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_TARGET).schema.writes, true};
+        struct outlook outlook;
+        if (floor.schema == 0) {
+            continue;
+        }
+
+        if (!outlook_init(&outlook, callers, rollout, type)) {
+            (void)utf8_format(out, ROLLOUT_BARRED_MAX, "the tracker has no memory to look for callers");
+            return;
+        }
+        if (!outlook.offers.has_homes) {
+            describe_floor(out, &outlook, service, floor);
+        }
+        type_offers_deinit(&outlook.offers);
+    }
 }
 
 /* ---- types that the target lacks ---- */

@@ -17,6 +17,7 @@
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/control/rollouts/cut_off.h"
 #include "server/control/rollouts/earlier_wait.h"
+#include "server/control/rollouts/reach.h"
 #include "server/control/guard/fallback.h"
 #include "server/control/guard/starting.h"
 
@@ -45,7 +46,8 @@ struct measured_type {
 
 struct measure {
     struct calls *calls;
-    struct demand *demand;
+    struct callers *callers;
+    struct missing_versions *missing;
     const struct proxies *proxies;
     struct image *image;
     struct image *first_image; /* calls borrow the names of the types from it */
@@ -67,6 +69,7 @@ struct measure {
     int64_t counted_us;       /* a clock that runs while the tracker counts */
     int64_t waits_since_us;   /* by that clock; INT64_MAX: the rollout waits for neither silos nor evidence */
     int64_t spared_since_us;  /* by that clock: since when evidence.is_fallback_worse is true */
+    int64_t missed_since_us;  /* by that clock: since when the target misses a version */
     struct measured_type types[];
 };
 
@@ -273,7 +276,7 @@ static void join_late(struct measure *measure)
 /* Begins to count the calls of this rollout. If `was_open`, this tracker has not seen it begin, and first waits for
  * reports of the target's silos. The counts of the tracker's previous process come from a shared store, or else from
  * the record. NO_MEMORY. */
-static qvt_status measure_new(struct measure **out, const struct rollouts *rollouts, struct image *image, bool was_open)
+static qvt_status measure_new(struct measure **out, struct rollouts *rollouts, struct image *image, bool was_open)
 {
     struct calls *calls = rollouts->calls;
     const rollout_message *rollout = image_message(image);
@@ -286,7 +289,8 @@ static qvt_status measure_new(struct measure **out, const struct rollouts *rollo
     }
 
     measure->calls = calls;
-    measure->demand = rollouts->demand;
+    measure->callers = rollouts->callers;
+    measure->missing = &rollouts->missing;
     measure->proxies = rollouts->proxies;
     measure->image = image_ref(image);
     measure->first_image = image_ref(image);
@@ -439,6 +443,40 @@ static void judge_type(struct measure *measure, size_t index)
     }
 }
 
+/* After an operator has resumed the rollout, a missing version does not stop this step again. */
+static void look_for_missing_version(struct measure *measure, const rollout_message *rollout)
+{
+    struct rollout_callers *out = &measure->evidence.callers;
+    const bool has_missed = out->missing[0] != '\0';
+    const bool is_accepted = (rollout_findings(rollout, NULL) & 1u << COMPARISON_FINDS_NO_VERSION) != 0 &&
+                             (int)rollout->state != ROLLOUT_STATE_FROZEN;
+
+    out->missing[0] = '\0';
+    if (!is_accepted && callers_doubt(measure->callers) == NULL) {
+        missing_versions_find(out->missing, measure->missing, registry_of(measure), measure->callers->demand, rollout);
+    }
+
+    if (!has_missed) {
+        measure->missed_since_us = measure->counted_us;
+    }
+    out->has_missed_for_long =
+        out->missing[0] != '\0' && measure->counted_us - measure->missed_since_us >= MISSING_VERSION_US;
+}
+
+/* Judges a service's rollout by the questions of callers. What only matters at its end is left out before. */
+static void judge_callers(struct measure *measure, const rollout_message *rollout)
+{
+    struct rollout_evidence *evidence = &measure->evidence;
+    const bool is_ending = rollout_next_basis_points(rollout) == 0 && evidence->time_us >= rollout_step_us(rollout);
+    look_for_missing_version(measure, rollout);
+    reach_judge(evidence, measure->callers, rollout, is_ending);
+
+    evidence->callers.barred[0] = '\0';
+    if (is_ending) {
+        cut_off_by_floors(evidence->callers.barred, measure->callers, rollout);
+    }
+}
+
 /* Spares the target if a stop or a control would send its actors to a build that fails clearly more. Silos report at
  * different moments, so an outage of both builds may look like this for up to two reports. */
 static void judge_fallback(struct measure *measure)
@@ -511,12 +549,15 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
     measure->evidence.lacks_reports = lacks_reports(measure);
     measure->evidence.starting = starting_find_targets(measure->proxies, rollout);
     measure->evidence.lacked_type =
-        cut_off_lacked_type(registry_of(measure), measure->demand, &measure->calls->traffic, rollout);
+        cut_off_lacked_type(registry_of(measure), measure->callers->demand, &measure->calls->traffic, rollout);
     measure->evidence.holds_steps = !replica_may_step(measure->calls->exchange.replica);
     measure->evidence.may_lack_silos = replica_may_lack_ready_silos(measure->calls->exchange.replica);
 
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         judge_type(measure, i);
+    }
+    if (rollout_has_service(rollout)) {
+        judge_callers(measure, rollout);
     }
     judge_fallback(measure);
     judge_votes(measure, needs_newest);
@@ -745,10 +786,17 @@ static struct rollout_baseline get_baseline(void *data, const rollout_message *r
     return traffic_baseline(&rollouts->calls->traffic, traffic_key_of_side(rollout, type, false));
 }
 
-static qvt_status check_callers(void *data, qvt_slice actor_type, qvt_slice target, qvt_error *error)
+static qvt_status check_callers(void *data, const rollout_message *rollout, const rollout_type_message *type,
+                                uint32_t writes, qvt_error *error)
 {
     const struct rollouts *rollouts = data;
-    return cut_off_check(replica_registry(rollouts->replica), rollouts->demand, actor_type, target, error);
+    return cut_off_check(rollouts->callers, rollout, type, writes, error);
+}
+
+static struct build_need find_need(void *data, const struct registry_service *service, uint64_t key)
+{
+    const struct rollouts *rollouts = data;
+    return needs_of_build(callers_needs(rollouts->callers), service, 0, key);
 }
 
 qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout, struct rollout_status *status)
@@ -833,15 +881,16 @@ void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
 }
 
 void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls,
-                   struct demand *demand, const struct proxies *proxies)
+                   struct callers *callers, const struct proxies *proxies)
 {
     *rollouts = (struct rollouts){
-        .replica = replica, .store = store, .calls = calls, .demand = demand, .proxies = proxies, .is_stale = true};
-    rollouts->witness = (struct rollout_witness){get_evidence, get_baseline, check_callers, rollouts, NULL};
+        .replica = replica, .store = store, .calls = calls, .callers = callers, .proxies = proxies, .is_stale = true};
+    rollouts->witness = (struct rollout_witness){get_evidence, get_baseline, check_callers, find_need, rollouts, NULL};
 }
 
 void rollouts_deinit(struct rollouts *rollouts)
 {
     drop_gone(rollouts, NULL);
     table_deinit(&rollouts->open);
+    missing_versions_deinit(&rollouts->missing);
 }

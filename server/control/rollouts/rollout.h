@@ -6,14 +6,16 @@
 
 #include "server/mirror/rollouts/rollout.h"
 #include "server/control/guard/calls.h"
-#include "server/control/drains/demand.h"
+#include "server/control/drains/callers.h"
+#include "server/control/rollouts/missing_versions.h"
 
 struct rollouts {
     struct replica *replica;
     struct store *store;
     struct calls *calls;
-    struct demand *demand;
+    struct callers *callers;
     const struct proxies *proxies;
+    struct missing_versions missing;
     struct rollout_witness witness; /* for commands */
     struct table open;              /* struct open_rollout, by number */
     bool is_stale;                  /* the open rollouts must be read again from the registry */
@@ -24,7 +26,7 @@ struct rollouts {
 
 /* Everything is borrowed. The rollouts must stay where they are until the replica is closed. */
 void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct store *store, struct calls *calls,
-                   struct demand *demand, const struct proxies *proxies);
+                   struct callers *callers, const struct proxies *proxies);
 void rollouts_deinit(struct rollouts *rollouts);
 
 /* Call this after the change was applied to the mirror. change NULL: the mirror was reloaded. */

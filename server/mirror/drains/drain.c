@@ -90,6 +90,18 @@ bool drain_belongs_to_release(const struct registry_drain *drain, const struct r
            silo->status != SILO_STATUS_SHUTTING_DOWN;
 }
 
+bool registry_has_release_drains(const struct registry *registry)
+{
+    struct image *image = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
+    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+        const struct registry_drain drain = drain_view(image);
+        if (drain.is_by_release && drain_belongs_to_release(&drain, registry_silo(registry, drain.silo_id))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo)
 {
     return drain->phase == DRAIN_PHASE_TIMED_OUT && registry_silo_drains(silo) &&

@@ -51,6 +51,9 @@ bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id);
 /* Whether the silo drains only because a release has asked for it, so that it could serve again. silo may be NULL. */
 bool drain_belongs_to_release(const struct registry_drain *drain, const struct registry_silo *silo);
 
+/* Whether that is so for any silo. Reads the record of every silo that ever drained. */
+bool registry_has_release_drains(const struct registry *registry);
+
 /* Whether the drain ended as TIMED_OUT, and its silo still runs and is DRAINING. silo is NULL if it has no record. */
 bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo);
 

@@ -137,6 +137,14 @@ qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, 
     return QVT_OK;
 }
 
+qvt_status registry_home_slots(const struct registry *registry, qvt_slice actor_type, struct home_slot out[HOME_SLOTS])
+{
+    for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
+        QVT_TRY(read_block(registry, actor_type, first / HOME_BLOCK_SLOTS, &out[first]));
+    }
+    return QVT_OK;
+}
+
 bool registry_type_has_homes(const struct registry *registry, qvt_slice actor_type)
 {
     struct home_slot slot;
@@ -288,9 +296,7 @@ static qvt_status read_homes(struct registry_homes *homes, const struct registry
     const struct image *first_block = NULL;
     QVT_TRY(find_block(registry, actor_type, 0, &first_block));
     homes->has_stale_links = registry_home_links(registry, first_block, &scene->links);
-    for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
-        QVT_TRY(read_block(registry, actor_type, first / HOME_BLOCK_SLOTS, &homes->slots[first]));
-    }
+    QVT_TRY(registry_home_slots(registry, actor_type, homes->slots));
 
     /* Each slot may name a holder and a target that are not among the type's silos. */
     scene->silos = malloc((registry_candidate_count(registry, actor_type) + 2 * HOME_SLOTS) * sizeof *scene->silos);

@@ -43,6 +43,10 @@ bool registry_type_has_homes(const struct registry *registry, qvt_slice actor_ty
 QVT_MUST_CHECK qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, uint32_t slot,
                                         struct home_slot *out);
 
+/* The same for all slots. */
+QVT_MUST_CHECK qvt_status registry_home_slots(const struct registry *registry, qvt_slice actor_type,
+                                              struct home_slot out[HOME_SLOTS]);
+
 /* Reads the links between the living silos of a type. Returns whether its record has others too. */
 bool registry_home_links(const struct registry *registry, const struct image *first_block, struct home_links *out);
 

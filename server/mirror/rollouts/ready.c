@@ -42,6 +42,9 @@ static const char *find_hold(const rollout_message *rollout, const struct rollou
         }
     }
 
+    if (view->question.misses_version) {
+        return "waits, because its silos ask for a version that no silo has";
+    }
     if (view->question.is_starting) {
         return "waits until its new silos pass the proxy's check";
     }
@@ -208,6 +211,54 @@ static void read_candidate(struct candidate *out, const struct check *check, con
 
 /* ---- services and types ---- */
 
+/* Whether a deployment may still be replacing other builds with this proven one. After a rollback, it must be free to
+ * replace the rejected build. `last` is NULL if the store has lost the service's rollouts. */
+static bool replaces_other_builds(const struct candidate *candidate, const rollout_message *last)
+{
+    if (candidate->build->standing != STANDING_PROVEN) {
+        return false;
+    }
+    if (last == NULL) {
+        return candidate->build == candidate->lineup.builds;
+    }
+    return last->target_build->key == candidate->build->key;
+}
+
+/* A deployment ends an old silo for each new one that is ready. So while callers need another build, the last new silo
+ * is held. The successors of silos that were ready are not. */
+static qvt_status hold_for_needed_build(struct check *check, const struct registry_service *service,
+                                        const struct candidate *candidate, qvt_error *error)
+{
+    const struct lineup *lineup = &candidate->lineup;
+    const struct image *image = registry_last_rollout(check->registry, candidate->owner);
+    const rollout_message *last = image == NULL ? NULL : image_message(image);
+    if (check->silo->was_ready || !replaces_other_builds(candidate, last)) {
+        return QVT_OK;
+    }
+
+    const uint32_t ready = candidate->build->silos.ready;
+    *check->admission = (struct ready_admission){last, ready + 1};
+    if (ready < readiness_places_beside_need(lineup, last == NULL ? 0 : last->admitted)) {
+        return QVT_OK;
+    }
+
+    for (const struct build *other = lineup->builds; other < lineup->builds + lineup->count; other++) {
+        if (other == candidate->build || other->silos.running == 0) {
+            continue;
+        }
+
+        const struct build_need need = witness_find_need(check->witness, service, other->key);
+        if (need.cause != NEED_NONE) {
+            return qvt_error_set(
+                error, QVT_FAILED_PRECONDITION, "NOT_READY",
+                "silo \"%s\" is held, so that its deployment keeps a silo of build %s, which is needed "
+                "because %s",
+                UTF8_SHORT(check->silo->id), UTF8_SHORT(service_build_name(other)), need.why);
+        }
+    }
+    return QVT_OK;
+}
+
 static qvt_status check_service(struct check *check, const struct registry_service *service, qvt_error *error)
 {
     struct candidate candidate;
@@ -223,7 +274,7 @@ static qvt_status check_service(struct check *check, const struct registry_servi
     if (readiness != READINESS_READY) {
         return refuse_as_not_ready(check, &candidate, readiness, error);
     }
-    return QVT_OK;
+    return hold_for_needed_build(check, service, &candidate, error);
 }
 
 /* Whether this type does not decide if the silo is ready. That is so if no rollout of the type concerns the silo, and

@@ -383,6 +383,15 @@ int64_t rollout_record_every_us(const rollout_message *rollout)
     return longer_of(rollout_step_us(rollout) / 10, ROLLOUT_RECORD_EVERY_MIN_US);
 }
 
+struct build_need witness_find_need(const struct rollout_witness *witness, const struct registry_service *service,
+                                    uint64_t key)
+{
+    if (witness == NULL || witness->find_need == NULL || service == NULL) {
+        return (struct build_need){.cause = NEED_NONE};
+    }
+    return witness->find_need(witness->data, service, key);
+}
+
 static bool lacks_comparison(const rollout_message *rollout, const struct rollout_evidence *evidence)
 {
     uint64_t target = 0, current = 0;
@@ -452,6 +461,8 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
         .is_starting = evidence != NULL && evidence->starting.offers > 0,
         .lacks_approval = rollout_lacks_approval(rollout),
         .lacks_type = evidence != NULL && evidence->lacked_type.len > 0,
+        .bars_callers = evidence != NULL && evidence->callers.barred[0] != '\0',
+        .misses_version = evidence != NULL && evidence->callers.missing[0] != '\0',
         .awaits_earlier_users = evidence != NULL && evidence->earlier.holds_step,
         .is_asking = finding_asks(rollout),
         .one_way = rollout->one_way != 0,
@@ -541,6 +552,9 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
         }
     }
     if (evidence != NULL) {
+        if (evidence->callers.has_missed_for_long) {
+            view->types[0].flags |= ROLLOUT_FINDS_NO_VERSION;
+        }
         mark_votes(view, rollout, &evidence->votes);
         view->needs_update |= evidence->is_proxied && !rollout->proxied;
         view->needs_update |= (int)evidence->earlier.state != (int)rollout->earlier_users;

@@ -10,6 +10,7 @@
 #include "rules/rollouts/earlier_wait.h"
 #include "rules/rollouts/rollout_plan.h"
 #include "server/mirror/guard/silo_notes.h"
+#include "server/mirror/rollouts/build_need.h"
 #include "server/mirror/rollouts/owner.h"
 #include "server/record/message_time.h"
 
@@ -173,6 +174,7 @@ comparison_message *rollout_comparison_make(struct rollout_comparison *room, con
 struct rollout_type_evidence {
     struct comparison_sides calls; /* the calls of the running step */
     struct verdict verdict;
+    bool lacks_actor_id;          /* the target is silent, and some of its callers give no actor id */
     struct endpoint_name failing; /* if both versions are harmed, the endpoint that fails most; empty: not known */
 };
 
@@ -193,6 +195,16 @@ struct rollout_starting {
     qvt_slice silo_id; /* one of them; borrowed until the next apply */
 };
 
+enum { ROLLOUT_MISSING_MAX = 256, ROLLOUT_BARRED_MAX = NEED_WHY_MAX };
+
+/* What the questions of callers say about the rollout of a service. */
+struct rollout_callers {
+    char missing[ROLLOUT_MISSING_MAX]; /* the type and the version that the target does not find; empty: none */
+    bool has_missed_for_long;          /* that is a finding by now */
+    char barred[ROLLOUT_BARRED_MAX];   /* who needs a build that the new state floor would bar; empty: nobody */
+    bool is_unreached;                 /* callers are known, and none of them can get the target */
+};
+
 /* What a tracker has measured in the step that runs. */
 struct rollout_evidence {
     int64_t time_us;        /* how much of the step's time has run */
@@ -205,11 +217,14 @@ struct rollout_evidence {
     bool holds_steps;       /* the tracker takes no steps, because the store may have lost a decision */
     bool may_lack_silos;    /* the store has lost data, and may lack silos that are ready */
     bool is_proxied;
+    struct rollout_callers callers;
     struct rollout_starting starting;
     struct rollout_votes votes;
     struct earlier_wait earlier;
     struct rollout_type_evidence *types; /* one for each of the rollout's types */
 };
+
+struct registry_service;
 
 /* Gives a command what the tracker has measured. The command asks when it is proposed, so that it gets the newest
  * numbers. */
@@ -219,11 +234,19 @@ struct rollout_witness {
     const struct rollout_evidence *(*evidence)(void *data, const rollout_message *rollout, bool needs_newest);
     /* The calls of the type in the last 10 minutes, at the build or version that the rollout comes from. */
     struct rollout_baseline (*baseline)(void *data, const rollout_message *rollout, const rollout_type_message *type);
-    /* FAILED_PRECONDITION, reason CALLERS_CUT_OFF, if the target could not serve callers of the type. May be NULL. */
-    qvt_status (*check_callers)(void *data, qvt_slice actor_type, qvt_slice target, qvt_error *error);
+    /* FAILED_PRECONDITION, reason CALLERS_CUT_OFF, if callers of the type would lose their silos when the rollout
+     * begins. `writes` is the state schema that the target saves, or 0. May be NULL. */
+    qvt_status (*check_callers)(void *data, const rollout_message *rollout, const rollout_type_message *type,
+                                uint32_t writes, qvt_error *error);
+    /* Whether callers need the build with this key. The service is one of the mirror. May be NULL. */
+    struct build_need (*find_need)(void *data, const struct registry_service *service, uint64_t key);
     void *data;
     const struct table *clocks; /* the clocks of builds (lineup.h); may be NULL */
 };
+
+/* Asks the witness whether callers need the build. The witness and the service may be NULL. */
+struct build_need witness_find_need(const struct rollout_witness *witness, const struct registry_service *service,
+                                    uint64_t key);
 
 /* Two silos that share an address. Both members are NULL if the target shares no address with another build. */
 struct rollout_neighbours {

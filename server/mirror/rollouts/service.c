@@ -202,6 +202,52 @@ const struct placement_build *registry_silo_build(const struct registry *registr
     return set_build(registry, silo_entry(silo)->set);
 }
 
+uint64_t registry_silo_build_key(const struct registry_silo *silo)
+{
+    const struct version_set *set = silo_entry(silo)->set;
+    return set == NULL ? 0 : set->build_key;
+}
+
+/* The first set of the silos that the service has adopted. NULL: there are none. */
+static const struct version_set *first_unnamed_set(const struct registry *registry,
+                                                   const struct registry_service *service)
+{
+    if (service->unnamed == NULL) {
+        return NULL;
+    }
+    return version_family_first(&registry->index, qvt_slice_make(NULL, 0), service->unnamed->key);
+}
+
+static void visit_family(const struct version_set *first, silo_visitor visit, void *data)
+{
+    for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
+        version_set_visit_silos(set, visit, data);
+    }
+}
+
+void registry_visit_service_silos(const struct registry *registry, const struct registry_service *service,
+                                  silo_visitor visit, void *data)
+{
+    visit_family(version_family_first(&registry->index, service->name, 0), visit, data);
+    visit_family(first_unnamed_set(registry, service), visit, data);
+}
+
+static bool runs_other_build(const struct version_set *first, uint64_t key)
+{
+    const struct version_set *set = first;
+    while (set != NULL && (set->silos.running == 0 || set->build_key == key)) {
+        set = version_family_next(first, set);
+    }
+    return set != NULL;
+}
+
+bool registry_service_has_other_builds(const struct registry *registry, const struct registry_service *service)
+{
+    const uint64_t current = service->message->n_builds > 0 ? service->message->builds[0]->key : 0;
+    return runs_other_build(version_family_first(&registry->index, service->name, 0), current) ||
+           runs_other_build(first_unnamed_set(registry, service), current);
+}
+
 static const struct registry_silo *find_running(const struct version_set *first,
                                                 bool (*accepts)(const struct registry_silo *))
 {

@@ -4,6 +4,7 @@
 
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "server/mirror/registry.h"
+#include "server/mirror/rollouts/version_facts.h"
 
 typedef Quark__Version__V1__Service service_message;
 typedef Quark__Version__V1__Build build_message;
@@ -51,6 +52,16 @@ const char *build_name(const build_message *build);
 
 /* What the silo's service says of its build. NULL: it belongs to no service. The silo must be one of the registry. */
 const struct placement_build *registry_silo_build(const struct registry *registry, const struct registry_silo *silo);
+
+/* The key of the silo's build, as in Build.key. 0: the silo has no actor types. It must be one of the registry. */
+uint64_t registry_silo_build_key(const struct registry_silo *silo);
+
+/* Visits the silos of all builds of the service. */
+void registry_visit_service_silos(const struct registry *registry, const struct registry_service *service,
+                                  silo_visitor visit, void *data);
+
+/* Whether another build than the current one has silos that are not DEAD. */
+bool registry_service_has_other_builds(const struct registry *registry, const struct registry_service *service);
 
 /* Returns a silo of the service that is not DEAD and that the filter accepts, or NULL. A NULL filter accepts all. If
  * the name is empty, it searches the silos without a service that have this key. */

@@ -5,8 +5,9 @@
  * A drain is announced at once, or a careful one waits in the queue. server/control/drains/drain.c decides when the
  * next step is due.
  *
- * DrainSilo is refused if the timeout is out of range, if the silo is unknown, superseded or DEAD, or if the etag
- * does not match. A step is skipped without an error if its drain has changed since the tracker saw it. */
+ * DrainSilo is refused if the timeout is out of range, if the silo is unknown, superseded or DEAD, if the etag does
+ * not match, or if a release would drain a needed build. A step is skipped without an error if its drain has changed
+ * since the tracker saw it. */
 #include <inttypes.h>
 
 #include "base/check.h"
@@ -353,6 +354,10 @@ static qvt_status begin_drain(struct draft *draft, const struct registry_silo *s
 {
     bool is_queued = drain.phase == DRAIN_PHASE_QUEUED && drain.incarnation == silo->incarnation;
     bool is_wanted_by_others = (is_queued || registry_silo_drains(silo)) && !drain.is_by_release;
+    if (command->request->by_release && !is_wanted_by_others) {
+        QVT_TRY(drains_check_release(draft, silo));
+    }
+
     if (!is_queued) {
         drain = (struct registry_drain){
             .silo_id = silo->id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};

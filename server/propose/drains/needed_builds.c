@@ -1,8 +1,10 @@
-/* Cancels the drains that a release began, when the service needs their build again.
+/* Refuses the drains that a release asks for while callers need their build. Cancels those that it has begun, when
+ * the service or its callers need the build again.
  *
  * The rule looks at the records as they are, and not at the change that made the build needed. So it also holds if
  * the release has been interrupted, and for a drain that arrives just after a rollback. */
 #include "base/check.h"
+#include "base/utf8.h"
 #include "rules/rollouts/build_key.h"
 #include "server/mirror/drains/drain.h"
 #include "server/propose/audit.h"
@@ -17,6 +19,30 @@ static bool is_named_by_skip(const service_message *service, const build_message
     }
     return build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version),
                            qvt_slice_text(skip->build));
+}
+
+/* The current build is left to find_need, because the callers would be judged as after the open rollout. */
+static struct build_need ask_callers(const struct draft *draft, const struct registry_silo *silo)
+{
+    const struct silo_build names = silo_view_build(silo);
+    const struct registry_service *service = registry_service(draft->batch->registry, names.service);
+    const uint64_t key = silo_view_key(silo, names);
+    if (service == NULL || service->message->builds[0]->key == key) {
+        return (struct build_need){.cause = NEED_NONE};
+    }
+    return witness_find_need(draft->witness, service, key);
+}
+
+/* An earlier qvtctl repeats a request that gets UNAVAILABLE, so it waits out a brief need too. */
+qvt_status drains_check_release(const struct draft *draft, const struct registry_silo *silo)
+{
+    const struct build_need need = ask_callers(draft, silo);
+    if (need.cause == NEED_NONE) {
+        return QVT_OK;
+    }
+    return qvt_error_set(draft->error, need_is_brief(need.cause) ? QVT_UNAVAILABLE : QVT_FAILED_PRECONDITION,
+                         "BUILD_NEEDED", "the build of silo \"%s\" is needed, because %s", UTF8_SHORT(silo->id),
+                         need.why);
 }
 
 /* Says why the service needs the silo's build. NULL: it does not. */
@@ -54,6 +80,9 @@ static qvt_status cancel_if_needed(struct draft *draft, qvt_slice silo_id)
     }
 
     const char *need = find_need(draft, silo);
+    if (need == NULL && need_has_callers(ask_callers(draft, silo).cause)) {
+        need = "callers need the silo's build";
+    }
     if (need == NULL) {
         return QVT_OK;
     }

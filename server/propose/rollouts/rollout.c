@@ -22,6 +22,8 @@
 
 typedef Quark__Version__V1__ControlRolloutRequest control_request;
 
+enum { REASON_MAX = 1024 };
+
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
 
 /* After the last step the rollout is complete. */
@@ -52,6 +54,7 @@ static qvt_status refuse_closed(const rollout_message *rollout, qvt_error *error
 static void forget_freeze(struct rollout_draft *edit)
 {
     edit->rollout->reason = edit->nothing;
+    edit->rollout->cuts_off_callers = false;
     if (edit->rollout->decision != NULL && (int)edit->rollout->decision->verdict == COMPARISON_STOPPED) {
         edit->rollout->decision = NULL;
     }
@@ -152,8 +155,36 @@ static qvt_status check_completed(const struct rollout_draft *edit, qvt_error *e
     return QVT_OK;
 }
 
-static qvt_status roll_back(struct rollout_draft *edit, struct proposal *out)
+/* Adds to the rollout's reason which version the target misses. `evidence` may be NULL. */
+static qvt_status name_missing_version(struct rollout_draft *edit, const struct rollout_evidence *evidence,
+                                       bool rolls_back)
 {
+    rollout_message *rollout = edit->rollout;
+    if (evidence == NULL || evidence->callers.missing[0] == '\0') {
+        return QVT_OK;
+    }
+
+    char text[REASON_MAX] = "";
+    const bool is_named = rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_FINDS_NO_VERSION &&
+                          strstr(rollout->reason, evidence->callers.missing) != NULL;
+    if (rollout->reason[0] != '\0' && !is_named) {
+        (void)utf8_format(text, sizeof text, "%s; ", UTF8_SHORT_TEXT(rollout->reason));
+    }
+    (void)utf8_append(text, sizeof text, "its silos ask for %s, which no silo can serve", evidence->callers.missing);
+    if (rolls_back) {
+        (void)utf8_append(text, sizeof text, "; when one can, `qvtctl rollout start %s %s` tries the build again",
+                          UTF8_WORD(qvt_slice_text(rollout->service)),
+                          UTF8_WORD(qvt_slice_text(build_name(rollout->target_build))));
+    }
+
+    rollout->reason = draft_text(edit->draft, qvt_slice_text(text));
+    return rollout->reason == NULL ? QVT_NO_MEMORY : QVT_OK;
+}
+
+/* Whoever rolls back, a version that the target misses is the likeliest cause. */
+static qvt_status roll_back(struct rollout_draft *edit, const struct rollout_evidence *evidence, struct proposal *out)
+{
+    QVT_TRY(name_missing_version(edit, evidence, true));
     rollout_draft_roll_back(edit);
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_ROLLED_BACK, out);
 }
@@ -180,13 +211,14 @@ static qvt_status roll_back_by_hand(struct rollout_draft *edit, const control_re
         return QVT_OK;
     }
 
-    QVT_TRY(rollout_record_step(edit, rollout_draft_evidence(edit)));
+    const struct rollout_evidence *evidence = rollout_draft_evidence(edit);
+    QVT_TRY(rollout_record_step(edit, evidence));
     if (request->why[0] != '\0' || rollout->undone) {
         rollout->reason = request->why;
     }
     rollout->undone = false;
     rollout->absolute = is_absolute;
-    return roll_back(edit, out);
+    return roll_back(edit, evidence, out);
 }
 
 /* Stops the rollout as a finding against the type would. */
@@ -196,7 +228,7 @@ static qvt_status freeze_by_hand(struct rollout_draft *edit, size_t type, char *
     edit->rollout->reason = why;
 
     if (edit->rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK) {
-        return roll_back(edit, out);
+        return roll_back(edit, rollout_draft_evidence(edit), out);
     }
     rollout_draft_set_state(edit, ROLLOUT_STATE_FROZEN);
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
@@ -398,8 +430,9 @@ static qvt_status stop_by_finding(struct rollout_draft *edit, const struct rollo
     edit->draft->change.why = qvt_slice_text(why);
 
     if (plan->next == ROLLOUT_ROLLS_BACK) {
-        return roll_back(edit, out);
+        return roll_back(edit, view->evidence, out);
     }
+    QVT_TRY(name_missing_version(edit, view->evidence, false));
     rollout_draft_set_state(edit, ROLLOUT_STATE_FROZEN);
     return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_FROZEN, out);
 }
@@ -440,6 +473,7 @@ static qvt_status apply_plan(struct rollout_draft *edit, const struct rollout_vi
     }
     if (plan->next == ROLLOUT_STEPS) {
         edit->draft->change.why = qvt_slice_text("the step is over");
+        edit->rollout->unreached = view->question.next_basis_points == 0 && evidence.callers.is_unreached;
         return commit_next_step(edit, out);
     }
 

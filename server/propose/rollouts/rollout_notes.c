@@ -491,6 +491,10 @@ qvt_status rollout_record_objection(struct rollout_draft *edit, const struct rol
     }
 
     struct comparison finding = plan->objection == ROLLOUT_WORSE ? verdict->reason : verdict->step;
+    if (plan->objection == ROLLOUT_FINDS_NO_VERSION) {
+        finding.verdict = COMPARISON_FINDS_NO_VERSION;
+        return rollout_record_finding(edit, plan->type, &finding);
+    }
     if (plan->objection == ROLLOUT_CRASHES) {
         finding.verdict = COMPARISON_CRASHES;
     }

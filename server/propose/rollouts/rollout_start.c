@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/message.h"
 #include "base/utf8.h"
+#include "rules/guard/finding.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/propose/command_functions.h"
@@ -365,15 +366,22 @@ static qvt_status check_states(const struct rollout_draft *edit, size_t i, const
     return QVT_OK;
 }
 
-static qvt_status check_type(const struct rollout_draft *edit, size_t i, const struct silo_view_version *offer,
-                             qvt_error *error)
+static qvt_status check_callers(const struct rollout_draft *edit, size_t i, const struct silo_view_version *offer,
+                                qvt_error *error)
 {
     const struct rollout_witness *witness = edit->draft->witness;
-    QVT_TRY(check_states(edit, i, offer, error));
+    const rollout_type_message *type = edit->rollout->actor_types[i];
     if (witness == NULL || witness->check_callers == NULL) {
         return QVT_OK;
     }
-    return witness->check_callers(witness->data, offer->actor_type, offer->text, error);
+    return witness->check_callers(witness->data, edit->rollout, type, schema_of(edit, type, offer).writes, error);
+}
+
+static qvt_status check_type(const struct rollout_draft *edit, size_t i, const struct silo_view_version *offer,
+                             qvt_error *error)
+{
+    QVT_TRY(check_states(edit, i, offer, error));
+    return check_callers(edit, i, offer, error);
 }
 
 /* Freezes the rollout without a finding, so that its target gets no actors. */
@@ -412,10 +420,14 @@ qvt_status rollout_start_type(struct rollout_draft *edit, const struct silo_view
 
     qvt_error error;
     qvt_status status = add_type(edit, offer, from, &error);
-    if (status == QVT_FAILED_PRECONDITION || status == QVT_INVALID_ARGUMENT) {
-        return freeze_at_zero(edit, error.message);
+    if (status != QVT_FAILED_PRECONDITION && status != QVT_INVALID_ARGUMENT) {
+        return status;
     }
-    return status;
+
+    if (rollout_has_service(edit->rollout) && (int)edit->rollout->state != ROLLOUT_STATE_FROZEN) {
+        edit->rollout->cuts_off_callers = strcmp(error.reason, "CALLERS_CUT_OFF") == 0;
+    }
+    return freeze_at_zero(edit, error.message);
 }
 
 /* The step may come from the cluster's default. A rollout that starts by itself then leaves it out, and is frozen. So
@@ -520,23 +532,42 @@ qvt_status rollout_check_replacement(const struct draft *draft, const start_requ
     return QVT_FAILED_PRECONDITION;
 }
 
-/* Makes an open rollout one-way. If it was frozen only because a rollback would strand actors, it goes on. */
-static qvt_status make_one_way(struct rollout_draft *edit, struct image *image, struct proposal *out)
+/* Whether the rollout is frozen at its start, and a rollback would strand actors. */
+static bool is_frozen_for_states(const struct rollout_draft *edit)
+{
+    const rollout_message *rollout = edit->rollout;
+    bool is_unreadable = false;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        is_unreadable |= rollout_is_unreadable(edit->draft->batch->registry, rollout, rollout->actor_types[i]);
+    }
+    return is_unreadable && rollout_bars_target((enum proto_rollout_state)rollout->state, rollout->decision != NULL);
+}
+
+/* Repeats the checks of the start for a service. A refusal has hidden the faults of the types after it. */
+static qvt_status check_again(const struct rollout_draft *edit)
+{
+    const rollout_message *rollout = edit->rollout;
+    for (size_t i = 0; rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
+        const struct silo_view_version offer = {.actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type)};
+        QVT_TRY(check_type(edit, i, &offer, edit->draft->error));
+    }
+    return QVT_OK;
+}
+
+/* Starts an open rollout again, which may make it one-way. If it was frozen at its start for a reason that no longer
+ * holds, it goes on. */
+static qvt_status start_again(struct rollout_draft *edit, struct image *image, bool is_one_way, struct proposal *out)
 {
     QVT_TRY(rollout_check_caller(edit->draft, image_message(image)));
     QVT_TRY(rollout_draft_open(edit, image));
     rollout_message *rollout = edit->rollout;
+    const bool goes_on = rollout_cuts_off_callers(rollout) || is_frozen_for_states(edit);
 
-    bool goes_on = false;
-    if (rollout_state_of(image) == ROLLOUT_STATE_FROZEN && rollout->decision == NULL) {
-        for (size_t i = 0; i < rollout->n_actor_types; i++) {
-            goes_on = goes_on || rollout_is_unreadable(edit->draft->batch->registry, rollout, rollout->actor_types[i]);
-        }
-    }
-
-    rollout->one_way = true;
+    rollout->one_way |= is_one_way;
     if (goes_on) {
+        QVT_TRY(check_again(edit));
         rollout->reason = edit->nothing;
+        rollout->cuts_off_callers = false;
         rollout_draft_set_state(edit, ROLLOUT_STATE_RUNNING);
     }
     return rollout_draft_commit(edit, goes_on ? CHANGE_EVENT_ROLLOUT_RESUMED : CHANGE_EVENT_ROLLOUT_EXTENDED, out);
@@ -556,9 +587,11 @@ static qvt_status start_or_repeat(struct rollout_draft *edit, const start_reques
         return rollout_draft_commit(edit, CHANGE_EVENT_ROLLOUT_STARTED, out);
     }
 
-    if (found != NULL && rollout_is_open(rollout_state_of(found)) &&
-        request->rollout->one_way > ((const rollout_message *)image_message(found))->one_way) {
-        return make_one_way(edit, found, out);
+    if (found != NULL && rollout_is_open(rollout_state_of(found))) {
+        const rollout_message *open = image_message(found);
+        if (request->rollout->one_way > open->one_way || rollout_cuts_off_callers(open)) {
+            return start_again(edit, found, request->rollout->one_way, out);
+        }
     }
     draft_answer_unchanged(edit->draft, found, out);
     return QVT_OK;

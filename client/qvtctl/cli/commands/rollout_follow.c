@@ -327,9 +327,9 @@ static qvt_status get_awaited(struct waiting *waiting, get_request *request, con
     return waiting->session->error.status == QVT_NOT_FOUND ? QVT_OK : waiting->session->error.status;
 }
 
-/* *out is NULL if no service has the name. An older tracker has no services, and a type may have a name that no service
- * can have. */
-static qvt_status get_service(struct waiting *waiting, const service_message **out)
+/* out->service is NULL if no service has the name. An older tracker has no services, and a type may have a name that no
+ * service can have. */
+static qvt_status get_service(struct waiting *waiting, struct sighting *out)
 {
     const struct rpc *rpc = &command_services.rpc;
     Quark__Version__V1__ListServicesRequest *request = ask_new_request(waiting->session, rpc);
@@ -338,7 +338,12 @@ static qvt_status get_service(struct waiting *waiting, const service_message **o
     const Quark__Version__V1__ListServicesResponse *list = ask_tracker(waiting->session, rpc, &request->base);
 
     const qvt_status status = waiting->session->error.status;
-    *out = list != NULL && list->n_services > 0 ? list->services[0] : NULL;
+    out->service = NULL;
+    if (list != NULL && list->n_services > 0) {
+        out->service = list->services[0];
+        out->needs = list->needs;
+        out->need_count = list->n_needs;
+    }
     return status == QVT_UNIMPLEMENTED || status == QVT_INVALID_ARGUMENT ? QVT_OK : status;
 }
 
@@ -391,10 +396,9 @@ static void read_builds(const struct waiting *waiting, const service_message *se
 /* The record is read after the rollout, so that it shows the result of a rollout that has just ended. */
 static qvt_status look_at_service(struct waiting *waiting, struct sighting *out)
 {
-    const service_message *service;
     QVT_TRY(get_awaited(waiting, waiting->request, &out->answer));
-    QVT_TRY(get_service(waiting, &service));
-    out->service = service;
+    QVT_TRY(get_service(waiting, out));
+    const service_message *service = out->service;
     out->why_not = "no silo has the build";
     if (service == NULL) {
         return QVT_OK;
@@ -495,10 +499,9 @@ qvt_status waiting_look(struct waiting *waiting, struct sighting *out)
     *out = (struct sighting){.answer = NULL};
 
     if (!waiting->is_service) {
-        const service_message *service;
         QVT_TRY(look_at_type(waiting, out));
-        QVT_TRY(get_service(waiting, &service));
-        waiting->is_service = service != NULL;
+        QVT_TRY(get_service(waiting, out));
+        waiting->is_service = out->service != NULL;
     }
 
     if (waiting->is_service) {

@@ -29,6 +29,8 @@ struct waiting {
 struct sighting {
     const rollout_answer *answer;   /* NULL: there is no rollout to the version or build */
     const service_message *service; /* NULL: no service has the name */
+    need_message **needs;           /* its needed builds; an older tracker lists none */
+    size_t need_count;
     bool is_current;
     bool is_rejected;
     bool is_misnamed;    /* the name is that of an actor type, and a build is awaited */

@@ -14,6 +14,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/commands/rollout_endpoints.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "quark/version/v1/upgrade.fields.h"
 #include "rules/guard/finding.h"
 
 typedef Quark__Version__V1__Comparison comparison_message;
@@ -550,7 +551,8 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
     table_add_pair(&table, words.actors, answer->effect);
     if (answer->progress != NULL) {
         add_progress(&table, answer);
-    } else if (rollout->decision != NULL && finding_kind_of((int)rollout->decision->verdict)->basis != FINDING_NONE) {
+    } else if (rollout->decision != NULL && finding_kind_of((int)rollout->decision->verdict)->basis != FINDING_NONE &&
+               (int)rollout->decision->verdict != VERDICT_FINDS_NO_VERSION) {
         add_comparison(&table, rollout, rollout->decision);
         if (!finding_counts_votes(rollout->decision)) {
             table_add(&table, "  counted");
@@ -574,6 +576,7 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
         table_add(&table, words.calls);
         table_add_format(&table, "nothing was compared: one of the versions had fewer than 200 %s", words.calls);
     }
+    table_add_pair(&table, "untested", rollout->unreached ? "no known caller could get the target" : "");
     add_moved_users(&table, rollout);
     rollout_add_unseen(&table, rollout);
     add_warnings(&table, answer);

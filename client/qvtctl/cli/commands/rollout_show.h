@@ -11,6 +11,7 @@ typedef Quark__Version__V1__GetRolloutResponse rollout_answer;
 typedef Quark__Version__V1__ControlRolloutResponse control_answer;
 typedef Quark__Version__V1__Service service_message;
 typedef Quark__Version__V1__Build build_message;
+typedef Quark__Version__V1__BuildNeed need_message;
 
 #define STATE(name) QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_##name
 #define STANDING(name) QUARK__VERSION__V1__STANDING__STANDING_##name
@@ -25,6 +26,17 @@ static inline const build_message *service_current(const service_message *servic
 static inline bool service_has_target(const service_message *service, const build_message *build)
 {
     return service->rollout != 0 && service->target == build->key;
+}
+
+/* NULL: callers do not need the build. */
+static inline const need_message *build_find_need(const build_message *build, need_message *const *needs, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (needs[i]->key == build->key) {
+            return needs[i];
+        }
+    }
+    return NULL;
 }
 
 /* The build's id, or else its version. "" for NULL. */

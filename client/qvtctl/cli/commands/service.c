@@ -6,7 +6,9 @@
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/rollouts/rollout.h"
 
-static const char *role_of(const service_message *service, const build_message *build)
+typedef Quark__Version__V1__ListServicesResponse services_answer;
+
+static const char *role_of(const services_answer *answer, const service_message *service, const build_message *build)
 {
     if (service->settling) {
         return "settling";
@@ -14,15 +16,21 @@ static const char *role_of(const service_message *service, const build_message *
     if (build == service_current(service)) {
         return "current";
     }
-    return service_has_target(service, build) ? "target" : "";
+    if (service_has_target(service, build)) {
+        return "target";
+    }
+
+    const need_message *need = build_find_need(build, answer->needs, answer->n_needs);
+    return need != NULL && !need->brief ? "needed" : "";
 }
 
-static void add_build(struct table *table, const service_message *service, const build_message *build)
+static void add_build(struct table *table, const services_answer *answer, const service_message *service,
+                      const build_message *build)
 {
     table_add(table, service->name);
     table_add(table, build_name(build));
     build_add_standing(table, build->standing);
-    table_add(table, role_of(service, build));
+    table_add(table, role_of(answer, service, build));
     table_add_format(table, "%u", (unsigned)build->silos);
     table_add_format(table, "%.3g%%", 100.0 * build->slots / ROLLOUT_SLOTS);
     table_add(table, build->version);
@@ -31,12 +39,12 @@ static void add_build(struct table *table, const service_message *service, const
 static enum exit_code show_services(const void *message)
 {
     static const char *const header[] = {"SERVICE", "BUILD", "STANDING", "ROLE", "SILOS", "SHARE", "VERSION"};
-    const Quark__Version__V1__ListServicesResponse *answer = message;
+    const services_answer *answer = message;
     struct table table = TABLE_INIT(7), warnings = TABLE_INIT(2);
     table_add_header(&table, header);
     for (size_t i = 0; i < answer->n_services; i++) {
         for (size_t j = 0; j < answer->services[i]->n_builds; j++) {
-            add_build(&table, answer->services[i], answer->services[i]->builds[j]);
+            add_build(&table, answer, answer->services[i], answer->services[i]->builds[j]);
         }
     }
 
@@ -50,10 +58,12 @@ const struct command command_services = {
     .words = "services",
     .argument = "[SERVICE]",
     .summary = "List the services with their builds, and each build's silos and share of the actors",
-    .details = "The most trusted build of a service comes first.\n"
-               "  PROVEN    the current build, and up to three that were current before it\n"
-               "  UNTRIED   the build is new, or its rollout was undone or replaced\n"
-               "  REJECTED  a finding or an operator stopped it; only `qvtctl rollout start` tries it again\n",
+    .details =
+        "The most trusted build of a service comes first.\n"
+        "  PROVEN    the current build, and those that were current before it: three, or more if they still run\n"
+        "  UNTRIED   the build is new, or its rollout was undone or replaced\n"
+        "  REJECTED  a finding or an operator stopped it; only `qvtctl rollout start` tries it again\n"
+        "The role `needed` means that some callers can get no other build. A warning names them.\n",
     .rpc = {RPC(LIST_SERVICES, list_services), "services", show_services},
     .argument_field = "name",
 };
@@ -99,8 +109,7 @@ static enum exit_code show_controlled(const void *message)
     }
 
     report_warnings(answer->warnings, answer->n_warnings);
-    return show_services(
-        &(Quark__Version__V1__ListServicesResponse){.services = &service, .n_services = service != NULL});
+    return show_services(&(services_answer){.services = &service, .n_services = service != NULL});
 }
 
 /* An empty BUILD is most likely a variable that is not set. The tracker would let any build skip. */

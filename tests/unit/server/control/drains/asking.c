@@ -106,6 +106,25 @@ static enum proto_compatibility_mode mode_of(const char *name)
     return COMPATIBILITY_MODE_UNSPECIFIED;
 }
 
+static struct demand_report read_report(char *caller)
+{
+    struct demand_report report = {.finds = 1};
+    if (caller[0] == '~') {
+        report = (struct demand_report){.is_idle = true};
+    }
+    report.who.is_look = caller[0] == '!';
+    report.who.is_verified = caller[0] != '-';
+    caller += strspn(caller, "~!-?");
+
+    char *at = strchr(caller, '@');
+    if (at != NULL) {
+        *at = '\0';
+        report.who.silo_id = qvt_slice_text(at + 1);
+    }
+    report.who.name = qvt_slice_text(caller);
+    return report;
+}
+
 void asking_ask(struct asking *asking, const char *questions)
 {
     char question[TEXT_MAX];
@@ -120,8 +139,8 @@ void asking_ask(struct asking *asking, const char *questions)
             .version = qvt_slice_text(parts[2]),
             .mode = mode_of(parts[3]),
         };
-        qvt_slice caller = qvt_slice_text(strcmp(parts[0], "?") == 0 ? "" : parts[0]);
-        demand_record(&asking->demand, asking->scene.registry, &asked, caller, 1, demand_now_us(&asking->demand));
+        const struct demand_report report = read_report(parts[0]);
+        demand_record(&asking->demand, asking->scene.registry, &asked, &report, demand_now_us(&asking->demand));
     }
 }
 

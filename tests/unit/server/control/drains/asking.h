@@ -28,7 +28,8 @@ void asking_put(struct asking *asking, uint32_t kind, uint32_t field, qvt_slice 
 /* Makes 1.0.0 the current version of Order with this size, and lets 2.0.0 take half of the actors as its overflow. */
 void asking_overflow(struct asking *asking, uint32_t size);
 
-/* Counts finds: "web Order 1.0.0; ? Order 1.0.0 MINOR; web Order". The caller `?` does not say who it is. */
+/* Counts finds: "web Order 1.0.0; ? Order 1.0.0 MINOR; web Order". The caller `?` does not say who it is, `!ann` only
+ * looks, `~web` is idle, `-web` may register no silo, and `web@front-1` runs in that silo. */
 void asking_ask(struct asking *asking, const char *questions);
 
 /* Counts `count` different finds. `question` is as for asking_ask, and each # in it becomes the find's number. */

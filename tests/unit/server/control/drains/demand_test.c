@@ -16,7 +16,7 @@ static uint64_t finds_in(const struct demand_type *type, const char *name, bool 
     for (size_t i = 0; i < type->count; i++) {
         const struct demand_caller *caller = type->list[i]->question.is_rest == in_rest ? type->list[i]->callers : NULL;
         for (; caller != NULL; caller = caller->next) {
-            finds += qvt_slice_equal(caller->name, qvt_slice_text(name)) ? demand_finds(caller, now_us) : 0;
+            finds += qvt_slice_equal(caller->who.name, qvt_slice_text(name)) ? demand_finds(caller, now_us) : 0;
         }
     }
     return finds;

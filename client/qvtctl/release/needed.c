@@ -1,0 +1,30 @@
+#include "client/qvtctl/release/needed.h"
+
+#include "client/qvtctl/cli/output/report.h"
+
+/* This outlasts the tracker's wait for quiet callers, and the usual drain of a caller. */
+enum { BRIEF_PATIENCE_MS = 90000 };
+
+static void warn_of_need(const struct release *release, const char *build, const need_message *need)
+{
+    const char *now = release->platform->stop != NULL ? "--force stops it now" : "A drain of its silos frees it now";
+    report_notice(
+        "warning: build %s keeps running with %u %s, because %s. Move such callers to another version, or let "
+        "`qvtctl policy set` give them another build. Then run `%s` again. %s",
+        build, (unsigned)need->silos, need->silos == 1 ? "silo" : "silos", need->why, release->command, now);
+}
+
+bool needed_is_lasting(const struct release *release, const char *build, const need_message *need,
+                       struct needed_wait *wait)
+{
+    if (need->brief && wait->since_ms == 0) {
+        wait->since_ms = session_now_ms();
+        release_print(release, "build %s cannot stop yet, because %s", build, need->why);
+    }
+    if (need->brief && session_now_ms() - wait->since_ms < BRIEF_PATIENCE_MS) {
+        return false;
+    }
+
+    warn_of_need(release, build, need);
+    return true;
+}

@@ -1,0 +1,17 @@
+/* What a release does about a build that callers need: it waits out a brief need, and else leaves the build running. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_NEEDED_H
+#define QVT_CLIENT_QVTCTL_RELEASE_NEEDED_H
+
+#include "client/qvtctl/release/release.h"
+
+/* Start from all zero. */
+struct needed_wait {
+    int64_t since_ms; /* when a look first showed a brief need; 0: none has */
+};
+
+/* Call it after each look that shows the need. False: the need may end soon, so look again. True: the release leaves the
+ * build running, and this has told the user why. */
+bool needed_is_lasting(const struct release *release, const char *build, const need_message *need,
+                       struct needed_wait *wait);
+
+#endif

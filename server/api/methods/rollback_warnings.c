@@ -1,0 +1,168 @@
+/* A rollback can leave two kinds of callers without a silo:
+ *
+ * - those that have moved on to the rejected build. It keeps serving them, unless their type has homes.
+ * - the silos of the earlier build, if the versions that they ask for have stopped meanwhile. */
+#include "server/api/methods/rollback_warnings.h"
+
+#include "base/utf8.h"
+#include "server/mirror/rollouts/lineup.h"
+#include "server/api/find/demand.h"
+
+struct rollback {
+    const struct registry *registry;
+    int64_t now_us;
+    const build_message *rejected;
+    const build_message *earlier; /* the build that gets the actors */
+    struct type_offers offers;    /* those of the type that is being searched */
+    struct needing_callers homeless;
+    struct needing_callers stranded;
+};
+
+static bool build_serves(const struct rollback *rollback, uint64_t key, const struct placement_question *question)
+{
+    const struct type_offers *offers = &rollback->offers;
+    for (uint32_t i = 0; i < offers->count; i++) {
+        if (offers->list[i].build_key == key && type_offer_serves(offers, &offers->list[i], question)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The slots go to the earlier build, so the rejected one cannot keep its callers. Its own silos end with it. */
+static void find_homeless(struct rollback *rollback, const struct demand_asked *asked)
+{
+    struct placement_asked read;
+    if (!question_read(&read, &asked->question, &rollback->offers) ||
+        !build_serves(rollback, rollback->rejected->key, &read.question) ||
+        build_serves(rollback, rollback->earlier->key, &read.question)) {
+        return;
+    }
+
+    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+        if (demand_may_ask(caller, rollback->now_us) && !question_caller_has_died(rollback->registry, caller) &&
+            question_caller_build(rollback->registry, caller) != rollback->rejected->key) {
+            needing_callers_add(&rollback->homeless, caller);
+        }
+    }
+}
+
+/* The earlier build may have no silos now. Its questions count all the same, because it is about to start again. */
+static void find_stranded(struct rollback *rollback, const struct demand_asked *asked)
+{
+    if (asked->question.is_rest || question_is_served(&asked->question, &rollback->offers)) {
+        return;
+    }
+
+    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+        if (demand_may_ask(caller, rollback->now_us) &&
+            question_caller_build(rollback->registry, caller) == rollback->earlier->key) {
+            needing_callers_add(&rollback->stranded, caller);
+        }
+    }
+}
+
+static bool is_of_service(const struct type_offers *offers, const struct registry_service *service)
+{
+    for (uint32_t i = 0; i < offers->count; i++) {
+        const struct placement_build *build = offers->list[i].candidate.build;
+        if (build != NULL && build_service(build) == service) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The earlier build serves its own calls of the service's types. */
+static qvt_status search_type(struct rollback *rollback, const struct registry_service *service,
+                              const struct demand_type *type)
+{
+    QVT_TRY(type_offers_read(&rollback->offers, rollback->registry, type->name));
+    if (is_of_service(&rollback->offers, service)) {
+        for (size_t i = 0; rollback->offers.has_homes && i < type->count; i++) {
+            find_homeless(rollback, type->list[i]);
+        }
+        return QVT_OK;
+    }
+
+    QVT_TRY(type_offers_read_serving(&rollback->offers, rollback->registry, type->name));
+    for (size_t i = 0; i < type->count; i++) {
+        find_stranded(rollback, type->list[i]);
+    }
+    return QVT_OK;
+}
+
+/* After a rollback, the problems of the service name these callers, unless the rejected build has kept a share. */
+static void warn_of_need(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
+                         const struct registry_service *service, const struct rollback *rollback)
+{
+    const struct build_need need =
+        needs_of_build(finds_needs(cluster), service, rollback->earlier->key, rollback->rejected->key);
+    if (need_has_callers(need.cause)) {
+        WARN(encoder, field, "%s, which only build %s serves. It keeps serving such callers until you drain it",
+             need.why, UTF8_SHORT_TEXT(build_name(rollback->rejected)));
+    }
+}
+
+static void warn_of_callers(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
+                            const struct registry_service *service, struct rollback *rollback, bool is_preview)
+{
+    char who[NEED_WHY_MAX];
+    const struct demand_type *type;
+    struct demand *demand = finds_demand(cluster);
+    rollback->registry = replica_registry(cluster->replica);
+    rollback->now_us = demand_now_us(demand);
+    if (is_preview || rollback->rejected->slots > 0) {
+        warn_of_need(encoder, field, cluster, service, rollback);
+    }
+
+    for (size_t cursor = 0; (type = demand_next(demand, &cursor)) != NULL;) {
+        encode_record_status(encoder, search_type(rollback, service, type));
+    }
+    type_offers_deinit(&rollback->offers);
+
+    if (rollback->homeless.count > 0) {
+        needing_callers_describe(who, &rollback->homeless);
+        WARN(encoder, field,
+             "%s. These actors have homes, so such callers get no silo when the slots are back at build %s", who,
+             UTF8_SHORT_TEXT(build_name(rollback->earlier)));
+    }
+    if (rollback->stranded.count > 0) {
+        needing_callers_describe(who, &rollback->stranded);
+        WARN(encoder, field, "build %s finds no silo for some of its calls: %s, which no silo can serve",
+             UTF8_SHORT_TEXT(build_name(rollback->earlier)), who);
+    }
+}
+
+void rollback_warn(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
+                   const rollout_message *rollout, bool is_preview)
+{
+    const struct registry_service *service =
+        registry_service(replica_registry(cluster->replica), qvt_slice_text(rollout->service));
+    if (service == NULL) {
+        return;
+    }
+
+    struct rollback rollback = {.rejected = service_find_build(service->message, rollout->target_build->key),
+                                .earlier = service->message->builds[0]};
+    if (rollback.earlier == rollback.rejected) {
+        rollback.earlier = rollout->from_build;
+    }
+    if (rollback.rejected != NULL) {
+        warn_of_callers(encoder, field, cluster, service, &rollback, is_preview);
+    }
+}
+
+void rollback_warn_of_rejection(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
+                                const struct registry_service *service, qvt_slice build)
+{
+    struct lineup lineup;
+    registry_read_lineup(&lineup, replica_registry(cluster->replica), service->image);
+    const struct build *rejected = service_find_called(&lineup, build);
+    if (rejected == NULL || rejected->record == NULL || rejected->standing != STANDING_REJECTED) {
+        return;
+    }
+
+    struct rollback rollback = {.rejected = build_record_of(rejected), .earlier = service->message->builds[0]};
+    warn_of_callers(encoder, field, cluster, service, &rollback, false);
+}

@@ -1,0 +1,610 @@
+/* A build is needed if a caller has a silo now, and would have none without this build.
+ *
+ * 1. The scene is read once. Each question gets the list of the running builds that can serve it. Questions with the
+ *    same list form a group, which also knows the builds that ask them.
+ * 2. To judge a service, its rollout is assumed to be complete. All builds without a share stop, in all services.
+ * 3. If a group still has a caller and no server, the most trusted of its servers is taken back. That build is a caller
+ *    again, so this step repeats. Builds that only call themselves or each other are never taken back.
+ *
+ * Where evidence is missing, each offered version counts as asked for. Types with homes keep no build, because only the
+ * holder of a slot can serve its actors. The only failure is a lack of memory, which frees nothing. */
+#include "server/control/drains/needs.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "rules/address.h"
+#include "server/mirror/drains/drain.h"
+
+/* A build of a service that has silos which are not DEAD. */
+struct running_build {
+    struct running_build *next;
+    const struct placement_build *build;
+    uint64_t key;
+    uint32_t open;                           /* silos that callers can get */
+    uint32_t reserve;                        /* silos that they could get if the drains of a release were cancelled */
+    bool is_sound;                           /* a silo takes all callers, and is not suspect */
+    bool drains;                             /* a silo drains, and is not empty yet */
+    bool has_rivals;                         /* its service may have needed builds */
+    const struct question_group *last_asked; /* the last group that has listed it as a caller */
+    /* These three are the results for the service that was judged last. */
+    bool stays;            /* it has a share */
+    bool is_winner;        /* it gets the actors of that service */
+    enum need_cause cause; /* why it was taken back */
+};
+
+struct group_member {
+    const struct group_member *next;
+    const struct demand_asked *asked;
+};
+
+struct group_caller {
+    const struct group_caller *next;
+    const struct running_build *build;
+};
+
+/* The questions that the same builds can serve. */
+struct question_group {
+    struct question_group *next;
+    enum need_cause cause; /* NEED_CALLERS, or why the questions are only assumed */
+    const struct group_member *members;
+    const struct group_caller *callers;
+    bool has_outside_caller;      /* one that belongs to no build */
+    struct running_build *choice; /* the server that this round would take back */
+    bool has_no_choice;           /* no other server could be taken back */
+    uint32_t server_count;
+    struct running_build *servers[];
+};
+
+void needs_init(struct needs *needs)
+{
+    *needs = (struct needs){.is_read = false};
+    arena_init(&needs->memory, SIZE_MAX);
+}
+
+void needs_deinit(struct needs *needs)
+{
+    arena_deinit(&needs->memory);
+    type_offers_deinit(&needs->offers);
+    table_deinit(&needs->builds);
+    table_deinit(&needs->groups);
+}
+
+void needs_begin(struct needs *needs, const struct needs_scene *scene)
+{
+    needs_deinit(needs);
+    needs_init(needs);
+    needs->scene = *scene;
+}
+
+/* ---- the builds that run ---- */
+
+static bool has_key(const void *item, const void *key)
+{
+    return ((const struct running_build *)item)->key == *(const uint64_t *)key;
+}
+
+static struct running_build *find_build(const struct needs *needs, uint64_t key)
+{
+    return table_find(&needs->builds, key, has_key, &key);
+}
+
+/* A build that the record does not list yet is about to get a rollout. */
+static bool has_share(const struct placement_build *build)
+{
+    return build->slots > 0 || build->is_target || build->trust == 0 || build->trust == PLACEMENT_UNLISTED;
+}
+
+bool needs_may_exist(const struct registry *registry, const struct registry_service *service)
+{
+    return service->message->rollout != 0 || registry_service_has_other_builds(registry, service);
+}
+
+/* NULL: out of memory. */
+static struct running_build *keep_build(struct needs *needs, const struct registry_silo *silo)
+{
+    const uint64_t key = registry_silo_build_key(silo);
+    struct running_build *build = find_build(needs, key);
+    if (build != NULL) {
+        return build;
+    }
+
+    build = arena_alloc(&needs->memory, sizeof *build);
+    if (build == NULL || table_reserve(&needs->builds, 1) != QVT_OK) {
+        return NULL;
+    }
+
+    *build = (struct running_build){
+        .next = needs->first_build, .build = registry_silo_build(needs->scene.registry, silo), .key = key};
+    build->has_rivals = needs_may_exist(needs->scene.registry, build_service(build->build));
+    needs->first_build = build;
+    table_add(&needs->builds, key, build);
+    return build;
+}
+
+/* A staged silo takes the callers that ask for exactly its version. */
+static bool takes_callers(enum proto_silo_status status, enum proto_scheduling scheduling)
+{
+    return status == SILO_STATUS_ACTIVE && scheduling != SCHEDULING_CORDONED && scheduling != SCHEDULING_DRAINING;
+}
+
+static void count_silo(void *data, const struct registry_silo *silo)
+{
+    struct needs *needs = data;
+    struct running_build *build = keep_build(needs, silo);
+    if (build == NULL) {
+        needs->has_failed = true;
+        return;
+    }
+
+    if (takes_callers(silo->status, silo->scheduling)) {
+        build->open++;
+        build->is_sound |= !silo->suspect && silo->scheduling != SCHEDULING_STAGED;
+    }
+    if (!registry_silo_drains(silo)) {
+        return;
+    }
+
+    const struct registry_drain drain = registry_drain(needs->scene.registry, silo->id);
+    if (drain_belongs_to_release(&drain, silo) &&
+        takes_callers(silo->status, address_scheduling_after(silo->operator_scheduling))) {
+        build->reserve++;
+    }
+    if (drain.phase != DRAIN_PHASE_EMPTY) {
+        build->drains = true;
+        needs->causes |= 1u << NEED_DRAINING_CALLERS;
+    }
+}
+
+static void read_builds(struct needs *needs)
+{
+    const struct registry *registry = needs->scene.registry;
+    const struct registry_service *service = registry_service_after(registry, qvt_slice_make(NULL, 0));
+    for (; service != NULL; service = registry_service_after(registry, service->name)) {
+        registry_visit_service_silos(registry, service, count_silo, needs);
+    }
+}
+
+/* ---- the servers of each question ---- */
+
+/* NULL: the silos belong to no service. */
+static struct running_build *build_of_offer(const struct needs *needs, const struct type_offer *offer)
+{
+    if (offer->candidate.build == NULL) {
+        return NULL;
+    }
+    return find_build(needs, offer->build_key);
+}
+
+/* Whether a release or a rollback may stop the offer's silos. */
+static bool may_stop(const struct needs *needs, const struct type_offer *offer)
+{
+    const struct running_build *build = build_of_offer(needs, offer);
+    return build != NULL && build->has_rivals;
+}
+
+static bool has_same_servers(const void *item, const void *key)
+{
+    const struct question_group *one = item, *other = key;
+    return one->cause == other->cause && one->server_count == other->server_count &&
+           memcmp(one->servers, other->servers, one->server_count * sizeof one->servers[0]) == 0;
+}
+
+/* Returns the group that is equal to the draft, and adds it if it is missing. NULL: out of memory. */
+static struct question_group *keep_group(struct needs *needs, const struct question_group *draft)
+{
+    const size_t server_bytes = draft->server_count * sizeof draft->servers[0];
+    const uint64_t hash = table_hash(qvt_slice_make(draft->servers, server_bytes), draft->cause);
+    struct question_group *group = table_find(&needs->groups, hash, has_same_servers, draft);
+    if (group != NULL) {
+        return group;
+    }
+
+    group = arena_alloc(&needs->memory, sizeof *group + server_bytes);
+    if (group == NULL || table_reserve(&needs->groups, 1) != QVT_OK) {
+        return NULL;
+    }
+
+    memcpy(group, draft, sizeof *group + server_bytes);
+    group->next = needs->first_group;
+    needs->first_group = group;
+    needs->causes |= 1u << group->cause;
+    table_add(&needs->groups, hash, group);
+    return group;
+}
+
+/* Lists the builds that can serve the question, from the offers that were read last. False: there are none, or the
+ * question keeps a silo whatever stops. */
+static bool list_servers(const struct needs *needs, const struct demand_question *question,
+                         struct question_group *draft)
+{
+    const struct type_offers *offers = &needs->offers;
+    struct placement_asked asked;
+    draft->server_count = 0;
+    if (!question_read(&asked, question, offers)) {
+        return false;
+    }
+
+    for (const struct type_offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        if (!type_offer_serves(offers, offer, &asked.question)) {
+            continue;
+        }
+        if (may_stop(needs, offer)) {
+            draft->servers[draft->server_count++] = build_of_offer(needs, offer);
+        } else if (offer->silos.eligible > 0) {
+            return false;
+        }
+    }
+    return draft->server_count > 0;
+}
+
+static qvt_status add_question(struct needs *needs, const struct demand_asked *asked, struct question_group *draft)
+{
+    *draft = (struct question_group){.cause = NEED_CALLERS};
+    if (!list_servers(needs, &asked->question, draft)) {
+        return QVT_OK;
+    }
+
+    struct question_group *group = keep_group(needs, draft);
+    struct group_member *member = arena_alloc(&needs->memory, sizeof *member);
+    if (group == NULL || member == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    *member = (struct group_member){group->members, asked};
+    group->members = member;
+    return QVT_OK;
+}
+
+/* Assumes that somebody asks for exactly the version and the contract of the offer. */
+static qvt_status assume_question(struct needs *needs, qvt_slice actor_type, const struct type_offer *offer,
+                                  enum need_cause cause, struct question_group *draft)
+{
+    const struct demand_question exactly = {.actor_type = actor_type,
+                                            .version = offer->version,
+                                            .mode = COMPATIBILITY_MODE_STRICT,
+                                            .has_fingerprint = offer->candidate.has_fingerprint,
+                                            .fingerprint = offer->candidate.fingerprint};
+    *draft = (struct question_group){.cause = cause, .has_outside_caller = true};
+    if (list_servers(needs, &exactly, draft) && keep_group(needs, draft) == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    return QVT_OK;
+}
+
+static bool has_offer_that_may_stop(const struct needs *needs)
+{
+    for (uint32_t i = 0; i < needs->offers.count; i++) {
+        if (may_stop(needs, &needs->offers.list[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `draft` has room for all running builds. */
+static qvt_status read_type(struct needs *needs, qvt_slice actor_type, struct question_group *draft)
+{
+    const struct demand_type *questions = demand_about(needs->scene.demand, actor_type);
+    if (questions->count == 0 && needs->scene.doubt == NULL) {
+        return QVT_OK;
+    }
+
+    QVT_TRY(type_offers_read(&needs->offers, needs->scene.registry, actor_type));
+    if (needs->offers.has_homes || !has_offer_that_may_stop(needs)) {
+        return QVT_OK;
+    }
+
+    for (size_t i = 0; i < questions->count; i++) {
+        QVT_TRY(add_question(needs, questions->list[i], draft));
+    }
+
+    const bool has_rest = demand_may_have_rest(questions, needs->scene.wall_us);
+    for (uint32_t i = 0; (has_rest || needs->scene.doubt != NULL) && i < needs->offers.count; i++) {
+        QVT_TRY(assume_question(needs, actor_type, &needs->offers.list[i], has_rest ? NEED_REST : NEED_DOUBT, draft));
+    }
+    return QVT_OK;
+}
+
+/* ---- the callers of each group ---- */
+
+/* Who a caller is. */
+struct origin {
+    bool may_ask;                /* false: it has ended, or only looked */
+    struct running_build *build; /* NULL: it belongs to no build of a service */
+};
+
+static struct origin find_origin(const struct needs *needs, const struct demand_caller *caller)
+{
+    const struct registry *registry = needs->scene.registry;
+    if (!demand_may_ask(caller, needs->scene.wall_us)) {
+        return (struct origin){.may_ask = false};
+    }
+
+    struct running_build *build = find_build(needs, question_caller_build(registry, caller));
+    if (build != NULL) {
+        return (struct origin){.may_ask = true, .build = build};
+    }
+
+    /* A caller that has kept only its build has ended if that build has no silo. */
+    const bool has_only_build = caller->who.build != 0 && demand_silo_id(&caller->who).len == 0;
+    return (struct origin){.may_ask = !has_only_build && !question_caller_has_died(registry, caller)};
+}
+
+static qvt_status add_caller(struct needs *needs, struct question_group *group, const struct demand_caller *caller)
+{
+    const struct origin origin = find_origin(needs, caller);
+    if (origin.build == NULL) {
+        group->has_outside_caller |= origin.may_ask;
+        return QVT_OK;
+    }
+    if (origin.build->last_asked == group) {
+        return QVT_OK;
+    }
+
+    struct group_caller *listed = arena_alloc(&needs->memory, sizeof *listed);
+    if (listed == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    *listed = (struct group_caller){group->callers, origin.build};
+    group->callers = listed;
+    origin.build->last_asked = group;
+    return QVT_OK;
+}
+
+/* An outside caller never stops, so the callers after the first such one change nothing. */
+static qvt_status read_callers(struct needs *needs, struct question_group *group)
+{
+    for (const struct group_member *member = group->members; member != NULL; member = member->next) {
+        const struct demand_caller *caller = member->asked->callers;
+        for (; caller != NULL && !group->has_outside_caller; caller = caller->next) {
+            QVT_TRY(add_caller(needs, group, caller));
+        }
+    }
+    return QVT_OK;
+}
+
+static qvt_status read_questions(struct needs *needs)
+{
+    const size_t most_servers = registry_counts(needs->scene.registry)->silos;
+    struct question_group *draft = arena_alloc(&needs->memory, sizeof *draft + most_servers * sizeof draft->servers[0]);
+    if (draft == NULL) {
+        return QVT_NO_MEMORY;
+    }
+
+    qvt_slice actor_type;
+    for (size_t cursor = 0; registry_next_type(needs->scene.registry, &cursor, &actor_type);) {
+        QVT_TRY(read_type(needs, actor_type, draft));
+    }
+    for (struct question_group *group = needs->first_group; group != NULL; group = group->next) {
+        QVT_TRY(read_callers(needs, group));
+    }
+    return QVT_OK;
+}
+
+/* ---- which builds are taken back ---- */
+
+static bool keeps_running(const struct running_build *build)
+{
+    return build->stays || build->cause != NEED_NONE;
+}
+
+/* Whether the build's silos still make calls. Those that drain do not keep their own service's builds alive. */
+static bool still_calls(const struct needs *needs, const struct running_build *build, enum need_cause cause)
+{
+    return keeps_running(build) ||
+           (cause >= NEED_DRAINING_CALLERS && build->drains && build_service(build->build) != needs->judged);
+}
+
+static bool has_caller(const struct needs *needs, const struct question_group *group, enum need_cause cause)
+{
+    const struct group_caller *caller = group->callers;
+    while (caller != NULL && !still_calls(needs, caller->build, cause)) {
+        caller = caller->next;
+    }
+    return caller != NULL || group->has_outside_caller;
+}
+
+/* Whether the build serves without being taken back. The winner counts even while its silos restart, because the shares
+ * then decide who takes its actors. */
+static bool serves_anyway(const struct running_build *build)
+{
+    return build->is_winner || (build->stays && build->is_sound);
+}
+
+static bool has_server(const struct question_group *group)
+{
+    for (uint32_t i = 0; i < group->server_count; i++) {
+        if (serves_anyway(group->servers[i]) || group->servers[i]->cause != NEED_NONE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* All trackers must prefer the same build, or each of them could let another one go. A build that still serves comes
+ * first, so that callers need not wait until a drain is cancelled. */
+static bool is_preferred(const struct running_build *one, const struct running_build *other)
+{
+    static const int DISTRUST[STANDING_ARRAY_SIZE] = {[STANDING_UNTRIED] = 1, [STANDING_REJECTED] = 2};
+    const struct placement_build *a = one->build, *b = other->build;
+    if ((one->open > 0) != (other->open > 0)) {
+        return one->open > 0;
+    }
+    if (a->standing != b->standing && a->standing < STANDING_ARRAY_SIZE && b->standing < STANDING_ARRAY_SIZE) {
+        return DISTRUST[a->standing] < DISTRUST[b->standing];
+    }
+    if (a->trust != b->trust) {
+        return a->trust < b->trust;
+    }
+    return one->key < other->key;
+}
+
+static void choose_server(struct question_group *group)
+{
+    group->has_no_choice = true;
+    for (uint32_t i = 0; i < group->server_count; i++) {
+        struct running_build *server = group->servers[i];
+        if (server->stays || server->open + server->reserve == 0 || server == group->choice) {
+            continue;
+        }
+
+        group->has_no_choice = group->choice == NULL;
+        if (group->choice == NULL || is_preferred(server, group->choice)) {
+            group->choice = server;
+        }
+    }
+}
+
+/* Takes a server back for each group that lacks one, and returns whether there was any. Groups that have no choice go
+ * first, because their builds may serve the others too. So the order of the groups never changes the result. */
+static bool take_back_once(struct needs *needs, enum need_cause cause)
+{
+    bool has_chosen = false, some_have_no_choice = false;
+    for (struct question_group *group = needs->first_group; group != NULL; group = group->next) {
+        group->choice = NULL;
+        if (group->cause <= cause && !has_server(group) && has_caller(needs, group, cause)) {
+            choose_server(group);
+        }
+        if (group->choice != NULL) {
+            has_chosen = true;
+            some_have_no_choice |= group->has_no_choice;
+        }
+    }
+
+    for (const struct question_group *group = needs->first_group; has_chosen && group != NULL; group = group->next) {
+        if (group->choice != NULL && group->has_no_choice == some_have_no_choice) {
+            group->choice->cause = cause;
+        }
+    }
+    return has_chosen;
+}
+
+/* Stops the builds without a share. If the winner has no silo, it cannot get the actors. */
+static void stop_builds(struct needs *needs, const struct registry_service *service, uint64_t winner)
+{
+    const bool gets_all = find_build(needs, winner) != NULL;
+    for (struct running_build *build = needs->first_build; build != NULL; build = build->next) {
+        const bool is_own = build_service(build->build) == service;
+        build->cause = NEED_NONE;
+        if (is_own && gets_all) {
+            build->stays = build->is_winner = build->key == winner;
+        } else {
+            build->stays = has_share(build->build);
+            build->is_winner = is_own && build->build->trust == 0;
+        }
+    }
+}
+
+/* False: out of memory. */
+static bool judge_service(struct needs *needs, const struct registry_service *service, uint64_t winner)
+{
+    if (!needs->is_read) {
+        needs->is_read = true;
+        read_builds(needs);
+        needs->has_failed = needs->has_failed || read_questions(needs) != QVT_OK;
+    }
+    if (winner == 0 && service->message->rollout != 0) {
+        winner = service->message->target;
+    }
+    if (needs->has_failed || (needs->judged == service && needs->judged_winner == winner)) {
+        return !needs->has_failed;
+    }
+
+    needs->judged = service;
+    needs->judged_winner = winner;
+    stop_builds(needs, service, winner);
+    for (enum need_cause cause = NEED_CALLERS; cause <= NEED_DOUBT; cause++) {
+        while ((needs->causes & 1u << cause) != 0 && take_back_once(needs, cause)) {}
+    }
+    return true;
+}
+
+/* ---- answers ---- */
+
+/* Whether the build serves the group, and no build that keeps its share does. */
+static bool depends_on(const struct question_group *group, const struct running_build *build)
+{
+    bool is_server = false;
+    for (uint32_t i = 0; i < group->server_count; i++) {
+        if (serves_anyway(group->servers[i])) {
+            return false;
+        }
+        is_server |= group->servers[i] == build;
+    }
+    return is_server;
+}
+
+/* The build's own silos are left out, because they are no reason to keep it. */
+static void list_group_callers(const struct needs *needs, const struct question_group *group,
+                               const struct running_build *build, struct needing_callers *out)
+{
+    for (const struct group_member *member = group->members; member != NULL; member = member->next) {
+        for (const struct demand_caller *caller = member->asked->callers; caller != NULL; caller = caller->next) {
+            const struct origin origin = find_origin(needs, caller);
+            if (origin.may_ask && origin.build != build &&
+                (origin.build == NULL || still_calls(needs, origin.build, build->cause))) {
+                needing_callers_add(out, caller);
+            }
+        }
+    }
+}
+
+struct needing_callers needs_list_callers(const struct needs *needs, uint64_t key)
+{
+    struct needing_callers callers = {.count = 0};
+    const struct running_build *build = find_build(needs, key);
+    if (build == NULL || !need_has_callers(build->cause)) {
+        return callers;
+    }
+
+    for (const struct question_group *group = needs->first_group; group != NULL; group = group->next) {
+        if (depends_on(group, build)) {
+            list_group_callers(needs, group, build, &callers);
+        }
+    }
+    return callers;
+}
+
+static void describe_need(char out[NEED_WHY_MAX], const struct needs *needs, const struct running_build *build)
+{
+    const struct needing_callers callers = needs_list_callers(needs, build->key);
+    if (callers.count > 0) {
+        needing_callers_describe(out, &callers);
+    } else if (build->cause == NEED_DOUBT) {
+        (void)utf8_format(out, NEED_WHY_MAX, "%s", needs->scene.doubt);
+    } else {
+        (void)utf8_format(out, NEED_WHY_MAX, "callers ask more different questions than the tracker keeps");
+    }
+}
+
+struct build_need needs_of_build(struct needs *needs, const struct registry_service *service, uint64_t winner,
+                                 uint64_t key)
+{
+    if (!needs_may_exist(needs->scene.registry, service)) {
+        return (struct build_need){.cause = NEED_NONE};
+    }
+    if (!judge_service(needs, service, winner)) {
+        return (struct build_need){.cause = NEED_DOUBT, .why = "the tracker has no memory to look for its callers"};
+    }
+
+    const struct running_build *build = find_build(needs, key);
+    if (build == NULL || build->cause == NEED_NONE) {
+        return (struct build_need){.cause = NEED_NONE};
+    }
+
+    struct build_need need = {.cause = build->cause, .silos = build->open + build->reserve};
+    describe_need(need.why, needs, build);
+    return need;
+}
+
+bool needs_caller_remains(struct needs *needs, const struct registry_service *service,
+                          const struct demand_caller *caller)
+{
+    if (!judge_service(needs, service, 0)) {
+        return true;
+    }
+
+    const struct origin origin = find_origin(needs, caller);
+    return origin.may_ask && (origin.build == NULL || still_calls(needs, origin.build, NEED_DRAINING_CALLERS));
+}

@@ -1,0 +1,59 @@
+/* Which builds callers need. docs/how/callers.md has the rule. Releases, readiness, rollbacks and the status all ask
+ * here. Pure: it reads the mirror and the demand, and changes neither. */
+#ifndef QVT_SERVER_CONTROL_DRAINS_NEEDS_H
+#define QVT_SERVER_CONTROL_DRAINS_NEEDS_H
+
+#include "base/arena.h"
+#include "server/mirror/rollouts/service.h"
+#include "server/control/drains/needing_callers.h"
+#include "server/control/drains/questions.h"
+
+/* What the needs are computed from. Everything is borrowed. */
+struct needs_scene {
+    const struct registry *registry;
+    const struct demand *demand;
+    int64_t wall_us;
+    const char *doubt; /* why the tracker may not know all callers; NULL: it knows them. Static */
+};
+
+/* Private. */
+struct needs {
+    struct needs_scene scene;
+    struct arena memory;
+    struct type_offers offers;
+    struct table builds; /* struct running_build, by key */
+    struct table groups; /* struct question_group, by its servers */
+    struct running_build *first_build;
+    struct question_group *first_group;
+    unsigned causes; /* 1 << cause, for each need_cause that the scene can have */
+    bool is_read;    /* the tables show the scene */
+    bool has_failed; /* there was no memory for them */
+    /* The builds have the results for this service and this winner. NULL: for none. */
+    const struct registry_service *judged;
+    uint64_t judged_winner;
+};
+
+void needs_init(struct needs *needs);
+void needs_deinit(struct needs *needs);
+
+/* Sets the scene. Call it again when the registry or the generation of the demand has changed. The work is left to the
+ * first question. */
+void needs_begin(struct needs *needs, const struct needs_scene *scene);
+
+/* Whether a build of the service may be needed, because it has an open rollout or silos without a share. This is
+ * cheap. */
+bool needs_may_exist(const struct registry *registry, const struct registry_service *service);
+
+/* Says whether callers need the service's build with this key. It assumes that the build `winner` gets all actors. 0:
+ * the target of the open rollout does, or else the shares stay. Without memory, each build has a brief need. */
+struct build_need needs_of_build(struct needs *needs, const struct registry_service *service, uint64_t winner,
+                                 uint64_t key);
+
+/* Whether the caller is still there when the service's open rollout is complete, and all free builds have stopped. */
+bool needs_caller_remains(struct needs *needs, const struct registry_service *service,
+                          const struct demand_caller *caller);
+
+/* The callers behind the last result of needs_of_build, which was for this key. */
+struct needing_callers needs_list_callers(const struct needs *needs, uint64_t key);
+
+#endif

@@ -1,0 +1,92 @@
+#include "server/control/rollouts/reach.h"
+
+/* What is known of the callers of one type. */
+struct reach {
+    bool has_callers;
+    bool is_reached;     /* some of them can get the target, or the tracker cannot tell */
+    bool lacks_actor_id; /* one that can gives no actor id */
+};
+
+static void keep_offers_of(struct type_offers *offers, uint64_t key)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < offers->count; i++) {
+        if (offers->list[i].build_key == key) {
+            offers->list[kept++] = offers->list[i];
+        }
+    }
+    offers->count = kept;
+}
+
+/* A type may have thousands of callers, so the silo is looked up only for a caller that would change the result. */
+static void add_callers(struct reach *reach, const struct registry *registry, const struct demand_asked *asked,
+                        bool is_served, int64_t now_us)
+{
+    for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
+        const bool adds_lack = caller->lacks_actor && !reach->lacks_actor_id;
+        const bool is_news = !reach->has_callers || (is_served && (!reach->is_reached || adds_lack));
+        if (is_news && demand_is_active(caller, now_us) && !question_caller_has_died(registry, caller)) {
+            reach->has_callers = true;
+            reach->is_reached |= is_served;
+            reach->lacks_actor_id |= is_served && caller->lacks_actor;
+        }
+    }
+}
+
+/* With homes, the target gets its slots whoever calls. */
+static struct reach judge_type(struct callers *callers, struct type_offers *offers, const rollout_message *rollout,
+                               qvt_slice actor_type)
+{
+    const struct registry *registry = replica_registry(callers->replica);
+    const int64_t now_us = demand_now_us(callers->demand);
+    const struct demand_type *questions = demand_about(callers->demand, actor_type);
+    if (type_offers_read(offers, registry, actor_type) != QVT_OK) {
+        return (struct reach){.is_reached = true};
+    }
+
+    keep_offers_of(offers, rollout->target_build->key);
+    struct reach reach = {.is_reached =
+                              offers->has_homes || offers->count == 0 || demand_may_have_rest(questions, now_us)};
+    for (size_t i = 0; i < questions->count; i++) {
+        const struct demand_asked *asked = questions->list[i];
+        add_callers(&reach, registry, asked, question_is_served(&asked->question, offers), now_us);
+    }
+    return reach;
+}
+
+static bool is_any_silent(const struct rollout_evidence *evidence, const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        if (evidence->types[i].verdict.is_silent) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void reach_judge(struct rollout_evidence *evidence, struct callers *callers, const rollout_message *rollout,
+                 bool is_ending)
+{
+    evidence->callers.is_unreached = false;
+    if ((!is_ending && !is_any_silent(evidence, rollout)) || callers_doubt(callers) != NULL) {
+        return;
+    }
+
+    struct type_offers offers = {.count = 0};
+    struct reach all = {.has_callers = false};
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct reach type =
+            judge_type(callers, &offers, rollout, qvt_slice_text(rollout->actor_types[i]->actor_type));
+        evidence->types[i].verdict.is_silent &= type.is_reached || !type.has_callers;
+        evidence->types[i].lacks_actor_id = type.lacks_actor_id;
+        all.has_callers |= type.has_callers;
+        all.is_reached |= type.is_reached;
+    }
+    type_offers_deinit(&offers);
+
+    /* A type without known callers may be called only by the others, in the same process. */
+    evidence->callers.is_unreached = all.has_callers && !all.is_reached;
+    for (size_t i = 0; evidence->callers.is_unreached && i < rollout->n_actor_types; i++) {
+        evidence->types[i].verdict.is_silent = false;
+    }
+}

@@ -1,0 +1,38 @@
+/* Why a build without a share must keep running. server/control/drains/needs.h computes it, and commands get it from
+ * their witness. */
+#ifndef QVT_SERVER_MIRROR_ROLLOUTS_BUILD_NEED_H
+#define QVT_SERVER_MIRROR_ROLLOUTS_BUILD_NEED_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* If several causes apply, the first one counts. */
+enum need_cause {
+    NEED_NONE,
+    NEED_CALLERS,
+    NEED_REST,             /* callers ask more different questions than the tracker keeps */
+    NEED_DRAINING_CALLERS, /* its callers are silos of other services, which drain */
+    NEED_DOUBT             /* the tracker may not know all callers now */
+};
+
+enum { NEED_WHY_MAX = 320 };
+
+struct build_need {
+    enum need_cause cause;
+    uint32_t silos;         /* how many silos the build has left for its callers */
+    char why[NEED_WHY_MAX]; /* completes "the build is needed, because" */
+};
+
+/* Whether the tracker has seen the callers, and does not only suspect them. */
+static inline bool need_has_callers(enum need_cause cause)
+{
+    return cause == NEED_CALLERS || cause == NEED_DRAINING_CALLERS;
+}
+
+/* Whether the need is about to end by itself. */
+static inline bool need_is_brief(enum need_cause cause)
+{
+    return cause >= NEED_DRAINING_CALLERS;
+}
+
+#endif

@@ -1,0 +1,45 @@
+/* Who offers an actor type, build by build. Silos with the same versions and the same build are one offer, so reading
+ * them takes the same time however many silos the cluster has. */
+#ifndef QVT_SERVER_MIRROR_ROLLOUTS_TYPE_OFFERS_H
+#define QVT_SERVER_MIRROR_ROLLOUTS_TYPE_OFFERS_H
+
+#include "rules/rollouts/builds.h"
+#include "server/mirror/registry.h"
+
+/* Borrowed until the next apply. */
+struct type_offer {
+    struct placement_candidate candidate; /* as if the silos were ACTIVE and SCHEDULABLE */
+    qvt_slice version;
+    uint64_t build_key;
+    struct build_silos silos; /* at least one is running */
+};
+
+/* Start from all zero. The memory is used again for the next type. */
+struct type_offers {
+    struct type_offer *list;
+    uint32_t count;
+    uint32_t capacity;
+    struct placement_rules rules;
+    const struct placement_state *state; /* NULL: the type had no rollout */
+    bool has_homes;
+};
+
+/* Reads all offers of the type. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status type_offers_read(struct type_offers *offers, const struct registry *registry,
+                                           qvt_slice actor_type);
+
+/* Reads only the offers whose silos hold slots. There are none if the type has no homes. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status type_offers_read_holders(struct type_offers *offers, const struct registry *registry,
+                                                   qvt_slice actor_type);
+
+/* Reads the offers that finds can get: those of the holders, or all if there are no holders. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status type_offers_read_serving(struct type_offers *offers, const struct registry *registry,
+                                                   qvt_slice actor_type);
+
+void type_offers_deinit(struct type_offers *offers);
+
+/* Whether the offer's version can serve the question, whatever the shares are. */
+bool type_offer_serves(const struct type_offers *offers, const struct type_offer *offer,
+                       const struct placement_question *question);
+
+#endif
