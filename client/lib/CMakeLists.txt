@@ -6,6 +6,7 @@ qvt_library(qvt_client
         cache/cached_query.c
         cache/cached_service.c
         cache/cached_silo.c
+        cache/demand.c
         cache/feed.c
         cache/find.c
         cache/found.c

@@ -4,7 +4,7 @@
  * When the mirror changes, cache_publish posts a job. The job makes new tables for the types that changed, and prepares
  * the answer to each query about them. Then it swaps in a new snapshot. What the old snapshot showed is freed when
  * no reader uses it any more. After a slow publication the cache rests for a while. The feed's timer calls
- * cache_report, which tells the tracker how often each query was asked.
+ * cache_report, which tells the tracker how often each query was asked (demand.c).
  *
  * If memory runs out, the old snapshot stays, and the cache tries again after the rest. A mirror that has lost a record
  * is never published. */
@@ -15,7 +15,6 @@
 
 #include "base/check.h"
 #include "base/text_hash.h"
-#include "client/lib/codec/watch_message.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/watch.h"
 #include "rules/validate.h"
@@ -163,7 +162,7 @@ static bool refresh(struct cache *cache)
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         struct cached_query *query = LIST_ENTRY(node, struct cached_query, node);
         struct type_table *table = table_of(cache, query);
-        if (table != NULL && (query->found == NULL || query->found->table != table)) {
+        if (table != NULL && query->kind != QUERY_ROUTES && (query->found == NULL || query->found->table != table)) {
             prepare_answer(cache, query, table);
         }
     }
@@ -401,22 +400,16 @@ static struct cached_query *find_same(const struct cache *cache, const struct ca
 {
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
-        if (each->hash == query->hash && cached_query_is(each, &query->request, query->request.actor_id != NULL)) {
+        if (each->hash == query->hash && cached_query_is(each, &query->request, query->kind)) {
             return each;
         }
     }
     return NULL;
 }
 
-/* False: the cache does not keep the query, because it has an equal one or no counter is left. Without a counter,
- * each such find is answered from the table. */
+/* False: no counter is left. Each such find is then answered from the table. */
 static bool keep_query(struct cache *cache, struct cached_query *query)
 {
-    struct cached_query *same = find_same(cache, query);
-    if (same != NULL) {
-        same->extra += query->extra;
-        return false;
-    }
     if (!reader_counter_take(&query->counter)) {
         return false;
     }
@@ -430,28 +423,47 @@ static bool keep_query(struct cache *cache, struct cached_query *query)
     return true;
 }
 
+/* kept: the equal query that the cache keeps, or NULL. */
+static void note_answered(struct cache *cache, const struct cached_query *query, struct cached_query *kept)
+{
+    if (kept == NULL) {
+        client_demand_note(&cache->demand, query, query->extra);
+        return;
+    }
+
+    client_demand_note(&cache->demand, query, 0);
+    if (!kept->is_noted) {
+        kept->is_noted = true;
+        client_demand_report_soon(&cache->demand);
+    }
+}
+
 void cache_add_query(struct cached_query *query)
 {
     struct cache *cache = query->cache;
     const char *actor_type = query->request.actor_type;
-    bool is_wanted =
-        validate_actor_type(qvt_slice_text(actor_type), "actor_type", NULL) == QVT_OK && !cache->client->is_leaving;
-    if (is_wanted && cache_want(cache, actor_type) == QVT_OK) {
+    if (validate_actor_type(qvt_slice_text(actor_type), "actor_type", NULL) != QVT_OK || cache->client->is_leaving) {
+        free(query);
+        return;
+    }
+    if (cache_want(cache, actor_type) == QVT_OK) {
         cache_start(cache);
     }
-    if (!is_wanted || !keep_query(cache, query)) {
+
+    struct cached_query *kept = find_same(cache, query);
+    if (kept != NULL) {
+        kept->extra += query->extra;
+    } else if (keep_query(cache, query)) {
+        kept = query;
+    }
+
+    /* Only an answered query is surely valid. The tracker would end a watch that reports an invalid one. */
+    if (query->extra > 0) {
+        note_answered(cache, query, kept);
+    }
+    if (kept != query) {
         free(query);
     }
-}
-
-/* Returns how often the query was asked since the last call, and resets that count. */
-static uint32_t take_count(struct cached_query *query)
-{
-    uint32_t sum = reader_counter_sum(query->counter);
-    uint32_t finds = sum - query->counted + query->extra;
-    query->counted = sum;
-    query->extra = 0;
-    return finds;
 }
 
 /* Counts one more report for the query. Returns whether it has been idle for so long that it can be forgotten. */
@@ -462,42 +474,18 @@ static bool age_query(struct cached_query *query)
     return query->idle_ticks > IDLE_TICKS_MAX;
 }
 
-/* Without memory, the finds of this query are reported the next time. */
-static void add_count(struct buf *counts, struct cached_query *query, const char *silo_id)
-{
-    const size_t len = counts->len;
-    const uint32_t finds = take_count(query);
-    if (finds > 0 &&
-        watch_encode_count(counts, &query->request, find_caller(&query->request, silo_id), finds) != QVT_OK) {
-        counts->len = len;
-        query->extra += finds;
-    }
-}
-
 void cache_report(struct cache *cache)
 {
-    struct buf counts = BUF_INIT;
-    qvt_watch *watch = cache->shown == NULL ? NULL : cache->shown->watch;
-    const struct silo_copy *silo = cache->client->registration.silo;
-    bool is_open = watch != NULL && stream_is_open(&watch->stream);
+    client_demand_report(&cache->demand);
 
     struct list *next;
     for (struct list *node = cache->queries.next; node != &cache->queries; node = next) {
         struct cached_query *query = LIST_ENTRY(node, struct cached_query, node);
         next = node->next;
-        if (is_open) {
-            add_count(&counts, query, silo == NULL ? NULL : silo->options.silo_id);
-        }
         if (age_query(query)) {
             forget_query(cache, query);
         }
     }
-
-    if (counts.len > 0) {
-        /* This fails only if the stream has ended or memory is out. The counts are then lost. */
-        (void)!stream_send(&watch->stream, buf_slice(&counts));
-    }
-    buf_deinit(&counts);
 }
 
 /* ---- the cache ---- */
@@ -508,6 +496,7 @@ void cache_init(struct cache *cache, qvt_client *client, bool is_on)
     atomic_init(&cache->snapshot, NULL);
     atomic_init(&cache->posted_queries, 0);
     list_init(&cache->queries);
+    client_demand_init(&cache->demand, client);
 
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->pace) == 0);
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &cache->tick) == 0);
@@ -517,6 +506,7 @@ void cache_init(struct cache *cache, qvt_client *client, bool is_on)
 
 void cache_close(struct cache *cache)
 {
+    client_demand_close(&cache->demand);
     uv_close((uv_handle_t *)&cache->pace, NULL);
     uv_close((uv_handle_t *)&cache->tick, NULL);
 }
@@ -532,6 +522,7 @@ void cache_deinit(struct cache *cache)
         free(query);
     }
 
+    client_demand_deinit(&cache->demand);
     table_release_all(&cache->wanted, free);
     retire_abandon(&cache->retired);
 }

@@ -19,12 +19,16 @@
 #include "qvt/find.h"
 #include "qvt/watch.h"
 #include "base/table.h"
+#include "client/lib/cache/demand.h"
 #include "client/lib/cache/found.h"
 #include "client/lib/cache/mirror.h"
 #include "client/lib/cache/cached_query.h"
 #include "client/lib/core/loop.h"
 
 #define CACHE_TYPES_MAX 4096u /* a watch may name at most this many types */
+
+/* A tracker says at least every 4 s that nothing happened. */
+#define CACHE_SILENCE_MS 6000u
 
 /* A query with the answers that it had when the snapshot was made. Readers must use these, because the loop thread
  * replaces those in the query. */
@@ -74,6 +78,7 @@ struct cache {
     struct table wanted;   /* the names of the types to watch */
     struct list queries;   /* struct cached_query */
     size_t query_count;
+    struct client_demand demand;
     struct retire_list replaced; /* objects that the current snapshot may show, but the next one will not */
     struct retire_list retired;  /* objects that are freed when no reader can see them any more */
     struct job publishing;
@@ -122,7 +127,7 @@ struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_reques
 /* Posts the find to the loop thread, which watches its type and prepares it. It counts as demand only if it was
  * answered here, because the tracker counts the finds that it answers. Does nothing if memory is out or too many finds
  * are waiting; a later find is then posted instead. */
-void cache_post_query(struct cache *cache, const qvt_find_request *request, bool is_answered);
+void cache_post_query(struct cache *cache, const qvt_find_request *request, enum query_kind kind, bool is_answered);
 
 /* A silo from the snapshot, with one reference. Sets *answer to the snapshot's position and age. NULL: the snapshot
  * does not have the silo. */

@@ -15,9 +15,9 @@ static const char *copy(char **to, const char *text)
     return start;
 }
 
-struct cached_query *cached_query_new(const qvt_find_request *request)
+struct cached_query *cached_query_new(const qvt_find_request *request, enum query_kind kind)
 {
-    const size_t type_len = strlen(request->actor_type);
+    const size_t type_len = length_of(request->actor_type);
     struct cached_query *query = calloc(1, sizeof *query + type_len + length_of(request->version) +
                                                length_of(request->range) + length_of(request->caller) + 4);
     if (query == NULL) {
@@ -25,7 +25,7 @@ struct cached_query *cached_query_new(const qvt_find_request *request)
     }
 
     char *texts = (char *)(query + 1);
-    query->hash = cached_query_hash(request);
+    query->kind = kind;
     query->has_more = find_has_more(request);
 
     query->request = *request;
@@ -34,20 +34,26 @@ struct cached_query *cached_query_new(const qvt_find_request *request)
     query->request.version = copy(&texts, request->version);
     query->request.range = copy(&texts, request->range);
     query->request.caller = copy(&texts, request->caller);
-    query->request.actor_id = find_has_text(request->actor_id) ? "any" : NULL;
+    query->request.actor_id = kind == QUERY_ACTOR ? "any" : NULL;
     query->request.min_position = NULL;
     query->request.explain = false; /* a find counts the same with and without explain */
+    query->hash = cached_query_hash(&query->request);
     atomic_init(&query->is_asked, true);
     return query;
+}
+
+bool find_has_same_conditions(const qvt_find_request *kept, const qvt_find_request *asked)
+{
+    return kept->has_contract_fingerprint == asked->has_contract_fingerprint &&
+           (!asked->has_contract_fingerprint || kept->contract_fingerprint == asked->contract_fingerprint) &&
+           kept->has_no_older == asked->has_no_older && (!asked->has_no_older || kept->no_older == asked->no_older) &&
+           cached_query_text_is(kept->range, asked->range);
 }
 
 bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked)
 {
     const qvt_find_request *kept = &query->request;
-    return kept->has_contract_fingerprint == asked->has_contract_fingerprint &&
-           (!asked->has_contract_fingerprint || kept->contract_fingerprint == asked->contract_fingerprint) &&
-           kept->has_no_older == asked->has_no_older && (!asked->has_no_older || kept->no_older == asked->no_older) &&
-           cached_query_text_is(kept->range, asked->range) && cached_query_text_is(kept->caller, asked->caller);
+    return find_has_same_conditions(kept, asked) && cached_query_text_is(kept->caller, asked->caller);
 }
 
 static uint64_t mix_text(uint64_t hash, const char *text)

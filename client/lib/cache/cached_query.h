@@ -11,6 +11,7 @@
 #include "base/list.h"
 #include "base/text_hash.h"
 #include "base/utf8.h"
+#include "client/lib/core/facts.h"
 #include "client/lib/core/loop.h"
 #include "client/lib/cache/readers.h"
 #include "rules/slot_hash.h"
@@ -24,31 +25,45 @@ struct choice {
     struct found *of_group[]; /* one for each group of slots in the type's table */
 };
 
+/* What a query asks for. */
+enum query_kind {
+    QUERY_SILOS, /* a find without an actor id */
+    QUERY_ACTOR, /* a find with one */
+    QUERY_ROUTES /* qvt_client_routes; the cache only counts it */
+};
+
 struct cached_query {
     uint64_t hash;
     struct slot_key key; /* the actor type's key for slot_hash */
-    bool has_more;       /* the find sets a member that most finds leave out */
-    struct list node;    /* in cache.queries */
-    struct job posting;  /* carries the query to the loop thread */
+    enum query_kind kind;
+    bool has_more;      /* the find sets a member that most finds leave out */
+    struct list node;   /* in cache.queries */
+    struct job posting; /* carries the query to the loop thread */
     struct cache *cache;
     struct retired retired;
     qvt_find_request request; /* its texts are in the same block; only actor_id may be NULL */
     _Atomic(bool) is_asked;   /* a find has asked it since the loop thread last looked */
     uint32_t counter;         /* its counter from reader_counter_take, once the cache keeps the query */
     /* Only the loop thread uses the members below. */
-    uint32_t counted;      /* the counter's sum at the last report */
-    uint32_t extra;        /* finds since then that the counter does not have */
+    uint32_t counted;      /* the counter's sum when it was last read */
+    uint32_t extra;        /* finds beside the new ones in the counter that are not reported yet */
     uint32_t idle_ticks;   /* reports in a row without a find */
+    bool is_noted;         /* the demand has heard of it */
     struct found *found;   /* the prepared answer; NULL if none could be made, as for an invalid find */
     struct choice *choice; /* NULL: all actors get `found`. Otherwise `found` is borrowed from its first group */
 };
 
-/* A copy of the find in one block, which the caller frees. actor_type is not NULL. NULL: out of memory. */
-struct cached_query *cached_query_new(const qvt_find_request *request);
+/* A copy of the find in one block, which the caller frees. NULL: out of memory. */
+struct cached_query *cached_query_new(const qvt_find_request *request, enum query_kind kind);
 
 static inline bool find_has_text(const char *text)
 {
     return text != NULL && text[0] != '\0';
+}
+
+static inline enum query_kind find_kind(const qvt_find_request *request)
+{
+    return find_has_text(request->actor_id) ? QUERY_ACTOR : QUERY_SILOS;
 }
 
 /* The tracker refuses a caller that is not UTF-8. If the watch reported one, the tracker would end it. */
@@ -58,9 +73,16 @@ static inline bool find_has_valid_caller(const qvt_find_request *request)
 }
 
 /* The caller that the request names, or else the client's silo. */
-static inline const char *find_caller(const qvt_find_request *request, const char *silo_id)
+static inline const char *find_caller(const qvt_find_request *request, const struct silo_names *names)
 {
-    return find_has_text(request->caller) ? request->caller : silo_id;
+    return find_has_text(request->caller) ? request->caller : names->registered;
+}
+
+/* The id of the client's silo, if find_caller does not give it. Otherwise "". */
+static inline const char *find_silo_id(const qvt_find_request *request, const struct silo_names *names)
+{
+    const char *silo_id = find_has_text(names->registered) ? names->registered : names->wanted;
+    return strcmp(silo_id, find_caller(request, names)) == 0 ? "" : silo_id;
 }
 
 __attribute__((always_inline)) static inline bool cached_query_text_is(const char *kept, const char *asked)
@@ -77,6 +99,9 @@ static inline bool find_has_more(const qvt_find_request *request)
     return ((uintptr_t)request->range | (uintptr_t)request->caller | (uintptr_t)request->has_contract_fingerprint |
             (uintptr_t)request->has_no_older) != 0;
 }
+
+/* Whether both have the same range, fingerprint and no_older. `kept` is the request of a query. */
+bool find_has_same_conditions(const qvt_find_request *kept, const qvt_find_request *asked);
 
 /* These compare and hash the members that find_has_more looks at. */
 bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked);
@@ -98,15 +123,14 @@ static inline uint64_t cached_query_hash(const qvt_find_request *request)
     return hash;
 }
 
-/* Whether the find belongs to the query. Its actor_type is not NULL. has_actor: whether the find has an actor id. Finds
- * for different actors share one query, because an actor id only chooses among prepared answers. Inlined, because each
+/* Whether the find belongs to the query. Its actor_type is not NULL. Finds for different actors share one query, because an actor id only chooses among prepared answers. Inlined, because each
  * find in the process runs it. */
 __attribute__((always_inline)) static inline bool cached_query_is(const struct cached_query *query,
-                                                                  const qvt_find_request *asked, bool has_actor)
+                                                                  const qvt_find_request *asked, enum query_kind kind)
 {
     const qvt_find_request *kept = &query->request;
     return kept->mode == asked->mode && kept->selector == asked->selector && kept->limit == asked->limit &&
-           (kept->actor_id != NULL) == has_actor && strcmp(kept->actor_type, asked->actor_type) == 0 &&
+           query->kind == kind && strcmp(kept->actor_type, asked->actor_type) == 0 &&
            cached_query_text_is(kept->version, asked->version) &&
            ((!query->has_more && !find_has_more(asked)) || cached_query_has_same_more(query, asked));
 }

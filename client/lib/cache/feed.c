@@ -23,9 +23,6 @@
 /* While answers age, their age is renewed each second. */
 #define TICK_FAST_MS 1000u
 
-/* A tracker says at least every 4 s that nothing happened. */
-#define SILENCE_US 6000000
-
 static void free_feed(struct feed *feed)
 {
     if (feed->mirror != feed->cache->mirror) {
@@ -195,6 +192,7 @@ static void show(struct feed *feed)
         cache->is_interrupted = false;
         cache->heard_us = monotonic_us();
         cache_start(cache);
+        client_demand_repeat_soon(&cache->demand); /* the previous watch may have ended with a report on its way */
     }
 
     cache_show(cache, feed->mirror);
@@ -289,7 +287,7 @@ static void on_tick(uv_timer_t *timer)
         cache_report(cache);
     }
 
-    if (cache->shown != NULL && now - cache->heard_us > SILENCE_US) {
+    if (cache->shown != NULL && now - cache->heard_us > CACHE_SILENCE_MS * INT64_C(1000)) {
         cache->is_interrupted = true;
     }
 
@@ -326,7 +324,7 @@ static qvt_status open_watch(struct feed *feed)
     options.silo_ids = &own_id;
     options.silo_id_count = own_id != NULL;
 
-    options.silence_ms = SILENCE_US / 1000;
+    options.silence_ms = CACHE_SILENCE_MS;
     options.acknowledges_by_hand = true;
     options.on_reset = on_reset;
     options.on_record = on_record;

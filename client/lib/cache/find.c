@@ -37,7 +37,7 @@ struct remote_find {
     bool has_home;
     qvt_home home;
     const qvt_find_request *request; /* valid until the request is encoded */
-    uint32_t limit;                  /* the limit that the application asked for */
+    struct cached_query *asked;      /* a copy of the request, without its actor id */
     qvt_find_done *on_done;
     void *data;
 };
@@ -100,10 +100,10 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
 static qvt_status encode(struct query *query, struct buf *out)
 {
     const qvt_find_request *find = LIST_ENTRY(query, struct remote_find, query)->request;
-    char silo_id[FACTS_SILO_ID_MAX + 1];
+    struct silo_names names;
     char version[SEMVER_TEXT_MAX + 1];
     quark_version_v1_FindCompatibleSilosRequest request = quark_version_v1_FindCompatibleSilosRequest_init_zero;
-    facts_read_silo_id(&query->client->facts, silo_id);
+    facts_read_silo_names(&query->client->facts, &names);
 
     request.cluster = pack_text(query->client->cluster);
     request.actor_type = pack_text(find->actor_type);
@@ -114,7 +114,8 @@ static qvt_status encode(struct query *query, struct buf *out)
     request.contract_fingerprint = find->contract_fingerprint;
     request.mode = (quark_version_v1_CompatibilityMode)find->mode;
     request.selector = (quark_version_v1_Selector)find->selector;
-    request.caller = pack_text(find_caller(find, silo_id));
+    request.caller = pack_text(find_caller(find, &names));
+    request.silo_id = pack_text(find_silo_id(find, &names));
     request.explain = find->explain;
     request.linearizable = find->linearizable;
     request.limit = silence_limit(&query->client->silences, find);
@@ -132,6 +133,7 @@ static void free_remote_find(struct remote_find *remote_find)
 {
     query_deinit(&remote_find->query);
     found_unref(remote_find->found);
+    free(remote_find->asked);
     free(remote_find);
 }
 
@@ -141,7 +143,7 @@ static qvt_status make_result(qvt_find_result **out, const struct remote_find *r
     QVT_TRY(result_new(out, found_ref(remote_find->found), &remote_find->answer));
     (*out)->has_home = remote_find->has_home;
     (*out)->home = remote_find->home;
-    return silence_order(&remote_find->query.client->silences, remote_find->limit, out);
+    return silence_order(&remote_find->query.client->silences, remote_find->asked->request.limit, out);
 }
 
 static void on_answered(struct query *query, const qvt_error *error)
@@ -149,6 +151,9 @@ static void on_answered(struct query *query, const qvt_error *error)
     struct remote_find *remote_find = LIST_ENTRY(query, struct remote_find, query);
     qvt_find_result *result = NULL;
     qvt_error end = *error;
+    if (end.status == QVT_OK) {
+        client_demand_note(&query->client->cache.demand, remote_find->asked, 0);
+    }
     if (end.status == QVT_OK && make_result(&result, remote_find) != QVT_OK) {
         qvt_error_set(&end, QVT_NO_MEMORY, NULL, "no memory for the result");
     }
@@ -158,11 +163,13 @@ static void on_answered(struct query *query, const qvt_error *error)
 }
 
 /* NULL: out of memory. */
-static struct remote_find *new_remote_find(void)
+static struct remote_find *new_remote_find(const qvt_find_request *request)
 {
     struct remote_find *remote_find = calloc(1, sizeof *remote_find);
     struct found *found = calloc(1, sizeof *found);
-    if (remote_find == NULL || found == NULL) {
+    struct cached_query *asked = cached_query_new(request, find_kind(request));
+    if (remote_find == NULL || found == NULL || asked == NULL) {
+        free(asked);
         free(remote_find);
         free(found);
         return NULL;
@@ -171,6 +178,7 @@ static struct remote_find *new_remote_find(void)
     atomic_init(&found->refs, 1);
     arena_init(&found->arena, DECODE_MEMORY_MAX);
     remote_find->found = found;
+    remote_find->asked = asked;
     remote_find->query.method = METHOD(FIND_COMPATIBLE_SILOS);
     remote_find->query.encode = encode;
     remote_find->query.decode = decode;
@@ -180,13 +188,12 @@ static struct remote_find *new_remote_find(void)
 
 static qvt_status ask_tracker(struct call *call, const qvt_find_request *request, qvt_find_done *on_done, void *data)
 {
-    struct remote_find *remote_find = new_remote_find();
+    struct remote_find *remote_find = new_remote_find(request);
     if (remote_find == NULL) {
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
     }
 
     remote_find->request = request;
-    remote_find->limit = request->limit;
     remote_find->on_done = on_done;
     remote_find->data = data;
 
@@ -356,7 +363,7 @@ static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt
         request = &wider;
     }
 
-    *out = prepared_find(&client->cache, request, find_has_text(request->actor_id));
+    *out = prepared_find(&client->cache, request, find_kind(request));
     if (*out == NULL && !cache_find(&client->cache, request, out, error)) {
         return false;
     }
@@ -472,12 +479,12 @@ __attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_clie
 }
 
 /* The fast path, for a request of the current size without call options. Without a prepared answer, it calls find. */
-__attribute__((always_inline)) static inline qvt_status find_quickly(qvt_find_result **out, qvt_client *client,
-                                                                     const qvt_find_request *request, bool has_actor)
+__attribute__((always_inline)) static inline qvt_status
+find_quickly(qvt_find_result **out, qvt_client *client, const qvt_find_request *request, enum query_kind kind)
 {
     qvt_find_result *result = NULL;
     if (!client_is_foreign(client) && !silence_is_known(&client->silences)) {
-        result = prepared_find(&client->cache, request, has_actor);
+        result = prepared_find(&client->cache, request, kind);
     }
     if (result == NULL || result_is_moving(result)) {
         qvt_find_result_free(result);
@@ -492,13 +499,13 @@ __attribute__((always_inline)) static inline qvt_status find_quickly(qvt_find_re
 __attribute__((noinline, flatten)) static qvt_status find_actor(qvt_find_result **out, qvt_client *client,
                                                                 const qvt_find_request *request)
 {
-    return find_quickly(out, client, request, true);
+    return find_quickly(out, client, request, QUERY_ACTOR);
 }
 
 __attribute__((noinline, flatten)) static qvt_status find_silos(qvt_find_result **out, qvt_client *client,
                                                                 const qvt_find_request *request)
 {
-    return find_quickly(out, client, request, false);
+    return find_quickly(out, client, request, QUERY_SILOS);
 }
 
 static qvt_status find_without_options(qvt_find_result **out, qvt_client *client, const qvt_find_request *request)

@@ -19,13 +19,13 @@ enum { POSTED_QUERIES_MAX = 256 };
 /* ---- prepared answers: the less usual cases ---- */
 
 const struct snapshot_query *prepared_search(struct reader *reader, const struct snapshot *snapshot,
-                                             const qvt_find_request *request)
+                                             const qvt_find_request *request, enum query_kind kind)
 {
     const size_t last = snapshot->query_slots - 1;
     const uint64_t hash = cached_query_hash(request);
     for (size_t i = hash & last; snapshot->queries[i].query != NULL; i = (i + 1) & last) {
         const struct snapshot_query *slot = &snapshot->queries[i];
-        if (slot->hash == hash && cached_query_is(slot->query, request, find_has_text(request->actor_id))) {
+        if (slot->hash == hash && cached_query_is(slot->query, request, kind)) {
             struct reader_guess *guess = reader_guess_for(reader, request->actor_type, request->version);
             *guess = (struct reader_guess){(uint16_t)i, guess->slot == i};
             return slot;
@@ -92,11 +92,11 @@ static void on_query_posted(struct job *job)
     cache_add_query(query);
 }
 
-void cache_post_query(struct cache *cache, const qvt_find_request *request, bool is_answered)
+void cache_post_query(struct cache *cache, const qvt_find_request *request, enum query_kind kind, bool is_answered)
 {
     struct cached_query *query = NULL;
     if (atomic_fetch_add_explicit(&cache->posted_queries, 1, memory_order_relaxed) < POSTED_QUERIES_MAX) {
-        query = cached_query_new(request);
+        query = cached_query_new(request, kind);
     }
     if (query == NULL) {
         atomic_fetch_sub_explicit(&cache->posted_queries, 1, memory_order_relaxed);
@@ -120,14 +120,14 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
 
     struct type_table *table = cache_borrow_table(cache, request, &answer);
     if (table == NULL) {
-        cache_post_query(cache, request, false);
+        cache_post_query(cache, request, find_kind(request), false);
         return false;
     }
 
     qvt_status status = found_answer(&found, table, request, error);
     type_table_unref(table);
     if (status == QVT_OK) {
-        cache_post_query(cache, request, true);
+        cache_post_query(cache, request, find_kind(request), true);
         status = result_new(out, found, &answer);
     }
     if (status == QVT_OK && found->verdicts != NULL) {

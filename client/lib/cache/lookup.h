@@ -25,7 +25,7 @@ static inline bool snapshot_reaches(const struct snapshot *snapshot, const qvt_p
 
 /* Finds the query by its hash, and stores its slot as the reader's guess. NULL: it was not asked before. */
 const struct snapshot_query *prepared_search(struct reader *reader, const struct snapshot *snapshot,
-                                             const qvt_find_request *request);
+                                             const qvt_find_request *request, enum query_kind kind);
 
 /* The answer for this actor of a type without homes, if the query has a choice. */
 struct found *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id);
@@ -40,14 +40,14 @@ __attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot
  * Most programs keep the texts of a find at one address. So the thread first tries the slot that it found last for
  * these addresses, which saves hashing the texts. The texts themselves decide whether the slot is right. */
 static inline const struct snapshot_query *prepared_query(struct reader *reader, const struct snapshot *snapshot,
-                                                          const qvt_find_request *request, bool has_actor)
+                                                          const qvt_find_request *request, enum query_kind kind)
 {
     const struct reader_guess *guess = reader_guess_for(reader, request->actor_type, request->version);
     const struct snapshot_query *guessed = &snapshot->queries[guess->slot & (snapshot->query_slots - 1)];
-    if (guess->is_steady && guessed->query != NULL && cached_query_is(guessed->query, request, has_actor)) {
+    if (guess->is_steady && guessed->query != NULL && cached_query_is(guessed->query, request, kind)) {
         return guessed;
     }
-    return prepared_search(reader, snapshot, request);
+    return prepared_search(reader, snapshot, request, kind);
 }
 
 static inline qvt_find_result *prepared_hold(struct reader *reader, const struct snapshot *snapshot,
@@ -96,9 +96,8 @@ static inline void prepared_count(struct reader *reader, struct cached_query *qu
     }
 }
 
-/* NULL: the find is not prepared, see cache_find. The request has this library's size. has_actor: whether it has an
- * actor id. */
-static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find_request *request, bool has_actor)
+/* NULL: the find is not prepared, see cache_find. The request has this library's size. */
+static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find_request *request, enum query_kind kind)
 {
     if (request->explain || request->linearizable || request->actor_type == NULL || !cache->is_on) {
         return NULL;
@@ -113,11 +112,11 @@ static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
     const struct snapshot_query *slot = NULL;
     if (snapshot != NULL) {
-        slot = prepared_query(reader, snapshot, request, has_actor);
+        slot = prepared_query(reader, snapshot, request, kind);
     }
 
     if (slot != NULL && slot->found != NULL && snapshot_reaches(snapshot, request->min_position)) {
-        if (has_actor) {
+        if (kind == QUERY_ACTOR) {
             result = prepared_for_actor(cache, reader, snapshot, slot, request->actor_id);
         } else {
             result = prepared_hold(reader, snapshot, slot->found);

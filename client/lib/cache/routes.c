@@ -72,7 +72,7 @@ static qvt_status answer_routes(qvt_routes **out, struct cache *cache, const qvt
     type_table_unref(table);
 
     if (status != QVT_INVALID_ARGUMENT) {
-        cache_post_query(cache, &request, status == QVT_OK);
+        cache_post_query(cache, &request, QUERY_ROUTES, status == QVT_OK);
     }
     return status;
 }

@@ -415,19 +415,24 @@ qvt_status watch_encode_acknowledged(struct buf *out, const qvt_position *positi
     return pack_field(out, quark_version_v1_WatchRequest_acknowledged_tag, quark_version_v1_Position_fields, &message);
 }
 
-qvt_status watch_encode_count(struct buf *out, const qvt_find_request *request, const char *caller, uint64_t finds)
+qvt_status watch_encode_count(struct buf *out, const struct watch_count *given)
 {
+    const qvt_find_request *request = given->request;
     char version[SEMVER_TEXT_MAX + 1];
     quark_version_v1_DemandCount count = quark_version_v1_DemandCount_init_zero;
     count.actor_type = pack_text(request->actor_type);
     count.version = pack_text(pack_plain_version(request->version, version));
-    count.finds = finds;
     count.range = pack_text(request->range);
     count.mode = (quark_version_v1_CompatibilityMode)request->mode;
-    count.caller = pack_text(caller);
     count.has_contract_fingerprint = request->has_contract_fingerprint;
     count.contract_fingerprint = request->contract_fingerprint;
     count.has_no_older = request->has_no_older;
     count.no_older = request->no_older;
+
+    count.caller = pack_text(given->caller);
+    count.silo_id = pack_text(given->silo_id);
+    count.finds = given->finds;
+    count.idle = given->finds == 0;
+    count.without_actor = given->is_without_actor;
     return pack_field(out, quark_version_v1_WatchRequest_counts_tag, quark_version_v1_DemandCount_fields, &count);
 }

@@ -85,6 +85,15 @@ QVT_MUST_CHECK qvt_status watch_message_decode(struct watch_message *out, qvt_sl
  * stream has the error. */
 bool decode_change(pb_istream_t *stream, qvt_change *out, struct decode_list *states);
 
+/* How often a caller has made a find. */
+struct watch_count {
+    const qvt_find_request *request;
+    const char *caller;
+    const char *silo_id;
+    uint64_t finds; /* 0: the question is idle */
+    bool is_without_actor;
+};
+
 /* Each appends a part of a WatchRequest. Parts that follow each other in a buffer are one request. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status watch_encode_filter(struct buf *out, const char *cluster, const qvt_watch_options *options);
 /* The watcher answers finds from what it gets, and therefore needs services, and the states and homes of actor
@@ -92,8 +101,6 @@ QVT_MUST_CHECK qvt_status watch_encode_filter(struct buf *out, const char *clust
 QVT_MUST_CHECK qvt_status watch_encode_finds(struct buf *out, bool wants_rollouts);
 QVT_MUST_CHECK qvt_status watch_encode_resume(struct buf *out, const qvt_position *position);
 QVT_MUST_CHECK qvt_status watch_encode_acknowledged(struct buf *out, const qvt_position *position);
-/* Reports how often this caller has made this find. caller may be NULL. */
-QVT_MUST_CHECK qvt_status watch_encode_count(struct buf *out, const qvt_find_request *request, const char *caller,
-                                             uint64_t finds);
+QVT_MUST_CHECK qvt_status watch_encode_count(struct buf *out, const struct watch_count *given);
 
 #endif

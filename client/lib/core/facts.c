@@ -31,10 +31,18 @@ void facts_publish(struct facts *facts, const qvt_registration *registration, co
     uv_mutex_unlock(&facts->lock);
 }
 
-void facts_read_silo_id(struct facts *facts, char out[FACTS_SILO_ID_MAX + 1])
+void facts_want_silo_id(struct facts *facts, const char *silo_id)
 {
     uv_mutex_lock(&facts->lock);
-    snprintf(out, FACTS_SILO_ID_MAX + 1, "%s", facts->silo_id == NULL ? "" : facts->silo_id);
+    snprintf(facts->wanted_id, sizeof facts->wanted_id, "%s", silo_id);
+    uv_mutex_unlock(&facts->lock);
+}
+
+void facts_read_silo_names(struct facts *facts, struct silo_names *out)
+{
+    uv_mutex_lock(&facts->lock);
+    snprintf(out->registered, sizeof out->registered, "%s", facts->silo_id == NULL ? "" : facts->silo_id);
+    memcpy(out->wanted, facts->wanted_id, sizeof out->wanted);
     uv_mutex_unlock(&facts->lock);
 }
 

@@ -25,16 +25,23 @@ struct running_save {
     int64_t began_ms;       /* coarse_now_ms */
 };
 
-/* Written by the loop thread (last_error, health and activity: by any thread), read by all, under a lock. */
+/* The ids of the client's silo. "": there is none. */
+struct silo_names {
+    char registered[FACTS_SILO_ID_MAX + 1];
+    char wanted[FACTS_SILO_ID_MAX + 1]; /* the id of the last registration, even if that has not succeeded yet */
+};
+
+/* Written by the loop thread (last_error, wanted_id, health and activity: by any thread), read by all, under a lock. */
 struct facts {
     struct call_counts counts; /* the calls from qvt_client_note_call; needs no lock */
     uv_mutex_t activity_lock;  /* guards activity; held while its hooks run or a report is made */
     struct hooks *activity;    /* the activity that heartbeats report; NULL: none */
     uv_mutex_t lock;           /* guards what follows; held for a few instructions */
     qvt_registration registration;
-    const struct version_set *versions; /* the registered silo's versions; NULL: no silo is registered */
-    const char *silo_id;                /* NULL if versions is NULL */
-    qvt_health health;                  /* heartbeats report it if has_health is set */
+    const struct version_set *versions;    /* the registered silo's versions; NULL: no silo is registered */
+    const char *silo_id;                   /* NULL if versions is NULL */
+    char wanted_id[FACTS_SILO_ID_MAX + 1]; /* as silo_names.wanted */
+    qvt_health health;                     /* heartbeats report it if has_health is set */
     bool has_health;
     atomic_bool is_empty;    /* to report: the silo drains and has no actors left */
     atomic_bool has_crashed; /* to report when the silo unregisters */
@@ -52,8 +59,9 @@ void facts_read(struct facts *facts, qvt_registration *out);
 /* Copies the version of an actor type. NOT_FOUND, INVALID_ARGUMENT when size is too small. */
 QVT_MUST_CHECK qvt_status facts_local_version(struct facts *facts, const char *actor_type, char *out, size_t size);
 
-/* The id of the registered silo, or "" if no silo is registered. */
-void facts_read_silo_id(struct facts *facts, char out[FACTS_SILO_ID_MAX + 1]);
+/* Records the id that the application is about to register. "": it has unregistered its silo. */
+void facts_want_silo_id(struct facts *facts, const char *silo_id);
+void facts_read_silo_names(struct facts *facts, struct silo_names *out);
 
 /* Sets the health that heartbeats report. With NULL, they report none. */
 void facts_set_health(struct facts *facts, const qvt_health *health);

@@ -290,6 +290,7 @@ static void on_registered(struct registration *registration, struct write *write
         write->silo = NULL;
     }
 
+    client_demand_repeat_soon(&registration->client->cache.demand);
     enter_state(registration, QVT_SILO_REGISTERED, NULL);
     if (registration->is_stopped) {
         return;
@@ -310,6 +311,8 @@ static void on_unregistered(struct registration *registration)
 {
     lease_end(&registration->lease);
     buf_clear(&registration->claim);
+    client_demand_end_silo(&registration->client->cache.demand);
+    facts_want_silo_id(&registration->client->facts, "");
     adopt_silo(registration, NULL);
     enter_state(registration, QVT_SILO_UNREGISTERED, NULL);
 }

@@ -13,6 +13,7 @@
 #include "client/lib/core/client.h"
 #include "client/lib/core/method_counts.h"
 #include "client/lib/core/options.h"
+#include "rules/validate.h"
 
 /* A write under way. */
 struct pending_write {
@@ -96,6 +97,10 @@ static qvt_status register_silo(qvt_client *client, const qvt_silo_options *silo
     if (silo_copy_new(&write.silo, &known) != QVT_OK || silo_copy_read_variables(write.silo) != QVT_OK) {
         silo_copy_free(write.silo);
         return call_finish_without_memory(&call, "no memory for a copy of the silo");
+    }
+
+    if (validate_silo_id(qvt_slice_text(write.silo->options.silo_id), "silo_id", NULL) == QVT_OK) {
+        facts_want_silo_id(&client->facts, write.silo->options.silo_id);
     }
 
     log_odd_service(client, write.silo->options.service);

@@ -248,6 +248,11 @@ static void on_message(struct stream *stream, qvt_slice wire)
         return;
     }
 
+    /* This tracker may be another one, or may have lost what it knew. */
+    if (watch->on_state != NULL && (!watch->has_received || message.event == WATCH_RESET)) {
+        client_demand_repeat_soon(&watch->client->cache.demand);
+    }
+
     watch->has_received = true;
     watch->pause_ms = 0;
     watch->age_ms = message.age_ms;

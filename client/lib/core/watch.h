@@ -59,7 +59,7 @@ void watch_stream_walk_again(struct qvt_watch *watch);
 /* Moves the open watches to the client's new connection. */
 void watch_restart_all(qvt_client *client);
 
-/* As qvt_client_watch, for a watch that finds are answered from. */
+/* As qvt_client_watch, for a watch that finds are answered from or reported on. */
 QVT_MUST_CHECK qvt_status watch_open_for_finds(qvt_watch **out, qvt_client *client, const qvt_watch_options *options,
                                                watch_on_state *on_state);
 

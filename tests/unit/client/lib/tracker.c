@@ -180,6 +180,9 @@ static void serve_find(struct fake_call *call)
     tracker.find_timeout_ms = call->timeout_ms;
     tracker.find_waits = call->waits_for_ready;
     tracker.finds++;
+    if (tracker.hear_find != NULL) {
+        tracker.hear_find(call->request);
+    }
     call->hold = tracker.hold_finds;
     if (tracker.failing_finds > 0) {
         tracker.failing_finds--;

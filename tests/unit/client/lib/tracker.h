@@ -49,8 +49,9 @@ struct tracker {
     uint32_t find_timeout_ms;
     bool find_waits;
     unsigned finds;
-    char phases[256];    /* of registrations and updates: status.scheduling each */
-    uint32_t hot_actors; /* of the last heartbeat */
+    void (*hear_find)(qvt_slice request); /* may be NULL */
+    char phases[256];                     /* of registrations and updates: status.scheduling each */
+    uint32_t hot_actors;                  /* of the last heartbeat */
     qvt_status update_status;
     const char *rival;            /* the address of another process with the silo id, port 9001; NULL: there is none */
     qvt_drain_phase drain_phase;  /* that heartbeats answer */
