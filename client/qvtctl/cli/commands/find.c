@@ -86,6 +86,13 @@ static enum exit_code show(const void *message)
     return code;
 }
 
+static enum exit_code find(const struct invocation *invocation)
+{
+    Quark__Version__V1__FindCompatibleSilosRequest *request = (void *)invocation->request;
+    request->look = request->caller[0] == '\0';
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
+}
+
 const struct command command_find = {
     .words = "find",
     .argument = "ACTOR-TYPE",
@@ -93,8 +100,10 @@ const struct command command_find = {
     .details =
         "The best match comes first; suspect and unhealthy silos come last. If no silo is found, the output says why.\n"
         "The note other-version: no silo of the version that the actor belongs to can serve the caller.\n"
+        "Without --caller, you only look: a release keeps no build for this find.\n"
         "example: qvtctl find Order --version 2.1.0 --mode backward --explain\n",
     .flags = flags,
     .rpc = {RPC(FIND_COMPATIBLE_SILOS, find_compatible_silos), "silos", show},
     .argument_field = "actor_type",
+    .run = find,
 };

@@ -189,7 +189,9 @@ static enum exit_code show_located(const void *message)
 
 static enum exit_code locate(const struct invocation *invocation)
 {
+    Quark__Version__V1__FindCompatibleSilosRequest *request = (void *)invocation->request;
     EXIT_TRY(read_actor_id(invocation));
+    request->look = true;
     return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
@@ -237,6 +239,7 @@ static enum exit_code move_and_wait(struct session *session, const struct invoca
     where.actor_type = request->actor_type;
     where.actor_id = request->actor_id;
     where.linearizable = true;
+    where.look = true;
 
     session->is_patient = true;
     do {
