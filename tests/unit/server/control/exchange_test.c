@@ -84,8 +84,8 @@ static void demand_decodes_by_the_schema(void)
     demand_init(&demand, world.replica, world.store, "one");
     demand_restart(&demand);
     world_advance_ms(&world, 250);
-    demand_record(&demand, replica_registry(world.replica), &question, qvt_slice_text("web"), 3,
-                  demand_now_us(&demand));
+    demand_record(&demand, replica_registry(world.replica), &question,
+                  &(struct demand_report){.who.name = qvt_slice_text("web"), .finds = 3}, demand_now_us(&demand));
     expect_told(&demand.exchange, "Demand",
                 "since_us: 1769731200000000 lost_us: 1769731200000000 questions { actor_type: \"Order\" "
                 "version: \"1.0.0\" range: \"^1\" mode: COMPATIBILITY_MODE_MINOR fingerprint: 42 no_older: false "

@@ -140,7 +140,8 @@ static void a_type_that_no_silo_may_have_is_not_kept(void)
     memset(name, 'x', sizeof name);
     const struct demand_question question = {.actor_type = qvt_slice_make(name, sizeof name)};
     asking_open(&asking);
-    demand_record(&asking.demand, asking.scene.registry, &question, qvt_slice_text("web"), 1,
+    demand_record(&asking.demand, asking.scene.registry, &question,
+                  &(struct demand_report){.who.name = qvt_slice_text("web"), .finds = 1},
                   demand_now_us(&asking.demand));
     CU_ASSERT_TRUE(has_rest(&asking.demand, ""));
     CU_ASSERT_TRUE(told_bytes(&asking.demand) < 100);
