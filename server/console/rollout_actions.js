@@ -92,12 +92,20 @@ function actionsAfterEnd(rollout) {
   return mayMoveRest ? [{ ...rollBack(rollout), label: 'Move the rest back', title: `Move the rest back from ${nameOf(rollout)}` }] : [];
 }
 
+/** Whether it is frozen at its start, because callers would lose their silos. To resume it would lose calls. @param {Rollout} rollout */
+export const cutsOffCallers = ({ cutsOffCallers: wouldCutOff, state, decision }) => Boolean(wouldCutOff) && state === 'ROLLOUT_STATE_FROZEN' && !decision;
+
+/** @param {Rollout} rollout @returns {Action} */
+const checkAgain = rollout => ({ ...tryBuild(ownerOf(rollout), targetOf(rollout), false), label: 'Check again', title: `Check ${nameOf(rollout)} again`,
+  effect: 'The rollout begins if no caller would lose its silos any more.' });
+
 /** The action that the rollout waits for comes first. @param {Rollout} rollout @returns {Action[]} */
 export function rolloutActions(rollout) {
   /** @param {string} effect */
   const resume = effect => control(rollout, 'Resume', 'ROLLOUT_ACTION_RESUME', effect);
   if (!isOpen(rollout)) return actionsAfterEnd(rollout);
   if (questionOf(rollout)) return [{ ...rollBack(rollout), awaited: true }, resume(`${decisionOf(rollout)} You accept this change for this release.`)];
+  if (cutsOffCallers(rollout)) return [{ ...checkAgain(rollout), awaited: true }, rollBack(rollout)];
   if (rollout.state === 'ROLLOUT_STATE_FROZEN') return [{ ...rollBack(rollout), awaited: true }, resume('The rollout goes on in spite of what stopped it.')];
   const isPaused = rollout.state === 'ROLLOUT_STATE_PAUSED';
   return [

@@ -13,7 +13,7 @@ import { countsVotes, decisionOf, questionOf } from './findings.js';
 import { byName, count, number, percent, sentence, time, worded, words } from './format.js';
 import { badge, card, command, commandBox, heading, note, row, serviceLink, table, typeLink, whenAnswered } from './parts.js';
 import { badges, fromTo, mainType, shareNow, steps } from './release.js';
-import { rolloutActions } from './rollout_actions.js';
+import { cutsOffCallers, rolloutActions } from './rollout_actions.js';
 import { sideColours, trafficCard } from './rollout_charts.js';
 import { silosCard } from './rollout_silos.js';
 import { parameter, to } from './route.js';
@@ -32,6 +32,10 @@ function causeOf(rollout) {
   return `, because ${votes?.endpoint ?? actorType} ${kind.fault} at ${targetOf(rollout, actorType)}`;
 }
 
+/** @param {Rollout} rollout one that is frozen */
+const waysOutOf = rollout => cutsOffCallers(rollout) ? ' Remove that cause and check again, or roll back.'
+  : ` Roll back, or resume if the ${nounOf(rollout)} is not the cause.`;
+
 /** What somebody who opens the page wants to know first. @param {Rollout} rollout */
 function headline(rollout) {
   if (isStopped(rollout)) {
@@ -39,7 +43,7 @@ function headline(rollout) {
     return h('div.notice.bad.headline', {}, h('h2', {}, what, causeOf(rollout)), h('p', {}, decisionOf(rollout),
       findingKindOf(rollout.decision?.verdict)?.badCalls && !rollout.reason && !countsVotes(rollout.decision)
         && worded(rollout, ' These are only the last calls before the stop.'),
-      isOpen(rollout) && (questionOf(rollout) || ` Roll back, or resume if the ${nounOf(rollout)} is not the cause.`)));
+      isOpen(rollout) && (questionOf(rollout) || waysOutOf(rollout))));
   }
   if (isOpen(rollout)) {
     return h('div.notice.busy.headline', {}, h('h2', {}, `Step ${(rollout.step ?? 0) + 1} of ${rollout.steps.length}`),

@@ -70,6 +70,7 @@ export function openRollout(rollout) {
 /** @param {Rollout} rollout one that has ended */
 export const endNotes = rollout => [decisionOf(rollout), ' ',
   rollout.nothingCompared && worded(rollout, 'Nothing was compared, because there were too few calls.'), ' ', unseenOf(rollout).join(' '), ' ',
+  rollout.unreached && 'The build is untested, because no known caller could get it. ',
   Boolean(rollout.movedUsers) && `Users who lost their pin: about ${rollout.movedUsers}. `,
   rollout.replacedBy && h('a', { href: to('rollout', { number: rollout.replacedBy }) }, `Rollout ${rollout.replacedBy} took its place.`)];
 

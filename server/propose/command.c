@@ -1,6 +1,8 @@
 /* One row for each kind of command: the function that proposes it, and where it may stand in a batch. */
 #include "server/propose/command.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "server/propose/command_functions.h"
 #include "server/propose/draft.h"
@@ -53,6 +55,11 @@ static const struct command_row *row_of(enum command_kind kind)
 {
     QVT_ASSERT((size_t)kind < sizeof ROWS / sizeof ROWS[0] && ROWS[kind].propose != NULL);
     return &ROWS[kind];
+}
+
+bool command_may_be_of_release(const Quark__Version__V1__DrainSiloRequest *request)
+{
+    return request->by_release || (!request->force && strcmp(request->why, "qvtctl release") == 0);
 }
 
 enum batching command_batching(enum command_kind kind)

@@ -103,6 +103,9 @@ struct drain_command {
     uint64_t offers_revision; /* registry_offers_revision at the time of the check */
 };
 
+/* Whether a release may have sent the request, without --force. The `qvtctl` of 0.4.0 says so only in `why`. */
+bool command_may_be_of_release(const Quark__Version__V1__DrainSiloRequest *request);
+
 /* Takes a silo's drain from one phase to the next. If it is no longer in the phase `from`, nothing changes. A step from
  * QUEUED to QUEUED records that callers need the silo. */
 struct drain_step {

@@ -125,15 +125,21 @@ enum exit_code losers_cancel_unmarked_drains(struct release *release, const stru
     return EXIT_DONE;
 }
 
-/* The drain waits in no queue, because the service does not need the silo. may_be_cancelled: the tracker refuses or
- * cancels the drain if the build is needed. */
-static enum exit_code begin_drain(struct release *release, const silo_message *silo, bool may_be_cancelled)
+enum drain_reason {
+    DRAIN_LOSER,   /* the tracker refuses or cancels the drain if the build is needed */
+    DRAIN_FORCED,  /* callers need the build, and --force stops it all the same */
+    DRAIN_SURPLUS, /* the current build has too many silos */
+};
+
+/* The drain waits in no queue, because the service does not need the silo. */
+static enum exit_code begin_drain(struct release *release, const silo_message *silo, enum drain_reason reason)
 {
     static const struct rpc DRAIN = {RPC(DRAIN_SILO, drain_silo), NULL, NULL};
     Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->waiting.session, &DRAIN);
     request->silo_id = silo->silo_id;
     request->timeout = release->drain_time;
-    request->by_release = may_be_cancelled;
+    request->by_release = reason == DRAIN_LOSER;
+    request->force = reason == DRAIN_FORCED;
     return release_write(release, &DRAIN, &request->base);
 }
 
@@ -151,8 +157,8 @@ static enum exit_code keep_stuck_loser(struct release *release, const struct los
 }
 
 /* Clears *is_empty unless the silo has drained. */
-static enum exit_code drain_silo(struct release *release, struct loser *loser, const silo_message *silo, bool is_forced,
-                                 bool *is_empty)
+static enum exit_code drain_silo(struct release *release, struct loser *loser, const silo_message *silo,
+                                 enum drain_reason reason, bool *is_empty)
 {
     const Quark__Version__V1__Drain *drain = get_drain(release->waiting.session, silo);
     const Quark__Version__V1__DrainPhase phase = drain != NULL ? drain->phase : PHASE(UNSPECIFIED);
@@ -177,7 +183,7 @@ static enum exit_code drain_silo(struct release *release, struct loser *loser, c
     if (is_draining(silo)) {
         return EXIT_DONE;
     }
-    return begin_drain(release, silo, !is_forced);
+    return begin_drain(release, silo, reason);
 }
 
 /* A silo that joins has no callers. One that keeps crashing would never end a drain. */
@@ -189,10 +195,11 @@ static bool needs_drain(const silo_message *silo, const struct build_state *buil
 
 static enum exit_code drain_and_stop(struct release *release, struct loser *loser, const struct build_state *build)
 {
+    const enum drain_reason reason = build->need != NULL ? DRAIN_FORCED : DRAIN_LOSER;
     bool is_empty = true;
     for (size_t i = 0; i < build->silo_count; i++) {
         if (needs_drain(build->silos[i], build)) {
-            EXIT_TRY(drain_silo(release, loser, build->silos[i], build->need != NULL, &is_empty));
+            EXIT_TRY(drain_silo(release, loser, build->silos[i], reason, &is_empty));
         }
     }
 
@@ -214,7 +221,7 @@ enum exit_code losers_drain_surplus(struct release *release, const silo_message 
 {
     if (!is_draining(silo)) {
         *is_empty = false;
-        return begin_drain(release, silo, false);
+        return begin_drain(release, silo, DRAIN_SURPLUS);
     }
 
     const Quark__Version__V1__Drain *drain = get_drain(release->waiting.session, silo);

@@ -359,7 +359,7 @@ static void serve_drain(struct api *api, qvt_rpc_unary *unary, const void *messa
 
 API_HANDLER(handle_drain_silo, DrainSilo)
 {
-    if (request->careful || request->by_release) {
+    if (request->careful || command_may_be_of_release(request)) {
         stop_ask_others(self, unary, request->cluster, request, serve_drain);
     } else {
         serve_drain(self, unary, request, true);

@@ -354,7 +354,8 @@ static qvt_status begin_drain(struct draft *draft, const struct registry_silo *s
 {
     bool is_queued = drain.phase == DRAIN_PHASE_QUEUED && drain.incarnation == silo->incarnation;
     bool is_wanted_by_others = (is_queued || registry_silo_drains(silo)) && !drain.is_by_release;
-    if (command->request->by_release && !is_wanted_by_others) {
+    bool is_by_release = drains_is_for_release(draft, command->request, silo) && !is_wanted_by_others;
+    if (is_by_release) {
         QVT_TRY(drains_check_release(draft, silo));
     }
 
@@ -371,7 +372,7 @@ static qvt_status begin_drain(struct draft *draft, const struct registry_silo *s
     drain.pins = (enum proto_drain_pins)command->request->pins;
     drain.is_limited = caller_is_limited(draft->caller);
     drain.is_by_silo = command->request->incarnation != 0 && command->request->who[0] == '\0';
-    drain.is_by_release = command->request->by_release && !is_wanted_by_others;
+    drain.is_by_release = is_by_release;
 
     if (waits) {
         draft_enter_phase(draft, &drain, DRAIN_PHASE_QUEUED);
@@ -388,8 +389,9 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
     struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
     QVT_TRY(draft_check_etag(draft, drain.etag));
 
-    const bool leaves_release =
-        drain_belongs_to_release(&drain, silo) && !command->request->by_release && !is_about_own_pins(command->request);
+    const bool leaves_release = drain_belongs_to_release(&drain, silo) &&
+                                !drains_is_for_release(draft, command->request, silo) &&
+                                !is_about_own_pins(command->request);
     bool has_changed = leaves_release;
     drain.is_by_release &= !leaves_release;
     if (drain_runs(drain.phase) && drain_has_silo(&drain, silo)) {

@@ -21,16 +21,30 @@ static bool is_named_by_skip(const service_message *service, const build_message
                            qvt_slice_text(skip->build));
 }
 
-/* The current build is left to find_need, because the callers would be judged as after the open rollout. */
-static struct build_need ask_callers(const struct draft *draft, const struct registry_silo *silo)
+/* The silo's service, unless its build is the current one. Otherwise NULL. */
+static const struct registry_service *service_of_other_build(const struct draft *draft,
+                                                             const struct registry_silo *silo)
 {
     const struct silo_build names = silo_view_build(silo);
     const struct registry_service *service = registry_service(draft->batch->registry, names.service);
-    const uint64_t key = silo_view_key(silo, names);
-    if (service == NULL || service->message->builds[0]->key == key) {
-        return (struct build_need){.cause = NEED_NONE};
+    if (service == NULL || service->message->builds[0]->key == silo_view_key(silo, names)) {
+        return NULL;
     }
-    return witness_find_need(draft->witness, service, key);
+    return service;
+}
+
+/* A release also drains surplus silos of the current build, and these drains must stay. */
+bool drains_is_for_release(const struct draft *draft, const Quark__Version__V1__DrainSiloRequest *request,
+                           const struct registry_silo *silo)
+{
+    return request->by_release || (command_may_be_of_release(request) && service_of_other_build(draft, silo) != NULL);
+}
+
+/* The current build is left to find_need, because the callers would be judged as after the open rollout. */
+static struct build_need ask_callers(const struct draft *draft, const struct registry_silo *silo)
+{
+    return witness_find_need(draft->witness, service_of_other_build(draft, silo),
+                             silo_view_key(silo, silo_view_build(silo)));
 }
 
 /* An earlier qvtctl repeats a request that gets UNAVAILABLE, so it waits out a brief need too. */

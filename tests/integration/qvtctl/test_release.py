@@ -15,7 +15,7 @@ FROZEN, ROLLED_BACK, TIME_OVER, REPLACED = 20, 21, 22, 23
 # A silo's drain does not end while the file `busy` exists. The stop writes down the phase of that drain.
 START = """#!/bin/sh
 echo "start $QVT_BUILD" >>calls
-qvtctl silo run "$QVT_BUILD-1" --address "silo-$$:1" --type B=v1.0 --type A=2 --check 'test ! -e "sick-$QVT_BUILD"' \\
+qvtctl silo run "$QVT_BUILD-1" --address "silo-$$:1" --type B=v1.0 --type A=${A:-2} --check 'test ! -e "sick-$QVT_BUILD"' \\
     --on-drain 'test ! -e busy' --interval 100ms $FLAGS -- sleep 1000 >/dev/null 2>&1 &
 echo $! >"$QVT_BUILD.pids"
 """
@@ -243,6 +243,33 @@ class Faults(Case):
         self.assertNotIn("DRAINING", self.succeed("qvtctl silo get b-1"))
 
 
+class Callers(Case):
+    """Build a has version 2 of the type A, and build b has version 3."""
+
+    def setUp(self):
+        super().setUp()
+        self.succeed("export A=3")
+
+    def test_a_needed_build_keeps_running_until_it_is_free(self):
+        self.succeed("qvtctl find A --version 2 --caller billing")
+        output = self.win("b")
+        self.assertIn('build a keeps running with 1 silo, because billing asks for "A" 2', output)
+        self.assertIn("it is untested", last_line(output))
+        self.assertEqual(["start b"], self.calls())
+        self.succeed("qvtctl policy set --mode major")
+        self.release(0, "b")
+        self.assertEqual(["stop a EMPTY"], self.calls())
+
+    def test_a_caller_that_comes_during_the_drain_keeps_the_build_unless_it_is_forced(self):
+        self.begin_long_drain()
+        self.succeed("qvtctl find A --version 2 --caller billing || true")
+        self.assertIn("build a keeps running", self.end(0, "b"))
+        self.repeat_until("qvtctl find A --version 2 --caller billing", "a-1")
+        self.succeed("rm busy")
+        self.release(0, "b", "--force")
+        self.assertEqual(["start b", "stop a EMPTY"], self.calls())
+
+
 class Kubernetes(Case):
     def command(self, build, flags=""):
         if build == "a":
@@ -260,6 +287,22 @@ class Kubernetes(Case):
         self.succeed("echo staging other >kubeconfig; qvtctl rollout rollback shop")
         self.assertNotIn("not done", self.end(ROLLED_BACK, "b"))
         self.assertEqual(["start b", "undo to 1", "undo to 1"], self.calls())
+
+    def test_a_rejected_build_that_callers_need_is_not_undone(self):
+        self.prepare_kubectl("touch undone")
+        self.succeed("A=3 QVT_SERVICE=shop QVT_BUILD=b ./start")
+        self.begin("b")
+        self.succeed("qvtctl find A --version 3 --caller billing; qvtctl rollout rollback shop")
+        self.assertIn("build b keeps running", self.end(ROLLED_BACK, "b"))
+        self.assertEqual(["start b"], self.calls())
+
+    def test_the_release_does_not_wait_for_a_pod_that_is_held(self):
+        self.prepare_kubectl()
+        self.succeed("sed -i 's/status: {observedGeneration: 1, replicas: 1/status: {observedGeneration: 1, replicas: 2/' kubectl")
+        self.succeed("qvtctl find A --version 2 --caller billing; A=3 QVT_SERVICE=shop QVT_BUILD=b ./start")
+        self.begin("b")
+        self.succeed("qvtctl rollout approve shop")
+        self.assertIn("build a keeps running", self.end(0, "b"))
 
     def test_the_last_line_says_that_the_undo_is_not_done(self):
         self.prepare_kubectl("exec sleep 100", "exit 0", "exit 1", "touch undone")

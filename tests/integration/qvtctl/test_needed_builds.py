@@ -1,0 +1,374 @@
+#!/usr/bin/python3
+"""Which builds callers need, and what drains, readiness, rollouts and the status do about it. The silos are records."""
+
+import base64
+import os
+import queue
+import sys
+import time
+from pathlib import Path
+
+from test_pipelines import PipelineCase
+from test_qvtctl import DONE, REFUSED, harness
+import redis_harness
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "qvtd"))
+from test_identity import new_token  # noqa: E402
+
+until = harness.until
+TYPES = {"orders": "Order", "stock": "Order", "front": "Front"}
+
+
+class Case(PipelineCase):
+    """The silo orders-1.0-a has the service orders, whose type is Order, and the build and version 1.0."""
+
+    headers: list[str] = []
+
+    def ask(self, method, path, body=None):
+        return self.server.curl(method, path, body, self.headers)
+
+    def ok(self, *request):
+        answer = self.ask(*request)
+        self.assertEqual(200, answer.status, answer)
+        return answer.json
+
+    def deploy(self, silo_ids, **version_fields):
+        for silo_id in silo_ids.split():
+            service, build, _ = silo_id.split("-")
+            silo = {"siloId": silo_id, "address": silo_id, "port": 1, "service": service, "buildId": build,
+                    "actorTypeVersions": {TYPES[service]: {"version": build, **version_fields}}}
+            if "homed" in version_fields:
+                silo |= {"peerPort": 2, "peerCertificate": "pem", "instanceId": base64.b64encode(os.urandom(16)).decode()}
+            self.ok("POST", "/v1/silos", {"silo": silo})
+
+    def control(self, action, service="orders"):
+        return self.ok("POST", f"/v1/actor-types/{service}/rollout", {"action": f"ROLLOUT_ACTION_{action}"})
+
+    def complete(self, service="orders"):
+        """On a new Redis, a tracker takes no steps for a moment."""
+        path, advance = f"/v1/actor-types/{service}/rollout", {"action": "ROLLOUT_ACTION_ADVANCE"}
+        until(lambda: "ROLLOUT_STATE_COMPLETED" in self.ask("POST", path, advance).body)
+
+    def release(self, silo_ids, **version_fields):
+        self.deploy(silo_ids, **version_fields)
+        self.complete(silo_ids.split("-")[0])
+
+    def find(self, version, caller="billing", more="", actor_type="Order", server=None):
+        path = f"/v1/actor-types/{actor_type}/compatible-silos?version={version}&caller={caller}{more}"
+        answer = (server or self.server).curl("GET", path, None, self.headers)
+        self.assertEqual(200, answer.status, answer)
+
+    def needs(self, service="orders"):
+        """The names of the callers of each needed build."""
+        answer = self.ok("GET", f"/v1/services?name={service}&linearizable=true")
+        names = {build["key"]: build["buildId"] for build in answer["services"][0]["builds"]}
+        return {names[need["key"]]: [caller.get("name") for caller in need.get("callers", [])]
+                for need in answer.get("needs", [])}
+
+    def drain_for_release(self, silo_id):
+        return self.ask("POST", f"/v1/silos/{silo_id}/drain", {"byRelease": True})
+
+    def drains(self, silo_id):
+        return self.ok("GET", f"/v1/silos/{silo_id}")["silo"].get("scheduling") == "SCHEDULING_DRAINING"
+
+    def problems(self):
+        return {one["kind"].removeprefix("PROBLEM_KIND_"): one for one in self.ok("GET", "/v1/status").get("problems", [])}
+
+    def rollout(self, service="orders"):
+        return self.ok("GET", f"/v1/actor-types/{service}/rollout")
+
+
+class Needs(Case):
+    def setUp(self):
+        super().setUp()
+        self.deploy("orders-1.0-a orders-1.0-b front-1.0-a")
+
+    def test_the_status_names_the_caller_from_the_first_step_on(self):
+        self.find("1.0")
+        self.assertEqual({}, self.needs())
+        self.deploy("orders-1.1-a")
+        self.assertEqual({"1.0": ["billing"]}, self.needs())
+        self.assertRegex(self.problems()["BUILD_NEEDED"]["text"], r'billing asks for "Order" 1\.0\. It has 2 silos left')
+        self.complete()
+        self.assertRegex(self.run_ok("services", "orders"), r"orders +1\.0 +PROVEN +needed")
+        self.run_ok("policy", "set", "--mode", "backward")
+        self.assertEqual({}, self.needs())
+        self.assertNotIn("BUILD_NEEDED", self.problems())
+
+    def test_a_look_and_the_old_silos_themselves_keep_no_build(self):
+        self.release("orders-1.1-a")
+        self.run_ok("find", "Order", "--version", "1.0")
+        self.find("1.0", "orders-1.0-a")
+        self.find("1.0", "checkout", "&siloId=orders-1.0-b")
+        self.assertEqual({}, self.needs())
+        self.assertIn("BLOCKED", self.ends(11, "silo", "can-stop", "orders-1.0-a", "orders-1.0-b"))
+
+    def test_old_builds_keep_each_other_only_for_a_caller_that_stays(self):
+        self.find("1.0", "front-1.0-a")
+        self.find("1.0", "orders-1.0-a", actor_type="Front")
+        self.release("orders-1.1-a")
+        self.assertEqual({"1.0": ["front-1.0-a"]}, self.needs())
+        self.release("front-1.1-a")
+        self.assertEqual(({}, {}), (self.needs(), self.needs("front")))
+        self.find("1.0", "web", actor_type="Front")
+        self.assertEqual({"1.0": ["front-1.0-a"]}, self.needs())
+
+    def test_a_silo_that_drains_is_a_brief_caller_of_other_services(self):
+        self.find("1.0", "front-1.0-a")
+        self.release("orders-1.1-a")
+        self.release("front-1.1-a")
+        self.assertEqual(200, self.drain_for_release("front-1.0-a").status)
+        refusal = self.drain_for_release("orders-1.0-a")
+        self.assertEqual((503, "BUILD_NEEDED"), (refusal.status, refusal.reason))
+        self.ok("DELETE", "/v1/silos/front-1.0-a")
+        self.assertEqual(200, self.drain_for_release("orders-1.0-a").status)
+
+    def test_a_silo_id_does_not_pass_its_questions_to_its_next_build(self):
+        self.find("1.0", "front-1.0-a")
+        self.release("orders-1.1-a")
+        self.release("front-1.1-a")
+        self.ok("DELETE", "/v1/silos/front-1.0-a")
+        silo = {"siloId": "front-1.0-a", "address": "x", "port": 1, "service": "front", "buildId": "1.1",
+                "actorTypeVersions": {"Front": {"version": "1.1"}}}
+        self.ok("POST", "/v1/silos", {"silo": silo})
+        self.assertEqual({}, self.needs())
+
+    def test_only_the_most_trusted_build_is_kept_for_a_caller(self):
+        self.run_ok("policy", "set", "--mode", "backward")
+        self.find("1.0")
+        self.release("orders-1.1-a")
+        self.release("orders-2.0-a")
+        self.assertEqual({"1.1": ["billing"]}, self.needs())
+        self.find("1.0", "audit", "&mode=COMPATIBILITY_MODE_STRICT")
+        self.assertEqual(["1.0"], list(self.needs()))
+
+    def test_another_service_with_the_version_frees_the_build(self):
+        self.find("1.0")
+        self.release("orders-1.1-a")
+        self.deploy("stock-1.0-a")
+        self.assertEqual({}, self.needs())
+
+    def test_an_idle_question_keeps_a_build_and_counts_for_nothing_else(self):
+        self.release("orders-1.1-a")
+        requests = queue.SimpleQueue()
+        self.addCleanup(requests.put, None)
+        stream = self.server.stub().Watch(iter(requests.get, None))
+        self.addCleanup(stream.cancel)
+        requests.put(harness.messages().WatchRequest(actor_types=["Order"]))
+        next(stream)
+        idle = harness.messages().DemandCount(actor_type="Order", version="1.0", caller="nightly", idle=True)
+        requests.put(harness.messages().WatchRequest(counts=[idle]))
+        until(lambda: self.needs() == {"1.0": ["nightly"]})
+        self.assertNotIn("nightly", self.run_ok("versions"))
+
+    def test_a_flood_of_questions_keeps_the_last_build_of_each_version(self):
+        self.release("orders-1.1-a")
+        request = harness.messages().FindCompatibleSilosRequest
+        for minor in range(2000):
+            self.server.stub().FindCompatibleSilos(request(actor_type="Order", version=f"9.{minor}", caller="flood"))
+        self.assertEqual({"1.0": []}, self.needs())
+        self.assertEqual(400, self.drain_for_release("orders-1.0-a").status)
+
+    def test_a_proven_build_stays_proven_while_it_has_silos(self):
+        for minor in range(1, 7):
+            self.release(f"orders-1.{minor}-a")
+            self.ask("DELETE", f"/v1/silos/orders-1.{minor - 1}-a")
+        builds = self.ok("GET", "/v1/services?name=orders")["services"][0]["builds"]
+        self.assertEqual(["1.6", "1.5", "1.4", "1.3", "1.0"], [build["buildId"] for build in builds])
+        self.assertEqual({"STANDING_PROVEN"}, {build["standing"] for build in builds})
+
+
+class Drains(Case):
+    def setUp(self):
+        super().setUp()
+        self.deploy("orders-1.0-a orders-1.0-b")
+        self.release("orders-1.1-a orders-1.1-b")
+
+    def test_a_release_may_not_drain_a_needed_build_but_an_operator_frees_it(self):
+        self.find("1.0")
+        refusal = self.drain_for_release("orders-1.0-a")
+        self.assertEqual((400, "BUILD_NEEDED"), (refusal.status, refusal.reason))
+        self.assertIn('billing asks for "Order" 1.0', refusal.json["message"])
+        of_earlier_qvtctl = self.ask("POST", "/v1/silos/orders-1.0-a/drain", {"why": "qvtctl release"})
+        self.assertEqual("BUILD_NEEDED", of_earlier_qvtctl.reason)
+        self.assertFalse(self.drains("orders-1.0-a"))
+        for silo_id in "orders-1.0-a", "orders-1.0-b":
+            self.ok("POST", f"/v1/silos/{silo_id}/drain", {})
+        self.assertEqual({}, self.needs())
+        self.assertTrue(self.drains("orders-1.0-b"))
+
+    def test_a_new_caller_cancels_the_drains_of_a_release_even_for_a_rejected_build(self):
+        self.control("ROLL_BACK")
+        for silo_id in "orders-1.1-a", "orders-1.1-b":
+            self.assertEqual(200, self.drain_for_release(silo_id).status)
+        self.find("1.1")
+        until(lambda: not self.drains("orders-1.1-a") and not self.drains("orders-1.1-b"))
+        self.assertIn("the rejected build 1.1", self.problems()["BUILD_NEEDED"]["text"])
+        self.assertNotIn("REJECTED_BUILD_RUNS", self.problems())
+
+    def test_a_rollback_names_who_has_moved_on_and_what_the_earlier_build_misses(self):
+        self.deploy("front-1.0-a")
+        self.find("1.0", "orders-1.0-a", actor_type="Front")
+        self.release("front-1.1-a")
+        self.ok("DELETE", "/v1/silos/front-1.0-a")
+        self.find("1.1")
+        for flags in ["--dry-run"], []:
+            said = self.ends(DONE, "rollout", "rollback", "orders", *flags)
+            self.assertEqual(1, said.count('billing asks for "Order" 1.1'), said)
+            self.assertIn('build 1.0 finds no silo for some of its calls: orders-1.0-a asks for "Front" 1.0', said)
+
+
+class Readiness(Case):
+    def ready(self, silo_ids):
+        return [self.ask("GET", f"/v1/silos/{silo_id}/ready").status == 200 for silo_id in silo_ids.split()]
+
+    def upgrade(self):
+        self.deploy("orders-1.0-a orders-1.0-b orders-1.0-c")
+        self.find("1.0")
+        self.release("orders-1.1-a orders-1.1-b orders-1.1-c")
+
+    def test_the_last_new_silo_is_held_until_the_old_build_is_free(self):
+        self.upgrade()
+        self.assertEqual([True, True, False], self.ready("orders-1.1-a orders-1.1-b orders-1.1-c"))
+        self.assertIn("billing asks", self.fails(REFUSED, "silo", "ready", "orders-1.1-c"))
+        self.ok("DELETE", "/v1/silos/orders-1.1-a")
+        self.deploy("orders-1.1-d")
+        self.assertEqual([True, False], self.ready("orders-1.1-d orders-1.1-c"))
+        self.run_ok("policy", "set", "--mode", "backward")
+        self.assertEqual([True], self.ready("orders-1.1-c"))
+
+    def test_with_keep_current_all_are_held_but_the_successors_of_ready_silos(self):
+        self.run_ok("policy", "set", "orders", "--keep-current")
+        self.upgrade()
+        self.assertEqual([False], self.ready("orders-1.1-a"))
+        self.run_ok("policy", "set", "Order", "--mode", "backward")
+        self.assertEqual([True], self.ready("orders-1.1-a"))
+        self.run_ok("policy", "set", "Order", "--mode", "strict")
+        self.ok("DELETE", "/v1/silos/orders-1.1-a")
+        self.assertEqual([True, False], self.ready("orders-1.1-b orders-1.1-c"))
+
+
+class SavedStates(Case):
+    def setUp(self):
+        super().setUp()
+        self.run_ok("policy", "set", "orders", "--steps", "100%:1s")
+        self.deploy("orders-1.0-a", stateSchema={"readsMin": 1, "readsMax": 1, "writes": 1})
+        self.find("1.0")
+
+    def test_a_rollout_does_not_complete_while_its_floor_would_bar_a_needed_build(self):
+        self.deploy("orders-1.1-a", stateSchema={"readsMin": 1, "readsMax": 2, "writes": 2})
+        self.ends(DONE, "rollout", "start", "orders", "1.1", "--one-way")
+        until(lambda: self.rollout()["progress"].get("wait") == "ROLLOUT_WAIT_CALLERS")
+        self.assertIn('billing asks for "Order" 1.0', self.rollout()["progress"]["waitsFor"])
+        self.run_ok("policy", "set", "Order", "--mode", "backward")
+        until(lambda: self.rollout()["rollout"]["state"] == "ROLLOUT_STATE_COMPLETED")
+
+    def test_a_rollout_does_not_begin_if_its_first_step_would_bar_a_needed_build(self):
+        self.deploy("orders-1.1-a", stateSchema={"readsMin": 1, "readsMax": 2, "writes": 1})
+        until(lambda: self.rollout()["rollout"]["state"] == "ROLLOUT_STATE_COMPLETED")
+        self.assertTrue(self.rollout()["rollout"]["unreached"])
+        self.deploy("orders-1.2-a", stateSchema={"readsMin": 1, "readsMax": 2, "writes": 2})
+        self.assertEqual("ROLLOUT_STATE_FROZEN", self.rollout()["rollout"]["state"])
+        self.assertIn("billing asks", self.fails(REFUSED, "rollout", "start", "orders", "1.2"))
+        self.assertEqual({"1.0": ["billing"]}, self.needs())
+
+
+class Homes(Case):
+    def setUp(self):
+        super().setUp()
+        self.deploy("orders-1.0-a", homed="HOMED_STOP")
+        until(lambda: self.ask("GET", "/v1/actor-types/Order/homes").status == 200)
+        self.find("1.0", "orders-1.0-a")
+
+    def test_a_service_that_asks_for_its_own_version_needs_minor_and_is_never_told_to_resume(self):
+        self.run_ok("policy", "set", "--mode", "backward")
+        self.deploy("orders-1.1-a", homed="HOMED_STOP")
+        for said in self.run_ok("rollout", "status", "orders"), self.ends(DONE, "status"):
+            self.assertIn("qvtctl policy set Order --mode minor", said)
+            self.assertNotIn("resume", said)
+        self.fails(REFUSED, "rollout", "start", "orders", "1.1")
+        self.run_ok("policy", "set", "Order", "--mode", "minor")
+        self.assertIn("RUNNING", self.ends(DONE, "rollout", "start", "orders", "1.1"))
+
+    def test_a_new_major_version_needs_its_own_type(self):
+        self.deploy("orders-2.0-a", homed="HOMED_STOP")
+        self.assertIn("an actor type of its own", self.rollout()["rollout"]["reason"])
+
+
+class WrongOrder(Case):
+    """The silo of front 1.1 asks for a version of Order that nobody has."""
+
+    def setUp(self):
+        super().setUp()
+        made = {"admin": new_token("admin", "admin", "*"), "reader": new_token("reader", "reader", "*")}
+        Path(self.folder, "credentials").write_text("".join(f"{line}\n" for _, line in made.values()))
+        self.server = self.serve(harness.LONG_LEASES, "--auth-file", str(Path(self.folder, "credentials")))
+        self.tokens = {name: [f"Authorization: Bearer {token}"] for name, (token, _) in made.items()}
+        self.headers = self.tokens["admin"]
+        self.deploy("orders-1.0-a front-1.0-a")
+        self.find("1.0", "front-1.0-a")
+        self.deploy("front-1.1-a")
+
+    def waits_for_version(self):
+        return self.rollout("front").get("progress", {}).get("wait") == "ROLLOUT_WAIT_VERSION"
+
+    def test_the_rollout_waits_and_is_rolled_back_with_the_cause(self):
+        self.find("1.1", "front-1.1-a")
+        until(self.waits_for_version)
+        until(lambda: self.rollout("front")["rollout"]["state"] == "ROLLOUT_STATE_ROLLED_BACK")
+        rollout = self.rollout("front")["rollout"]
+        self.assertEqual("VERDICT_FINDS_NO_VERSION", rollout["decision"]["verdict"])
+        self.assertRegex(rollout["reason"], r'"Order" 1\.1, .*`qvtctl rollout start front 1\.1`')
+
+    def test_a_rollback_by_hand_names_the_cause_too(self):
+        self.find("1.1", "front-1.1-a")
+        until(self.waits_for_version)
+        self.assertIn('"Order" 1.1', self.control("ROLL_BACK", "front")["rollout"]["reason"])
+
+    def test_one_served_question_ends_the_wait(self):
+        self.find("1.1", "front-1.1-a")
+        until(self.waits_for_version)
+        self.find("1.0", "front-1.1-a")
+        until(lambda: not self.waits_for_version())
+        self.assertEqual("ROLLOUT_STATE_RUNNING", self.rollout("front")["rollout"]["state"])
+
+    def test_a_reader_stops_no_release(self):
+        self.headers = self.tokens["reader"]
+        self.find("1.1", "front-1.1-a")
+        time.sleep(2)  # the tracker searches once a second
+        self.assertFalse(self.waits_for_version())
+
+
+class MissingEvidence(Case, redis_harness.TestCase):
+    def test_after_a_restart_only_the_last_build_of_a_version_waits(self):
+        self.server = self.serve(harness.LONG_LEASES, store=self.sqlite())
+        self.deploy("orders-1.0-a front-1.0-a")
+        self.release("orders-1.1-a")
+        self.release("front-1.0.0-a")
+        self.assertEqual({}, self.needs())
+        self.server.restart()
+        self.assertEqual(({"1.0": []}, {}), (self.needs(), self.needs("front")))
+        self.assertEqual(503, self.drain_for_release("orders-1.0-a").status)
+        until(lambda: self.drain_for_release("orders-1.0-a").status == 200)
+
+    def test_a_caller_of_another_tracker_keeps_the_build_at_once(self):
+        redis = self.use(redis_harness.RedisServer())
+        self.server, other = (self.replica(redis.url, harness.LONG_LEASES) for _ in range(2))
+        self.deploy("orders-1.0-a")
+        self.release("orders-1.1-a")
+        self.find("1.0", more="&linearizable=true", server=other)
+        until(lambda: self.needs() == {"1.0": ["billing"]})
+        self.assertEqual("BUILD_NEEDED", self.drain_for_release("orders-1.0-a").reason)
+
+    def test_without_the_store_no_old_version_looks_free(self):
+        redis = self.use(redis_harness.RedisServer())
+        self.server = self.replica(redis.url, harness.LONG_LEASES)
+        self.deploy("orders-1.0-a")
+        self.release("orders-1.1-a")
+        until(lambda: self.needs() == {})
+        redis.kill()
+        until(lambda: "other trackers" in str(self.ok("GET", "/v1/services").get("needs")))
+
+
+if __name__ == "__main__":
+    harness.main()
