@@ -66,7 +66,9 @@ void finds_count(struct cluster *cluster, uint64_t caller,
         .no_older = request->no_older,
     };
     struct demand_report report = {
-        .who = {qvt_slice_text(request->caller), qvt_slice_text(request->silo_id), .is_look = request->look},
+        .who = {.name = qvt_slice_text(request->caller),
+                .silo_id = qvt_slice_text(request->silo_id),
+                .is_look = request->look},
         .finds = 1,
         .lacks_actor = request->actor_id[0] == '\0' && !request->pick,
     };

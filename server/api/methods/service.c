@@ -35,13 +35,13 @@ static void encode_needs(struct read *read, const struct registry_service *liste
             continue;
         }
 
-        const struct needing_callers callers = needs_list_callers(needs, key);
+        const struct needing_callers *callers = needs_list_callers(needs, key);
         size_t offset = encode_begin(encoder);
         encode_bytes(encoder, BUILD_NEED_FIELD_SERVICE, service->name);
         encode_fixed64(encoder, BUILD_NEED_FIELD_KEY, key);
         encode_uint(encoder, BUILD_NEED_FIELD_SILOS, need.silos);
-        for (size_t k = 0; k < callers.count; k++) {
-            encode_needing_caller(encoder, callers.list[k]);
+        for (size_t k = 0; k < callers->count; k++) {
+            encode_needing_caller(encoder, callers->list[k]);
         }
         encode_bytes(encoder, BUILD_NEED_FIELD_WHY, qvt_slice_text(need.why));
         encode_uint(encoder, BUILD_NEED_FIELD_BRIEF, need_is_brief(need.cause));

@@ -31,6 +31,16 @@ static struct problem begin_problem(const struct subject *subject, enum proto_pr
                             .details = {subject->kind->list_command, .arguments = {subject->name}}};
 }
 
+/* Whether callers need the build of the owner. Only the builds of services can be needed. */
+static struct build_need ask_callers(const struct problems *problems, struct owner owner, const struct build *build)
+{
+    const struct registry_service *service = registry_service(problems->registry, owner.name);
+    if (owner.kind != &OWNER_SERVICE || service == NULL || build->silos.running == 0) {
+        return (struct build_need){.cause = NEED_NONE};
+    }
+    return needs_of_build(controller_needs(problems->cluster->controller), service, 0, build->key);
+}
+
 /* ---- builds that are not proven ---- */
 
 /* The silos of a build, and the actors that they have reported to this tracker. */
@@ -201,7 +211,9 @@ void problems_of_held(struct problems *problems, const rollout_message *rollout,
     if (held->lacks_states) {
         way_out = "replace them, because they cannot read the saved states";
     } else if (!lineup.rollout.is_one_way) {
-        if (is_rejected) {
+        if (is_rejected && ask_callers(problems, owner, held).cause != NEED_NONE) {
+            way_out = "callers still need them, so start a rollout only if it was good after all";
+        } else if (is_rejected) {
             way_out = "replace them, or start a rollout only if it was good after all";
         } else {
             way_out = "a rollout would let them in";
@@ -284,14 +296,7 @@ static void find_skips(const struct subject *subject)
 static bool find_need(const struct subject *subject, const struct build *build)
 {
     struct problems *problems = subject->problems;
-    const struct registry_service *service =
-        registry_service(replica_registry(problems->cluster->replica), subject->name);
-    if (service == NULL || build->silos.running == 0) {
-        return false;
-    }
-
-    const struct build_need need =
-        needs_of_build(controller_needs(problems->cluster->controller), service, 0, build->key);
+    const struct build_need need = ask_callers(problems, (struct owner){subject->kind, subject->name}, build);
     if (need.cause == NEED_NONE || need.cause == NEED_DOUBT) {
         return need.cause == NEED_DOUBT;
     }
@@ -416,7 +421,7 @@ static void search_lineup(struct problems *problems, const struct image *record,
 
     find_unproven(&subject);
     for (uint32_t i = 0; i < subject.lineup.count; i++) {
-        subject.is_needed[i] = subject.kind == &OWNER_SERVICE && find_need(&subject, &subject.lineup.builds[i]);
+        subject.is_needed[i] = find_need(&subject, &subject.lineup.builds[i]);
         find_rejected_silos(&subject, &subject.lineup.builds[i]);
         if (subject.kind == &OWNER_SERVICE) {
             find_overload(&subject, &subject.lineup.builds[i]);

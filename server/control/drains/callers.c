@@ -26,9 +26,19 @@ static void look_for_restart(struct callers *callers, const struct registry_silo
     }
 }
 
+/* Open rollouts write down their progress often, and the needs do not depend on that. */
+static bool concerns_needs(const struct change *change)
+{
+    bool concerns = change == NULL || change->delete_count > 0;
+    for (size_t i = 0; !concerns && i < change->put_count; i++) {
+        concerns = image_kind(change->puts[i]) != RECORD_KIND_ROLLOUT;
+    }
+    return concerns;
+}
+
 void callers_on_change(struct callers *callers, const struct change *change)
 {
-    callers->has_changed = true;
+    callers->has_changed |= concerns_needs(change);
     if (change != NULL) {
         for (size_t i = 0; i < change->put_count; i++) {
             look_for_restart(callers, image_silo(change->puts[i]));

@@ -33,11 +33,11 @@ struct placement_request demand_request(const struct demand_question *question);
 
 /* Who asks. Finds count for one caller if all these members are equal. Slices are borrowed. */
 struct demand_asker {
-    qvt_slice name;    /* a silo id or the name of a program; empty: the caller gave no name */
-    qvt_slice silo_id; /* the silo whose process asks, if `name` is not its id; empty: none */
-    uint64_t build;    /* the key of that silo's build, which demand_record looks up; 0: it has no service */
+    uint64_t build;    /* the key of the silo's build, which demand_record looks up; 0: it is no silo of a service */
     bool is_look;      /* a person only looks */
     bool is_verified;  /* the credential may register the silo */
+    qvt_slice name;    /* a silo id or the name of a program; empty: the caller gave no name */
+    qvt_slice silo_id; /* the silo whose process asks, if `name` is not its id; empty: none */
 };
 
 /* The id of the silo that the caller may be. */
@@ -54,22 +54,23 @@ struct demand_report {
     bool lacks_actor; /* the finds had no actor id, and were no picks */
 };
 
-/* Someone who asked a question. The members from `hash` on are private; call the functions below for them. */
+/* Someone who asked a question. Read next, who, last_us, asked and lacks_actor; the rest is private. The needs read the
+ * first members of all callers, so these share a cache line. */
 struct demand_caller {
-    struct demand_asker who;
     struct demand_caller *next;
+    int64_t window;        /* the newest one in which this tracker counted */
+    int64_t others_window; /* the same for the other trackers */
+    int64_t idle_window;   /* the newest one in which it told some tracker that it may ask again */
+    struct demand_asker who;
     int64_t last_us; /* when some tracker last counted a find of it; wall clock */
     struct demand_asked *asked;
-    bool lacks_actor; /* as in its last report with finds */
+    bool lacks_actor;  /* as in its last report with finds */
+    bool is_in_others; /* the newest values of the others name it */
     uint64_t hash;
-    int64_t window; /* the newest one in which this tracker counted */
-    uint32_t finds[DEMAND_WINDOWS];
-    uint64_t sum;          /* the sum of `finds` */
-    int64_t others_window; /* the same for the other trackers */
+    int64_t own_idle_window; /* as idle_window, for this tracker alone */
     uint64_t others_finds;
-    bool is_in_others;       /* the newest values of the others name it */
-    int64_t idle_window;     /* the newest window in which it told some tracker that it may ask again */
-    int64_t own_idle_window; /* the same for this tracker */
+    uint64_t sum; /* the sum of `finds` */
+    uint32_t finds[DEMAND_WINDOWS];
 };
 
 /* A question and everybody who asked it. */

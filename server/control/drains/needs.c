@@ -28,10 +28,11 @@ struct running_build {
     bool drains;                             /* a silo drains, and is not empty yet */
     bool has_rivals;                         /* its service may have needed builds */
     const struct question_group *last_asked; /* the last group that has listed it as a caller */
-    /* These three are the results for the service that was judged last. */
-    bool stays;            /* it has a share */
-    bool is_winner;        /* it gets the actors of that service */
-    enum need_cause cause; /* why it was taken back */
+    /* The rest are the results for the service that was judged last. */
+    bool stays;                     /* it has a share */
+    bool is_winner;                 /* it gets the actors of that service */
+    enum need_cause cause;          /* why it was taken back */
+    struct needing_callers callers; /* only for a build of that service */
 };
 
 struct group_member {
@@ -480,6 +481,47 @@ static bool take_back_once(struct needs *needs, enum need_cause cause)
     return has_chosen;
 }
 
+/* ---- who needs a build ---- */
+
+/* Whether the build serves the group, and no build that keeps its share does. */
+static bool depends_on(const struct question_group *group, const struct running_build *build)
+{
+    bool is_server = false;
+    for (uint32_t i = 0; i < group->server_count; i++) {
+        if (serves_anyway(group->servers[i])) {
+            return false;
+        }
+        is_server |= group->servers[i] == build;
+    }
+    return is_server;
+}
+
+/* The build's own silos are left out, because they are no reason to keep it. */
+static void list_group_callers(const struct needs *needs, const struct question_group *group,
+                               struct running_build *build)
+{
+    for (const struct group_member *member = group->members; member != NULL; member = member->next) {
+        for (const struct demand_caller *caller = member->asked->callers; caller != NULL; caller = caller->next) {
+            const struct origin origin = find_origin(needs, caller);
+            if (origin.may_ask && origin.build != build &&
+                (origin.build == NULL || still_calls(needs, origin.build, build->cause))) {
+                needing_callers_add(&build->callers, caller);
+            }
+        }
+    }
+}
+
+static void list_callers(const struct needs *needs, struct running_build *build)
+{
+    for (const struct question_group *group = needs->first_group; group != NULL; group = group->next) {
+        if (depends_on(group, build)) {
+            list_group_callers(needs, group, build);
+        }
+    }
+}
+
+/* ---- one service ---- */
+
 /* Stops the builds without a share. If the winner has no silo, it cannot get the actors. */
 static void stop_builds(struct needs *needs, const struct registry_service *service, uint64_t winner)
 {
@@ -487,6 +529,7 @@ static void stop_builds(struct needs *needs, const struct registry_service *serv
     for (struct running_build *build = needs->first_build; build != NULL; build = build->next) {
         const bool is_own = build_service(build->build) == service;
         build->cause = NEED_NONE;
+        build->callers.count = 0;
         if (is_own && gets_all) {
             build->stays = build->is_winner = build->key == winner;
         } else {
@@ -517,60 +560,28 @@ static bool judge_service(struct needs *needs, const struct registry_service *se
     for (enum need_cause cause = NEED_CALLERS; cause <= NEED_DOUBT; cause++) {
         while ((needs->causes & 1u << cause) != 0 && take_back_once(needs, cause)) {}
     }
+
+    for (struct running_build *build = needs->first_build; build != NULL; build = build->next) {
+        if (need_has_callers(build->cause) && build_service(build->build) == service) {
+            list_callers(needs, build);
+        }
+    }
     return true;
 }
 
 /* ---- answers ---- */
 
-/* Whether the build serves the group, and no build that keeps its share does. */
-static bool depends_on(const struct question_group *group, const struct running_build *build)
+const struct needing_callers *needs_list_callers(const struct needs *needs, uint64_t key)
 {
-    bool is_server = false;
-    for (uint32_t i = 0; i < group->server_count; i++) {
-        if (serves_anyway(group->servers[i])) {
-            return false;
-        }
-        is_server |= group->servers[i] == build;
-    }
-    return is_server;
-}
-
-/* The build's own silos are left out, because they are no reason to keep it. */
-static void list_group_callers(const struct needs *needs, const struct question_group *group,
-                               const struct running_build *build, struct needing_callers *out)
-{
-    for (const struct group_member *member = group->members; member != NULL; member = member->next) {
-        for (const struct demand_caller *caller = member->asked->callers; caller != NULL; caller = caller->next) {
-            const struct origin origin = find_origin(needs, caller);
-            if (origin.may_ask && origin.build != build &&
-                (origin.build == NULL || still_calls(needs, origin.build, build->cause))) {
-                needing_callers_add(out, caller);
-            }
-        }
-    }
-}
-
-struct needing_callers needs_list_callers(const struct needs *needs, uint64_t key)
-{
-    struct needing_callers callers = {.count = 0};
+    static const struct needing_callers NONE = {.count = 0};
     const struct running_build *build = find_build(needs, key);
-    if (build == NULL || !need_has_callers(build->cause)) {
-        return callers;
-    }
-
-    for (const struct question_group *group = needs->first_group; group != NULL; group = group->next) {
-        if (depends_on(group, build)) {
-            list_group_callers(needs, group, build, &callers);
-        }
-    }
-    return callers;
+    return build == NULL ? &NONE : &build->callers;
 }
 
 static void describe_need(char out[NEED_WHY_MAX], const struct needs *needs, const struct running_build *build)
 {
-    const struct needing_callers callers = needs_list_callers(needs, build->key);
-    if (callers.count > 0) {
-        needing_callers_describe(out, &callers);
+    if (build->callers.count > 0) {
+        needing_callers_describe(out, &build->callers);
     } else if (build->cause == NEED_DOUBT) {
         (void)utf8_format(out, NEED_WHY_MAX, "%s", needs->scene.doubt);
     } else {

@@ -53,7 +53,7 @@ struct build_need needs_of_build(struct needs *needs, const struct registry_serv
 bool needs_caller_remains(struct needs *needs, const struct registry_service *service,
                           const struct demand_caller *caller);
 
-/* The callers behind the last result of needs_of_build, which was for this key. */
-struct needing_callers needs_list_callers(const struct needs *needs, uint64_t key);
+/* The callers behind the last result of needs_of_build, which was for this key. Valid until the next question. */
+const struct needing_callers *needs_list_callers(const struct needs *needs, uint64_t key);
 
 #endif
