@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/minmax.h"
 #include "rules/homes/home.h"
 #include "rules/placement_request.h"
 #include "rules/slot_hash.h"
@@ -16,9 +17,11 @@ struct routing {
     enum proto_drop_reason *drops;
     uint32_t chosen[ROLLOUT_SLOTS][ROUTE_SILOS_MAX]; /* indexes of candidates */
     uint32_t room[ROLLOUT_SLOTS];                    /* how many more silos the slot takes */
-    uint64_t keys[ROLLOUT_SLOTS];                    /* the routes_key of each silo in `order` */
+    uint64_t keys[ROUTE_CHOICE_MAX];                 /* the routes_key of each silo in `order` */
     struct placement_groups groups;
 };
+
+/* ---- the order of equally good silos ---- */
 
 /* Any fixed hash of the id would do. The text in front keeps it apart from the slots of actors. */
 uint64_t routes_key(qvt_slice silo_id)
@@ -37,6 +40,122 @@ uint32_t routes_wish(uint64_t key, uint32_t round)
     }
     return slot;
 }
+
+/* The round in which the silo asks for the slot. This undoes the steps of routes_wish. */
+static uint32_t round_of_wish(uint64_t key, uint32_t slot)
+{
+    for (int step = 2; step >= 0; step--) {
+        const uint64_t part = key >> (20 * step);
+        const uint32_t factor = (uint32_t)part | 1;
+
+        /* An odd number is its own inverse in the lowest 3 bits. Each step of Newton's method doubles these bits. */
+        uint32_t inverse = factor * (2 - factor * factor);
+        inverse *= 2 - factor * inverse;
+
+        slot ^= slot >> 5;
+        slot = (slot - (uint32_t)(part >> 10)) * inverse % ROLLOUT_SLOTS;
+    }
+    return slot;
+}
+
+/* The silos that a find has chosen, best first. */
+struct ranking {
+    const struct placement_question *question;
+    const struct placement_candidate *candidates;
+    const uint32_t *order;
+    uint32_t count;
+    bool has_several_services;
+};
+
+static struct ranking ranking_of(const struct placement_question *question,
+                                 const struct placement_candidate *candidates, const uint32_t *order, uint32_t count)
+{
+    /* A find offers one build of each service for a slot. Silos without a service count as one more service. */
+    uint32_t same = 0;
+    while (same < count && candidates[order[same]].build == candidates[order[0]].build) {
+        same++;
+    }
+    return (struct ranking){question, candidates, order, count, same < count};
+}
+
+/* The place of the first silo that is worse than the one at `from`. */
+static uint32_t end_of_tie(const struct ranking *ranking, uint32_t from)
+{
+    /* If versions ranked services, a release of one service would take all actors from the others, or lose all to
+     * them. */
+    bool (*const is_tie)(const struct placement_question *, const struct placement_candidate *,
+                         const struct placement_candidate *) =
+        ranking->has_several_services ? placement_is_tie_but_for_versions : placement_is_tie;
+    const struct placement_candidate *first = &ranking->candidates[ranking->order[from]];
+
+    uint32_t to = from + 1;
+    while (to < ranking->count && is_tie(ranking->question, first, &ranking->candidates[ranking->order[to]])) {
+        to++;
+    }
+    return to;
+}
+
+/* ---- the route of one slot ---- */
+
+/* Of the equally good silos from order[from] to before order[to], moves those to the front that ask first for the slot.
+ * Stops at the place `end`. */
+static void order_tie(const struct ranking *ranking, uint32_t *order, uint32_t from, uint32_t to, uint32_t end)
+{
+    uint32_t turns[ROUTE_CHOICE_MAX]; /* by the round, and within a round by the place in the find */
+    for (uint32_t i = from; i < to; i++) {
+        const uint64_t key = routes_key(ranking->candidates[order[i]].silo_id);
+        turns[i] = round_of_wish(key, ranking->question->slot) * ROUTE_CHOICE_MAX + i;
+    }
+
+    for (uint32_t place = from; place < min_u32(to, end); place++) {
+        uint32_t first = place;
+        for (uint32_t i = place + 1; i < to; i++) {
+            if (turns[i] < turns[first]) {
+                first = i;
+            }
+        }
+
+        const uint32_t silo = order[first];
+        order[first] = order[place];
+        turns[first] = turns[place];
+        order[place] = silo;
+    }
+}
+
+uint32_t routes_order(const struct placement_question *question, const struct placement_candidate *candidates,
+                      uint32_t *order, uint32_t count)
+{
+    const struct ranking ranking = ranking_of(question, candidates, order, count);
+    uint32_t length = min_u32(count, ROUTE_SILOS_MAX);
+    if (question->limit > 0) {
+        length = min_u32(length, question->limit);
+    }
+
+    for (uint32_t from = 0, to; from < length; from = to) {
+        to = end_of_tie(&ranking, from);
+        order_tie(&ranking, order, from, to, length);
+    }
+    return length;
+}
+
+bool routes_pick(const struct placement_question *question, const struct placement_candidate *candidates,
+                 uint32_t count, uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen,
+                 enum proto_empty_reason *empty)
+{
+    uint32_t found;
+    struct placement_question find = *question;
+    find.limit = ROUTE_CHOICE_MAX;
+    placement_answer(&find, candidates, count, order, drops, &found, empty);
+    const bool is_other_version = placement_is_other_version(question, candidates, order, found);
+
+    *chosen = routes_order(question, candidates, order, found);
+    for (uint32_t i = *chosen; i < found; i++) {
+        drops[order[i]] = DROP_REASON_LIMIT;
+    }
+    return is_other_version;
+}
+
+/* ---- the routes of all slots ---- */
 
 static void add_silo(struct routing *routing, uint32_t slot, uint32_t candidate)
 {
@@ -60,17 +179,6 @@ static uint32_t share_slots(struct routing *routing, uint32_t from, uint32_t to,
     return room;
 }
 
-/* A find offers one build of each service for a slot. Silos without a service count as one more service. */
-static bool has_several_services(const struct routing *routing, uint32_t chosen)
-{
-    for (uint32_t i = 1; i < chosen; i++) {
-        if (routing->candidates[routing->order[i]].build != routing->candidates[routing->order[0]].build) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Routes the group that begins with this slot. */
 static void route_group(struct routing *routing, uint32_t first)
 {
@@ -79,8 +187,9 @@ static void route_group(struct routing *routing, uint32_t first)
     uint32_t chosen, room = 0;
     enum proto_empty_reason empty;
     placement_ask_for_slot(&routing->question, first);
-    routing->question.limit = ROLLOUT_SLOTS;
+    routing->question.limit = ROUTE_CHOICE_MAX;
     placement_answer(&routing->question, candidates, routing->count, routing->order, routing->drops, &chosen, &empty);
+    const bool is_other_version = placement_is_other_version(&routing->question, candidates, order, chosen);
 
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         const bool belongs = routing->groups.of_slot[slot] == routing->groups.of_slot[first];
@@ -88,18 +197,15 @@ static void route_group(struct routing *routing, uint32_t first)
         room += routing->room[slot];
         if (belongs) {
             routing->routes->slots[slot].empty = empty;
+            routing->routes->slots[slot].is_other_version = is_other_version;
         }
     }
 
-    /* If versions ranked services, a release of one service would take all actors from the others, or lose all to
-     * them. */
-    bool (*const is_tie)(const struct placement_question *, const struct placement_candidate *,
-                         const struct placement_candidate *) =
-        has_several_services(routing, chosen) ? placement_is_tie_but_for_versions : placement_is_tie;
-    for (uint32_t from = 0, to = 0; from < chosen && room > 0; from = to) {
-        while (to < chosen && is_tie(&routing->question, &candidates[order[from]], &candidates[order[to]])) {
-            routing->keys[to] = routes_key(candidates[order[to]].silo_id);
-            to++;
+    const struct ranking ranking = ranking_of(&routing->question, candidates, order, chosen);
+    for (uint32_t from = 0, to; from < chosen && room > 0; from = to) {
+        to = end_of_tie(&ranking, from);
+        for (uint32_t i = from; i < to; i++) {
+            routing->keys[i] = routes_key(candidates[order[i]].silo_id);
         }
         room = share_slots(routing, from, to, room);
     }

@@ -11,13 +11,15 @@
 #include "rules/rollouts/rollout.h"
 
 #define ROUTE_SILOS_MAX 8u
-#define ROUTES_MAX_LOAD_DEFAULT 2.0 /* as RolloutPolicy.max_load */
+#define ROUTE_CHOICE_MAX ROLLOUT_SLOTS /* a route is chosen from so many of the best silos of a find */
+#define ROUTES_MAX_LOAD_DEFAULT 2.0    /* as RolloutPolicy.max_load */
 
 /* Where the actors of one slot are served. */
 struct route {
     uint16_t silos[ROUTE_SILOS_MAX]; /* indexes into routes.silos, best first */
     uint8_t count;
     bool is_moving;
+    bool is_other_version; /* as placement_is_other_version says of the find */
     enum proto_empty_reason empty;
 };
 
@@ -39,6 +41,18 @@ struct route_home {
 QVT_MUST_CHECK qvt_status routes_new(struct routes **out, const struct placement_question *question,
                                      const struct placement_candidate *candidates, uint32_t count,
                                      const struct route_home *homes);
+
+/* Makes the route of the question's slot from the answer to a find. `order` has the `count` indexes that placement_answer
+ * has chosen with the limit ROUTE_CHOICE_MAX. This moves the route to the front of `order`, and returns its length. The
+ * question's limit may shorten the route. Pure. */
+uint32_t routes_order(const struct placement_question *question, const struct placement_candidate *candidates,
+                      uint32_t *order, uint32_t count);
+
+/* As placement_answer, but chooses the route of the question's slot. The other silos of the find are dropped by LIMIT.
+ * Returns what placement_is_other_version says of the find. The type has no homes. */
+bool routes_pick(const struct placement_question *question, const struct placement_candidate *candidates,
+                 uint32_t count, uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen,
+                 enum proto_empty_reason *empty);
 
 /* The slot that the silo with this key asks for in this round. After ROLLOUT_SLOTS rounds, it has asked for each slot
  * once. A slot lists equally good silos in the order in which they ask. Within a round, they ask in the order of their

@@ -12,6 +12,9 @@
  * Two cases replace step 4. If the actor has a home, which is the one silo that may run it, find_home (home.c) answers.
  * If the type has very many silos, find_many (many_silos.c) gives the same answer in several turns.
  *
+ * A pick takes the same steps, but routes_pick (common/rules/routes.c) orders the silos. Without an actor id, it takes a
+ * random slot, so its answer is not cached.
+ *
  * A find that no silo can serve succeeds, and says why. The call fails if the request is malformed, if the caller is
  * not admitted, or for the reasons of any read (read.h). */
 #include "server/api/find/find.h"
@@ -22,6 +25,7 @@
 #include "quark/version/v1/version_tracker.fields.h"
 #include "quark/version/v1/version_tracker.methods.h"
 #include "qvt/rpc/message.h"
+#include "rules/routes.h"
 #include "server/identity/authorizer.h"
 #include "server/mirror/many.h"
 #include "server/api/find/demand.h"
@@ -89,15 +93,21 @@ qvt_status find_read_question(const struct read *read, const find_request *reque
     return placement_request_read(out, &question, &rules, state == NULL ? NULL : &state->placement, error);
 }
 
-static qvt_status choose_silos(const struct read *read, const struct placement_question *question, qvt_slice actor_type,
-                               struct choice *out, qvt_error *error)
+static qvt_status choose_silos(const struct read *read, const struct placement_question *question,
+                               const find_request *request, struct choice *out, qvt_error *error)
 {
     if (reserve_choice(out, &read->api->candidates) != QVT_OK) {
         (void)qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
         return QVT_NO_MEMORY;
     }
 
-    registry_candidates(read->registry, actor_type, out->candidates, out->hosts);
+    registry_candidates(read->registry, qvt_slice_text(request->actor_type), out->candidates, out->hosts);
+    if (request->pick) {
+        out->other_version =
+            routes_pick(question, out->candidates, out->count, out->order, out->drops, &out->chosen, &out->empty);
+        return QVT_OK;
+    }
+
     placement_answer(question, out->candidates, out->count, out->order, out->drops, &out->chosen, &out->empty);
     out->other_version = placement_is_other_version(question, out->candidates, out->order, out->chosen);
     return QVT_OK;
@@ -186,12 +196,17 @@ static qvt_status find_silos(struct read *read, const find_request *request, con
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     struct choice choice = {.count = registry_candidate_count(read->registry, actor_type)};
     if (choice.count > read->api->silos_a_turn) {
-        return find_many(read, question, actor_type, request->explain, error);
+        return find_many(read, request, question, error);
     }
 
-    QVT_TRY(choose_silos(read, question, actor_type, &choice, error));
+    QVT_TRY(choose_silos(read, question, request, &choice, error));
     encode_choice(&read->encoder, &choice, request->explain);
     return QVT_OK;
+}
+
+static bool takes_random_slot(const find_request *request)
+{
+    return request->pick && request->actor_id[0] == '\0';
 }
 
 static void cache_and_count(struct read *read, const find_request *request)
@@ -200,7 +215,7 @@ static void cache_and_count(struct read *read, const find_request *request)
 
     bool is_counted_elsewhere;
     if (read->rest == NULL) {
-        is_counted_elsewhere = cache_answer(read);
+        is_counted_elsewhere = !takes_random_slot(request) && cache_answer(read);
     } else {
         /* A slow read that has to wait starts again, and is counted then. */
         is_counted_elsewhere = slow_reads_are_full(read->api);
@@ -215,6 +230,12 @@ static qvt_status answer_find(struct read *read, const void *message, qvt_error 
     const find_request *request = message;
     struct placement_asked asked;
     QVT_TRY(find_read_question(read, request, &asked, error));
+    if (takes_random_slot(request)) {
+        placement_ask_for_slot(&asked.question, (uint32_t)(entropy_u64(read->api->options.entropy) % ROLLOUT_SLOTS));
+    }
+    if (request->pick) {
+        encode_varint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_PICKED_SLOT, asked.question.slot);
+    }
 
     qvt_status status = find_home(read, request, &asked.question, error);
     if (status == QVT_NOT_FOUND) {

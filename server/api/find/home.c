@@ -8,12 +8,12 @@
 qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
                      const struct placement_question *question, qvt_error *error)
 {
-    if (request->actor_id[0] == '\0' || !registry_has_homes(read->registry)) {
+    if (!question->has_slot || !registry_has_homes(read->registry)) {
         return QVT_NOT_FOUND;
     }
 
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    uint32_t index = rollout_slot(actor_type, qvt_slice_text(request->actor_id));
+    const uint32_t index = question->slot;
     struct home_slot slot;
     qvt_status status = registry_home(read->registry, actor_type, index, &slot);
     if (status == QVT_NOT_FOUND) {
@@ -39,6 +39,9 @@ qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatible
         find_encode_dropped(&read->encoder, silo, version,
                             empty == EMPTY_REASON_NO_HOME ? DROP_REASON_DEAD : DROP_REASON_VERSION);
     }
-    find_encode_home(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_HOME, read->registry, index, &slot);
+
+    if (request->actor_id[0] != '\0') {
+        find_encode_home(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_HOME, read->registry, index, &slot);
+    }
     return QVT_OK;
 }

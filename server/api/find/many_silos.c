@@ -4,6 +4,8 @@
  * that it ranks equally are merged in the order of their silos' ids, until the limit is reached. With `explain`, all
  * other silos follow, also in the order of their ids. A long answer takes several turns.
  *
+ * A pick merges the best silos at once, and lets rules/routes choose among them.
+ *
  * The only failure is NO_MEMORY. */
 #include "server/api/find/many_silos.h"
 
@@ -13,6 +15,7 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "rules/routes.h"
 #include "server/mirror/many.h"
 #include "server/mirror/registry.h"
 #include "server/api/find/response.h"
@@ -106,16 +109,24 @@ struct group {
     uint32_t rank; /* set if the silos may be chosen; groups that placement ranks equally have the same rank */
 };
 
+struct grouped_silo {
+    const struct registry_silo *silo;
+    size_t group_index;
+};
+
 /* A find among many silos. Its arrays and texts lie in `memory`. */
 struct many {
     struct read_rest rest;
     struct arena memory;
     struct group *groups; /* best first; those that were dropped come last */
     size_t group_count;
-    size_t kept;             /* groups that may be chosen */
-    size_t next;             /* the next group to add to the merge */
-    uint32_t left;           /* silos that may still be chosen */
-    struct silo_merge merge; /* the groups whose silos are being encoded */
+    size_t kept;                                /* groups that may be chosen */
+    size_t next;                                /* the next group to add to the merge */
+    uint32_t left;                              /* silos that may still be chosen */
+    struct silo_merge merge;                    /* the groups whose silos are being encoded */
+    struct grouped_silo route[ROUTE_SILOS_MAX]; /* the silos that a pick has chosen */
+    uint32_t route_count;
+    uint32_t route_next; /* the next one to encode */
     bool explain;
     bool is_explaining;
     bool other_version;
@@ -193,7 +204,7 @@ static qvt_status add_group(struct many *many, const struct judged *judged, uint
 
 static qvt_status add_chosen(struct many *many, const struct judged *judged, const struct placement_question *question)
 {
-    uint32_t most = question->limit == 0 || many->explain ? UINT32_MAX : question->limit;
+    uint32_t most = many->explain ? UINT32_MAX : many->left;
     for (uint32_t i = 0; i < judged->chosen; i++) {
         const struct placement_candidate *own = &judged->candidates[judged->order[i]];
         QVT_TRY(add_group(many, judged, judged->order[i], most));
@@ -220,21 +231,17 @@ static qvt_status add_dropped(struct many *many, const struct judged *judged)
     return QVT_OK;
 }
 
-static qvt_status prepare_groups(struct many *many, const struct read *read, const struct placement_question *question,
-                                 qvt_slice actor_type)
+static qvt_status prepare_groups(struct many *many, const struct judged *judged,
+                                 const struct placement_question *question)
 {
-    struct judged judged;
-    QVT_TRY(judge_groups(many, read, question, actor_type, &judged));
-
-    many->left = question->limit == 0 ? UINT32_MAX : question->limit;
-    many->groups = arena_alloc(&many->memory, judged.count * sizeof(*many->groups));
-    many->merge.lists = arena_alloc(&many->memory, judged.count * sizeof(*many->merge.lists));
+    many->groups = arena_alloc(&many->memory, judged->count * sizeof(*many->groups));
+    many->merge.lists = arena_alloc(&many->memory, judged->count * sizeof(*many->merge.lists));
     if (many->groups == NULL || many->merge.lists == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    QVT_TRY(add_chosen(many, &judged, question));
-    return add_dropped(many, &judged);
+    QVT_TRY(add_chosen(many, judged, question));
+    return add_dropped(many, judged);
 }
 
 /* ---- the answer ---- */
@@ -255,12 +262,57 @@ static void load_rank(struct many *many)
 
 static const struct registry_silo *next_chosen(struct many *many, size_t *group_index)
 {
+    if (many->route_next < many->route_count) {
+        *group_index = many->route[many->route_next].group_index;
+        return many->route[many->route_next++].silo;
+    }
+
     if (many->left == 0) {
         return NULL;
     }
     load_rank(many);
     many->left--;
     return silo_merge_next(&many->merge, group_index);
+}
+
+/* Chooses the route from the silos that the find offers first. Afterwards, all groups are outside the merge again. */
+static qvt_status choose_route(struct many *many, const struct judged *judged,
+                               const struct placement_question *question)
+{
+    struct grouped_silo *best = arena_alloc(&many->memory, ROUTE_CHOICE_MAX * sizeof *best);
+    struct placement_candidate *candidates = arena_alloc(&many->memory, ROUTE_CHOICE_MAX * sizeof *candidates);
+    uint32_t order[ROUTE_CHOICE_MAX];
+    if (best == NULL || candidates == NULL) {
+        return QVT_NO_MEMORY;
+    }
+
+    uint32_t count = 0;
+    for (struct grouped_silo next; (next.silo = next_chosen(many, &next.group_index)) != NULL; count++) {
+        best[count] = next;
+        candidates[count] = judged->candidates[judged->order[next.group_index]];
+        candidates[count].silo_id = next.silo->id;
+        order[count] = count;
+    }
+
+    many->route_count = routes_order(question, candidates, order, count);
+    for (uint32_t i = 0; i < many->route_count; i++) {
+        many->route[i] = best[order[i]];
+    }
+
+    many->left = 0;
+    many->next = 0;
+    many->merge.count = 0;
+    return QVT_OK;
+}
+
+static bool is_in_route(const struct many *many, const struct registry_silo *silo)
+{
+    for (uint32_t i = 0; i < many->route_count; i++) {
+        if (many->route[i].silo == silo) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Adds all silos that were not chosen to the merge. They come in order of their ids, so that every replica gives the
@@ -293,7 +345,10 @@ static bool encode_silo(struct many *many, struct encoder *encoder)
     if (many->explain) {
         const struct registry_silo *dropped = silo_merge_next(&many->merge, &group_index);
         if (dropped != NULL) {
-            find_encode_dropped(encoder, dropped, &many->groups[group_index].version, many->groups[group_index].drop);
+            const struct group *group = &many->groups[group_index];
+            if (!is_in_route(many, dropped)) {
+                find_encode_dropped(encoder, dropped, &group->version, group->drop);
+            }
             return true;
         }
     }
@@ -319,18 +374,34 @@ static void free_many(struct read_rest *rest)
     free(many);
 }
 
-qvt_status find_many(struct read *read, const struct placement_question *question, qvt_slice actor_type, bool explain,
-                     qvt_error *error)
+static qvt_status prepare(struct many *many, const struct read *read,
+                          const Quark__Version__V1__FindCompatibleSilosRequest *request,
+                          const struct placement_question *question)
+{
+    struct judged judged;
+    QVT_TRY(judge_groups(many, read, question, qvt_slice_text(request->actor_type), &judged));
+
+    if (request->pick) {
+        many->left = ROUTE_CHOICE_MAX;
+        QVT_TRY(prepare_groups(many, &judged, question));
+        return choose_route(many, &judged, question);
+    }
+    many->left = question->limit == 0 ? UINT32_MAX : question->limit;
+    return prepare_groups(many, &judged, question);
+}
+
+qvt_status find_many(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
+                     const struct placement_question *question, qvt_error *error)
 {
     struct many *many = calloc(1, sizeof(*many));
     if (many == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
     }
     many->rest = (struct read_rest){encode_some, free_many};
-    many->explain = explain;
+    many->explain = request->explain;
     arena_init(&many->memory, SIZE_MAX);
 
-    if (prepare_groups(many, read, question, actor_type) != QVT_OK) {
+    if (prepare(many, read, request, question) != QVT_OK) {
         free_many(&many->rest);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
     }

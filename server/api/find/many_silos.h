@@ -5,8 +5,8 @@
 #include "rules/placement_request.h"
 #include "server/api/read.h"
 
-/* Encodes the same answer as placement_answer gives for each silo, or sets read->rest. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status find_many(struct read *read, const struct placement_question *question, qvt_slice actor_type,
-                                    bool explain, qvt_error *error);
+/* Encodes the same answer as placement_answer or routes_pick gives for each silo, or sets read->rest. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status find_many(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
+                                    const struct placement_question *question, qvt_error *error);
 
 #endif

@@ -132,7 +132,39 @@ static void a_slot_with_a_home_has_its_living_holder_or_none(void)
     free(routes);
 }
 
-SUITE_MAIN("rules/routes", SUITE_CASE(equal_silos_get_about_equal_shares),
+static void the_pick_of_a_slot_is_its_route(void)
+{
+    static const uint32_t counts[] = {0, 1, 3, 8, 9, 100, 1100};
+    static uint32_t order[SILOS_MAX];
+    static enum proto_drop_reason drops[SILOS_MAX];
+    const struct placement_state state = {
+        .current = &old_version, .target = &new_version, .basis_points = 3000, .rollout = 7};
+    given_silos();
+    for (uint32_t i = 0; i < 30; i++) {
+        silos[i].version = i % 3 == 1 ? &new_version : &old_version;
+        silos[i].unhealthy = i % 4 == 2;
+    }
+
+    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
+        struct routes *routes = route(counts[i], &state, NULL);
+        for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
+            uint32_t chosen;
+            enum proto_empty_reason empty;
+            struct placement_question question = {.state = &state};
+            placement_ask_for_slot(&question, slot);
+
+            const bool is_other = routes_pick(&question, silos, counts[i], order, drops, &chosen, &empty);
+            CU_ASSERT_EQUAL_FATAL(chosen, routes->slots[slot].count);
+            CU_ASSERT(empty == routes->slots[slot].empty && is_other == routes->slots[slot].is_other_version);
+            for (uint32_t place = 0; place < chosen; place++) {
+                CU_ASSERT_EQUAL_FATAL(order[place], silo_at(routes, slot, place));
+            }
+        }
+        free(routes);
+    }
+}
+
+SUITE_MAIN("rules/routes", SUITE_CASE(the_pick_of_a_slot_is_its_route), SUITE_CASE(equal_silos_get_about_equal_shares),
            SUITE_CASE(only_the_slots_of_a_silo_that_leaves_change_and_they_go_to_their_second_silo),
            SUITE_CASE(the_order_of_the_candidates_does_not_matter),
            SUITE_CASE(an_unhealthy_silo_is_last_in_every_route),

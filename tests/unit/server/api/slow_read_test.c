@@ -132,6 +132,10 @@ static void a_find_among_many_silos_has_the_answer_of_a_small_one(void)
             (Quark__Version__V1__Selector)roll(request.version[0] == '\0' ? SELECTOR_CLOSEST : SELECTOR_RAMP);
         request.limit = (uint32_t)(roll(2) * roll(SILOS));
         request.explain = roll(3) == 0;
+        request.pick = roll(3) == 0;
+        if (request.pick) {
+            request.actor_id = id_of(roll(SILOS));
+        }
         fixture.api->silos_a_turn = UINT32_MAX;
         find(&whole, &request);
         fixture.api->silos_a_turn = (uint32_t)(1 + roll(SILOS / 4));

@@ -766,6 +766,10 @@ typedef struct _quark_version_v1_FindCompatibleSilosResponse {
     /* Only for an actor id of a type with homes. `silos` then has the holder of the slot and no other silo. */
     bool has_home;
     quark_version_v1_Home home;
+    /* Only for a pick: the slot whose route `silos` is. A tracker that does not know picks leaves it out, and answers as for a
+ plain find. */
+    bool has_picked_slot;
+    uint32_t picked_slot;
 } quark_version_v1_FindCompatibleSilosResponse;
 
 /* The fields up to `caller` mean the same as in a find. */
@@ -2588,7 +2592,7 @@ extern "C" {
 #define quark_version_v1_FindCompatibleSilosRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, 0, 0, false, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0, 0}
 #define quark_version_v1_CompatibleSilo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_DroppedSilo_init_default {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_DropReason_MIN, {{NULL}, NULL}}
-#define quark_version_v1_FindCompatibleSilosResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_default}
+#define quark_version_v1_FindCompatibleSilosResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_default, false, 0}
 #define quark_version_v1_GetRoutesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Duration_init_default, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_SlotRoute_init_default  {{{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, 0}
 #define quark_version_v1_GetRoutesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2730,7 +2734,7 @@ extern "C" {
 #define quark_version_v1_FindCompatibleSilosRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, 0, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, 0, 0, false, 0, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0, 0}
 #define quark_version_v1_CompatibleSilo_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_DroppedSilo_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_DropReason_MIN, {{NULL}, NULL}}
-#define quark_version_v1_FindCompatibleSilosResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_zero}
+#define quark_version_v1_FindCompatibleSilosResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, {{NULL}, NULL}, 0, false, quark_version_v1_Home_init_zero, false, 0}
 #define quark_version_v1_GetRoutesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, _quark_version_v1_Selector_MIN, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_SlotRoute_init_zero     {{{NULL}, NULL}, _quark_version_v1_EmptyReason_MIN, 0}
 #define quark_version_v1_GetRoutesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -3033,6 +3037,7 @@ extern "C" {
 #define quark_version_v1_FindCompatibleSilosResponse_dropped_tag 6
 #define quark_version_v1_FindCompatibleSilosResponse_other_version_tag 7
 #define quark_version_v1_FindCompatibleSilosResponse_home_tag 8
+#define quark_version_v1_FindCompatibleSilosResponse_picked_slot_tag 9
 #define quark_version_v1_GetRoutesRequest_cluster_tag 1
 #define quark_version_v1_GetRoutesRequest_actor_type_tag 2
 #define quark_version_v1_GetRoutesRequest_version_tag 3
@@ -4059,7 +4064,8 @@ X(a, CALLBACK, REPEATED, MESSAGE,  silos,             4) \
 X(a, STATIC,   SINGULAR, UENUM,    empty_reason,      5) \
 X(a, CALLBACK, REPEATED, MESSAGE,  dropped,           6) \
 X(a, STATIC,   SINGULAR, BOOL,     other_version,     7) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  home,              8)
+X(a, STATIC,   OPTIONAL, MESSAGE,  home,              8) \
+X(a, STATIC,   OPTIONAL, UINT32,   picked_slot,       9)
 #define quark_version_v1_FindCompatibleSilosResponse_CALLBACK pb_default_field_callback
 #define quark_version_v1_FindCompatibleSilosResponse_DEFAULT NULL
 #define quark_version_v1_FindCompatibleSilosResponse_position_MSGTYPE quark_version_v1_Position

@@ -9433,7 +9433,7 @@ const ProtobufCMessageDescriptor quark__version__v1__dropped_silo__descriptor =
   (ProtobufCMessageInit) quark__version__v1__dropped_silo__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_response__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_response__field_descriptors[9] =
 {
   {
     "position",
@@ -9531,6 +9531,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__find_compatible_silos_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "picked_slot",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Quark__Version__V1__FindCompatibleSilosResponse, _picked_slot_case),
+    offsetof(Quark__Version__V1__FindCompatibleSilosResponse, picked_slot),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__find_compatible_silos_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
@@ -9539,13 +9551,14 @@ static const unsigned quark__version__v1__find_compatible_silos_response__field_
   4,   /* field[4] = empty_reason */
   7,   /* field[7] = home */
   6,   /* field[6] = other_version */
+  8,   /* field[8] = picked_slot */
   0,   /* field[0] = position */
   3,   /* field[3] = silos */
 };
 static const ProtobufCIntRange quark__version__v1__find_compatible_silos_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__find_compatible_silos_response__descriptor =
 {
@@ -9555,7 +9568,7 @@ const ProtobufCMessageDescriptor quark__version__v1__find_compatible_silos_respo
   "Quark__Version__V1__FindCompatibleSilosResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__FindCompatibleSilosResponse),
-  8,
+  9,
   quark__version__v1__find_compatible_silos_response__field_descriptors,
   quark__version__v1__find_compatible_silos_response__field_indices_by_name,
   1,  quark__version__v1__find_compatible_silos_response__number_ranges,

@@ -1453,6 +1453,12 @@ struct  Quark__Version__V1__DroppedSilo
     , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__DROP_REASON__DROP_REASON_UNSPECIFIED, (char *)protobuf_c_empty_string }
 
 
+typedef enum {
+  QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_RESPONSE___PICKED_SLOT__NOT_SET = 0,
+  QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_RESPONSE___PICKED_SLOT_PICKED_SLOT = 9
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_RESPONSE___PICKED_SLOT__CASE)
+} Quark__Version__V1__FindCompatibleSilosResponse__PickedSlotCase;
+
 struct  Quark__Version__V1__FindCompatibleSilosResponse
 {
   ProtobufCMessage base;
@@ -1481,10 +1487,18 @@ struct  Quark__Version__V1__FindCompatibleSilosResponse
    * Only for an actor id of a type with homes. `silos` then has the holder of the slot and no other silo.
    */
   Quark__Version__V1__Home *home;
+  Quark__Version__V1__FindCompatibleSilosResponse__PickedSlotCase _picked_slot_case;
+  union {
+    /*
+     * Only for a pick: the slot whose route `silos` is. A tracker that does not know picks leaves it out, and answers as for a
+     * plain find.
+     */
+    uint32_t picked_slot;
+  };
 };
 #define QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__find_compatible_silos_response__descriptor) \
-    , NULL, NULL, NULL, 0,NULL, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED, 0,NULL, 0, NULL }
+    , NULL, NULL, NULL, 0,NULL, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNSPECIFIED, 0,NULL, 0, NULL, QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_RESPONSE___PICKED_SLOT__NOT_SET, {0} }
 
 
 /*

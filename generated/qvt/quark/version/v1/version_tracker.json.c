@@ -334,6 +334,7 @@ static const struct json_field quark_version_v1_find_compatible_silos_response_f
     {"dropped", ",\"dropped\":", &quark_version_v1_dropped_silo_json_type, NULL},
     {"otherVersion", ",\"otherVersion\":", NULL, NULL},
     {"home", ",\"home\":", &quark_version_v1_home_json_type, NULL},
+    {"pickedSlot", ",\"pickedSlot\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_find_compatible_silos_response_json_type = {
     &quark__version__v1__find_compatible_silos_response__descriptor, quark_version_v1_find_compatible_silos_response_fields, false, NULL, NULL};
