@@ -196,18 +196,22 @@ enum exit_code ask_show(const struct session *session, const struct rpc *rpc, co
     return code;
 }
 
+enum exit_code ask_finish(const struct session *session, const struct rpc *rpc, const void *answer)
+{
+    EXIT_TRY(ask_show(session, rpc, answer));
+    if (session->settings->fail_empty && rpc->list != NULL && count_items(rpc, answer) == 0) {
+        return EXIT_NOT_FOUND;
+    }
+    return EXIT_DONE;
+}
+
 enum exit_code ask_on(struct session *session, const struct rpc *rpc, ProtobufCMessage *request)
 {
     const ProtobufCMessage *answer = ask_tracker(session, rpc, request);
     if (answer == NULL) {
         return ask_report(session);
     }
-
-    EXIT_TRY(ask_show(session, rpc, answer));
-    if (session->settings->fail_empty && rpc->list != NULL && count_items(rpc, answer) == 0) {
-        return EXIT_NOT_FOUND;
-    }
-    return EXIT_DONE;
+    return ask_finish(session, rpc, answer);
 }
 
 /* Whether the list differs from the last view. Both are printed without ages, which change all the time. */

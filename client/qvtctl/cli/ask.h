@@ -27,4 +27,7 @@ enum exit_code ask_report(const struct session *session);
 /* Prints the answer as JSON or YAML, or with rpc->show for people. */
 enum exit_code ask_show(const struct session *session, const struct rpc *rpc, const void *answer);
 
+/* As ask_show, but with --fail-empty an empty list gives EXIT_NOT_FOUND. */
+enum exit_code ask_finish(const struct session *session, const struct rpc *rpc, const void *answer);
+
 #endif

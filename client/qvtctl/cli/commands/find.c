@@ -19,6 +19,9 @@ static const struct flag flags[] = {
     {"--selector", "all|latest|minimum|closest", "which silos to offer, instead of the policy's", .field = "selector"},
     {"--actor-id", "ID", "the actor's id; in a rollout, it decides the version; with homes, the silo",
      .field = "actor_id"},
+    {"--pick", NULL,
+     "show the silos that a caller tries for the actor, in this order; without --actor-id, for a random actor",
+     .field = "pick"},
     {"--no-older", NULL, "never offer an older version than --version; --no-older=false overrides the policy",
      .field = "no_older"},
     {"--caller", "NAME", "who asks; `qvtctl versions` and `qvtctl silo can-stop` show the name", .field = "caller"},
@@ -86,10 +89,30 @@ static enum exit_code show(const void *message)
     return code;
 }
 
+static enum exit_code pick(struct session *session, const struct invocation *invocation)
+{
+    const struct rpc *rpc = &invocation->command->rpc;
+    const find_response *answer = ask_tracker(session, rpc, invocation->request);
+    if (answer == NULL) {
+        return ask_report(session);
+    }
+    if (answer->_picked_slot_case == QUARK__VERSION__V1__FIND_COMPATIBLE_SILOS_RESPONSE___PICKED_SLOT__NOT_SET) {
+        return report(EXIT_REFUSED, "the tracker is too old for --pick; upgrade qvtd, or leave the flag out");
+    }
+
+    if (invocation->settings->watch) {
+        return ask(invocation->settings, rpc, invocation->request);
+    }
+    return ask_finish(session, rpc, answer);
+}
+
 static enum exit_code find(const struct invocation *invocation)
 {
     Quark__Version__V1__FindCompatibleSilosRequest *request = (void *)invocation->request;
     request->look = request->caller[0] == '\0';
+    if (request->pick) {
+        return session_run(invocation, pick);
+    }
     return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
 
