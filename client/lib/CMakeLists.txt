@@ -12,6 +12,7 @@ qvt_library(qvt_client
         cache/found.c
         cache/lookup.c
         cache/mirror.c
+        cache/pick.c
         cache/readers.c
         cache/result.c
         cache/routes.c
@@ -84,7 +85,7 @@ qvt_library(qvt_client
 # The library is optimised for size. The files that each find or each call of an actor runs through are optimised for speed.
 target_compile_options(qvt_client PRIVATE "$<$<CONFIG:RelWithDebInfo>:-Os>")
 set_source_files_properties(host/activity.c cache/lookup.c core/call_counts.c cache/find.c host/mailbox.c
-    cache/cached_query.c cache/readers.c cache/result.c
+    cache/cached_query.c cache/pick.c cache/readers.c cache/result.c
     PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:-O2>")
 
 # The runtime inside stays inside, so that a program may link libqvtrpc too.

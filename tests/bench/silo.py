@@ -1,5 +1,5 @@
-"""In the silo: libqvt's cached finds while the cluster changes, its activity records, what it holds, and how soon a change
-is in every silo's cache."""
+"""In the silo: libqvt's cached finds and picks while the cluster changes, its activity records, what it holds, and how soon
+a change is in every silo's cache."""
 
 import os
 import subprocess
@@ -15,6 +15,7 @@ CHANGES_A_SECOND = 1000
 COLUMNS = ["figure"]
 SIZE_GOAL_KB = 300
 SILOS, IDLE_GOAL_KIB, REACH_GOAL_MS = 20, 2048, 5
+PICK_GOAL = 3  # a repeated pick, over a cached find
 SCALES_GOAL = 1.5  # a record of one thread among many, over that of one alone
 
 
@@ -60,10 +61,13 @@ def run(bench):
         qvtd.stop()
     reach = medians([measure_reach(bench) for _ in rounds])
     scales = figures["record_ns"] / figures["one_ns"]
+    picks = figures["pick_ns"] / figures["find_ns"]
     size = stripped_kb(bench)
     table.print_title(f"in the silo, {THREADS} threads, {CHANGES_A_SECOND} changes a second", *COLUMNS)
     rows = [
         ("cached find, ns of CPU", figures["find_ns"], 1, ""),
+        ("repeated pick, ns of CPU", figures["pick_ns"], 1, ""),
+        ("  over a cached find", picks, 2, table.at_most(PICK_GOAL, picks, "x")),
         ("activity record, ns of CPU", figures["record_ns"], 1, ""),
         ("  over that of one thread", scales, 2, table.at_most(SCALES_GOAL, scales, "x")),
         (f"change in {SILOS} caches, ms", reach["reach_ms"], 2, table.at_most(REACH_GOAL_MS, reach["reach_ms"], "ms")),

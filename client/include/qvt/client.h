@@ -89,7 +89,7 @@ typedef struct qvt_client_options {
      * watch. The library answers later finds from its own snapshot, which the watch keeps current. */
     const char *const *cached_types;
     size_t cached_type_count;
-    bool without_cache; /* every find asks the tracker */
+    bool without_cache; /* every find asks the tracker; a watch still repeats the questions of the finds */
     /* The client uses TLS if any of the next five is set. If the endpoints come from $QVT_ENDPOINTS, these variables
      * count as well: QVT_CLIENT_TLS=true, QVT_CLIENT_TLS_CA, _CERT, _KEY and _SERVER_NAME. Files are PEM. If they have
      * changed, the client reads them again for its next connection. */

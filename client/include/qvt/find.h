@@ -131,6 +131,22 @@ typedef struct qvt_find_result qvt_find_result;
 QVT_API QVT_MUST_CHECK qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client,
                                                   const qvt_find_request *request, const qvt_call_options *call);
 
+/* Picks the silo for an actor: call the first silo of the result. *out is freed by the caller. Arguments, result and
+ * errors are those of qvt_client_find.
+ *
+ * A find lists equally good silos in the order of their ids, so its first silo would get all calls. A pick lists the
+ * route of the actor's slot (qvt/routes.h), which has at most 8 silos. So equally good silos share the actors, and all
+ * callers with the same question pick the same silo. With homes, that is the holder of the slot. Without an actor id,
+ * each pick takes a random slot.
+ *
+ * Silos that were noted as silent come last. If the route is empty, a draining silo picks itself. It does so only if it
+ * is compatible, the type has no homes, and the silo may still activate actors.
+ *
+ * A repeated pick takes no lock and allocates nothing. If the tracker is too old for picks, the call waits for the
+ * client's snapshot of the type, even with without_cache. UNIMPLEMENTED: such a tracker also refuses the watch. */
+QVT_API QVT_MUST_CHECK qvt_status qvt_client_pick(qvt_find_result **out, qvt_client *client,
+                                                  const qvt_find_request *request, const qvt_call_options *call);
+
 /* result is freed by the receiver. It is NULL unless the error is OK. */
 typedef void qvt_find_done(void *data, qvt_find_result *result, const qvt_error *error);
 
@@ -139,7 +155,7 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_client_find_async(qvt_client *client, cons
                                                         const qvt_call_options *call, qvt_find_done *on_done,
                                                         void *data);
 
-/* Says that the silo with this incarnation (qvt_found_silo) did not answer. Finds of this client then list it behind
+/* Says that the silo with this incarnation (qvt_found_silo) did not answer. Finds and picks of this client then list it behind
  * the others for 10 seconds, or until a new process registers the silo. Takes no lock and makes no system call. */
 QVT_API void qvt_client_note_silence(qvt_client *client, uint64_t incarnation);
 

@@ -1,5 +1,6 @@
 /* The routes of an actor type: for each of its 1,024 slots, the silos that a find lists for the actors of that slot.
- * They are for programs that hand the choice of a silo to something else, such as a proxy.
+ * They are for programs that hand the choice of a silo to something else, such as a proxy. A program that
+ * calls actors itself uses qvt_client_pick.
  *
  * Set on_snapshot in the client's options, and ask for the routes after each call of it. When the proxy has them, pass
  * their position to qvt_client_acknowledge. */

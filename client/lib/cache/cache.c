@@ -127,11 +127,39 @@ static void prepare_choice(struct cache *cache, struct cached_query *query, stru
     query->found = choice->of_group[0];
 }
 
+/* The routes that another pick has from this table for the same question, or NULL. */
+static struct found *find_same_routes(const struct cache *cache, const struct cached_query *query,
+                                      const struct type_table *table)
+{
+    for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
+        const struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
+        if (each->kind == QUERY_PICK && each->found != NULL && each->found->table == table &&
+            each->request.selector == query->request.selector &&
+            find_is_same_question(&each->request, &query->request)) {
+            return each->found;
+        }
+    }
+    return NULL;
+}
+
+/* Routes cost much more than the answer to a find. So picks that differ only in caller or limit share them. */
+static void prepare_picks(struct cache *cache, struct cached_query *query, struct type_table *table)
+{
+    struct found *same = find_same_routes(cache, query, table);
+    if (same != NULL) {
+        (void)!found_share(&query->found, same);
+    } else if (table->groups == NULL || table->groups->count <= GROUPS_MAX) {
+        (void)!found_pick_all(&query->found, table, &query->request, atomic_load(&cache->incarnation));
+    }
+}
+
 /* The answer to an invalid find, such as CLOSEST without version, is not kept. */
 static void prepare_answer(struct cache *cache, struct cached_query *query, struct type_table *table)
 {
     drop_answer(cache, query);
-    if (query->request.actor_id == NULL || table->groups == NULL) {
+    if (query->kind == QUERY_PICK) {
+        prepare_picks(cache, query, table);
+    } else if (query->request.actor_id == NULL || table->groups == NULL) {
         (void)!found_answer_for(&query->found, table, &query->request, 0);
     } else if (table->groups->count <= GROUPS_MAX) {
         prepare_choice(cache, query, table);
@@ -394,6 +422,14 @@ qvt_status cache_want(struct cache *cache, const char *actor_type)
         return QVT_NO_MEMORY;
     }
     return QVT_OK;
+}
+
+void cache_watch_anyway(struct cache *cache, const char *actor_type)
+{
+    cache->watches_anyway = true;
+    if (cache_want(cache, actor_type) == QVT_OK) {
+        cache_start(cache);
+    }
 }
 
 static struct cached_query *find_same(const struct cache *cache, const struct cached_query *query)

@@ -91,6 +91,7 @@ struct cache {
     int64_t report_us;     /* the time between two reports of demand; constant */
     uint64_t tick_ms;      /* the time between two ticks while the answers are current; constant */
     bool is_on;            /* the client uses the cache; constant */
+    bool watches_anyway;   /* picks need a snapshot, even if the cache is off */
     bool is_refused;       /* the tracker has refused the watch */
     bool is_publishing;    /* the job is posted, or the cache rests after publishing */
     bool is_due;           /* something has changed since the last snapshot */
@@ -103,6 +104,9 @@ void cache_init(struct cache *cache, qvt_client *client, bool is_on);
 
 /* Adds a type to watch; cache_start then watches it. NO_MEMORY. On the loop thread, or before that runs. */
 QVT_MUST_CHECK qvt_status cache_want(struct cache *cache, const char *actor_type);
+
+/* Watches the type, even if the cache is off. Loop thread. */
+void cache_watch_anyway(struct cache *cache, const char *actor_type);
 
 /* The table_name_of for cache.wanted. */
 const char *cache_wanted_name(const void *item);
@@ -123,6 +127,11 @@ bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_r
 /* The table of the request's type, with one more reference. Sets *answer to the snapshot's position and age. NULL: the
  * snapshot lacks the type, or is not at the request's min_position. */
 struct type_table *cache_borrow_table(struct cache *cache, const qvt_find_request *request, qvt_answer *answer);
+
+/* As cache_borrow_table, but also NULL if only the tracker may answer the request. If the snapshot lacks the type, this
+ * posts the query, so that the type is watched from now on. */
+struct type_table *cache_table_for(struct cache *cache, const qvt_find_request *request, enum query_kind kind,
+                                   qvt_answer *answer);
 
 /* Posts the find to the loop thread, which watches its type and prepares it. It counts as demand only if it was
  * answered here, because the tracker counts the finds that it answers. Does nothing if memory is out or too many finds

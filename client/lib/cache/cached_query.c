@@ -42,7 +42,7 @@ struct cached_query *cached_query_new(const qvt_find_request *request, enum quer
     return query;
 }
 
-bool find_has_same_conditions(const qvt_find_request *kept, const qvt_find_request *asked)
+static bool has_same_conditions(const qvt_find_request *kept, const qvt_find_request *asked)
 {
     return kept->has_contract_fingerprint == asked->has_contract_fingerprint &&
            (!asked->has_contract_fingerprint || kept->contract_fingerprint == asked->contract_fingerprint) &&
@@ -50,10 +50,16 @@ bool find_has_same_conditions(const qvt_find_request *kept, const qvt_find_reque
            cached_query_text_is(kept->range, asked->range);
 }
 
+bool find_is_same_question(const qvt_find_request *kept, const qvt_find_request *asked)
+{
+    return kept->mode == asked->mode && cached_query_text_is(kept->version, asked->version) &&
+           has_same_conditions(kept, asked);
+}
+
 bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked)
 {
     const qvt_find_request *kept = &query->request;
-    return find_has_same_conditions(kept, asked) && cached_query_text_is(kept->caller, asked->caller);
+    return has_same_conditions(kept, asked) && cached_query_text_is(kept->caller, asked->caller);
 }
 
 static uint64_t mix_text(uint64_t hash, const char *text)

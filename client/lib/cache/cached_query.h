@@ -29,6 +29,7 @@ struct choice {
 enum query_kind {
     QUERY_SILOS, /* a find without an actor id */
     QUERY_ACTOR, /* a find with one */
+    QUERY_PICK,  /* a pick, with or without an actor id */
     QUERY_ROUTES /* qvt_client_routes; the cache only counts it */
 };
 
@@ -100,8 +101,8 @@ static inline bool find_has_more(const qvt_find_request *request)
             (uintptr_t)request->has_no_older) != 0;
 }
 
-/* Whether both have the same range, fingerprint and no_older. `kept` is the request of a query. */
-bool find_has_same_conditions(const qvt_find_request *kept, const qvt_find_request *asked);
+/* Whether both have the same mode, version, range, fingerprint and no_older. The same silos of a type can then serve them. `kept` is the request of a query. */
+bool find_is_same_question(const qvt_find_request *kept, const qvt_find_request *asked);
 
 /* These compare and hash the members that find_has_more looks at. */
 bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked);

@@ -53,17 +53,11 @@ static void free_type(void *item)
     free(type);
 }
 
-/* Whether the same silos can serve both finds of a type. Caller, selector and limit do not matter for that. */
-static bool is_same_question(const qvt_find_request *a, const qvt_find_request *b)
-{
-    return a->mode == b->mode && strcmp(a->version, b->version) == 0 && find_has_same_conditions(a, b);
-}
-
 /* Returns type->count if the type does not have the question. */
 static uint32_t index_of(const struct asked_type *type, const struct cached_query *query)
 {
     uint32_t i = 0;
-    while (i < type->count && !is_same_question(&type->questions[i]->request, &query->request)) {
+    while (i < type->count && !find_is_same_question(&type->questions[i]->request, &query->request)) {
         i++;
     }
     return i;

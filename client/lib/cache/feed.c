@@ -345,8 +345,8 @@ static qvt_status open_watch(struct feed *feed)
 void cache_start(struct cache *cache)
 {
     size_t watched = cache->shown == NULL ? 0 : cache->shown->type_count;
-    if (!cache->is_on || cache->is_refused || cache->next != NULL || cache->wanted.count == watched ||
-        cache->client->is_leaving) {
+    if (!(cache->is_on || cache->watches_anyway) || cache->is_refused || cache->next != NULL ||
+        cache->wanted.count == watched || cache->client->is_leaving) {
         return;
     }
 

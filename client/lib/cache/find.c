@@ -1,9 +1,12 @@
-/* qvt_client_find and qvt_client_find_async.
+/* qvt_client_find, qvt_client_find_async and qvt_client_pick.
  *
  * A find first tries the answer that the snapshot has prepared for an equal query (lookup.h). It then tries the
  * snapshot's table of the actor type. If the cache has neither, the find asks the tracker. Silos that the application
  * has noted as silent go to the end of the result. If the actor is moving, the find asks again with growing pauses,
  * until the move has ended or the deadline has passed.
+ *
+ * A pick takes the same way, but pick.c reads the snapshot for it. If the tracker cannot decide a pick, the pick waits
+ * for the snapshot with the same pauses.
  *
  * Errors of the tracker go to the caller. An invalid request gets the same error from the cache as from the tracker. A
  * find that waits for a move ends with CANCELLED when the client is freed. */
@@ -17,6 +20,7 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "client/lib/cache/lookup.h"
+#include "client/lib/cache/pick.h"
 #include "client/lib/codec/decode.h"
 #include "client/lib/codec/pack.h"
 #include "client/lib/codec/field_tables.h"
@@ -35,6 +39,7 @@ struct remote_find {
     struct found *found; /* filled from the tracker's answer */
     qvt_answer answer;
     bool has_home;
+    bool is_picked; /* the tracker has answered with a route */
     qvt_home home;
     const qvt_find_request *request; /* valid until the request is encoded */
     struct cached_query *asked;      /* a copy of the request, without its actor id */
@@ -90,6 +95,7 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
 
     const bool is_here = silos.count > 0 && found->silos[0].incarnation == query->client->registration.held.incarnation;
     query->is_aged = response.has_age;
+    remote_find->is_picked = response.has_picked_slot;
     remote_find->has_home = response.has_home;
     remote_find->home = (qvt_home){response.home.term, response.home.slot, response.home.moving, is_here};
     decode_answer(&response.position, store_id, &response.cache_ttl, response.has_age ? &response.age : NULL,
@@ -99,7 +105,8 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
 
 static qvt_status encode(struct query *query, struct buf *out)
 {
-    const qvt_find_request *find = LIST_ENTRY(query, struct remote_find, query)->request;
+    const struct remote_find *remote_find = LIST_ENTRY(query, struct remote_find, query);
+    const qvt_find_request *find = remote_find->request;
     struct silo_names names;
     char version[SEMVER_TEXT_MAX + 1];
     quark_version_v1_FindCompatibleSilosRequest request = quark_version_v1_FindCompatibleSilosRequest_init_zero;
@@ -116,6 +123,7 @@ static qvt_status encode(struct query *query, struct buf *out)
     request.selector = (quark_version_v1_Selector)find->selector;
     request.caller = pack_text(find_caller(find, &names));
     request.silo_id = pack_text(find_silo_id(find, &names));
+    request.pick = remote_find->asked->kind == QUERY_PICK;
     request.explain = find->explain;
     request.linearizable = find->linearizable;
     request.limit = silence_limit(&query->client->silences, find);
@@ -137,13 +145,26 @@ static void free_remote_find(struct remote_find *remote_find)
     free(remote_find);
 }
 
+/* Whether only the snapshot can decide the pick. An older tracker answers as for a find, which is right only for an
+ * actor with a home. And no tracker knows whether a silo may pick itself. */
+static bool is_undecided(const struct remote_find *remote_find, const qvt_find_result *result)
+{
+    if (remote_find->asked->kind != QUERY_PICK || remote_find->has_home) {
+        return false;
+    }
+    return !remote_find->is_picked ||
+           pick_may_miss_self(remote_find->query.client, &remote_find->asked->request, result);
+}
+
 /* NO_MEMORY: *out stays NULL. */
 static qvt_status make_result(qvt_find_result **out, const struct remote_find *remote_find)
 {
     QVT_TRY(result_new(out, found_ref(remote_find->found), &remote_find->answer));
     (*out)->has_home = remote_find->has_home;
     (*out)->home = remote_find->home;
-    return silence_order(&remote_find->query.client->silences, remote_find->asked->request.limit, out);
+    QVT_TRY(silence_order(&remote_find->query.client->silences, remote_find->asked->request.limit, out));
+    (*out)->is_undecided = is_undecided(remote_find, *out);
+    return QVT_OK;
 }
 
 static void on_answered(struct query *query, const qvt_error *error)
@@ -163,11 +184,11 @@ static void on_answered(struct query *query, const qvt_error *error)
 }
 
 /* NULL: out of memory. */
-static struct remote_find *new_remote_find(const qvt_find_request *request)
+static struct remote_find *new_remote_find(const qvt_find_request *request, enum query_kind kind)
 {
     struct remote_find *remote_find = calloc(1, sizeof *remote_find);
     struct found *found = calloc(1, sizeof *found);
-    struct cached_query *asked = cached_query_new(request, find_kind(request));
+    struct cached_query *asked = cached_query_new(request, kind);
     if (remote_find == NULL || found == NULL || asked == NULL) {
         free(asked);
         free(remote_find);
@@ -186,9 +207,10 @@ static struct remote_find *new_remote_find(const qvt_find_request *request)
     return remote_find;
 }
 
-static qvt_status ask_tracker(struct call *call, const qvt_find_request *request, qvt_find_done *on_done, void *data)
+static qvt_status ask_tracker(struct call *call, const qvt_find_request *request, enum query_kind kind,
+                              qvt_find_done *on_done, void *data)
 {
-    struct remote_find *remote_find = new_remote_find(request);
+    struct remote_find *remote_find = new_remote_find(request, kind);
     if (remote_find == NULL) {
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
     }
@@ -204,16 +226,18 @@ static qvt_status ask_tracker(struct call *call, const qvt_find_request *request
     return status;
 }
 
-/* ---- waiting for an actor that moves ---- */
+/* ---- waiting for an actor that moves, or for the snapshot ---- */
 
 #define PAUSE_MAX_MS 64u
 
-/* A pursuit is a find that asks again while its actor is moving. */
+/* A pursuit is a find that asks again while its actor is moving, or a pick that waits for the snapshot. */
 struct pursuit {
     struct list node; /* in client.pursuits while it pauses */
     qvt_client *client;
     struct arena arena;
     qvt_find_request request;
+    enum query_kind kind;
+    bool waits_for_move;
     qvt_position min_position;
     qvt_find_result *last; /* NULL: it has not paused yet, and has no timer */
     uv_timer_t timer;
@@ -225,6 +249,8 @@ struct pursuit {
 };
 
 static qvt_find_done on_pursuit_result;
+static qvt_status find_async(qvt_client *client, const qvt_find_request *given, bool is_pick,
+                             const qvt_call_options *options, qvt_find_done *on_done, void *data);
 
 static void free_pursuit(struct pursuit *pursuit)
 {
@@ -236,8 +262,8 @@ static void free_pursuit(struct pursuit *pursuit)
 
 /* Copies the request. on_done gets the first result that is not moving, or the last one at the call's deadline. NULL:
  * out of memory. Any thread. */
-static struct pursuit *new_pursuit(const struct call *call, const qvt_find_request *request, qvt_find_done *on_done,
-                                   void *data)
+static struct pursuit *new_pursuit(const struct call *call, const qvt_find_request *request, enum query_kind kind,
+                                   qvt_find_done *on_done, void *data)
 {
     struct pursuit *pursuit = malloc(sizeof *pursuit);
     if (pursuit == NULL) {
@@ -246,6 +272,8 @@ static struct pursuit *new_pursuit(const struct call *call, const qvt_find_reque
 
     *pursuit =
         (struct pursuit){.client = call->client, .request = *request, .pause_ms = 1, .on_done = on_done, .data = data};
+    pursuit->kind = kind;
+    pursuit->waits_for_move = !call->fail_fast;
     pursuit->end_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
     pursuit->trace = trace_read(qvt_slice_text(call->traceparent));
     list_init(&pursuit->node);
@@ -270,12 +298,28 @@ static void on_timer_closed(uv_handle_t *timer)
     free_pursuit(timer->data);
 }
 
+/* Fails unless the last result may go to the caller. The silos of an undecided pick have the order of a find. */
+static qvt_status check_last(const struct pursuit *pursuit, qvt_error *error)
+{
+    if (pursuit->client->is_leaving) {
+        return qvt_error_set(error, QVT_CANCELLED, NULL, "the client is being freed");
+    }
+    if (!pursuit->last->is_undecided || qvt_find_result_count(pursuit->last) == 0) {
+        return QVT_OK;
+    }
+
+    if (pursuit->client->cache.is_refused) {
+        return qvt_error_set(error, QVT_UNIMPLEMENTED, NULL, "the tracker is too old for picks, and refuses the watch");
+    }
+    return qvt_error_set(error, QVT_DEADLINE_EXCEEDED, NULL,
+                         "the tracker is too old for picks, and its watch did not deliver the silos in time");
+}
+
 static void end_with_last(struct pursuit *pursuit)
 {
     qvt_error error;
     qvt_error_clear(&error);
-    if (pursuit->client->is_leaving) {
-        qvt_error_set(&error, QVT_CANCELLED, NULL, "the client is being freed");
+    if (check_last(pursuit, &error) != QVT_OK) {
         qvt_find_result_free(pursuit->last);
         pursuit->last = NULL;
     }
@@ -291,6 +335,20 @@ static uint32_t left_ms(const struct pursuit *pursuit)
     return left_us > 0 ? (uint32_t)((left_us + 999) / 1000) : 0;
 }
 
+static void look_at_snapshot(struct pursuit *pursuit)
+{
+    qvt_error error;
+    qvt_error_clear(&error);
+    const qvt_position *seen = &qvt_find_result_answer(pursuit->last)->position;
+    qvt_find_result *result = pick_in_place_of_tracker(pursuit->client, &pursuit->request, seen);
+
+    if (result == NULL && (left_ms(pursuit) == 0 || pursuit->client->cache.is_refused)) {
+        end_with_last(pursuit);
+    } else {
+        on_pursuit_result(pursuit, result, &error);
+    }
+}
+
 static void on_pause_over(uv_timer_t *timer)
 {
     struct pursuit *pursuit = timer->data;
@@ -300,8 +358,10 @@ static void on_pause_over(uv_timer_t *timer)
     call.traceparent = pursuit->trace.parent;
 
     list_remove(&pursuit->node);
-    if (call.timeout_ms == 0 ||
-        qvt_client_find_async(pursuit->client, &pursuit->request, &call, on_pursuit_result, pursuit) != QVT_OK) {
+    if (pursuit->last->is_undecided) {
+        look_at_snapshot(pursuit);
+    } else if (call.timeout_ms == 0 || find_async(pursuit->client, &pursuit->request, pursuit->kind == QUERY_PICK,
+                                                  &call, on_pursuit_result, pursuit) != QVT_OK) {
         end_with_last(pursuit);
     }
 }
@@ -314,12 +374,18 @@ static void begin_pause(struct pursuit *pursuit)
     pursuit->pause_ms = backoff_next_ms(pursuit->pause_ms, 1, PAUSE_MAX_MS);
 }
 
+static bool must_go_on(const struct pursuit *pursuit, const qvt_find_result *result)
+{
+    return !pursuit->client->is_leaving &&
+           (result->is_undecided || (pursuit->waits_for_move && result_is_moving(result)));
+}
+
 /* The callback of each attempt. The pursuit frees itself when it ends. */
 static void on_pursuit_result(void *data, qvt_find_result *result, const qvt_error *error)
 {
     struct pursuit *pursuit = data;
     if (pursuit->last == NULL) {
-        if (result == NULL || !result_is_moving(result) || pursuit->client->is_leaving) {
+        if (result == NULL || (!result->is_undecided && !must_go_on(pursuit, result))) {
             pursuit->on_done(pursuit->data, result, error);
             free_pursuit(pursuit);
             return;
@@ -334,7 +400,7 @@ static void on_pursuit_result(void *data, qvt_find_result *result, const qvt_err
         pursuit->last = result;
     }
 
-    if (result_is_moving(pursuit->last) && !pursuit->client->is_leaving) {
+    if (must_go_on(pursuit, pursuit->last)) {
         begin_pause(pursuit);
     } else {
         end_with_last(pursuit);
@@ -351,8 +417,13 @@ void pursuit_end_all(qvt_client *client)
 /* ---- finds ---- */
 
 /* Answers a find from the snapshot, as cache_find. *out is NULL if there is an error. */
-static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
+static bool find_cached(qvt_client *client, const qvt_find_request *request, enum query_kind kind,
+                        qvt_find_result **out, qvt_error *error)
 {
+    if (kind == QUERY_PICK) {
+        return pick_cached(client, request, out, error);
+    }
+
     qvt_find_request wider;
     const uint32_t limit = request->limit;
 
@@ -363,7 +434,7 @@ static bool find_cached(qvt_client *client, const qvt_find_request *request, qvt
         request = &wider;
     }
 
-    *out = prepared_find(&client->cache, request, find_kind(request));
+    *out = prepared_find(&client->cache, request, kind);
     if (*out == NULL && !cache_find(&client->cache, request, out, error)) {
         return false;
     }
@@ -414,12 +485,12 @@ static bool may_be_moving(const qvt_find_request *request, const qvt_find_result
 }
 
 /* Takes over the snapshot's result and passes it to on_done. If the result is NULL, asks the tracker instead. */
-static qvt_status begin_find(struct call *call, const qvt_find_request *request, qvt_find_result *result,
-                             qvt_find_done *on_done, void *data)
+static qvt_status begin_find(struct call *call, const qvt_find_request *request, enum query_kind kind,
+                             qvt_find_result *result, qvt_find_done *on_done, void *data)
 {
     struct pursuit *pursuit = NULL;
-    if (!call->fail_fast && may_be_moving(request, result)) {
-        pursuit = new_pursuit(call, request, on_done, data);
+    if ((kind == QUERY_PICK && result == NULL) || (!call->fail_fast && may_be_moving(request, result))) {
+        pursuit = new_pursuit(call, request, kind, on_done, data);
         if (pursuit == NULL) {
             qvt_find_result_free(result);
             return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the request");
@@ -430,7 +501,7 @@ static qvt_status begin_find(struct call *call, const qvt_find_request *request,
 
     qvt_status status;
     if (result == NULL) {
-        status = ask_tracker(call, request, on_done, data);
+        status = ask_tracker(call, request, kind, on_done, data);
     } else {
         status = deliver(call, result, on_done, data);
     }
@@ -457,13 +528,15 @@ static qvt_status read_find(struct call *call, qvt_client *client, const qvt_cal
 }
 
 __attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_client *client,
-                                                 const qvt_find_request *given, const qvt_call_options *options)
+                                                 const qvt_find_request *given, bool is_pick,
+                                                 const qvt_call_options *options)
 {
     struct call call;
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     QVT_TRY(read_find(&call, client, options, &request, given));
 
-    if (find_cached(client, &request, out, call.error) &&
+    const enum query_kind kind = is_pick ? QUERY_PICK : find_kind(&request);
+    if (find_cached(client, &request, kind, out, call.error) &&
         (*out == NULL || !result_is_moving(*out) || call.fail_fast || loop_is_current(&client->loop))) {
         return call_finish(&call);
     }
@@ -473,7 +546,7 @@ __attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_clie
     *out = NULL;
     QVT_TRY(call_allow(&call, true));
     call_prepare(&call);
-    QVT_TRY(call_wait(&call, begin_find(&call, &request, moving, on_waited, &call)));
+    QVT_TRY(call_wait(&call, begin_find(&call, &request, kind, moving, on_waited, &call)));
     *out = call.result;
     return QVT_OK;
 }
@@ -488,7 +561,7 @@ find_quickly(qvt_find_result **out, qvt_client *client, const qvt_find_request *
     }
     if (result == NULL || result_is_moving(result)) {
         qvt_find_result_free(result);
-        return find(out, client, request, NULL);
+        return find(out, client, request, false, NULL);
     }
 
     *out = result;
@@ -537,11 +610,27 @@ qvt_status qvt_client_find(qvt_find_result **out, qvt_client *client, const qvt_
     if (size == FIRST_REQUEST_SIZE) {
         return find_with_first_size(out, client, request);
     }
-    return find(out, client, request, call);
+    return find(out, client, request, false, call);
 }
 
-qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *given, const qvt_call_options *options,
-                                 qvt_find_done *on_done, void *data)
+qvt_status qvt_client_pick(qvt_find_result **out, qvt_client *client, const qvt_find_request *request,
+                           const qvt_call_options *call)
+{
+    qvt_find_result *result = NULL;
+    if (call == NULL && request != NULL && request->size == sizeof *request && !client_is_foreign(client)) {
+        result = pick_prepared(client, request);
+    }
+    if (result == NULL || result_is_moving(result)) {
+        qvt_find_result_free(result);
+        return find(out, client, request, true, call);
+    }
+
+    *out = result;
+    return QVT_OK;
+}
+
+static qvt_status find_async(qvt_client *client, const qvt_find_request *given, bool is_pick,
+                             const qvt_call_options *options, qvt_find_done *on_done, void *data)
 {
     struct call call;
     qvt_find_result *result;
@@ -549,9 +638,16 @@ qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *giv
     QVT_TRY(read_find(&call, client, options, &request, given));
     QVT_TRY(call_allow(&call, false));
 
-    const bool is_cached = find_cached(client, &request, &result, call.error);
+    const enum query_kind kind = is_pick ? QUERY_PICK : find_kind(&request);
+    const bool is_cached = find_cached(client, &request, kind, &result, call.error);
     if (!is_cached || call.error->status == QVT_OK) {
-        (void)!begin_find(&call, &request, result, on_done, data);
+        (void)!begin_find(&call, &request, kind, result, on_done, data);
     }
     return call_finish(&call);
+}
+
+qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *request, const qvt_call_options *call,
+                                 qvt_find_done *on_done, void *data)
+{
+    return find_async(client, request, false, call, on_done, data);
 }

@@ -1,6 +1,7 @@
 #include "client/lib/cache/found.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 
@@ -127,6 +128,18 @@ static qvt_status judge_holders(struct found **out, struct type_table *table, co
     return QVT_OK;
 }
 
+/* The caller frees sorting->order. */
+static qvt_status begin_sorting(struct sorting *sorting, const struct type_table *table)
+{
+    *sorting = (struct sorting){.chosen = 0};
+    sorting->order = malloc((table->count + (size_t)1) * (sizeof *sorting->order + sizeof *sorting->drops));
+    if (sorting->order == NULL) {
+        return QVT_NO_MEMORY;
+    }
+    sorting->drops = (enum proto_drop_reason *)(void *)(sorting->order + table->count + 1);
+    return QVT_OK;
+}
+
 static qvt_status place(struct found **out, struct type_table *table, const struct placement_question *question,
                         const qvt_find_request *request)
 {
@@ -134,13 +147,8 @@ static qvt_status place(struct found **out, struct type_table *table, const stru
         return judge_holders(out, table, question);
     }
 
-    struct sorting sorting = {.chosen = 0};
-    sorting.order = malloc((table->count + (size_t)1) * (sizeof *sorting.order + sizeof *sorting.drops));
-    if (sorting.order == NULL) {
-        return QVT_NO_MEMORY;
-    }
-    sorting.drops = (enum proto_drop_reason *)(void *)(sorting.order + table->count + 1);
-
+    struct sorting sorting;
+    QVT_TRY(begin_sorting(&sorting, table));
     placement_answer(question, table->candidates, table->count, sorting.order, sorting.drops, &sorting.chosen,
                      &sorting.empty);
     sorting.is_other_version = placement_is_other_version(question, table->candidates, sorting.order, sorting.chosen);
@@ -170,4 +178,146 @@ qvt_status found_answer_for(struct found **out, struct type_table *table, const 
         placement_ask_for_slot(&asked.question, slot);
     }
     return place(out, table, &asked.question, request);
+}
+
+/* ---- picks ---- */
+
+/* The index of the silo with the incarnation `own`, if only its drain keeps it from serving the question. Otherwise
+ * table->count. */
+static uint32_t find_draining_self(const struct type_table *table, const struct placement_question *question,
+                                   uint64_t own)
+{
+    const uint32_t host = type_table_find_incarnation(table, own);
+    if (host == table->count || table->candidates[host].scheduling != SCHEDULING_DRAINING) {
+        return table->count;
+    }
+
+    uint32_t order, chosen;
+    enum proto_drop_reason drop;
+    enum proto_empty_reason empty;
+    struct placement_candidate serving = table->candidates[host];
+    serving.scheduling = SCHEDULING_SCHEDULABLE;
+    placement_answer(question, &serving, 1, &order, &drop, &chosen, &empty);
+    return chosen == 1 ? host : table->count;
+}
+
+static qvt_status place_route(struct found **out, struct type_table *table, const struct placement_question *question,
+                              uint64_t own, bool explain)
+{
+    struct sorting sorting;
+    QVT_TRY(begin_sorting(&sorting, table));
+    sorting.is_other_version = routes_pick(question, table->candidates, table->count, sorting.order, sorting.drops,
+                                           &sorting.chosen, &sorting.empty);
+
+    if (sorting.chosen == 0) {
+        const uint32_t self = find_draining_self(table, question, own);
+        if (self < table->count) {
+            sorting.order[sorting.chosen++] = self;
+            sorting.drops[self] = DROP_REASON_UNSPECIFIED;
+            sorting.empty = EMPTY_REASON_UNSPECIFIED;
+        }
+    }
+
+    const qvt_status status = build(out, table, &sorting, explain);
+    free(sorting.order);
+    return status;
+}
+
+uint32_t found_slot(const qvt_find_request *request, uint32_t random)
+{
+    const qvt_slice actor_id = qvt_slice_text(request->actor_id);
+    if (actor_id.len == 0) {
+        return random % ROLLOUT_SLOTS;
+    }
+    return rollout_slot(qvt_slice_text(request->actor_type), actor_id);
+}
+
+qvt_status found_pick(struct found **out, struct type_table *table, const qvt_find_request *request, uint32_t slot,
+                      uint64_t own, qvt_error *error)
+{
+    struct placement_asked asked;
+    QVT_TRY(found_read_question(&asked, table, request, error));
+    placement_ask_for_slot(&asked.question, slot);
+
+    qvt_status status;
+    if (table->slots != NULL) {
+        status = judge_holders(out, table, &asked.question);
+    } else {
+        status = place_route(out, table, &asked.question, own, request->explain);
+    }
+    if (status != QVT_OK) {
+        return qvt_error_set(error, status, NULL, "no memory for the result");
+    }
+    return QVT_OK;
+}
+
+/* Allocates one block for the found, the silos that the routes name, and the routes. self: as from
+ * find_draining_self. */
+static qvt_status keep_routes(struct found **out, struct type_table *table, const struct routes *routes, uint32_t self)
+{
+    const size_t count = routes->silo_count + (size_t)1;
+    struct found *found = malloc(sizeof *found + count * sizeof(qvt_found_silo) + sizeof routes->slots);
+    if (found == NULL) {
+        return QVT_NO_MEMORY;
+    }
+
+    qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
+    for (uint32_t i = 0; i < routes->silo_count; i++) {
+        silos[i] = type_host_show(&table->hosts[routes->silos[i]]);
+    }
+    if (self < table->count) {
+        silos[0] = type_host_show(&table->hosts[self]);
+    }
+
+    *found = (struct found){
+        .silos = silos,
+        .routes = memcpy(silos + count, routes->slots, sizeof routes->slots),
+        .has_own_silo = self < table->count,
+        .table = type_table_ref(table),
+    };
+    atomic_init(&found->refs, 1);
+    arena_init(&found->arena, 0);
+    *out = found;
+    return QVT_OK;
+}
+
+qvt_status found_pick_all(struct found **out, struct type_table *table, const qvt_find_request *request, uint64_t own)
+{
+    struct placement_asked asked;
+    QVT_TRY(found_read_question(&asked, table, request, NULL));
+    if (table->slots != NULL) {
+        return judge_holders(out, table, &asked.question);
+    }
+
+    struct routes *routes;
+    QVT_TRY(routes_new(&routes, &asked.question, table->candidates, table->count, NULL));
+    uint32_t self = table->count;
+    if (routes->silo_count == 0) {
+        self = find_draining_self(table, &asked.question, own);
+    }
+
+    const qvt_status status = keep_routes(out, table, routes, self);
+    free(routes);
+    return status;
+}
+
+qvt_status found_share(struct found **out, struct found *found)
+{
+    struct found *shared = malloc(sizeof *shared);
+    if (shared == NULL) {
+        return QVT_NO_MEMORY;
+    }
+
+    *shared = (struct found){
+        .silos = found->silos,
+        .verdicts = found->verdicts,
+        .routes = found->routes,
+        .has_own_silo = found->has_own_silo,
+        .table = type_table_ref(found->table),
+        .base = found_ref(found->base != NULL ? found->base : found),
+    };
+    atomic_init(&shared->refs, 1);
+    arena_init(&shared->arena, 0);
+    *out = shared;
+    return QVT_OK;
 }

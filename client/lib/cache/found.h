@@ -10,6 +10,7 @@
 #include "client/lib/cache/readers.h"
 #include "client/lib/cache/type_table.h"
 #include "rules/placement_request.h"
+#include "rules/routes.h"
 
 struct found {
     _Atomic(uint32_t) refs;
@@ -24,6 +25,10 @@ struct found {
      * and one for no host. A verdict says why the caller does not get that host as a holder; its silo is then zeroed.
      * found_locate picks one entry. */
     const qvt_empty_reason *verdicts;
+    /* Set only for the prepared picks of a type without homes. It has a route for each slot, with indexes into silos. A
+     * result copies one of them. */
+    const struct route *routes;
+    bool has_own_silo;        /* the routes are empty, and silos[0] is the client's silo, which may pick itself */
     struct type_table *table; /* texts are borrowed from it; NULL: from the arena */
     struct arena arena;       /* unused with a table */
     struct found *base;       /* the found that this one borrows from; may be NULL */
@@ -42,6 +47,21 @@ QVT_MUST_CHECK qvt_status found_answer(struct found **out, struct type_table *ta
 /* As found_answer. If the request has an actor id, the answer is for any actor of this slot. */
 QVT_MUST_CHECK qvt_status found_answer_for(struct found **out, struct type_table *table,
                                            const qvt_find_request *request, uint32_t slot);
+
+/* The slot of the request's actor, or else the one that the number chooses. */
+uint32_t found_slot(const qvt_find_request *request, uint32_t random);
+
+/* As found_answer, for a pick of this slot. own: the incarnation of a silo that may pick itself, or 0. */
+QVT_MUST_CHECK qvt_status found_pick(struct found **out, struct type_table *table, const qvt_find_request *request,
+                                     uint32_t slot, uint64_t own, qvt_error *error);
+
+/* Prepares the picks of all slots, and ignores the request's limit. The found has routes or verdicts. own: the
+ * incarnation of this client's silo, or 0. INVALID_ARGUMENT, NO_MEMORY. */
+QVT_MUST_CHECK qvt_status found_pick_all(struct found **out, struct type_table *table, const qvt_find_request *request,
+                                         uint64_t own);
+
+/* Another found with the answer of one from found_pick_all. It borrows that answer, and can be retired apart from it. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status found_share(struct found **out, struct found *found);
 
 /* Narrows a result of this found, which has verdicts, to the home of the slot with this index. own: the incarnation of
  * this client's silo, or 0. */

@@ -109,18 +109,27 @@ void cache_post_query(struct cache *cache, const qvt_find_request *request, enum
     loop_post(&cache->client->loop, &query->posting);
 }
 
+struct type_table *cache_table_for(struct cache *cache, const qvt_find_request *request, enum query_kind kind,
+                                   qvt_answer *answer)
+{
+    if (!cache->is_on || request->linearizable || !find_has_text(request->actor_type) ||
+        !find_has_valid_caller(request)) {
+        return NULL;
+    }
+
+    struct type_table *table = cache_borrow_table(cache, request, answer);
+    if (table == NULL) {
+        cache_post_query(cache, request, kind, false);
+    }
+    return table;
+}
+
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
 {
     struct found *found;
     qvt_answer answer;
-    if (!cache->is_on || request->linearizable || request->actor_type == NULL || request->actor_type[0] == '\0' ||
-        !find_has_valid_caller(request)) {
-        return false;
-    }
-
-    struct type_table *table = cache_borrow_table(cache, request, &answer);
+    struct type_table *table = cache_table_for(cache, request, find_kind(request), &answer);
     if (table == NULL) {
-        cache_post_query(cache, request, find_kind(request), false);
         return false;
     }
 

@@ -96,26 +96,47 @@ static inline void prepared_count(struct reader *reader, struct cached_query *qu
     }
 }
 
-/* NULL: the find is not prepared, see cache_find. The request has this library's size. */
-static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find_request *request, enum query_kind kind)
+/* Returns the thread's reader after reader_enter. NULL: no prepared answer can serve the request. */
+static inline struct reader *prepared_enter(const struct cache *cache, const qvt_find_request *request)
 {
     if (request->explain || request->linearizable || request->actor_type == NULL || !cache->is_on) {
         return NULL;
     }
+
     struct reader *reader = reader_of_thread();
+    if (reader != NULL) {
+        reader_enter(reader);
+    }
+    return reader;
+}
+
+/* The request's query, if the snapshot has an answer for it. Otherwise NULL. The snapshot may be NULL. */
+static inline const struct snapshot_query *prepared_answer(struct reader *reader, const struct snapshot *snapshot,
+                                                           const qvt_find_request *request, enum query_kind kind)
+{
+    if (snapshot == NULL) {
+        return NULL;
+    }
+
+    const struct snapshot_query *slot = prepared_query(reader, snapshot, request, kind);
+    if (slot == NULL || slot->found == NULL || !snapshot_reaches(snapshot, request->min_position)) {
+        return NULL;
+    }
+    return slot;
+}
+
+/* NULL: the find is not prepared, see cache_find. The request has this library's size. */
+static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find_request *request, enum query_kind kind)
+{
+    struct reader *reader = prepared_enter(cache, request);
     if (reader == NULL) {
         return NULL;
     }
 
     qvt_find_result *result = NULL;
-    reader_enter(reader);
     const struct snapshot *snapshot = atomic_load(&cache->snapshot);
-    const struct snapshot_query *slot = NULL;
-    if (snapshot != NULL) {
-        slot = prepared_query(reader, snapshot, request, kind);
-    }
-
-    if (slot != NULL && slot->found != NULL && snapshot_reaches(snapshot, request->min_position)) {
+    const struct snapshot_query *slot = prepared_answer(reader, snapshot, request, kind);
+    if (slot != NULL) {
         if (kind == QUERY_ACTOR) {
             result = prepared_for_actor(cache, reader, snapshot, slot, request->actor_id);
         } else {

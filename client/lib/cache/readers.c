@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/entropy.h"
 
 #define LINE_BYTES 64u
 
@@ -97,11 +98,13 @@ static struct reader *new_reader(void)
         atomic_init(&reader->holds[i].found, NULL);
         atomic_init(&reader->holds[i].answer, NULL);
         reader->holds[i].is_hold = true;
+        reader->holds[i].is_undecided = false;
     }
     for (size_t i = 0; i < READER_COUNTERS; i++) {
         atomic_init(&reader->counters[i], 0);
     }
     memset(reader->guesses, 0, sizeof reader->guesses);
+    reader->random = entropy_u64(entropy_system());
 
     pthread_mutex_lock(&lock);
     reader->next = atomic_load(&readers);

@@ -29,6 +29,7 @@ struct reader {
         uint16_t slot;  /* where the thread last found a query in a snapshot; any value is harmless */
         bool is_steady; /* the last two searches ended at this slot */
     } guesses[1u << READER_GUESS_BITS];
+    uint64_t random; /* the state of reader_random */
     struct reader *next;
     _Atomic(bool) is_taken;
 };
@@ -83,6 +84,13 @@ static inline void reader_count(struct reader *reader, uint32_t counter)
 {
     uint32_t value = atomic_load_explicit(&reader->counters[counter], memory_order_relaxed);
     atomic_store_explicit(&reader->counters[counter], value + 1, memory_order_relaxed);
+}
+
+/* The next 32 bits of a linear congruential generator, with Knuth's factors. This reader's thread only. */
+static inline uint32_t reader_random(struct reader *reader)
+{
+    reader->random = reader->random * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    return (uint32_t)(reader->random >> 32);
 }
 
 /* A counter that nobody else uses; false: all are in use. Any thread. */

@@ -22,6 +22,7 @@ qvt_status result_new(qvt_find_result **out, struct found *found, const qvt_answ
     own->answer = *answer;
     own->result.is_hold = false;
     own->result.has_home = false;
+    own->result.is_undecided = false;
     atomic_init(&own->result.found, found);
     atomic_init(&own->result.answer, &own->answer);
     *out = &own->result;
@@ -41,6 +42,9 @@ const qvt_home *qvt_find_result_home(const qvt_find_result *result)
 static size_t count_of(const qvt_find_result *result)
 {
     const struct found *found = found_of(result);
+    if (found->routes != NULL) {
+        return result->route.count;
+    }
     return found->verdicts == NULL ? found->count : found->verdicts[result->holder] == QVT_EMPTY_NOT;
 }
 
@@ -53,6 +57,9 @@ const qvt_found_silo *qvt_find_result_silo(const qvt_find_result *result, size_t
 {
     QVT_ASSERT(index < count_of(result));
     const struct found *found = found_of(result);
+    if (found->routes != NULL) {
+        return &found->silos[result->route.silos[index]];
+    }
     return &found->silos[found->verdicts == NULL ? index : result->holder];
 }
 
@@ -70,6 +77,9 @@ const qvt_dropped_silo *qvt_find_result_dropped(const qvt_find_result *result, s
 qvt_empty_reason qvt_find_result_empty_reason(const qvt_find_result *result)
 {
     const struct found *found = found_of(result);
+    if (found->routes != NULL) {
+        return (qvt_empty_reason)result->route.empty;
+    }
     return found->verdicts == NULL ? found->empty_reason : found->verdicts[result->holder];
 }
 
@@ -90,7 +100,8 @@ const char *qvt_drop_reason_name(qvt_drop_reason reason)
 
 bool qvt_find_result_is_other_version(const qvt_find_result *result)
 {
-    return found_of(result)->is_other_version;
+    const struct found *found = found_of(result);
+    return found->routes != NULL ? result->route.is_other_version : found->is_other_version;
 }
 
 const qvt_answer *qvt_find_result_answer(const qvt_find_result *result)

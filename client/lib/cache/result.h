@@ -8,6 +8,7 @@
 
 #include "qvt/find.h"
 #include "qvt/slice.h"
+#include "rules/routes.h"
 
 struct found;
 
@@ -17,8 +18,10 @@ struct qvt_find_result {
     _Atomic(const qvt_answer *) answer;
     bool is_hold; /* it is part of a reader; constant */
     bool has_home;
-    uint32_t holder; /* the index among the found's silos, if it has verdicts */
+    bool is_undecided; /* it is a tracker's answer to a pick that only the snapshot can decide; never in a hold */
+    uint32_t holder;   /* the index among the found's silos, if it has verdicts */
     qvt_home home;
+    struct route route; /* the indexes among the found's silos, if it has routes */
 };
 
 /* Makes a result with memory of its own. Takes over one reference to the found, even if it fails. NO_MEMORY. */

@@ -166,3 +166,18 @@ qvt_status silence_order(struct silences *silences, uint32_t limit, qvt_find_res
     }
     return status;
 }
+
+void silence_order_route(struct silences *silences, const qvt_found_silo *silos, struct route *route)
+{
+    const struct silent silent = read_silent(silences);
+    const struct route before = *route;
+    size_t count = 0;
+
+    for (int wanted = 0; wanted <= 1; wanted++) {
+        for (size_t i = 0; i < before.count; i++) {
+            if (is_silent(&silent, &silos[before.silos[i]]) == wanted) {
+                route->silos[count++] = before.silos[i];
+            }
+        }
+    }
+}

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "qvt/find.h"
+#include "rules/routes.h"
 
 #define SILENCES_MAX 16u /* the oldest one makes room for another */
 
@@ -34,5 +35,8 @@ uint32_t silence_limit(struct silences *silences, const qvt_find_request *reques
 /* Puts silent silos behind the others, and then leaves out those beyond the limit. NO_MEMORY: the result is freed, and
  * *result is NULL. */
 QVT_MUST_CHECK qvt_status silence_order(struct silences *silences, uint32_t limit, qvt_find_result **result);
+
+/* Puts the silent silos of the route behind the others. The route has indexes into `silos`. */
+void silence_order_route(struct silences *silences, const qvt_found_silo *silos, struct route *route);
 
 #endif

@@ -166,7 +166,7 @@ qvt_status type_table_new(struct type_table **out, const char *actor_type, const
     return QVT_OK;
 }
 
-static uint32_t find_incarnation(const struct type_table *table, uint64_t incarnation)
+uint32_t type_table_find_incarnation(const struct type_table *table, uint64_t incarnation)
 {
     uint32_t host = 0;
     while (host < table->count && table->hosts[host].silo->incarnation != incarnation) {
@@ -186,7 +186,7 @@ qvt_status type_table_add_homes(struct type_table *table, const struct home_slot
 
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         if (i == 0 || slots[i].holder != slots[i - 1].holder) {
-            host = find_incarnation(table, slots[i].holder);
+            host = type_table_find_incarnation(table, slots[i].holder);
         }
         table->slots[i] = (struct type_slot){
             {slots[i].term, i, slots[i].target != 0, false}, host, slots[i].target != 0 ? slots[i].target_term : 0};

@@ -79,6 +79,9 @@ QVT_MUST_CHECK qvt_status type_table_new(struct type_table **out, const char *ac
                                          const struct type_member *members, uint32_t count,
                                          const struct placement_rules *rules);
 
+/* The index of the host with this incarnation. table->count: there is none. */
+uint32_t type_table_find_incarnation(const struct type_table *table, uint64_t incarnation);
+
 /* Gives a new table its slots. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status type_table_add_homes(struct type_table *table, const struct home_slot slots[HOME_SLOTS]);
 

@@ -25,6 +25,8 @@ struct printed_lines {
     size_t count;
 };
 
+struct qvt_silo;
+
 /* After qvt_client_new has returned, options and cluster are constant. loop and facts have their own locks. The rest
  * belongs to the loop thread. */
 struct qvt_client {
@@ -43,6 +45,10 @@ struct qvt_client {
     struct list pursuits; /* finds that wait for their next attempt (cache/find.c) */
     struct cache cache;
     struct hooks *homes; /* NULL: its silo has no homed types */
+    struct {
+        bool (*may_activate)(const struct qvt_silo *silo); /* NULL: the application has registered its silo itself */
+        const struct qvt_silo *silo;
+    } life; /* qvt_silo_start sets it before anybody else gets the client */
     struct job beginning;
     uint32_t forks; /* the fork_count when the client was made */
     struct silences silences;

@@ -28,18 +28,24 @@ struct registration;
 struct lease {
     struct registration *registration;
     struct stream stream;
-    uv_timer_t timer;            /* drives the states above */
-    uv_timer_t expiry;           /* runs while the lease is held */
-    bool is_asking;              /* a heartbeat waits for its answer */
-    int64_t sent_us;             /* when the heartbeat under way was sent, by the monotonic clock */
-    uint64_t report;             /* the number of that heartbeat's report */
-    qvt_drain_phase drain_phase; /* as the last answer said */
+    uv_timer_t timer;                     /* drives the states above */
+    uv_timer_t expiry;                    /* runs while the lease is held */
+    bool is_asking;                       /* a heartbeat waits for its answer */
+    int64_t sent_us;                      /* when the heartbeat under way was sent, by the monotonic clock */
+    uint64_t report;                      /* the number of that heartbeat's report */
+    _Atomic(qvt_drain_phase) drain_phase; /* as the last answer said; any thread may read it */
     bool is_held;
     int64_t held_until_us;
     _Atomic(int64_t) lapses_us; /* held_until_us as other threads see it; 0: there is no lease */
     struct job hurry;
     atomic_bool is_hurry_posted;
 };
+
+/* Whether a silo must end its actors in this phase of its drain. */
+static inline bool lease_must_empty(qvt_drain_phase phase)
+{
+    return phase >= QVT_DRAIN_UNREACHABLE && phase != QVT_DRAIN_CANCELLED;
+}
 
 void lease_init(struct lease *lease, struct registration *registration);
 

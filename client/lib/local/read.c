@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "base/check.h"
+#include "base/entropy.h"
 #include "client/lib/cache/found.h"
 #include "client/lib/cache/mirror.h"
 #include "client/lib/codec/decode.h"
@@ -18,7 +19,14 @@
 
 /* ---- find ---- */
 
-static qvt_status read_find(struct local_request *request, qvt_find_request *out, qvt_position *min_position)
+/* How a pick differs from a find. */
+struct picking {
+    bool is_on;
+    uint32_t slot;
+};
+
+static qvt_status read_find(struct local_request *request, qvt_find_request *out, qvt_position *min_position,
+                            struct picking *picking)
 {
     const char *store_id = "";
     quark_version_v1_FindCompatibleSilosRequest message = quark_version_v1_FindCompatibleSilosRequest_init_zero;
@@ -39,6 +47,11 @@ static qvt_status read_find(struct local_request *request, qvt_find_request *out
     out->limit = message.limit;
     out->has_no_older = message.has_no_older;
     out->no_older = message.no_older;
+
+    *picking = (struct picking){.is_on = message.pick};
+    if (message.pick) {
+        picking->slot = found_slot(out, (uint32_t)entropy_u64(entropy_system()));
+    }
     return QVT_OK;
 }
 
@@ -75,7 +88,7 @@ static qvt_status fill_mirror(struct mirror *mirror, const struct local_cluster 
 
 /* Answers from the same kind of table as the snapshot. */
 static qvt_status place(struct found **out, const struct local_cluster *cluster, const qvt_find_request *find,
-                        qvt_error *error)
+                        const struct picking *picking, qvt_error *error)
 {
     struct mirror mirror;
     struct type_table *none;
@@ -87,7 +100,9 @@ static qvt_status place(struct found **out, const struct local_cluster *cluster,
     if (status == QVT_OK) {
         status = mirror_refresh(&mirror, type, &none);
     }
-    if (status == QVT_OK) {
+    if (status == QVT_OK && picking->is_on) {
+        status = found_pick(out, type->table, find, picking->slot, 0, error);
+    } else if (status == QVT_OK) {
         status = found_answer(out, type->table, find, error);
     }
 
@@ -95,7 +110,7 @@ static qvt_status place(struct found **out, const struct local_cluster *cluster,
     return status;
 }
 
-static qvt_status encode_result(struct buf *answer, const qvt_find_result *result)
+static qvt_status encode_result(struct buf *answer, const qvt_find_result *result, const struct picking *picking)
 {
     quark_version_v1_FindCompatibleSilosResponse response = quark_version_v1_FindCompatibleSilosResponse_init_zero;
     for (size_t i = 0; i < qvt_find_result_count(result); i++) {
@@ -111,6 +126,8 @@ static qvt_status encode_result(struct buf *answer, const qvt_find_result *resul
     response.has_home = result->has_home;
     response.home.slot = result->home.slot;
     response.home.term = result->home.term;
+    response.has_picked_slot = picking->is_on;
+    response.picked_slot = picking->slot;
     return pack_message(answer, quark_version_v1_FindCompatibleSilosResponse_fields, &response);
 }
 
@@ -118,17 +135,19 @@ qvt_status local_find(struct local_request *request)
 {
     qvt_find_request find;
     qvt_position min_position;
+    struct picking picking;
     struct found *found;
-    QVT_TRY(read_find(request, &find, &min_position));
+    QVT_TRY(read_find(request, &find, &min_position, &picking));
     QVT_TRY(check_min_position(request->cluster, &min_position, request->error));
-    QVT_TRY(place(&found, request->cluster, &find, request->error));
+    QVT_TRY(place(&found, request->cluster, &find, &picking, request->error));
 
     qvt_find_result result = {.found = found};
     if (found->verdicts != NULL) {
-        found_locate(found, rollout_slot(qvt_slice_text(find.actor_type), qvt_slice_text(find.actor_id)), 0, &result);
+        found_locate(found, found_slot(&find, picking.slot), 0, &result);
+        result.has_home = qvt_slice_text(find.actor_id).len > 0;
     }
 
-    qvt_status status = encode_result(request->answer, &result);
+    qvt_status status = encode_result(request->answer, &result, &picking);
     found_unref(found);
     return status;
 }

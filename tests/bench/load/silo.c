@@ -1,4 +1,4 @@
-/* What libqvt costs a silo: cached finds under changes, and activity records; as NAME=NUMBER words.
+/* What libqvt costs a silo: cached finds and picks under changes, and activity records; as NAME=NUMBER words.
  * usage: bench_silo PORT THREADS SECONDS CHANGES-A-SECOND */
 #include <inttypes.h>
 #include <pthread.h>
@@ -91,6 +91,34 @@ static void *find_on(void *data)
         reader->calls += BATCH;
     }
     reader->ns = (thread_ns() - before) / (double)reader->calls;
+    return NULL;
+}
+
+/* Each pick is for another actor, so that it reads another route. */
+static void *pick_on(void *data)
+{
+    struct reader *reader = data;
+    char ids[BATCH][16];
+    qvt_find_request request = question;
+    for (unsigned i = 0; i < BATCH; i++) {
+        snprintf(ids[i], sizeof ids[i], "order-%u", 100000 + i);
+    }
+
+    uint64_t calls = 0;
+    double before = thread_ns();
+    while (!atomic_load_explicit(&is_over, memory_order_relaxed)) {
+        for (unsigned i = 0; i < BATCH; i++) {
+            qvt_find_result *result;
+            request.actor_id = ids[i];
+            if (qvt_client_pick(&result, finder, &request, NULL) != QVT_OK) {
+                die("a pick failed");
+            }
+            reader->found += qvt_find_result_count(result);
+            qvt_find_result_free(result);
+        }
+        calls += BATCH;
+    }
+    reader->ns = (thread_ns() - before) / (double)calls;
     return NULL;
 }
 
@@ -211,9 +239,16 @@ int main(int argc, char **argv)
     for (unsigned i = 0; i < threads; i++) {
         calls += readers[i].calls;
     }
+
+    atomic_store(&is_over, false);
+    start(readers, threads, pick_on);
+    (void)change_for(atof(argv[3]), (unsigned)atoi(argv[4]));
+    atomic_store(&is_over, true);
+    double pick_ns = join(readers, threads);
+
     double one_ns = record(readers, 1), record_ns = record(readers, threads);
-    printf("find_ns=%.2f finds=%" PRIu64 " changes=%u record_ns=%.2f one_ns=%.2f\n", find_ns, calls, changes, record_ns,
-           one_ns);
+    printf("find_ns=%.2f pick_ns=%.2f finds=%" PRIu64 " changes=%u record_ns=%.2f one_ns=%.2f\n", find_ns, pick_ns,
+           calls, changes, record_ns, one_ns);
     for (unsigned i = 0; i < HOSTS; i++) {
         qvt_client_free(hosts[i]);
     }

@@ -5,7 +5,7 @@ import signal
 import subprocess
 import tempfile
 
-from releases import TODAY, RedisServer, found, policies, qvtctl, register, register_build, scheduling, until
+from releases import TODAY, RedisServer, found, harness, policies, qvtctl, register, register_build, scheduling, until
 
 
 class Trackers:
@@ -149,6 +149,25 @@ class Libraries:
         # A library that knows no services must ask the tracker. From its snapshot, it would name all three silos.
         register_build(server, "more", "good")
         until(lambda: set(finds.read_line().split()) == {"found", "good", "more"})
+
+    def test_a_tracker_of_before_gives_the_library_todays_picks_and_qvtctl_none(self):
+        picker = f"{self.folder}/picker"
+        headers = [f"-I{harness.ROOT}/{part}/include" for part in ("common/base", "client")]
+        libraries = [f"-L{TODAY}/lib", "-lqvt", f"-Wl,-rpath,{TODAY}/lib"]
+        subprocess.run(["cc", "-o", picker, harness.ROOT / "tests/integration/libqvt/picker.c", *headers, *libraries], check=True)
+        before, today = trackers = [self.run_tracker(build, "memory") for build in self.versions]
+        for tracker in trackers:
+            for silo_id in "abc":
+                register(TODAY, tracker, silo_id, "1.0.0")
+
+        def picks(tracker, way):
+            ids = " ".join(f"order-{number}" for number in range(20))
+            return subprocess.check_output([picker, tracker.grpc, "Order", "1.0.0", way], input=ids, text=True)
+
+        for way in ("cached", "uncached", "linearizable"):
+            self.assertEqual(picks(today, "uncached"), picks(before, way))
+        with self.assertRaisesRegex(AssertionError, "too old for --pick"):
+            qvtctl(TODAY, before, "find", "Order", "--pick")
 
     def test_libraries_export_all_that_they_exported(self):
         def exported(build, name):

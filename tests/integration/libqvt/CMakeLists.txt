@@ -1,4 +1,4 @@
-foreach(program IN ITEMS alike fleet_silo follower hanging_silo naming_silo probe proxied snapshot upgrade_silo watcher)
+foreach(program IN ITEMS alike fleet_silo follower hanging_silo naming_silo picker probe proxied snapshot upgrade_silo watcher)
     add_executable(libqvt_${program} ${program}.c)
     set_target_properties(libqvt_${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${QVT_TEST_DIR}")
     target_include_directories(libqvt_${program} PRIVATE
@@ -36,7 +36,7 @@ qvt_script_test(integration_libqvt_sleep
     COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_sleep.py"
     LABELS integration slow threads)
 
-foreach(test IN ITEMS hangs mailbox_example methods successor tracker_stops upgrades)
+foreach(test IN ITEMS hangs mailbox_example methods picks successor tracker_stops upgrades)
     qvt_script_test(integration_libqvt_${test}
         COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${test}.py"
         LABELS integration threads)

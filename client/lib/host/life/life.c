@@ -150,6 +150,8 @@ static qvt_status make_client(qvt_silo *silo, qvt_error *error)
     options.data = silo;
 
     QVT_TRY(qvt_client_new(&silo->client, &options, error));
+    silo->client->life.may_activate = qvt_silo_may_activate;
+    silo->client->life.silo = silo;
     qvt_client_set_activity(silo->client, silo->options.activity);
     return QVT_OK;
 }

@@ -182,8 +182,7 @@ static bool await_homes(struct qvt_silo *silo, int64_t until_us)
 
 static bool must_be_empty(struct qvt_silo *silo)
 {
-    int phase = atomic_load(&silo->drain_phase);
-    return phase >= QVT_DRAIN_UNREACHABLE && phase != QVT_DRAIN_CANCELLED;
+    return lease_must_empty((qvt_drain_phase)atomic_load(&silo->drain_phase));
 }
 
 /* Only the silo's thread changes is_called_off. */

@@ -167,6 +167,7 @@ static void new_question_is_reported_within_a_second(void)
 static void only_plain_finds_without_an_id_are_without_actor(void)
 {
     qvt_routes *routes = NULL;
+    qvt_find_result *picked = NULL;
     qvt_client *client = connect_and_watch();
     qvt_find_request request = asking("4.0.0");
     request.actor_id = NULL;
@@ -175,7 +176,10 @@ static void only_plain_finds_without_an_id_are_without_actor(void)
     EXPECT_TEXT(hear_for(SECOND_MS), "[Order 4.0.0 - - 1 without actor]");
     CU_ASSERT_EQUAL(qvt_client_routes(&routes, client, &request, NULL), QVT_OK);
     EXPECT_TEXT(hear_for(SECOND_MS), "[Order 4.0.0 - - 1]");
+    CU_ASSERT_EQUAL(qvt_client_pick(&picked, client, &request, NULL), QVT_OK);
+    EXPECT_TEXT(hear_for(SECOND_MS), "[Order 4.0.0 - - 1]");
 
+    qvt_find_result_free(picked);
     qvt_routes_free(routes);
     qvt_client_free(client);
 }

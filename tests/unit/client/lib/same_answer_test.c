@@ -348,6 +348,28 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
     found_unref(found);
 }
 
+/* The pick of one slot against the prepared routes of all slots. */
+static void compare_picks(const struct mirror *mirror, qvt_find_request request)
+{
+    struct found *one, *all;
+    struct type_table *table = mirror_type(mirror, request.actor_type)->table;
+    const uint32_t slot = found_slot(&request, pick(ROLLOUT_SLOTS));
+    request.limit = 0;
+    if (found_pick(&one, table, &request, slot, 0, NULL) != QVT_OK) {
+        return;
+    }
+
+    CU_ASSERT_EQUAL_FATAL(found_pick_all(&all, table, &request, 0), QVT_OK);
+    const struct route *route = &all->routes[slot];
+    CU_ASSERT_EQUAL_FATAL(one->count, route->count);
+    CU_ASSERT((int)one->empty_reason == (int)route->empty && one->is_other_version == route->is_other_version);
+    for (size_t i = 0; i < one->count; i++) {
+        EXPECT_TEXT(one->silos[i].silo_id, all->silos[route->silos[i]].silo_id);
+    }
+    found_unref(one);
+    found_unref(all);
+}
+
 static void compare_answers(unsigned cases)
 {
     static char theirs[8192], ours[8192];
@@ -370,6 +392,9 @@ static void compare_answers(unsigned cases)
         ask_at_random(&request);
         ask_registry(scene.registry, &request, theirs, sizeof theirs);
         ask_mirror(&mirror, &request, ours, sizeof ours);
+        if (i % CASES_A_CHANGE == 0) {
+            compare_picks(&mirror, request);
+        }
         answered += ours[0] == 's'; /* a silo's id */
         EXPECT_TEXT(ours, theirs);
         if (strcmp(ours, theirs) != 0) {
