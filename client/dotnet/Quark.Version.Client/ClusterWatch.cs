@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using Grpc.Core;
 using Quark.Version.V1;
 using static Quark.Version.V1.VersionTracker;
@@ -8,7 +9,7 @@ namespace Quark.Version.Client;
 
 /// <summary>
 /// Keeps a snapshot of the cluster up to date. After a break, the watch goes on by itself where it stopped. It leaves a tracker that
-/// is silent or cut from its store.
+/// is silent or cut from its store. It also repeats the client's newest questions, so that releases keep the silos that these need.
 /// </summary>
 public sealed class ClusterWatch : IAsyncDisposable
 {
@@ -16,7 +17,14 @@ public sealed class ClusterWatch : IAsyncDisposable
     private static readonly TimeSpan FirstSilence = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(6);
 
+    // After a loss of its counts, a tracker waits 30 s for its callers.
+    private static readonly TimeSpan RepeatEvery = TimeSpan.FromSeconds(20);
+
+    // The tracker limits the size of a request.
+    private const int MostCountsInRequest = 200;
+
     private readonly TrackerClient client;
+    private readonly bool repeatsDemand;
     private readonly Func<IEnumerable<DemandCount>>? demand;
     private readonly CancellationTokenSource stop = new();
     private readonly Retry retry;
@@ -36,7 +44,17 @@ public sealed class ClusterWatch : IAsyncDisposable
     /// The tracker takes from it which versions are in use.
     /// </param>
     public ClusterWatch(TrackerClient client, Func<IEnumerable<DemandCount>>? demand = null)
+        : this(client, demand, repeatsDemand: true)
     {
+    }
+
+    /// <summary>Begins to watch.</summary>
+    /// <param name="client">Says which cluster.</param>
+    /// <param name="demand">Returns which versions this process needed since it was last asked.</param>
+    /// <param name="repeatsDemand">Whether the process may need these versions again at any time. The watch then repeats them as idle questions.</param>
+    public ClusterWatch(TrackerClient client, Func<IEnumerable<DemandCount>>? demand, bool repeatsDemand)
+    {
+        this.repeatsDemand = repeatsDemand;
         this.client = client;
         this.demand = demand;
         retry = new Retry(client.Logger, $"watch of the cluster {client.Cluster}");
@@ -109,6 +127,7 @@ public sealed class ClusterWatch : IAsyncDisposable
 
         using var call = tracker.Watch(options.WithCancellationToken(silence.Token));
         walk = null;
+        long? repeatedAt = null;
         // If any type of the cluster has homes, the tracker ends watches that report finds and do not take those records.
         RecordKind[] kinds = [RecordKind.ActorType, RecordKind.Homes, RecordKind.Service];
         await SendAsync(new() { Cluster = client.Cluster, ResumeAfter = position, RecordKinds = { kinds }, AnswersFinds = true });
@@ -130,10 +149,20 @@ public sealed class ClusterWatch : IAsyncDisposable
             position = message.Position ?? position;
             retry.Succeeded();
             Announce();
-            var reply = new WatchRequest { Acknowledged = position, Counts = { demand?.Invoke() ?? [] } };
+            var reply = new WatchRequest { Acknowledged = position, Counts = { TakeDemand() } };
             if (!wasLive || message.Change is { AckWanted: true } || reply.Counts.Count > 0)
             {
                 await SendAsync(reply);
+            }
+
+            // After a new stream or a walk, the tracker may not know the questions.
+            if (!wasLive || repeatedAt is null || Stopwatch.GetElapsedTime(repeatedAt.Value) >= RepeatEvery)
+            {
+                repeatedAt = Stopwatch.GetTimestamp();
+                foreach (DemandCount[] idle in client.Questions.Idle().Chunk(MostCountsInRequest))
+                {
+                    await SendAsync(new() { Counts = { idle } });
+                }
             }
         }
         throw new RpcException(new Status(StatusCode.Unavailable, "the tracker ended the watch"));
@@ -141,6 +170,16 @@ public sealed class ClusterWatch : IAsyncDisposable
         // If a write fails, the call is over, and the next read tells why.
         async Task SendAsync(WatchRequest request) =>
             await call.RequestStream.WriteAsync(request).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private DemandCount[] TakeDemand()
+    {
+        DemandCount[] counts = [.. demand?.Invoke() ?? []];
+        if (repeatsDemand)
+        {
+            Array.ForEach(counts, client.Questions.Remember);
+        }
+        return Array.ConvertAll(counts, client.Questions.WithSilo);
     }
 
     /// <summary>Readers see the records of a walk only when it is over.</summary>

@@ -60,6 +60,7 @@ public sealed class SiloLease : IAsyncDisposable
         labels = toldLabels = silo.Labels.ToImmutableDictionary();
         counters = silo.ActorTypeVersions.Keys.ToFrozenDictionary(type => type, type => new CallCounter(this, type));
         retry = new Retry(client.Logger, $"lease of silo {silo.SiloId}");
+        client.Questions.AddSilo(silo.SiloId);
     }
 
     /// <summary>Says how busy the silo is, for each heartbeat. A drain ends when this reports no actors.</summary>
@@ -167,6 +168,7 @@ public sealed class SiloLease : IAsyncDisposable
         await stop.CancelAsync().ConfigureAwait(false);
         await (renewing ?? Task.CompletedTask).ConfigureAwait(false);
         lastAnswer = null;
+        client.Questions.RemoveSilo(silo.SiloId);
         if (held is null || Superseded.IsCompleted)
         {
             return;

@@ -5,6 +5,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Quark.Version.V1;
 using static Quark.Version.V1.VersionTracker;
 
 namespace Quark.Version.Client;
@@ -33,6 +34,7 @@ public sealed class TrackerClient : IDisposable
         settings = options;
         Logger = logger ?? NullLogger.Instance;
         token = new BearerToken(options);
+        Questions = new Questions(Cluster);
         Trackers = new Trackers(options, Logger, resolve);
     }
 
@@ -42,6 +44,8 @@ public sealed class TrackerClient : IDisposable
     internal ILogger Logger { get; }
 
     internal Trackers Trackers { get; }
+
+    internal Questions Questions { get; }
 
     internal TimeSpan CallTimeout => settings.CallTimeout;
 
@@ -54,6 +58,24 @@ public sealed class TrackerClient : IDisposable
     /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
     public Task<T> CallAsync<T>(Func<VersionTrackerClient, CallOptions, AsyncUnaryCall<T>> method, CancellationToken cancel = default) =>
         CallAsync(method, IsAged, CallTimeout, cancel);
+
+    /// <summary>
+    /// Picks the silo for an actor: call the first silo of the answer. The answer is the route of the actor's slot, so equally good silos
+    /// share the actors. Without an actor id, each pick takes a random slot. Each pick asks the tracker.
+    /// </summary>
+    /// <param name="request">As for a find. Without a cluster, it is about that of this client.</param>
+    /// <param name="cancel">Ends the call.</param>
+    /// <exception cref="TrackerException">A tracker refused the call, or none answered.</exception>
+    /// <exception cref="NotSupportedException">The tracker is too old for picks.</exception>
+    public async Task<FindCompatibleSilosResponse> PickAsync(FindCompatibleSilosRequest request, CancellationToken cancel = default)
+    {
+        FindCompatibleSilosRequest pick = request.Clone();
+        pick.Pick = true;
+        pick.Cluster = request.Cluster.Length > 0 ? request.Cluster : Cluster;
+
+        FindCompatibleSilosResponse answer = await CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(pick, call), cancel).ConfigureAwait(false);
+        return answer.HasPickedSlot ? answer : throw new NotSupportedException("The tracker is too old for picks. Upgrade qvtd");
+    }
 
     /// <summary>Closes the connections. Dispose leases and watches first.</summary>
     public void Dispose() => Trackers.Dispose();
@@ -89,7 +111,7 @@ public sealed class TrackerClient : IDisposable
             T answer = default!;
             await UseAsync(connection, async options =>
             {
-                using AsyncUnaryCall<T> call = method(new(connection.Channel.Intercept(requestId)), options.WithDeadline(DateTime.UtcNow + timeout));
+                using AsyncUnaryCall<T> call = method(new(connection.Channel.Intercept(requestId, Questions)), options.WithDeadline(DateTime.UtcNow + timeout));
                 answer = await call.ConfigureAwait(false);
             }, over).ConfigureAwait(false);
 

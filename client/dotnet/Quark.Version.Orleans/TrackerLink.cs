@@ -61,7 +61,8 @@ internal sealed class TrackerLink(
         described = record.Describe();
         described.BuildId = code.Build.Id;
         await lease.StartAsync(cancel);
-        watch = new ClusterWatch(client, TakeDemand);
+        // These counts describe the silo's present state. Repeated later, they would keep old builds.
+        watch = new ClusterWatch(client, TakeDemand, repeatsDemand: false);
         await WaitUntilSeenAsync(V1.SiloStatus.Joining, cancel);
     }
 
@@ -104,15 +105,7 @@ internal sealed class TrackerLink(
             // A version that serves calls is in use. Its callers would take any version, because Orleans judges compatibility.
             if (grain.TakeCalls() is > 0 and ulong calls)
             {
-                yield return new()
-                {
-                    ActorType = grain.ActorType,
-                    Version = $"{grain.Version}",
-                    Finds = calls,
-                    Mode = CompatibilityMode.Major,
-                    Caller = "orleans",
-                    SiloId = record.Id,
-                };
+                yield return new() { ActorType = grain.ActorType, Version = $"{grain.Version}", Finds = calls, Mode = CompatibilityMode.Major, Caller = "orleans" };
             }
             // Without a silo of the current version, the grains would come back to this bad one. So the stop check must keep one.
             if (VersionsOf(grain) is { Target: null, Current: not null } type && type.IsRolledBack(grain.Version))

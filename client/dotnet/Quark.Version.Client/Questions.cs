@@ -1,0 +1,133 @@
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using Quark.Version.V1;
+
+namespace Quark.Version.Client;
+
+/// <summary>
+/// Adds the id of this process's silo to its finds, and remembers their newest questions. A watch repeats these, so that no release
+/// stops the last silo that this process can get.
+/// </summary>
+internal sealed class Questions(string cluster) : Interceptor
+{
+    private const int MostOfType = 8;
+    private const int MostTypes = 4096;
+
+    private readonly object gate = new();
+    private readonly Dictionary<string, List<DemandCount>> newestFirst = [];
+    private readonly List<string> siloIds = [];
+
+    public void AddSilo(string id)
+    {
+        lock (gate)
+        {
+            siloIds.Add(id);
+        }
+    }
+
+    public void RemoveSilo(string id)
+    {
+        lock (gate)
+        {
+            siloIds.Remove(id);
+        }
+    }
+
+    /// <summary>A copy of the count that names the silo of this process.</summary>
+    public DemandCount WithSilo(DemandCount count)
+    {
+        DemandCount named = count.Clone();
+        named.SiloId = count.SiloId.Length > 0 ? count.SiloId : SiloIdBeside(count.Caller);
+        return named;
+    }
+
+    public void Remember(DemandCount count)
+    {
+        DemandCount idle = count.Clone();
+        idle.Finds = 0;
+        idle.Idle = true;
+
+        lock (gate)
+        {
+            if (newestFirst.Count < MostTypes)
+            {
+                newestFirst.TryAdd(idle.ActorType, []);
+            }
+            if (newestFirst.TryGetValue(idle.ActorType, out List<DemandCount>? ofType))
+            {
+                newestFirst[idle.ActorType] = [idle, .. ofType.Where(known => !IsSameQuestion(known, idle)).Take(MostOfType - 1)];
+            }
+        }
+    }
+
+    /// <summary>All remembered questions, as idle ones.</summary>
+    public DemandCount[] Idle()
+    {
+        lock (gate)
+        {
+            return [.. newestFirst.Values.SelectMany(ofType => ofType).Select(WithSilo)];
+        }
+    }
+
+    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+    {
+        if (request is not FindCompatibleSilosRequest { Look: false } find || NameOf(find.Cluster) != NameOf(cluster))
+        {
+            return continuation(request, context);
+        }
+
+        // The caller may use its request again.
+        FindCompatibleSilosRequest named = find.Clone();
+        named.SiloId = find.SiloId.Length > 0 ? find.SiloId : SiloIdBeside(find.Caller);
+        DemandCount question = QuestionOf(find);
+        AsyncUnaryCall<TResponse> call = continuation((TRequest)(object)named, context);
+        return new(RememberIfAnsweredAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+
+        // The tracker would end a watch that repeats an invalid question.
+        async Task<TResponse> RememberIfAnsweredAsync()
+        {
+            TResponse answer = await call.ResponseAsync.ConfigureAwait(false);
+            Remember(question);
+            return answer;
+        }
+    }
+
+    private static string NameOf(string cluster) => cluster.Length > 0 ? cluster : "default";
+
+    private static DemandCount QuestionOf(FindCompatibleSilosRequest find)
+    {
+        var question = new DemandCount
+        {
+            ActorType = find.ActorType,
+            Version = find.Version,
+            Range = find.Range,
+            Mode = find.Mode,
+            Caller = find.Caller,
+            SiloId = find.SiloId,
+            WithoutActor = find is { ActorId: "", Pick: false },
+        };
+        if (find.HasContractFingerprint)
+        {
+            question.ContractFingerprint = find.ContractFingerprint;
+        }
+        if (find.HasNoOlder)
+        {
+            question.NoOlder = find.NoOlder;
+        }
+        return question;
+    }
+
+    private static bool IsSameQuestion(DemandCount a, DemandCount b) =>
+        (a.Version, a.Range, a.Mode, a.HasContractFingerprint, a.ContractFingerprint, a.HasNoOlder, a.NoOlder)
+        == (b.Version, b.Range, b.Mode, b.HasContractFingerprint, b.ContractFingerprint, b.HasNoOlder, b.NoOlder);
+
+    /// <summary>Empty if the caller is the silo's id already, or if the client has no silo or several.</summary>
+    private string SiloIdBeside(string caller)
+    {
+        lock (gate)
+        {
+            return siloIds is [string only] && only != caller ? only : "";
+        }
+    }
+}
