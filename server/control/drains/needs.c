@@ -539,6 +539,16 @@ static void stop_builds(struct needs *needs, const struct registry_service *serv
     }
 }
 
+/* Without a rollout, other builds have a share only while the current one lacks silos or has suspect ones. That may end
+ * at any moment, so their callers must be judged as without that share. */
+static uint64_t expected_winner(const service_message *service)
+{
+    if (service->rollout != 0) {
+        return service->target;
+    }
+    return service->n_builds > 0 ? service->builds[0]->key : 0;
+}
+
 /* False: out of memory. */
 static bool judge_service(struct needs *needs, const struct registry_service *service, uint64_t winner)
 {
@@ -547,8 +557,8 @@ static bool judge_service(struct needs *needs, const struct registry_service *se
         read_builds(needs);
         needs->has_failed = needs->has_failed || read_questions(needs) != QVT_OK;
     }
-    if (winner == 0 && service->message->rollout != 0) {
-        winner = service->message->target;
+    if (winner == 0) {
+        winner = expected_winner(service->message);
     }
     if (needs->has_failed || (needs->judged == service && needs->judged_winner == winner)) {
         return !needs->has_failed;

@@ -45,7 +45,7 @@ void needs_begin(struct needs *needs, const struct needs_scene *scene);
 bool needs_may_exist(const struct registry *registry, const struct registry_service *service);
 
 /* Says whether callers need the service's build with this key. It assumes that the build `winner` gets all actors. 0:
- * the target of the open rollout does, or else the shares stay. Without memory, each build has a brief need. */
+ * the target of the open rollout does, or else the current build. Without memory, each build has a brief need. */
 struct build_need needs_of_build(struct needs *needs, const struct registry_service *service, uint64_t winner,
                                  uint64_t key);
 
