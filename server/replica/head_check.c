@@ -10,6 +10,7 @@
 #include "server/replica/head_check.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/minmax.h"
 #include "server/mirror/rollouts/service.h"
@@ -65,6 +66,7 @@ struct sync_wait {
         WAIT_EMPTIED, /* the store had no head, so the next check asks again */
         WAIT_KNOWN
     } state;
+    bool wants_head; /* the target is the store's head, and no position that the caller gave */
     int64_t due_us;
     replica_on_synced on_synced;
     void *data;
@@ -114,6 +116,15 @@ static bool has_reached(struct replica *replica, const struct position *target)
     return created && registry_resume(replica->registry, target) != RESUME_AHEAD;
 }
 
+/* The mirror and the target are in different histories, and either one may be the newer. A load that began before the
+ * store got a new id brings the older one. */
+static bool must_ask_again(const struct replica *replica, const struct sync_wait *wait)
+{
+    return wait->wants_head && wait->state == WAIT_KNOWN && wait->target.revision > 0 &&
+           replica->phase == REPLICA_READY &&
+           strcmp(registry_head(replica->registry)->store_id, wait->target.store_id) != 0;
+}
+
 void replica_sync_settle(struct replica *replica)
 {
     struct list all;
@@ -121,6 +132,11 @@ void replica_sync_settle(struct replica *replica)
 
     while (!list_is_empty(&all)) {
         struct sync_wait *wait = take_first(&all);
+        if (must_ask_again(replica, wait)) {
+            wait->state = WAIT_UNASKED;
+            replica_wake(replica);
+        }
+
         if (wait->state == WAIT_KNOWN && has_reached(replica, &wait->target)) {
             end_wait(wait, QVT_OK, NULL);
         } else if (wait->due_us <= replica_now_us(replica)) {
@@ -214,6 +230,7 @@ void replica_sync(struct replica *replica, const struct position *least, replica
     }
 
     wait->state = WAIT_UNASKED;
+    wait->wants_head = least == NULL;
     if (least != NULL) {
         wait->state = WAIT_KNOWN;
         wait->target = *least;
