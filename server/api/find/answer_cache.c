@@ -156,7 +156,7 @@ bool answer_cache_put(struct answer_cache *cache, uint64_t caller, qvt_slice req
 
     uint64_t hash = hash_of(caller, request);
     *cached = (struct cached_answer){
-        hash, caller, cluster, cluster->generation, 1, (uint32_t)request.len, (uint32_t)answer.len,
+        hash, caller, cluster, cluster->generation, 0, (uint32_t)request.len, (uint32_t)answer.len,
     };
     memcpy(cached->bytes, request.data, request.len);
     memcpy(cached->bytes + request.len, answer.data, answer.len);

@@ -26,8 +26,8 @@ void answer_cache_deinit(struct answer_cache *cache);
 const struct cluster *answer_cache_get(struct answer_cache *cache, uint64_t caller, qvt_slice request,
                                        qvt_slice *answer);
 
-/* Keeps the answer that the cluster gives now, and counts it as given once. False, and nothing is kept or counted: for
- * an empty request, an answer too large for the cache, or without memory. */
+/* Keeps the answer that the cluster gives now. It counts only when it is given again. False, and nothing is kept: for an
+ * empty request, an answer too large for the cache, or without memory. */
 bool answer_cache_put(struct answer_cache *cache, uint64_t caller, qvt_slice request, qvt_slice answer,
                       const struct cluster *cluster);
 

@@ -6,7 +6,7 @@
 
 #include "server/api/api_impl.h"
 
-/* Counts a find that was answered and not cached. cluster NULL: nobody created it, and nothing is counted. If the
+/* Counts a find that was placed. cluster NULL: nobody created it, and nothing is counted. If the
  * request names no caller, the name of the credential `caller` counts. */
 void finds_count(struct cluster *cluster, uint64_t caller,
                  const Quark__Version__V1__FindCompatibleSilosRequest *request);

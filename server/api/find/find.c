@@ -176,16 +176,15 @@ static bool answer_from_cache(struct api *api, qvt_rpc_unary *unary, qvt_slice w
     return true;
 }
 
-/* Caches the answer if it depends only on the request's bytes and the cluster's generation. Returns whether the cache
- * has kept it. The cache then counts the find. */
-static bool cache_answer(struct read *read)
+/* Caches the answer if it depends only on the request's bytes and the cluster's generation. */
+static void cache_answer(struct read *read)
 {
     const struct read_plan *plan = read->plan;
     if (read->registry == read->api->empty || read->age_ms > 0 || plan->min_position != NULL || plan->linearizable ||
         read->encoder.status != QVT_OK) {
-        return false;
+        return;
     }
-    return answer_cache_put(&read->api->cache, plan->caller, plan->wire, buf_slice(read->encoder.out), read->cluster);
+    (void)answer_cache_put(&read->api->cache, plan->caller, plan->wire, buf_slice(read->encoder.out), read->cluster);
 }
 
 /* ---- the handlers ---- */
@@ -209,18 +208,16 @@ static bool takes_random_slot(const find_request *request)
     return request->pick && request->actor_id[0] == '\0';
 }
 
+/* The find is counted at once, because a new caller may need a build that a release is about to stop. */
 static void cache_and_count(struct read *read, const find_request *request)
 {
     read->api->finds_placed++;
-
-    bool is_counted_elsewhere;
-    if (read->rest == NULL) {
-        is_counted_elsewhere = !takes_random_slot(request) && cache_answer(read);
-    } else {
-        /* A slow read that has to wait starts again, and is counted then. */
-        is_counted_elsewhere = slow_reads_are_full(read->api);
+    if (read->rest == NULL && !takes_random_slot(request)) {
+        cache_answer(read);
     }
-    if (!is_counted_elsewhere) {
+
+    /* A slow read that has to wait starts again, and is counted then. */
+    if (read->rest == NULL || !slow_reads_are_full(read->api)) {
         finds_count(read->cluster, read->plan->caller, request);
     }
 }

@@ -161,6 +161,7 @@ static Quark__Version__V1__FindCompatibleSilosRequest as_find(const Quark__Versi
     find.mode = request->mode;
     find.selector = request->selector;
     find.caller = request->caller;
+    find.pick = true;
     return find;
 }
 

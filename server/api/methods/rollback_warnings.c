@@ -92,7 +92,7 @@ static qvt_status search_type(struct rollback *rollback, const struct registry_s
     return QVT_OK;
 }
 
-/* After a rollback, the problems of the service name these callers, unless the rejected build has kept a share. */
+/* After a rollback, the problems of the service name these callers. */
 static void warn_of_need(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
                          const struct registry_service *service, const struct rollback *rollback)
 {
@@ -112,7 +112,7 @@ static void warn_of_callers(struct encoder *encoder, uint32_t field, const struc
     struct demand *demand = finds_demand(cluster);
     rollback->registry = replica_registry(cluster->replica);
     rollback->now_us = demand_now_us(demand);
-    if (is_preview || rollback->rejected->slots > 0) {
+    if (is_preview) {
         warn_of_need(encoder, field, cluster, service, rollback);
     }
 

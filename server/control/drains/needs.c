@@ -2,7 +2,7 @@
  *
  * 1. The scene is read once. Each question gets the list of the running builds that can serve it. Questions with the
  *    same list form a group, which also knows the builds that ask them.
- * 2. To judge a service, its rollout is assumed to be complete. All builds without a share stop, in all services.
+ * 2. To judge a service, its target or its current build gets all actors. All builds without a share stop, in all services.
  * 3. If a group still has a caller and no server, the most trusted of its servers is taken back. That build is a caller
  *    again, so this step repeats. Builds that only call themselves or each other are never taken back.
  *

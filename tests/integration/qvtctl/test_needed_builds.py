@@ -351,7 +351,7 @@ class MissingEvidence(Case, redis_harness.TestCase):
         self.assertEqual(503, self.drain_for_release("orders-1.0-a").status)
         until(lambda: self.drain_for_release("orders-1.0-a").status == 200)
 
-    def test_a_caller_of_another_tracker_keeps_the_build_at_once(self):
+    def test_a_caller_of_another_tracker_keeps_the_build(self):
         redis = self.use(redis_harness.RedisServer())
         self.server, other = (self.replica(redis.url, harness.LONG_LEASES) for _ in range(2))
         self.deploy("orders-1.0-a")

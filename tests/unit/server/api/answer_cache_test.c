@@ -96,7 +96,7 @@ static void forgetting_a_cluster_leaves_the_others(void)
     CU_ASSERT_EQUAL(cache.bytes, 0);
 }
 
-static void every_answer_counts_as_demand(void)
+static void every_repeated_answer_counts_as_demand(void)
 {
     qvt_slice answer;
     open_cache(1 << 20);
@@ -107,9 +107,10 @@ static void every_answer_counts_as_demand(void)
     cluster.generation++;
     CU_ASSERT_FALSE(get("a", &answer));
     put("a", "two");
-    CU_ASSERT_EQUAL(demand[0], 4);
+    CU_ASSERT_TRUE(get("b", &answer));
+    CU_ASSERT_EQUAL(demand[0], 2);
     answer_cache_deinit(&cache);
-    CU_ASSERT_EQUAL(demand[0], 4);
+    CU_ASSERT_EQUAL(demand[0], 2);
     CU_ASSERT_EQUAL(demand[1], 1);
 }
 
@@ -120,12 +121,12 @@ static void answers_that_stay_are_counted_once(void)
     put("a", "one");
     CU_ASSERT_TRUE(get("a", &answer));
     answer_cache_count(&cache);
-    CU_ASSERT_EQUAL(demand[0], 2);
+    CU_ASSERT_EQUAL(demand[0], 1);
     answer_cache_count(&cache);
-    CU_ASSERT_EQUAL(demand[0], 2);
+    CU_ASSERT_EQUAL(demand[0], 1);
     CU_ASSERT_TRUE(get("a", &answer));
     answer_cache_deinit(&cache);
-    CU_ASSERT_EQUAL(demand[0], 3);
+    CU_ASSERT_EQUAL(demand[0], 2);
 }
 
 static void callers_are_counted_apart(void)
@@ -138,7 +139,7 @@ static void callers_are_counted_apart(void)
     CU_ASSERT_PTR_NOT_NULL(answer_cache_get(&cache, 7, request, &answer));
     answer_cache_count(&cache);
     CU_ASSERT_EQUAL(last_caller, 7);
-    CU_ASSERT_EQUAL(demand[0], 2);
+    CU_ASSERT_EQUAL(demand[0], 1);
     answer_cache_deinit(&cache);
 }
 
@@ -175,6 +176,6 @@ static void an_answer_over_the_bound_is_not_kept(void)
 
 SUITE_MAIN("server/api/answer_cache", SUITE_CASE(an_answer_is_given_for_exactly_its_request),
            SUITE_CASE(a_change_of_the_cluster_ends_its_answers), SUITE_CASE(forgetting_a_cluster_leaves_the_others),
-           SUITE_CASE(every_answer_counts_as_demand), SUITE_CASE(answers_that_stay_are_counted_once),
+           SUITE_CASE(every_repeated_answer_counts_as_demand), SUITE_CASE(answers_that_stay_are_counted_once),
            SUITE_CASE(callers_are_counted_apart), SUITE_CASE(memory_stays_within_the_bound),
            SUITE_CASE(an_answer_over_the_bound_is_not_kept))

@@ -50,15 +50,27 @@ static bool next_part(const char **rest, char end, char *out)
     return len > 0;
 }
 
-void asking_register(struct asking *asking, const char *silos)
+void asking_deploy(struct asking *asking, const char *service, const char *build, const char *silos)
 {
     char silo[TEXT_MAX];
     char silo_id[TEXT_MAX];
     while (next_part(&silos, ';', silo)) {
         const char *types = silo;
         CU_ASSERT_TRUE_FATAL(next_part(&types, ' ', silo_id));
-        CU_ASSERT_EQUAL_FATAL(scene_register(&asking->scene, silo_id, 0, types), QVT_OK);
+
+        struct given_silo given;
+        given_silo(&given, silo_id);
+        given_types(&given, types);
+        given.silo.service = text(service);
+        given.silo.build_id = text(build);
+        const struct command command = command_register(&given);
+        CU_ASSERT_EQUAL_FATAL(scene_run(&asking->scene, &command), QVT_OK);
     }
+}
+
+void asking_register(struct asking *asking, const char *silos)
+{
+    asking_deploy(asking, "", "", silos);
 }
 
 void asking_put(struct asking *asking, uint32_t kind, uint32_t field, qvt_slice key, const ProtobufCMessage *message)

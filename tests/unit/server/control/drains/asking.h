@@ -22,6 +22,9 @@ void asking_wait(struct asking *asking);
 /* Registers silos: "orders-1 Order=1.0.0 Cart=2.0.0; orders-2 Order=1.0.0". */
 void asking_register(struct asking *asking, const char *silos);
 
+/* Registers silos of one build of a service, written as for asking_register. */
+void asking_deploy(struct asking *asking, const char *service, const char *build, const char *silos);
+
 /* Writes a record as it is, for states that only the steps of a tracker lead to. */
 void asking_put(struct asking *asking, uint32_t kind, uint32_t field, qvt_slice key, const ProtobufCMessage *message);
 

@@ -5,6 +5,7 @@
 
 #include <CUnit/CUnit.h>
 
+#include "server/mirror/rollouts/service.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/control/drains/asking.h"
 
@@ -220,6 +221,38 @@ static void a_flood_at_another_tracker_concerns_only_its_type(void)
     asking_close(&asking);
 }
 
+static const struct demand_caller *only_caller(const struct demand *demand, const char *actor_type)
+{
+    const struct demand_type *type = demand_about(demand, qvt_slice_text(actor_type));
+    CU_ASSERT_EQUAL_FATAL(type->count, 1);
+    CU_ASSERT_EQUAL_FATAL(type->list[0]->caller_count, 1);
+    return type->list[0]->callers;
+}
+
+static void trackers_tell_each_other_who_is_idle_who_looks_and_which_silo_asks(void)
+{
+    struct demand second;
+    asking_open(&asking);
+    asking_deploy(&asking, "front", "a", "front-1 Front=1.0.0");
+    demand_init(&second, NULL, asking.store, "two");
+    asking_ask(&asking, "~nightly Order; !ann Cart; -checkout@front-1 Stock");
+    tell(&asking.demand, &second);
+
+    const int64_t now_us = demand_now_us(&second);
+    CU_ASSERT_TRUE(demand_may_ask(only_caller(&second, "Order"), now_us));
+    CU_ASSERT_FALSE(demand_is_active(only_caller(&second, "Order"), now_us));
+    CU_ASSERT_FALSE(demand_may_ask(only_caller(&second, "Order"), now_us + DEMAND_TIME_US));
+    CU_ASSERT_FALSE(demand_may_ask(only_caller(&second, "Cart"), now_us));
+    CU_ASSERT_EQUAL(finds_of(&second, "ann"), 1);
+
+    const struct demand_asker *who = &only_caller(&second, "Stock")->who;
+    CU_ASSERT_TRUE(qvt_slice_equal(who->silo_id, qvt_slice_text("front-1")));
+    CU_ASSERT_EQUAL(who->build, registry_silo_build_key(scene_silo(&asking.scene, "front-1")));
+    CU_ASSERT_FALSE(who->is_verified);
+    demand_deinit(&second);
+    asking_close(&asking);
+}
+
 static void trackers_tell_when_a_caller_asked(void)
 {
     struct demand second;
@@ -291,6 +324,7 @@ SUITE_MAIN("server/control/demand", SUITE_CASE(finds_count_for_10_minutes),
            SUITE_CASE(many_callers_leave_room_for_offered_versions_and_other_types),
            SUITE_CASE(a_type_that_no_silo_may_have_is_not_kept),
            SUITE_CASE(a_flood_at_another_tracker_concerns_only_its_type), SUITE_CASE(trackers_tell_when_a_caller_asked),
+           SUITE_CASE(trackers_tell_each_other_who_is_idle_who_looks_and_which_silo_asks),
            SUITE_CASE(a_clock_that_is_set_begins_anew), SUITE_CASE(trackers_tell_each_other_what_they_counted),
            SUITE_CASE(finds_of_others_are_not_told_again),
            SUITE_CASE(a_tracker_that_nobody_asks_forgets_what_others_told),

@@ -1,0 +1,99 @@
+#include "server/control/drains/needs.h"
+
+#include <string.h>
+
+#include "tests/support/suite.h"
+#include "tests/unit/server/control/drains/asking.h"
+
+static struct asking asking;
+
+/* The rollout of orders to the build b is open, and front has one build. */
+static void begin(void)
+{
+    asking_open(&asking);
+    asking_deploy(&asking, "orders", "a", "a1 Order=1.0.0; a2 Order=1.0.0");
+    asking_deploy(&asking, "front", "f", "f1 Front=1.0.0");
+    asking_deploy(&asking, "orders", "b", "b1 Order=1.1.0");
+}
+
+/* The need of the silo's build. */
+static struct build_need need_of(const char *silo_id, const char *doubt)
+{
+    const struct registry_silo *silo = scene_silo(&asking.scene, silo_id);
+    const struct registry_service *service = build_service(registry_silo_build(asking.scene.registry, silo));
+    const struct needs_scene scene = {asking.scene.registry, &asking.demand, demand_now_us(&asking.demand), doubt};
+
+    struct needs needs;
+    needs_init(&needs);
+    needs_begin(&needs, &scene);
+    const struct build_need need = needs_of_build(&needs, service, 0, registry_silo_build_key(silo));
+    needs_deinit(&needs);
+    return need;
+}
+
+static void the_current_build_is_needed_if_the_target_cannot_serve_a_caller(void)
+{
+    begin();
+    asking_ask(&asking, "web Order; web Order 1.0.0 BACKWARD; web Order 0.9.0");
+    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+
+    asking_ask(&asking, "f1 Order 1.0.0; billing Order 1.0.0; ? Order 1.0.0; a2 Order 1.0.0");
+    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_CALLERS);
+    CU_ASSERT_EQUAL(need_of("a1", NULL).silos, 2);
+    CU_ASSERT_STRING_EQUAL(need_of("a1", NULL).why, "a caller without a name, billing and f1 ask for \"Order\" 1.0.0");
+    CU_ASSERT_EQUAL(need_of("b1", NULL).cause, NEED_NONE);
+    asking_close(&asking);
+}
+
+static void a_caller_keeps_a_build_for_10_minutes_after_its_last_word(void)
+{
+    begin();
+    asking_ask(&asking, "billing Order 1.0.0");
+    asking_wait(&asking);
+    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+
+    asking_ask(&asking, "~billing Order 1.0.0");
+    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_CALLERS);
+    asking_wait(&asking);
+    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+    asking_close(&asking);
+}
+
+static void the_target_is_a_caller_but_a_dead_build_is_none(void)
+{
+    begin();
+    asking_ask(&asking, "f1 Order 1.0.0");
+    CU_ASSERT_EQUAL(scene_unregister(&asking.scene, "f1"), QVT_OK);
+    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+
+    asking_ask(&asking, "b1 Order 1.0.0");
+    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_CALLERS);
+    asking_close(&asking);
+}
+
+static void old_silos_keep_nothing_alive_even_without_room_for_their_names(void)
+{
+    begin();
+    asking_flood(&asking, "worker-#@a1 Order 1.0.0", ROOM_CALLERS + 100);
+    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+
+    asking_ask(&asking, "worker@f1 Order 1.0.0");
+    CU_ASSERT_STRING_EQUAL(need_of("a1", NULL).why, "a caller without a name asks for \"Order\" 1.0.0");
+    asking_close(&asking);
+}
+
+static void in_doubt_only_the_last_build_of_a_version_is_kept(void)
+{
+    begin();
+    asking_deploy(&asking, "front", "g", "g1 Front=1.0.0");
+    CU_ASSERT_EQUAL(need_of("a1", "it has restarted").cause, NEED_DOUBT);
+    CU_ASSERT_STRING_EQUAL(need_of("a1", "it has restarted").why, "it has restarted");
+    CU_ASSERT_EQUAL(need_of("f1", "it has restarted").cause, NEED_NONE);
+    asking_close(&asking);
+}
+
+SUITE_MAIN("server/control/needs", SUITE_CASE(the_current_build_is_needed_if_the_target_cannot_serve_a_caller),
+           SUITE_CASE(a_caller_keeps_a_build_for_10_minutes_after_its_last_word),
+           SUITE_CASE(the_target_is_a_caller_but_a_dead_build_is_none),
+           SUITE_CASE(old_silos_keep_nothing_alive_even_without_room_for_their_names),
+           SUITE_CASE(in_doubt_only_the_last_build_of_a_version_is_kept))
