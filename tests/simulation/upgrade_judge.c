@@ -124,7 +124,8 @@ static uint32_t reached_share(const Quark__Version__V1__Rollout *rollout)
     return rollout_basis_points(rollout) + rollout_control_basis_points(rollout);
 }
 
-/* Rules: each step is taken once, in order. The share that the steps have reached only grows. */
+/* Rules: each step is taken once, in order. The share that the steps have reached only grows. A completed rollout
+ * still counts the silos that become ready. */
 static void check_step(struct upgrade_judge *judge, const struct change *change,
                        const Quark__Version__V1__Rollout *before, const Quark__Version__V1__Rollout *after)
 {
@@ -132,8 +133,9 @@ static void check_step(struct upgrade_judge *judge, const struct change *change,
     bool steps = change->event == CHANGE_EVENT_ROLLOUT_STEPPED || completes;
     uint32_t expected = before->step + (change->event == CHANGE_EVENT_ROLLOUT_STEPPED ? 1 : 0);
     bool was_open = rollout_is_open((enum proto_rollout_state)before->state);
+    bool admits = change->event == CHANGE_EVENT_SILO_READY && after->state == before->state;
     if (after->step != expected || (completes && before->step + 1 != before->n_steps) ||
-        (!was_open && change->event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK &&
+        (!was_open && !admits && change->event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK &&
          change->event != CHANGE_EVENT_BUILD_REJECTED)) {
         BROKEN(judge, "rollout %" PRIu64 " goes from step %u, state %d, to step %u, state %d", before->number,
                before->step, (int)before->state, after->step, (int)after->state);
