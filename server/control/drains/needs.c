@@ -413,14 +413,20 @@ static bool serves_anyway(const struct running_build *build)
     return build->is_winner || (build->stays && build->is_sound);
 }
 
+/* A build whose drains must first be cancelled does not replace one that serves the group now. */
 static bool has_server(const struct question_group *group)
 {
+    bool awaits_cancel = false, has_open_choice = false;
     for (uint32_t i = 0; i < group->server_count; i++) {
-        if (serves_anyway(group->servers[i]) || group->servers[i]->cause != NEED_NONE) {
+        const struct running_build *server = group->servers[i];
+        if (serves_anyway(server) || (server->cause != NEED_NONE && server->open > 0)) {
             return true;
         }
+
+        awaits_cancel |= server->cause != NEED_NONE;
+        has_open_choice |= !server->stays && server->open > 0;
     }
-    return false;
+    return awaits_cancel && !has_open_choice;
 }
 
 /* All trackers must prefer the same build, or each of them could let another one go. A build that still serves comes
