@@ -4,7 +4,7 @@
 # The function soak_NAME runs the part NAME. The weekly workflow reads the first column.
 list_parts() {
     cat <<'TEXT'
-simulation  7,800 stories of a whole cluster under faults
+simulation  8,200 stories of a whole cluster under faults
 mutants     plants faults in the product, which the simulation must find
 models      searches the large models of homes, and takes each of their rules back
 homes       kills real silos, trackers and links at each step of a move
@@ -46,6 +46,7 @@ soak_simulation() {
     in_background check "homes-from-$QVT_SEED" "${simulation[@]}" --homes --count 1000
     in_background check "releases-from-$QVT_SEED" "${simulation[@]}" --releases --count 600
     in_background check "services-from-$QVT_SEED" "${simulation[@]}" --services --count 200
+    in_background check "callers-from-$QVT_SEED" "${simulation[@]}" --callers --count 400
 }
 
 soak_mutants() {

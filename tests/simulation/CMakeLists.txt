@@ -4,9 +4,9 @@ list(TRANSFORM host PREPEND "${CMAKE_SOURCE_DIR}/client/lib/host/homes/")
 qvt_library(simulation_host SOURCES ${host} INCLUDE "${CMAKE_SOURCE_DIR}/client/include" LINK qvt_rules qvt_base dep::nanopb)
 
 qvt_library(simulation_world
-    SOURCES admin.c build_judge.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c homed_silo.c
-        homes_judge.c judge.c link.c operator.c release.c release_judge.c releaser.c server.c service_judge.c silo.c team.c
-        timeline.c tracker.c upgrade_ask.c upgrade_judge.c world.c
+    SOURCES admin.c asker.c build_judge.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c
+        homed_silo.c homes_judge.c judge.c link.c need_judge.c operator.c pipeline.c release.c release_judge.c releaser.c
+        server.c service_judge.c silo.c team.c timeline.c tracker.c upgrade_ask.c upgrade_judge.c world.c
     LINK qvt_api qvt_store qvt_propose simulation_host qvt_base)
 
 # Some stories under the sanitizers; their mass is run without.
@@ -14,6 +14,7 @@ qvt_test(simulation SOURCES main.c LINK simulation_world ARGS --count 100 LABELS
 qvt_script_test(simulation_homes COMMAND simulation --homes --count 24 LABELS slow computing)
 qvt_script_test(simulation_releases COMMAND simulation --releases --count 24 LABELS slow computing)
 qvt_script_test(simulation_services COMMAND simulation --services --count 6 LABELS slow computing)
+qvt_script_test(simulation_callers COMMAND simulation --callers --count 16 LABELS slow computing)
 
 # A mutant may need many stories, so only an optimised build without sanitizers has mutants.
 if(NOT QVT_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
@@ -160,3 +161,32 @@ qvt_mutant(new_build_is_proven common/rules/rollouts/builds.c
 qvt_mutant(only_one_service_judged common/rules/placement.c
     "build->service != judged &&"
     "judged == NULL &&" --services)
+
+# The same for stories with callers.
+qvt_mutant(needed_build_drains server/propose/drains/drain.c
+    "QVT_TRY(drains_check_release(draft, silo))"
+    "(void)silo" --callers)
+qvt_mutant(drain_goes_on server/propose/drains/needed_builds.c
+    "need == NULL && need_has_callers("
+    "need != NULL && need_has_callers(" --callers)
+qvt_mutant(needs_not_listed server/api/methods/service.c
+    "need.cause == NEED_NONE"
+    "need.cause != NEED_DOUBT" --callers)
+qvt_mutant(no_silo_held server/mirror/rollouts/ready.c
+    "ready < readiness_places_beside_need("
+    "ready <= readiness_places_beside_need(" --callers)
+qvt_mutant(no_wait_for_callers server/control/drains/callers.c
+    "age_us < CALLERS_RETURN_US"
+    "age_us < 0" --callers)
+qvt_mutant(restart_unnoticed server/control/drains/callers.c
+    "silo->started_at_us < callers->started_us"
+    "silo->started_at_us < 0" --callers)
+qvt_mutant(share_hides_need server/control/drains/needs.c
+    "service->n_builds > 0 ? service->builds[0]->key : 0"
+    "0" --callers)
+qvt_mutant(silos_are_no_callers server/control/drains/needs.c
+    "caller != NULL || group->has_outside_caller"
+    "group->has_outside_caller" --callers)
+qvt_mutant(winner_serves_nobody server/control/drains/needs.c
+    "return build->is_winner || (build->stays && build->is_sound)"
+    "return !build->is_winner && build->stays && build->is_sound" --callers)

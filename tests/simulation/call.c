@@ -52,6 +52,7 @@ struct call {
     char version[16];
     char service[16];
     char build_id[16];
+    char counted_type[2];
     Quark__Version__V1__SiloInfo silo;
     Quark__Version__V1__Policy policy;
     Quark__Version__V1__CallCount count;
@@ -83,11 +84,10 @@ void ask_build_id(char out[16], unsigned number)
 
 /* ---- requests ---- */
 
-/* From one build of a service to the next, the version may rise, fall or stay. */
 static void fill_version(struct call *call)
 {
     const unsigned minor = call->ask.minor;
-    ask_version(call->version, call->ask.service == NULL ? minor : minor * minor % 3);
+    ask_version(call->version, call->ask.service == NULL ? minor : ask_build_minor(minor));
 }
 
 static void fill_versions(struct call *call)
@@ -213,12 +213,12 @@ static void fill_silo_write(struct call *call)
 
 static void fill_heartbeat(struct call *call)
 {
-    static char actor_type[] = RELEASE_TYPE;
     Quark__Version__V1__HeartbeatRequest *request = &call->request.heartbeat;
     quark__version__v1__heartbeat_request__init(request);
     quark__version__v1__call_count__init(&call->count);
     fill_version(call);
-    call->count.actor_type = actor_type;
+    call->counted_type[0] = ask_first_type(call->ask.types);
+    call->count.actor_type = call->counted_type;
     call->count.version = call->version;
     call->count.ok = call->ask.calls.ok;
     call->count.failed = call->ask.calls.failed;
@@ -462,7 +462,7 @@ static void run_timeout(struct event *event)
 bool call_has_caller_gone(const qvt_rpc_unary *unary)
 {
     const struct call *call = (const struct call *)unary;
-    return (call->world->has_release || call->world->has_services) && !call->waited_for;
+    return (call->world->has_release || call->world->has_teams) && !call->waited_for;
 }
 
 /* Whether a request that has waited for a stopped tracker is not carried out. It ends with that process, or with its

@@ -34,6 +34,7 @@ enum ask_kind {
     ASK_FIND,
     ASK_CHECK_STOP,
     ASK_LIST_VERSIONS,
+    ASK_LIST_SERVICES,
     ASK_CHECK_READY
 };
 
@@ -83,13 +84,16 @@ struct ask {
     /* Upgrades; see upgrade_ask.h. */
     bool is_careful; /* a drain; a rollback is gradual then */
     bool is_forced;
+    bool is_by_release;
     bool has_version;       /* the caller names one */
+    bool is_strict;         /* it takes no later one */
     int action;             /* RolloutAction or BuildAction */
     uint32_t step_ms;       /* how long each step of a rollout or a whole drain may take */
     const uint32_t *shares; /* of the UPGRADE_ASK_STEPS steps; NULL: the usual ones, or none in a policy */
     bool rolls_back;        /* the rollout does so after a finding */
     bool keeps_current;
     char caller[8];
+    char asking_silo[8]; /* the id of the silo that asks, if `caller` is another name */
     char actor_id[8];
 };
 
@@ -124,6 +128,20 @@ bool ask_is_write(const struct ask *ask);
 
 /* "1.MINOR.0" */
 void ask_version(char out[16], unsigned minor);
+
+/* The name of the first of these actor types, which are as in struct ask. */
+static inline char ask_first_type(unsigned types)
+{
+    return (types & 1u) != 0 ? 'A' : 'B';
+}
+
+#define ASK_BUILD_MINORS 5u
+
+/* The MINOR of the version that a service's build offers. From one build to the next, it may rise, fall or stay. */
+static inline unsigned ask_build_minor(unsigned number)
+{
+    return number * number % ASK_BUILD_MINORS;
+}
 
 /* The id of a service's build. It looks like a commit, so the ids have no order. Its third character stands for the number. */
 void ask_build_id(char out[16], unsigned number);

@@ -72,7 +72,7 @@ static void note_harm(const struct pod *pod)
 {
     if (pod->silo.service == NULL) {
         release_judge_pod_harmed(&pod->silo.world->releases, pod);
-    } else {
+    } else if (pod->silo.world->has_services) {
         service_judge_pod_harmed(&pod->silo.world->services, pod);
     }
 }
@@ -90,10 +90,15 @@ struct silo *deployment_pick_victim(struct deployment *deployment)
     return NULL;
 }
 
+bool deployment_has_other_images(const struct deployment *deployment)
+{
+    return count_pods(deployment, ~only(deployment->minor)).all > 0;
+}
+
 bool deployment_is_done(const struct deployment *deployment)
 {
     return count_pods(deployment, only(deployment->minor)).ready == deployment->replicas &&
-           count_pods(deployment, ~only(deployment->minor)).all == 0;
+           !deployment_has_other_images(deployment);
 }
 
 /* ---- one pod ---- */
@@ -129,10 +134,11 @@ static void on_probed(void *data, const struct ask *ask, const struct reply *rep
     bool was_ready = pod->is_ready;
     pod->probe = NULL;
     if (reply->status == QVT_OK) {
-        pod->is_ready = true;
+        pod->is_ready = pod->has_been_ready = true;
         pod->refusals = 0;
     } else if (reply->status != QVT_UNAVAILABLE && reply->status != QVT_DEADLINE_EXCEEDED) {
         pod->is_ready = pod->is_ready && ++pod->refusals < REFUSALS_TO_FAIL;
+        pod->refused_us = reply->sent_us;
     }
     if (pod->is_ready && !was_ready) {
         release_judge_pod_ready(&pod->silo.world->releases, pod, reply->sent_us);
@@ -148,8 +154,7 @@ static void probe(struct deployment *deployment, struct pod *pod)
     struct ask ask = {.kind = ASK_CHECK_READY};
     memcpy(ask.key, pod->silo.id, sizeof ask.key);
     pod->probes_us = now(deployment) + PROBE_EVERY_US;
-    pod->probe =
-        call_new(world, &world->trackers[dice_roll(&world->dice, world->tracker_count)], &ask, CALL_US, on_probed, pod);
+    pod->probe = call_new(world, world_any_tracker(world), &ask, CALL_US, on_probed, pod);
 }
 
 static void keep_running(struct deployment *deployment, struct pod *pod)
@@ -199,6 +204,10 @@ static void delete_pod(struct deployment *deployment, unsigned versions)
         }
     }
     QVT_ASSERT(chosen != NULL);
+    if (deployment->world->has_callers && !deployment->keeps_other_images &&
+        count_pods(deployment, only(chosen->silo.minor)).all == 1) {
+        need_judge_last_pod(&deployment->world->needs, chosen);
+    }
     world_trace(deployment->world, "pod %s is deleted", chosen->silo.id);
     /* A process that leaves may reach no tracker. Its lease then expires. */
     if (!deployment->world->calm) {
@@ -224,6 +233,11 @@ static void resize(struct deployment *deployment, unsigned minor, unsigned wante
 }
 
 /* ---- all pods ---- */
+
+void deployment_stop_image(struct deployment *deployment, unsigned minor)
+{
+    shrink(deployment, only(minor), 0);
+}
 
 /* Pods with the image that are not ready count as unavailable, so they keep the other pods alive. */
 static void roll(struct deployment *deployment)
@@ -268,7 +282,11 @@ void deployment_turn(struct deployment *deployment)
     if (deployment->scales_us <= now(deployment) && !deployment->world->calm) {
         scale(deployment);
     }
-    roll(deployment);
+    if (deployment->keeps_other_images) {
+        resize(deployment, deployment->minor, deployment->replicas);
+    } else {
+        roll(deployment);
+    }
     for (struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
         if (pod->exists) {
             keep_running(deployment, pod);

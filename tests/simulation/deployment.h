@@ -15,6 +15,8 @@ struct pod {
     bool exists;
     bool is_deleted; /* its process is leaving */
     bool is_ready;
+    bool has_been_ready;
+    int64_t refused_us; /* when it sent the last readiness check that was refused */
     unsigned refusals;  /* of the readiness check, in a row */
     int64_t starts_us;  /* its next process; INT64_MAX: one runs */
     int64_t probes_us;  /* its next readiness check */
@@ -36,9 +38,11 @@ struct deployment {
     unsigned max_unavailable;
     unsigned created;
     uint32_t ttl_ms;
-    bool is_harmed;    /* faults hit its pods */
-    int64_t scaled_us; /* when the autoscaler last acted */
-    int64_t scales_us; /* when the autoscaler acts next; INT64_MAX: there is none */
+    bool
+        keeps_other_images; /* its pods are plain processes, and only deployment_stop_image ends those of another image */
+    bool is_harmed;         /* faults hit its pods */
+    int64_t scaled_us;      /* when the autoscaler last acted */
+    int64_t scales_us;      /* when the autoscaler acts next; INT64_MAX: there is none */
 };
 
 /* Its silos offer one type and name no service. */
@@ -46,6 +50,9 @@ void deployment_init(struct deployment *deployment, struct world *world, unsigne
 
 /* Does what is due. Call it several times a second. */
 void deployment_turn(struct deployment *deployment);
+
+/* Deletes all pods of the image. */
+void deployment_stop_image(struct deployment *deployment, unsigned minor);
 
 /* How many pods of the version, or of all versions, have a process that is not leaving. */
 unsigned deployment_running(const struct deployment *deployment, unsigned minor);
@@ -60,6 +67,9 @@ void pod_serve(struct pod *pod, double share, double failure_rate, bool is_slow)
 
 /* The pod gets this part of the calls of one turn, and does not answer them. Returns how many they are. */
 uint64_t pod_take_calls(struct pod *pod, double share);
+
+/* Whether it has pods of another image that are not deleted. */
+bool deployment_has_other_images(const struct deployment *deployment);
 
 /* Whether it has just the pods that it should have, all ready. */
 bool deployment_is_done(const struct deployment *deployment);

@@ -20,7 +20,7 @@ static struct silo *any_silo(struct world *world)
     if (world->has_release) {
         return deployment_pick_victim(&world->release.deployment);
     }
-    if (world->has_services) {
+    if (world->has_teams) {
         return deployment_pick_victim(&world->teams[dice_roll(&world->fault_dice, SERVICE_JUDGE_TEAMS)].deployment);
     }
     return &world->silos[dice_roll(&world->fault_dice, world->silo_count)];
@@ -32,6 +32,7 @@ static void heal(struct world *world)
         world->trackers[i].link.cut = false;
     }
     world->server.up = true;
+    world->faults.healed_us = world->timeline.now_us;
 }
 
 static void run_heal(struct event *event)
@@ -172,7 +173,7 @@ static void run_next(struct event *event)
     switch (dice_roll(&world->fault_dice, 12)) {
     case 0: harm_store(faults); break;
     case 1:
-        if ((world->has_homes || world->has_release || world->has_services) && world->loses_data) {
+        if ((world->has_homes || world->has_release || world->has_teams) && world->loses_data) {
             take_replica_along(world);
             fail_over(world);
         }

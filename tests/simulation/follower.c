@@ -128,7 +128,7 @@ static void run_connect(struct event *event)
 {
     struct follower *follower = (struct follower *)(void *)((char *)event - offsetof(struct follower, connect));
     struct world *world = follower->world;
-    struct tracker *tracker = &world->trackers[dice_roll(&world->dice, world->tracker_count)];
+    struct tracker *tracker = world_any_tracker(world);
     static const struct watch_sink sink = {NULL, is_open, send_message, send_blob, queued, on_end, NULL};
     struct watch_sink mine = sink;
     struct watch_query query = {.cluster = "", .resume_after = follower->has_position ? &follower->position : NULL};

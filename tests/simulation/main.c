@@ -21,7 +21,8 @@ struct run_plan {
 static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
         retirable, homed_calls, arrivals, load_moves, blamed, good, bad, completed, put_back, unguarded, started,
-        replaced, found, rejected, overflows, by_hand, uncompared, claimed;
+        replaced, found, rejected, overflows, by_hand, uncompared, claimed, release_drains, cancelled, let_go, excused,
+        left, kept;
 } total;
 
 static bool read_number(const char *text, uint64_t *out)
@@ -45,6 +46,8 @@ static bool read_plan(struct run_plan *plan, int argc, char **argv)
             plan->story = STORY_RELEASE;
         } else if (strcmp(argv[i], "--services") == 0) {
             plan->story = STORY_SERVICES;
+        } else if (strcmp(argv[i], "--callers") == 0) {
+            plan->story = STORY_CALLERS;
         } else if (strcmp(argv[i], "--expect-broken") == 0) {
             plan->expects_broken = true;
         } else if (strcmp(argv[i], "--seed") == 0 && has_value && read_number(argv[++i], &plan->from)) {
@@ -103,9 +106,21 @@ static void add_services(const struct world *world)
     }
 }
 
+static void add_callers(const struct world *world)
+{
+    total.release_drains += world->needs.drains;
+    total.cancelled += world->needs.cancelled;
+    total.let_go += world->needs.let_go;
+    total.excused += world->needs.excused;
+    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+        total.left += world->pipelines[i].left;
+        total.kept += world->pipelines[i].refused;
+    }
+}
+
 static void print_broken(const struct run_plan *plan, uint64_t seed, const char *rule, const char *program)
 {
-    static const char *const FLAGS[] = {"", " --homes", " --releases", " --services"};
+    static const char *const FLAGS[] = {"", " --homes", " --releases", " --services", " --callers"};
     printf("seed %" PRIu64 ": %s\nreplay: %s --seed %" PRIu64 "%s --trace\n", seed, rule, program, seed,
            FLAGS[plan->story]);
     (void)fflush(stdout);
@@ -136,6 +151,12 @@ static void print_totals(const struct run_plan *plan)
         printf("%" PRIu64 " services needed a start by hand, %" PRIu64 " were forgotten, %" PRIu64
                " bad builds completed without a comparison, %" PRIu64 " rejections came back with silos\n",
                total.by_hand, total.unguarded, total.uncompared, total.claimed);
+    } else if (plan->story == STORY_CALLERS) {
+        printf("releases began %" PRIu64 " drains, and trackers refused %" PRIu64 " and cancelled %" PRIu64 "\n",
+               total.release_drains, total.kept, total.cancelled);
+        printf("releases ended %" PRIu64 " builds and left a needed one %" PRIu64 " times, %" PRIu64
+               " needed builds went by an exception\n",
+               total.let_go, total.left, total.excused);
     }
 }
 
@@ -144,7 +165,8 @@ int main(int argc, char **argv)
     static struct world world;
     struct run_plan plan;
     if (!read_plan(&plan, argc, argv)) {
-        fprintf(stderr, "usage: %s [--seed N | --from N --count N] [--homes | --releases | --services] [--trace]\n",
+        fprintf(stderr,
+                "usage: %s [--seed N | --from N --count N] [--homes | --releases | --services | --callers] [--trace]\n",
                 argv[0]);
         return 2;
     }
@@ -156,6 +178,7 @@ int main(int argc, char **argv)
         add(&world.judge, &world.upgrades);
         add_release(&world);
         add_services(&world);
+        add_callers(&world);
         total.homed_calls += world.homes.calls;
         total.load_moves += world.homes.load_moves;
         total.arrivals += world.homes.arrivals;

@@ -138,7 +138,7 @@ static void find_actor(struct release *release)
     struct world *world = release->world;
     struct ask ask = {.kind = ASK_FIND, .key = RELEASE_TYPE};
     (void)snprintf(ask.actor_id, sizeof ask.actor_id, "%u", dice_roll(&world->dice, ACTORS));
-    call_new(world, &world->trackers[dice_roll(&world->dice, world->tracker_count)], &ask, TURN_US, on_found, release);
+    call_new(world, world_any_tracker(world), &ask, TURN_US, on_found, release);
 }
 
 /* ---- turns ---- */

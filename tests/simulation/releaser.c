@@ -29,8 +29,7 @@ static void send(struct releaser *releaser, struct ask ask, const char *key)
     (void)snprintf(ask.key, sizeof ask.key, "%s", key);
     world_request_id(world, ask.request_id);
     upgrade_judge_asked(&world->upgrades, &ask);
-    releaser->call = call_new(world, &world->trackers[dice_roll(&world->dice, world->tracker_count)], &ask, CALL_US,
-                              on_end, releaser);
+    releaser->call = call_new(world, world_any_tracker(world), &ask, CALL_US, on_end, releaser);
 }
 
 static struct ask ask_steps(const struct release *release, enum ask_kind kind)

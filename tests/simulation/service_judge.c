@@ -20,7 +20,7 @@ enum { ROUNDING_SLOTS = 2 };
 
 static size_t index_of(const struct service_judge *judge, qvt_slice service)
 {
-    return qvt_slice_equal(service, qvt_slice_text(judge->world->teams[0].service)) ? 0 : 1;
+    return (size_t)(team_of(judge->world, service) - judge->world->teams);
 }
 
 static struct service_case *case_of(struct service_judge *judge, const struct team *team)
@@ -286,19 +286,6 @@ struct service_tally {
     uint32_t allowed; /* the slots that the step gives them */
 };
 
-/* The number of the silo's build, if the silo lives and belongs to the team. Otherwise TEAM_BUILDS. */
-static unsigned build_of(const struct team *team, const struct image *image)
-{
-    const struct registry_silo *silo = image_kind(image) == RECORD_KIND_SILO ? image_silo(image) : NULL;
-    if (!silo_lives(silo)) {
-        return TEAM_BUILDS;
-    }
-    const struct silo_build named = silo_view_build(silo);
-    return qvt_slice_equal(named.service, qvt_slice_text(team->service))
-               ? ask_build_number((const char *)named.build_id.data)
-               : TEAM_BUILDS;
-}
-
 static void add_member(struct roster *roster, qvt_slice id, unsigned build)
 {
     struct roster_silo *member = &roster->members[roster->count++];
@@ -318,7 +305,7 @@ static const struct roster *roster_of(struct service_judge *judge, const struct 
     }
     *roster = (struct roster){.position = truth->head};
     for (size_t i = 0; i < truth->record_count; i++) {
-        const unsigned build = build_of(team, truth->records[i]);
+        const unsigned build = team_build_of(team, truth->records[i]);
         const struct registry_silo *silo = image_silo(truth->records[i]);
         if (build == TEAM_BUILDS) {
             continue;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "server/mirror/drains/drain.h"
 #include "tests/simulation/world.h"
 
 enum { CALL_US = 700000, PATIENCE_US = 6000000 };
@@ -36,6 +37,8 @@ static void keep_claim(struct silo *silo, const struct reply *reply)
 {
     if (reply->claim.len > 0) {
         silo->claim = reply->claim;
+    }
+    if (reply->claim.len > 0 && silo->world->has_services) {
         service_judge_claim_given(&silo->world->services, silo, reply);
     }
 }
@@ -151,11 +154,18 @@ static void register_again(struct silo *silo)
     }
 }
 
-/* It empties itself once nobody calls it any more, and ends when the tracker knows that it is empty or waits no longer. */
+static bool is_drained_by_release(const struct silo *silo)
+{
+    return drain_view(server_record(&silo->world->server, RECORD_KIND_DRAIN, qvt_slice_text(silo->id))).is_by_release;
+}
+
+/* It empties itself once nobody calls it any more, and ends when the tracker knows that it is empty or waits no longer. After a
+ * release's drain, it runs until that release stops it. */
 static void follow_drain(struct silo *silo, int phase)
 {
     bool empties = phase == DRAIN_PHASE_UNREACHABLE || phase == DRAIN_PHASE_EMPTYING;
-    if ((phase == DRAIN_PHASE_EMPTY || phase == DRAIN_PHASE_TIMED_OUT) && !silo->writing) {
+    if ((phase == DRAIN_PHASE_EMPTY || phase == DRAIN_PHASE_TIMED_OUT) && !silo->writing &&
+        !is_drained_by_release(silo)) {
         silo_leave(silo);
     } else if (!empties) {
         silo->empty_us = INT64_MAX;
@@ -195,6 +205,7 @@ static void add_report(struct silo *silo, struct ask *ask)
         silo->reported = silo->counted;
         silo->counted = (struct ask_calls){.ok = 0};
     }
+    ask->types = silo->types;
     ask->minor = silo->minor;
     ask->service = silo->service;
     ask->report = silo->report;

@@ -4,21 +4,29 @@
 #include <string.h>
 
 #include "quark/version/v1/version_tracker.fields.h"
+#include "server/record/silo_view.h"
 #include "tests/simulation/upgrade_ask.h"
 #include "tests/simulation/world.h"
 
 #define ACTION(name) QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_##name
 
-enum { TURN_US = 250000, CALL_US = 900000, ACTORS = 10000, USUAL_MIN_READY = 2, SECOND_PODS_FROM = 1000 };
+enum {
+    TURN_US = 250000,
+    CALL_US = 900000,
+    ACTORS = 10000,
+    USUAL_MIN_READY = 2,
+    SECOND_PODS_FROM = 1000,
+    DRAIN_MS = 20000
+};
 
 static int64_t now(const struct team *team)
 {
     return team->world->timeline.now_us;
 }
 
-static struct tracker *any_tracker(struct world *world)
+const struct team *team_of(const struct world *world, qvt_slice service)
 {
-    return &world->trackers[dice_roll(&world->dice, world->tracker_count)];
+    return &world->teams[qvt_slice_equal(service, qvt_slice_text(world->teams[0].service)) ? 0 : 1];
 }
 
 /* ---- what the store has ---- */
@@ -59,7 +67,19 @@ enum proto_standing team_standing(const service_message *service, unsigned build
     return found == NULL ? STANDING_UNSPECIFIED : (enum proto_standing)found->standing;
 }
 
-static unsigned current_of(const service_message *service)
+unsigned team_build_of(const struct team *team, const struct image *image)
+{
+    const struct registry_silo *silo = image_kind(image) == RECORD_KIND_SILO ? image_silo(image) : NULL;
+    if (!silo_lives(silo)) {
+        return TEAM_BUILDS;
+    }
+    const struct silo_build named = silo_view_build(silo);
+    return qvt_slice_equal(named.service, qvt_slice_text(team->service))
+               ? ask_build_number((const char *)named.build_id.data)
+               : TEAM_BUILDS;
+}
+
+unsigned team_current(const service_message *service)
 {
     return ask_build_number(service->builds[0]->build_id);
 }
@@ -69,11 +89,17 @@ static unsigned target_of(const rollout_message *rollout)
     return ask_build_number(rollout->target_build->build_id);
 }
 
-bool team_is_done(const struct team *team)
+/* Whether all pods have the team's last build, and that build is current. */
+static bool has_settled(const struct team *team)
 {
     const service_message *service = team_service(team);
     return service != NULL && service->rollout == 0 && !service->settling &&
-           current_of(service) == team->deployment.minor && deployment_is_done(&team->deployment);
+           team_current(service) == team->deployment.minor && !deployment_has_other_images(&team->deployment);
+}
+
+bool team_is_done(const struct team *team)
+{
+    return has_settled(team) && deployment_is_done(&team->deployment);
 }
 
 /* ---- calls of actors ---- */
@@ -111,7 +137,7 @@ static void find_actor(struct team *team)
 {
     struct ask ask = {.kind = ASK_FIND, .key = RELEASE_TYPE};
     (void)snprintf(ask.actor_id, sizeof ask.actor_id, "%u", dice_roll(&team->world->dice, ACTORS));
-    call_new(team->world, any_tracker(team->world), &ask, TURN_US, on_found, team);
+    call_new(team->world, world_any_tracker(team->world), &ask, TURN_US, on_found, team);
 }
 
 /* ---- what the team does ---- */
@@ -129,7 +155,7 @@ static void send(struct team *team, struct ask ask)
     ask.service = team->service;
     (void)snprintf(ask.key, sizeof ask.key, "%s", team->service);
     world_request_id(team->world, ask.request_id);
-    team->call = call_new(team->world, any_tracker(team->world), &ask, CALL_US, on_end, team);
+    team->call = call_new(team->world, world_any_tracker(team->world), &ask, CALL_US, on_end, team);
 }
 
 static struct ask ask_steps(const struct team *team, enum ask_kind kind)
@@ -167,12 +193,31 @@ static void control_build(struct team *team)
     send(team, ask);
 }
 
-static void deploy(struct team *team, unsigned build)
+void team_deploy(struct team *team, unsigned build)
 {
     world_trace(team->world, "%s deploys build %c, which fails from step %d on", team->service, 'a' + build,
                 (int)team->flawed_steps[build]);
+    if (build != team->deployment.minor) {
+        team->applied_us = now(team);
+        team->is_applied_again = build + 1 < team->builds || build < team->deployment.minor || !has_settled(team);
+    }
+
     team->deployment.minor = build;
     team->waits_us = now(team);
+}
+
+/* An operator drains any silo, whoever needs it. */
+static void drain_silo(struct team *team)
+{
+    const struct pod *pod = &team->deployment.pods[dice_roll(&team->world->dice, 2 * team->deployment.replicas)];
+    if (!pod_runs(pod)) {
+        return;
+    }
+
+    struct ask ask = {.kind = ASK_DRAIN, .step_ms = DRAIN_MS};
+    memcpy(ask.key, pod->silo.id, sizeof ask.key);
+    world_request_id(team->world, ask.request_id);
+    team->call = call_new(team->world, world_any_tracker(team->world), &ask, CALL_US, on_end, team);
 }
 
 static void deploy_new_build(struct team *team, uint32_t flawed_step)
@@ -180,7 +225,7 @@ static void deploy_new_build(struct team *team, uint32_t flawed_step)
     if (team->builds < TEAM_BUILDS) {
         team->flawed_steps[team->builds] = flawed_step;
         team->shows_flaw[team->builds] = flawed_step == 0;
-        deploy(team, team->builds++);
+        team_deploy(team, team->builds++);
     }
 }
 
@@ -191,7 +236,7 @@ static void release_something(struct team *team)
     team->deploys_us = now(team) + (dice_mille(dice, 400) ? dice_between(dice, 2000000, 20000000)
                                                           : dice_between(dice, 40000000, 100000000));
     if (roll < 3 && team->builds > 1) {
-        deploy(team, dice_roll(dice, team->builds));
+        team_deploy(team, dice_roll(dice, team->builds));
     } else {
         deploy_new_build(team, roll < 7 ? TEAM_NEVER : dice_roll(dice, UPGRADE_ASK_STEPS));
     }
@@ -224,7 +269,7 @@ static void follow_release(struct team *team, const service_message *service)
     if (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN) {
         control(team, rollout, state == ROLLOUT_STATE_PAUSED ? ACTION(RESUME) : ACTION(ROLL_BACK));
     } else if (team_standing(service, team->deployment.minor) == STANDING_REJECTED) {
-        deploy(team, current_of(service));
+        team_deploy(team, team_current(service));
         if (dice_mille(dice, 500)) {
             deploy_new_build(team, TEAM_NEVER);
         }
@@ -232,6 +277,8 @@ static void follow_release(struct team *team, const service_message *service)
         control(team, rollout, dice_mille(dice, 500) ? ACTION(PAUSE) : ACTION(ROLL_BACK));
     } else if (!team->world->calm && dice_mille(dice, 250)) {
         control_build(team);
+    } else if (!team->world->calm && team->world->has_callers && dice_mille(dice, 150)) {
+        drain_silo(team);
     }
 }
 
@@ -273,14 +320,35 @@ static void run_turn(struct event *event)
         team->shows_flaw[target_of(rollout)] |= rollout->step >= team->flawed_steps[target_of(rollout)];
     }
     serve_calls(team);
-    find_actor(team);
+    if (team->world->has_services) {
+        find_actor(team);
+    }
     deployment_turn(&team->deployment);
     if (team->call == NULL && team->acts_us <= now(team)) {
         act(team);
     }
     decision_judge_turn(&team->world->decisions);
-    service_judge_turn(&team->world->services, team);
+    if (team->world->has_services) {
+        service_judge_turn(&team->world->services, team);
+    }
     timeline_set(&team->world->timeline, event, now(team) + TURN_US);
+}
+
+/* The deployment is that of the manual, without maxUnavailable. It is small and has short steps, so that many releases end. */
+static void prepare_for_callers(struct team *team, unsigned index)
+{
+    struct dice *dice = &team->world->dice;
+    struct deployment *deployment = &team->deployment;
+    team->service = deployment->service = index == TEAM_ORDERS ? "orders" : "front";
+    team->step_ms /= 3;
+    deployment->types = 1u << index;
+    deployment->keeps_other_images = dice_mille(dice, 600);
+    deployment->replicas = 1 + dice_roll(dice, deployment->keeps_other_images ? 2 : 4);
+    deployment->max_surge = team->keeps_current || dice_mille(dice, 500) ? deployment->replicas : 1;
+    deployment->max_unavailable = 0;
+    deployment->scales_us = INT64_MAX;
+    world_trace(team->world, "with callers, these are %u %s, with maxSurge %u", deployment->replicas,
+                deployment->keeps_other_images ? "plain processes" : "pods", deployment->max_surge);
 }
 
 void team_init(struct team *team, struct world *world, unsigned index)
@@ -304,6 +372,9 @@ void team_init(struct team *team, struct world *world, unsigned index)
     if (team->keeps_current) {
         deployment->max_surge = deployment->replicas_max;
         deployment->max_unavailable = 0;
+    }
+    if (world->has_callers) {
+        prepare_for_callers(team, index);
     }
     world_trace(world, "these are the pods of %s%s", team->service, team->keeps_current ? ", with keepCurrent" : "");
     timeline_set(&world->timeline, &team->turn, world->timeline.now_us);

@@ -13,6 +13,9 @@
 /* The step from which on a good build fails. */
 #define TEAM_NEVER UINT32_MAX
 
+/* In a story with callers, the silos of `front` call `orders`. */
+enum { TEAM_ORDERS, TEAM_FRONT };
+
 struct team {
     struct world *world;
     const char *service;
@@ -26,15 +29,24 @@ struct team {
     bool rolls_back; /* after a finding; else the rollout freezes */
     bool keeps_current;
     bool has_started_by_hand;
-    struct call *call;  /* NULL: none is under way */
-    int64_t acts_us;    /* it does nothing before */
-    int64_t deploys_us; /* its next release; INT64_MAX: the standby does not have the service yet */
-    int64_t waits_us;   /* since when its build has been without a rollout that it needs */
+    struct call *call;     /* NULL: none is under way */
+    int64_t acts_us;       /* it does nothing before */
+    int64_t deploys_us;    /* its next release; INT64_MAX: the standby does not have the service yet */
+    int64_t waits_us;      /* since when its build has been without a rollout that it needs */
+    int64_t applied_us;    /* when it last changed the image */
+    bool is_applied_again; /* that change was an undo, or came before the last release was over */
     struct event turn;
 };
 
-/* All teams offer the type RELEASE_TYPE, and use the same names for their builds. index: 0 or 1. */
+/* All teams use the same names for their builds. In a story with callers, each offers its own actor type. Otherwise all offer
+ * RELEASE_TYPE. index: 0 or 1. */
 void team_init(struct team *team, struct world *world, unsigned index);
+
+/* The team that has this service. */
+const struct team *team_of(const struct world *world, qvt_slice service);
+
+/* Changes the image of its deployment. */
+void team_deploy(struct team *team, unsigned build);
 
 /* The team does nothing any more, and its pods only keep their leases. */
 void team_end(struct team *team);
@@ -45,6 +57,12 @@ bool team_is_done(const struct team *team);
 /* The service, and its open rollout, as the store has them now. They are borrowed. NULL: it has none. */
 const service_message *team_service(const struct team *team);
 const rollout_message *team_rollout(const struct team *team);
+
+/* The number of the silo's build, if the silo lives and belongs to the team. Otherwise TEAM_BUILDS. */
+unsigned team_build_of(const struct team *team, const struct image *image);
+
+/* The number of the current build. */
+unsigned team_current(const service_message *service);
 
 /* What the record says of the build. NULL: nothing, or the service is NULL. */
 const build_message *team_find_build(const service_message *service, unsigned build);

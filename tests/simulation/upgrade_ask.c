@@ -65,9 +65,11 @@ static void fill_find(struct upgrade_ask *upgrade, struct ask *ask)
     find->actor_type = ask->key;
     find->actor_id = ask->actor_id;
     find->caller = ask->caller;
+    find->silo_id = ask->asking_silo;
     if (ask->has_version) {
         find->version = upgrade->version;
-        find->mode = QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_BACKWARD;
+        find->mode = ask->is_strict ? QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_STRICT
+                                    : QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_BACKWARD;
     }
 }
 
@@ -79,6 +81,7 @@ static void fill_drain(struct upgrade_ask *upgrade, struct ask *ask)
     drain->incarnation = ask->incarnation;
     drain->careful = ask->is_careful;
     drain->force = ask->is_forced;
+    drain->by_release = ask->is_by_release;
     drain->timeout = &upgrade->time;
     drain->request_id = ask->request_id;
 }
@@ -118,6 +121,11 @@ void upgrade_ask_fill(struct upgrade_ask *upgrade, struct ask *ask)
         upgrade->request.check_stop.n_silo_ids = 1;
         break;
     case ASK_LIST_VERSIONS: quark__version__v1__list_versions_request__init(&upgrade->request.list_versions); break;
+    case ASK_LIST_SERVICES:
+        quark__version__v1__list_services_request__init(&upgrade->request.list_services);
+        upgrade->request.list_services.name = ask->key;
+        upgrade->request.list_services.linearizable = ask->linearizable;
+        break;
     case ASK_CHECK_READY:
         quark__version__v1__check_silo_ready_request__init(&upgrade->request.check_ready);
         upgrade->request.check_ready.silo_id = ask->key;
@@ -136,6 +144,7 @@ void upgrade_ask_handle(const struct upgrade_ask *upgrade, enum ask_kind kind, s
     case ASK_CANCEL_DRAIN: handle_cancel_drain(api, unary, &upgrade->request.cancel); break;
     case ASK_CHECK_STOP: handle_check_stop(api, unary, &upgrade->request.check_stop); break;
     case ASK_LIST_VERSIONS: handle_list_versions(api, unary, &upgrade->request.list_versions); break;
+    case ASK_LIST_SERVICES: handle_list_services(api, unary, &upgrade->request.list_services); break;
     case ASK_CHECK_READY: handle_check_silo_ready(api, unary, &upgrade->request.check_ready); break;
     default: handle_find_compatible_silos(api, unary, &upgrade->request.find); break;
     }

@@ -19,6 +19,7 @@ struct upgrade_ask {
         Quark__Version__V1__FindCompatibleSilosRequest find;
         Quark__Version__V1__CheckStopRequest check_stop;
         Quark__Version__V1__ListVersionsRequest list_versions;
+        Quark__Version__V1__ListServicesRequest list_services;
         Quark__Version__V1__CheckSiloReadyRequest check_ready;
     } request;
     Quark__Version__V1__Rollout rollout;

@@ -375,12 +375,16 @@ static void check_begin(struct upgrade_judge *judge, const struct change *change
 }
 
 /* Rule: each phase of a drain is entered once, in order. A drain that was put back begins again when its silo registers.
- * One that has timed out may still become EMPTY. */
+ * One that has timed out may still become EMPTY. An operator may take over that of a release in any phase. */
 static void check_phase(struct upgrade_judge *judge, const struct registry_drain *before,
                         const struct registry_drain *after)
 {
     if (before->incarnation == after->incarnation && before->phase == DRAIN_PHASE_TIMED_OUT &&
         after->phase == DRAIN_PHASE_EMPTY) {
+        return;
+    }
+
+    if (before->phase == after->phase && before->is_by_release && !after->is_by_release) {
         return;
     }
 

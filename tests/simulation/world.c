@@ -28,6 +28,10 @@
 #define SERVICES_END_US INT64_C(900000000)
 #define GONE_US INT64_C(20000000)
 
+/* A story with callers has faults for as long as one with services. It ends before trackers forget a find, which takes 10 minutes. */
+#define CALLERS_US INT64_C(300000000)
+#define CALLERS_TURN_US INT64_C(250000)
+
 #define PEACEFUL_SEEDS 8u  /* one of so many stories with homes has no faults */
 #define AUTOMATIC_SEEDS 3u /* one of so many releases has its steps in the policy */
 
@@ -48,6 +52,11 @@ void world_pick_silo(struct world *world, char out[16])
 {
     uint32_t index = dice_roll(&world->dice, world->silo_count);
     memcpy(out, world->has_homes ? world->homed_silos[index].self.key : world->silos[index].id, 16);
+}
+
+struct tracker *world_any_tracker(struct world *world)
+{
+    return &world->trackers[dice_roll(&world->dice, world->tracker_count)];
 }
 
 bool world_loses(struct world *world)
@@ -153,6 +162,9 @@ static bool on_append(void *data, struct change *change)
         service_judge_append(&world->services, change);
         decision_judge_append_services(&world->decisions, change);
     }
+    if (world->has_callers) {
+        need_judge_append(&world->needs, change);
+    }
     return world->broken[0] == '\0';
 }
 
@@ -201,6 +213,9 @@ static void begin(struct world *world, uint64_t seed, enum story story, bool tra
     world->has_homes = story == STORY_HOMES;
     world->has_release = story == STORY_RELEASE;
     world->has_services = story == STORY_SERVICES;
+    world->has_callers = story == STORY_CALLERS;
+    world->has_teams = world->has_services || world->has_callers;
+    world->needs.world = world;
     world->releases.world = world->decisions.world = world->builds.world = world->services.world = world;
     dice_init(&world->dice, seed);
     dice_init(&world->fault_dice, entropy_u64(&world->dice.entropy));
@@ -396,6 +411,38 @@ static void tell_of_services(struct world *world)
     }
 }
 
+static void run_with_callers(struct world *world, int64_t until_us)
+{
+    while (world->broken[0] == '\0' && world->timeline.now_us < until_us) {
+        askers_turn(&world->askers);
+        for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+            pipeline_turn(&world->pipelines[i]);
+        }
+        need_judge_turn(&world->needs);
+        run_until(world, world->timeline.now_us + CALLERS_TURN_US);
+    }
+}
+
+static void tell_of_callers(struct world *world)
+{
+    plan_pods(world);
+    world->limits.gone_after_us = GONE_US;
+    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+        team_init(&world->teams[i], world, i);
+        pipeline_init(&world->pipelines[i], &world->teams[i]);
+    }
+    askers_init(&world->askers, world);
+    populate(world);
+
+    run_with_callers(world, world->begin_us + SERVICES_US);
+    faults_end(&world->faults);
+    run_with_callers(world, world->begin_us + CALLERS_US);
+
+    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+        team_end(&world->teams[i]);
+    }
+}
+
 void world_run(struct world *world, uint64_t seed, enum story story, bool tracing)
 {
     begin(world, seed, story, tracing);
@@ -405,6 +452,8 @@ void world_run(struct world *world, uint64_t seed, enum story story, bool tracin
         tell_of_release(world, seed % AUTOMATIC_SEEDS == 0);
     } else if (story == STORY_SERVICES) {
         tell_of_services(world);
+    } else if (story == STORY_CALLERS) {
+        tell_of_callers(world);
     } else {
         populate(world);
         run_acting(world, world->begin_us + STORY_US * world->slowness);

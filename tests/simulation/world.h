@@ -13,7 +13,9 @@
 #include "tests/simulation/judge.h"
 #include "tests/simulation/admin.h"
 #include "tests/simulation/caller.h"
+#include "tests/simulation/need_judge.h"
 #include "tests/simulation/operator.h"
+#include "tests/simulation/pipeline.h"
 #include "tests/simulation/release.h"
 #include "tests/simulation/release_judge.h"
 #include "tests/simulation/service_judge.h"
@@ -27,7 +29,7 @@
 #define WORLD_OPERATORS 2u
 #define WORLD_CALLERS 3u
 
-enum story { STORY_PLAIN, STORY_HOMES, STORY_RELEASE, STORY_SERVICES };
+enum story { STORY_PLAIN, STORY_HOMES, STORY_RELEASE, STORY_SERVICES, STORY_CALLERS };
 
 struct world {
     struct timeline timeline;
@@ -42,6 +44,7 @@ struct world {
     struct decision_judge decisions;
     struct build_judge builds;
     struct service_judge services;
+    struct need_judge needs;
     struct registry_limits limits;
     unsigned tracker_count;
     unsigned silo_count;
@@ -58,6 +61,8 @@ struct world {
     struct caller callers[WORLD_CALLERS];
     struct release release;
     struct team teams[SERVICE_JUDGE_TEAMS];
+    struct pipeline pipelines[SERVICE_JUDGE_TEAMS];
+    struct askers askers;
     struct faults faults;
     int64_t begin_us;
     int64_t quiet_until_us;           /* silos and admins rest before */
@@ -69,7 +74,9 @@ struct world {
     uint64_t requests;
     bool has_homes;    /* the story has homed_silos instead of silos */
     bool has_release;  /* it has the pods of a deployment instead of silos */
-    bool has_services; /* it has the pods of two teams instead of silos */
+    bool has_teams;    /* it has the pods of two teams instead of silos */
+    bool has_services; /* their services share an actor type, and the story is about their builds */
+    bool has_callers;  /* callers ask their services for versions */
     bool loses_data;   /* the store fails over and is emptied */
     bool deletes;      /* admins delete the cluster */
     bool calm;         /* nothing goes wrong any more */
@@ -83,6 +90,8 @@ void world_run(struct world *world, uint64_t seed, enum story story, bool tracin
 
 /* The id of any silo. */
 void world_pick_silo(struct world *world, char out[16]);
+
+struct tracker *world_any_tracker(struct world *world);
 
 /* A one-way delay now, of a message to or from the replica. */
 int64_t world_delay_us(struct world *world, unsigned tracker);

@@ -1,0 +1,49 @@
+/* A caller that names the version that it needs. It is an outside program, or a silo of the service `front`. It asks any tracker
+ * again and again, and may be quiet for minutes in between. */
+#ifndef QVT_TESTS_SIMULATION_ASKER_H
+#define QVT_TESTS_SIMULATION_ASKER_H
+
+#include "tests/simulation/team.h"
+
+#define ASKER_PROGRAMS 3u
+
+/* The programs, and one for each pod of `front`. */
+#define ASKERS (ASKER_PROGRAMS + DEPLOYMENT_PODS)
+
+/* A caller asks for the actor type of this team, in the version 1.MINOR.0. */
+struct asker_question {
+    const struct team *team; /* NULL: the caller asks nothing now */
+    unsigned minor;
+    bool is_strict; /* else BACKWARD */
+};
+
+struct asker {
+    struct world *world;
+    char name[8];
+    const struct pod *pod; /* whose process asks; NULL: it is an outside program */
+    struct asker_question question;
+    int64_t since_us;   /* it has had this question since then */
+    int64_t changes_us; /* a program gets its next question then */
+    int64_t pause_us;   /* the longest time between two finds */
+    int64_t asks_us;
+    struct call *call;             /* NULL: none is under way */
+    const struct tracker *tracker; /* that it asked last */
+    uint64_t boot;                 /* of that tracker */
+};
+
+struct askers {
+    struct world *world;
+    struct asker list[ASKERS];
+    struct asker_question questions[TEAM_BUILDS]; /* what the silos of each build of `front` ask */
+    unsigned builds;                              /* so many builds have their question */
+};
+
+void askers_init(struct askers *askers, struct world *world);
+
+/* Does what is due. Call it several times a second. */
+void askers_turn(struct askers *askers);
+
+/* Whether the build of the question's team has a version that the caller takes. */
+bool asker_question_takes(const struct asker_question *question, unsigned build);
+
+#endif

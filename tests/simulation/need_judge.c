@@ -1,0 +1,474 @@
+/* There are four ways in which qvt can let a silo go, and the judge checks each:
+ *
+ * 1. A tracker begins a release's drain.
+ * 2. It leaves such a drain running, although a caller has come.
+ * 3. It tells a release that nobody needs a build, and the release stops or undoes that build.
+ * 4. It calls so many new pods ready that a deployment deletes the last old one.
+ *
+ * A tracker decides some time before its decision acts. So the judge notes since when each caller has been known and has depended on a
+ * build, and compares that with the moment at which the tracker was asked. */
+#include "tests/simulation/need_judge.h"
+
+#include <string.h>
+
+#include "base/minmax.h"
+#include "server/mirror/drains/drain.h"
+#include "server/record/silo_view.h"
+#include "tests/simulation/world.h"
+
+#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+
+/* A tracker tells the others of a new caller at once. If a fault prevents that, it does so in the next window of 10 s. */
+#define TOLD_US INT64_C(1000000)
+#define TOLD_AGAIN_US INT64_C(13000000)
+
+/* Trackers read each other's callers so often, unless a request makes them. */
+#define READ_US INT64_C(2000000)
+
+/* After a loss of data, a caller has so long to ask again. */
+#define RETURN_US INT64_C(30000000)
+
+/* This covers that wait, the pause between two runs of a release, and a drain. */
+#define STOPPED_US INT64_C(100000000)
+
+static int64_t now(const struct need_judge *judge)
+{
+    return judge->world->timeline.now_us;
+}
+
+static const struct asker *asker_of(const struct need_judge *judge, const struct need_case *known)
+{
+    return &judge->world->askers.list[known - judge->cases];
+}
+
+static struct need_case *case_of(struct need_judge *judge, const struct asker *asker)
+{
+    return &judge->cases[asker - judge->world->askers.list];
+}
+
+static size_t index_of(const struct need_judge *judge, const struct team *team)
+{
+    return (size_t)(team - judge->world->teams);
+}
+
+static bool is_current(const struct team *team, unsigned build)
+{
+    return team_service(team) != NULL && team_current(team_service(team)) == build;
+}
+
+/* Keeps *since_us at the moment since which the condition has been true. */
+static void follow_condition(const struct need_judge *judge, int64_t *since_us, bool holds)
+{
+    *since_us = holds ? earlier_of(*since_us, now(judge)) : INT64_MAX;
+}
+
+/* ---- which callers are known ---- */
+
+void need_judge_new_question(struct need_judge *judge, const struct asker *asker)
+{
+    *case_of(judge, asker) =
+        (struct need_case){.counts_us = INT64_MAX, .depends_us = INT64_MAX, .stranded_us = INT64_MAX};
+
+    const struct asker_question *question = &asker->question;
+    if (question->team != NULL) {
+        judge->services[index_of(judge, question->team)].was_asked[question->minor][question->is_strict] = true;
+    }
+}
+
+/* A tracker counts no finds in a cluster that nobody has created. */
+void need_judge_found(struct need_judge *judge, const struct asker *asker, const struct reply *reply)
+{
+    struct need_hearing *hearing = &case_of(judge, asker)->hearings[asker->tracker->index];
+    if (hearing->boot != asker->boot && reply->position.revision > 0) {
+        *hearing = (struct need_hearing){asker->boot, reply->sent_us};
+    }
+}
+
+/* Whether the tracker has answered the caller, and has had the time to tell the store since the last loss of data. */
+static bool has_told(const struct need_judge *judge, const struct tracker *tracker, const struct need_hearing *hearing)
+{
+    const struct world *world = judge->world;
+    if (!tracker->up || tracker->boot != hearing->boot || !world->server.up || tracker->link.cut) {
+        return false;
+    }
+
+    const int64_t free_us = later_of(later_of(world->faults.healed_us, tracker->wakes_us), world->server.lost_us);
+    if (free_us < hearing->first_us - TOLD_AGAIN_US) {
+        return now(judge) > hearing->first_us + TOLD_US;
+    }
+    return now(judge) > later_of(free_us, hearing->first_us) + TOLD_AGAIN_US;
+}
+
+static bool is_known(const struct need_judge *judge, struct need_case *known)
+{
+    const struct world *world = judge->world;
+    if (judge->lost_us != world->server.lost_us && known->known_until_us > world->server.lost_us) {
+        known->known_until_us = earlier_of(known->known_until_us, world->server.lost_us + RETURN_US);
+    }
+
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        if (has_told(judge, &world->trackers[i], &known->hearings[i])) {
+            known->known_until_us = INT64_MAX;
+        }
+    }
+    return now(judge) < known->known_until_us;
+}
+
+/* ---- which silos they can get ---- */
+
+/* NULL: the store has none. */
+static const struct registry_silo *record_of(const struct need_judge *judge, const struct pod *pod)
+{
+    const struct image *image = server_record(&judge->world->server, RECORD_KIND_SILO, qvt_slice_text(pod->silo.id));
+    return image == NULL ? NULL : image_silo(image);
+}
+
+static struct registry_drain drain_of(const struct need_judge *judge, const struct registry_silo *silo)
+{
+    return drain_view(server_record(&judge->world->server, RECORD_KIND_DRAIN, silo->id));
+}
+
+static void count_silo(const struct need_judge *judge, struct need_stock *stock, unsigned build,
+                       const struct registry_silo *silo)
+{
+    if (silo->scheduling == SCHEDULING_SCHEDULABLE) {
+        stock->open[build]++;
+    } else if (drain_of(judge, silo).is_by_release) {
+        stock->drained[build]++;
+    } else {
+        stock->taken[build]++;
+    }
+}
+
+/* Reading the silos is slow, so the judge does that only after a change. */
+static void read_stocks(struct need_judge *judge)
+{
+    const struct truth *truth = &judge->world->server.primary;
+    if (position_equal(&judge->position, &truth->head)) {
+        return;
+    }
+
+    judge->position = truth->head;
+    memset(judge->stocks, 0, sizeof judge->stocks);
+    for (size_t i = 0; i < truth->record_count; i++) {
+        for (unsigned team = 0; team < SERVICE_JUDGE_TEAMS; team++) {
+            const unsigned build = team_build_of(&judge->world->teams[team], truth->records[i]);
+            if (build != TEAM_BUILDS) {
+                count_silo(judge, &judge->stocks[team], build, image_silo(truth->records[i]));
+            }
+        }
+    }
+}
+
+/* How many silos the caller can get now. */
+static uint32_t count_open(const struct need_judge *judge, const struct asker_question *question)
+{
+    const struct need_stock *stock = &judge->stocks[index_of(judge, question->team)];
+    uint32_t open = 0;
+    for (unsigned build = 0; build < question->team->builds; build++) {
+        open += asker_question_takes(question, build) ? stock->open[build] : 0;
+    }
+    return open;
+}
+
+static void read_servers(const struct need_judge *judge, struct need_case *known)
+{
+    const struct asker_question *question = &asker_of(judge, known)->question;
+    const struct need_stock *stock = &judge->stocks[index_of(judge, question->team)];
+    uint32_t builds = 0, silos = 0;
+    for (unsigned build = 0; build < question->team->builds; build++) {
+        if (asker_question_takes(question, build) && stock->open[build] + stock->drained[build] > 0) {
+            builds |= 1u << build;
+            silos += stock->open[build] + stock->drained[build];
+        }
+    }
+
+    if (builds != known->builds) {
+        known->depends_us = INT64_MAX;
+    }
+    if (silos < known->silos) {
+        known->thinned_us = now(judge);
+    }
+    known->builds = builds;
+    known->silos = silos;
+}
+
+/* Returns a caller that has been able to get only this build since before that moment, or NULL. */
+static const struct asker *find_dependent(const struct need_judge *judge, const struct team *team, unsigned build,
+                                          int64_t before_us)
+{
+    for (const struct need_case *known = judge->cases; known < judge->cases + ASKERS; known++) {
+        const struct asker *asker = asker_of(judge, known);
+        if (asker->question.team == team && known->builds == 1u << build && known->depends_us < before_us) {
+            return asker;
+        }
+    }
+    return NULL;
+}
+
+/* A silo is a caller while it drains. It is also one if its build has actors, is a target, or is the only one for a program. */
+static bool keeps_calling(const struct need_judge *judge, const struct pod *pod)
+{
+    const struct team *front = &judge->world->teams[TEAM_FRONT];
+    const service_message *service = team_service(front);
+    const build_message *build = team_find_build(service, pod->silo.minor);
+    const struct registry_silo *silo = record_of(judge, pod);
+    if (!pod_runs(pod) || !silo_lives(silo) || build == NULL) {
+        return false;
+    }
+
+    if (silo->scheduling == SCHEDULING_DRAINING) {
+        return drain_is_open(drain_of(judge, silo).phase);
+    }
+    return build->slots > 0 || (service->rollout != 0 && service->target == build->key) ||
+           find_dependent(judge, front, pod->silo.minor, INT64_MAX) != NULL;
+}
+
+/* Whether the build that is to get all actors takes the question, and an operator drains all its silos. */
+static bool is_cut_off_by_operator(const struct need_judge *judge, const struct asker_question *question)
+{
+    const struct need_stock *stock = &judge->stocks[index_of(judge, question->team)];
+    const service_message *service = team_service(question->team);
+    const rollout_message *rollout = team_rollout(question->team);
+    if (service == NULL) {
+        return false;
+    }
+
+    const unsigned winner = rollout == NULL ? team_current(service) : ask_build_number(rollout->target_build->build_id);
+    return asker_question_takes(question, winner) && stock->open[winner] == 0 && stock->taken[winner] > 0;
+}
+
+/* The programs come first in the list, because the silos of `front` may count only for their sake. */
+static void follow_callers(struct need_judge *judge)
+{
+    read_stocks(judge);
+    for (struct need_case *known = judge->cases; known < judge->cases + ASKERS; known++) {
+        const struct asker *asker = asker_of(judge, known);
+        if (asker->question.team == NULL) {
+            continue;
+        }
+
+        const bool counts = is_known(judge, known) && (asker->pod == NULL || keeps_calling(judge, asker->pod)) &&
+                            !is_cut_off_by_operator(judge, &asker->question);
+        read_servers(judge, known);
+        const bool has_one_build = known->builds != 0 && (known->builds & (known->builds - 1)) == 0;
+        follow_condition(judge, &known->counts_us, counts);
+        follow_condition(judge, &known->depends_us, counts && has_one_build);
+        follow_condition(judge, &known->stranded_us,
+                         counts && known->silos > 0 && count_open(judge, &asker->question) == 0);
+    }
+    judge->lost_us = judge->world->server.lost_us;
+
+    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+        const service_message *service = team_service(&judge->world->teams[i]);
+        follow_condition(judge, &judge->services[i].fallback_us,
+                         service != NULL && judge->stocks[i].open[team_current(service)] > 0);
+    }
+}
+
+/* ---- drains ---- */
+
+void need_judge_asked(struct need_judge *judge, const struct ask *ask)
+{
+    judge->asked_us[world_request_number(qvt_slice_text(ask->request_id)) % NEED_JUDGE_REQUESTS] = now(judge);
+}
+
+/* Rule: no release's drain begins on the last silo that a known caller can get. If the same append ends another of its silos, the
+ * tracker could not see that. If a rollback or a loss of data has made the build current again, the tracker accepts the drain and then
+ * cancels it, which check_stranded checks. */
+static void check_drain(struct need_judge *judge, const struct image *silo, int64_t asked_us)
+{
+    judge->drains++;
+    for (const struct need_case *known = judge->cases; known < judge->cases + ASKERS; known++) {
+        const struct asker *asker = asker_of(judge, known);
+        if (asker->question.team == NULL || known->counts_us >= asked_us || known->thinned_us == now(judge)) {
+            continue;
+        }
+
+        const unsigned build = team_build_of(asker->question.team, silo);
+        if (build != TEAM_BUILDS && !is_current(asker->question.team, build) &&
+            asker_question_takes(&asker->question, build) && count_open(judge, &asker->question) == 1) {
+            BROKEN(judge, "a release drains %.*s, the last silo that %s can get", (int)image_key(silo).len,
+                   (const char *)image_key(silo).data, asker->name);
+        }
+    }
+}
+
+static void follow_drain(struct need_judge *judge, const struct change *change, const struct registry_drain *drain)
+{
+    const struct image *silo = server_record(&judge->world->server, RECORD_KIND_SILO, drain->silo_id);
+    const uint64_t request = world_request_number(change->request_id);
+    if (!drain->is_by_release || silo == NULL) {
+        return;
+    }
+
+    if (drain->phase == DRAIN_PHASE_ANNOUNCED && request != 0) {
+        check_drain(judge, silo, judge->asked_us[request % NEED_JUDGE_REQUESTS]);
+    }
+    judge->cancelled += drain->phase == DRAIN_PHASE_CANCELLED;
+}
+
+/* Whether a new pod that was ready has lost its registration since, or drains. */
+static bool has_vacancy(const struct need_judge *judge, const struct deployment *deployment)
+{
+    for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        const struct registry_silo *silo = pod->exists ? record_of(judge, pod) : NULL;
+        if (silo != NULL && pod->silo.minor == deployment->minor && (pod->has_been_ready || silo->was_ready) &&
+            (!silo_lives(silo) || silo->scheduling == SCHEDULING_DRAINING)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void note_admission(struct need_judge *judge)
+{
+    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+        if (has_vacancy(judge, &judge->world->teams[i].deployment)) {
+            judge->services[i].refilled_us = now(judge);
+        }
+    }
+}
+
+static void trace_service(const struct need_judge *judge, const service_message *service)
+{
+    for (size_t i = 0; i < service->n_builds; i++) {
+        const build_message *build = service->builds[i];
+        world_trace(judge->world, "  %s: build %c with %s, standing %d, %u silos of %u, %u slots", service->name,
+                    'a' + ask_build_number(build->build_id), build->version, (int)build->standing, build->silos,
+                    service->size, build->slots);
+    }
+}
+
+void need_judge_append(struct need_judge *judge, const struct change *change)
+{
+    follow_callers(judge);
+    if (change->event == CHANGE_EVENT_SILO_READY) {
+        note_admission(judge);
+    }
+
+    for (size_t i = 0; i < change->put_count; i++) {
+        if (image_kind(change->puts[i]) == RECORD_KIND_SERVICE) {
+            trace_service(judge, image_message(change->puts[i]));
+        }
+        if (image_kind(change->puts[i]) == RECORD_KIND_DRAIN) {
+            const struct registry_drain drain = drain_view(change->puts[i]);
+            follow_drain(judge, change, &drain);
+        }
+    }
+}
+
+/* Rule: if a release drains all silos that a known caller could get, a tracker cancels a drain. */
+static void check_stranded(struct need_judge *judge)
+{
+    for (const struct need_case *known = judge->cases; known < judge->cases + ASKERS; known++) {
+        const struct asker *asker = asker_of(judge, known);
+        if (asker->question.team != NULL && known->stranded_us != INT64_MAX &&
+            decision_judge_may_have_followed(&judge->world->decisions, known->stranded_us + READ_US)) {
+            BROKEN(judge, "a release goes on draining all silos that %s could get", asker->name);
+        }
+    }
+}
+
+/* ---- stops and deployments ---- */
+
+/* Rule: no release stops or undoes the only build that a known caller can get. If the current build has no silo, no tracker knows
+ * whom it will serve, and an undo is the only way back to it. */
+void need_judge_lets_go(struct need_judge *judge, const struct team *team, unsigned build, int64_t looked_us)
+{
+    follow_callers(judge);
+    judge->let_go++;
+
+    const struct asker *asker = find_dependent(judge, team, build, looked_us);
+    if (asker == NULL) {
+        return;
+    }
+
+    if (!team->deployment.keeps_other_images && judge->services[index_of(judge, team)].fallback_us >= looked_us) {
+        judge->excused++;
+    } else {
+        BROKEN(judge, "a release ends build %c of %s, the only one that %s can get", 'a' + build, team->service,
+               asker->name);
+    }
+}
+
+/* The last new pod was admitted after this moment. */
+static int64_t last_refusal_us(const struct deployment *deployment)
+{
+    int64_t last_us = 0;
+    for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        if (pod->exists && pod->silo.minor == deployment->minor) {
+            last_us = later_of(last_us, later_of(pod->silo.started_us, pod->refused_us));
+        }
+    }
+    return last_us;
+}
+
+/* Rule: no deployment deletes the last pod of the only build that a known caller can get. A further apply or an undo defeats that, and
+ * replacing a rejected build is an undo. So does a new pod that ends or drains after it was ready, because another pod takes its place and its
+ * successor is not held. */
+void need_judge_last_pod(struct need_judge *judge, const struct pod *pod)
+{
+    const struct team *team = team_of(judge->world, qvt_slice_text(pod->silo.service));
+    follow_callers(judge);
+
+    const struct asker *asker = find_dependent(judge, team, pod->silo.minor, last_refusal_us(&team->deployment));
+    if (asker == NULL) {
+        return;
+    }
+
+    if (team->is_applied_again || team_standing(team_service(team), pod->silo.minor) == STANDING_REJECTED ||
+        judge->services[index_of(judge, team)].refilled_us > team->applied_us) {
+        judge->excused++;
+    } else {
+        BROKEN(judge, "the deployment deletes %s, the last pod that %s can get", pod->silo.id, asker->name);
+    }
+}
+
+/* ---- builds that nobody needs ---- */
+
+/* Whether anybody has ever had a question that this build takes, and the current one does not. */
+static bool may_be_needed(const struct need_service *known, unsigned build, unsigned current)
+{
+    for (unsigned i = 0; i < 2 * ASK_BUILD_MINORS; i++) {
+        const struct asker_question question = {.minor = i / 2, .is_strict = i % 2 == 1};
+        if (known->was_asked[question.minor][question.is_strict] && asker_question_takes(&question, build) &&
+            !asker_question_takes(&question, current)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Rule: when nothing is wrong any more, a release stops each build that nobody needs. Without this rule, a tracker that keeps all builds
+ * would pass. */
+static void check_useless(struct need_judge *judge, const struct team *team)
+{
+    struct need_service *known = &judge->services[index_of(judge, team)];
+    const service_message *service = team_service(team);
+    const bool is_at_rest =
+        judge->world->calm && service != NULL && service->rollout == 0 && is_current(team, team->deployment.minor);
+
+    for (unsigned build = 0; build < TEAM_BUILDS; build++) {
+        follow_condition(judge, &known->useless_us[build],
+                         is_at_rest && build != team->deployment.minor &&
+                             deployment_running(&team->deployment, build) > 0 &&
+                             !may_be_needed(known, build, team->deployment.minor));
+        if (known->useless_us[build] < now(judge) - STOPPED_US) {
+            BROKEN(judge, "build %c of %s keeps running, and nobody has ever needed it", 'a' + build, team->service);
+        }
+    }
+}
+
+void need_judge_turn(struct need_judge *judge)
+{
+    follow_callers(judge);
+    check_stranded(judge);
+
+    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+        const struct team *team = &judge->world->teams[i];
+        if (team->deployment.keeps_other_images) {
+            check_useless(judge, team);
+        }
+    }
+}
