@@ -8,8 +8,9 @@ sys.path += [str(SUITES / folder) for folder in ("../support", "libqvt", "../../
 
 import harness  # noqa: E402
 import journal  # noqa: E402
+import side_by_side  # noqa: E402
 from faults import Proxy, frozen  # noqa: E402
 from harness import until  # noqa: E402
 from redis_harness import RedisServer, Sentinel  # noqa: E402
 
-__all__ = ["Proxy", "RedisServer", "Sentinel", "frozen", "harness", "journal", "until"]
+__all__ = ["Proxy", "RedisServer", "Sentinel", "frozen", "harness", "journal", "side_by_side", "until"]
