@@ -78,13 +78,13 @@ class Case(harness.TestCase):
         self.addCleanup(self._end, server)
         return server
 
-    def run_finder(self, server):
+    def run_finder(self, server, *version):
         """The lines of finder.c with the library of the earlier release."""
         finder, build = f"{self.folder}/finder", self.before
         headers = [f"-I{build.parents[1]}/{part}/include" for part in ("base", "common/base", "client")]
         libraries = [f"-L{build}/lib", "-lqvt", f"-Wl,-rpath,{build}/lib"]
         subprocess.run(["cc", "-o", finder, HERE / "finder.c", *headers, *libraries], check=True)
-        process = subprocess.Popen([finder, server.grpc, "Order"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        process = subprocess.Popen([finder, server.grpc, "Order", *version], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.addCleanup(process.stdin.close)
         return self.enterContext(harness.LineStream(process))
 

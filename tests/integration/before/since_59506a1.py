@@ -72,8 +72,8 @@ class Votes(VotesCase):
 
 
 class Services:
-    def wrap(self, tool, server, build):
-        flags = [f"--endpoint={server.grpc}", f"--address={build}:1", "--service=orders", f"--build={build}"]
+    def wrap(self, tool, server, build, *more_flags):
+        flags = [f"--endpoint={server.grpc}", f"--address={build}:1", "--service=orders", f"--build={build}", *more_flags]
         command = [tool / "bin/qvtctl", "silo", "run", build, *flags, "--ttl=6s", "--check=true", "--", "cat"]
         wrapper = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL))
         self.addCleanup(wrapper.kill)

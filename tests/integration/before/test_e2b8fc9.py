@@ -1,15 +1,54 @@
 #!/usr/bin/python3
 """Programs, libraries and data of commit e2b8fc9, which is 0.5.0, beside those of today."""
 
+import subprocess
+from pathlib import Path
+
 import since_59506a1
 from every_release import Data, Libraries, Trackers
-from releases import Case, build_release, harness
+from releases import TODAY, Case, build_release, harness, qvtctl, scheduling, until
 
 BEFORE = build_release("e2b8fc9")
 
 
 class Release(Case, Trackers, Data, Libraries, since_59506a1.Services):
     before = BEFORE
+
+
+class NeededBuilds(Case):
+    """The service has gone from 1.0.0 to 1.1.0 under STRICT. The old build still runs, and a release is to stop it."""
+
+    before = BEFORE
+    wrap = since_59506a1.Services.wrap
+
+    def setUp(self):
+        super().setUp()
+        self.server = self.run_tracker(TODAY, "memory", "--cache-ttl=100ms")
+        self.stops = Path(self.folder, "stops")
+        qvtctl(TODAY, self.server, "cluster", "create", "default")
+        qvtctl(TODAY, self.server, "policy", "set", "orders", "--steps=100%:1s")
+        for build, version in ("old", "1.0.0"), ("new", "1.1.0"):
+            self.wrap(TODAY, self.server, build, f"--type=Order={version}")
+            until(lambda: since_59506a1.builds(self.server)[:1] == [f"{build} proven"])
+
+    def release_without_a_stop(self, tool):
+        command = [tool / "bin/qvtctl", "release", "orders", "new", "--start=true", f"--stop=touch {self.stops}",
+                   f"--endpoint={self.server.grpc}"]
+        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              timeout=2 * harness.PATIENCE_S)
+        self.assertFalse(self.stops.exists(), done.stdout)
+        self.assertNotEqual("SCHEDULING_DRAINING", scheduling(self.server, "old"))
+        return done
+
+    def test_the_old_qvtctl_does_not_stop_a_needed_build(self):
+        qvtctl(TODAY, self.server, "find", "Order", "--version=1.0.0", "--caller=billing")
+        self.assertIn("billing", self.release_without_a_stop(BEFORE).stdout)
+
+    def test_the_finds_of_the_old_library_keep_a_build(self):
+        self.assertEqual("found old", self.run_finder(self.server, "1.0.0").read_line())
+        done = self.release_without_a_stop(TODAY)
+        self.assertEqual(0, done.returncode, done.stdout)
+        self.assertRegex(done.stdout, r"build old keeps running.*Order.*1\.0\.0")
 
 
 class SharedVotes(Case, since_59506a1.Votes):
