@@ -8,6 +8,7 @@ simulation  8,200 stories of a whole cluster under faults
 mutants     plants faults in the product, which the simulation must find
 models      searches the large models of homes, and takes each of their rules back
 homes       kills real silos, trackers and links at each step of a move
+versions    takes real silos and callers through upgrades and rollbacks between versions
 races       the client library under ThreadSanitizer
 caches      compares 200,000 answers of a client's cache with the tracker's, while the cluster changes
 fuzz        new inputs for each parser, for a minute each
@@ -66,6 +67,11 @@ soak_homes() {
     suite "homes-proofs-$QVT_SEED" asan -L homes
 }
 
+soak_versions() {
+    require build-asan build asan qvtd qvtctl versions_silo versions_caller
+    suite versions-stories asan -L versions
+}
+
 soak_races() {
     require build-tsan build_tsan
     suite "races-$QVT_SEED" tsan -L threads
@@ -90,7 +96,7 @@ soak_fuzz() {
 soak_long() {
     require npm-web-programs npm_install "$root/tests/integration/web_programs"
     require build-asan build asan
-    suite soak-tests asan -L soak -LE 'homes|caches'
+    suite soak-tests asan -L soak -LE 'homes|versions|caches'
 }
 
 soak_clang() {

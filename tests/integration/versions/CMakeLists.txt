@@ -1,0 +1,11 @@
+foreach(program IN ITEMS caller silo)
+    qvt_program(versions_${program} SOURCES ${program}.c calls.c options.c LINK qvt_shared)
+    set_target_properties(versions_${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${QVT_TEST_DIR}")
+    target_include_directories(versions_${program} PRIVATE "${CMAKE_SOURCE_DIR}/client/include")
+endforeach()
+
+set(play ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/play.py")
+qvt_script_test(integration_versions_main COMMAND ${play} "[.]Main" LABELS integration slow TIMEOUT 1200)
+# It takes minutes, so it starts first.
+set_tests_properties(integration_versions_main PROPERTIES COST 200)
+qvt_script_test(integration_versions_all COMMAND ${play} LABELS integration soak versions TIMEOUT 2400)

@@ -1,0 +1,117 @@
+#include "calls.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <poll.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "options.h"
+
+enum { ACTORS = 1000, ANSWER_TIMEOUT_MS = 30000, RETRIES = 50, RETRY_PAUSE_MS = 100, IDLE_TURN_MS = 100 };
+
+bool calls_answer_is(const struct answer *answer, const char *word)
+{
+    return strncmp(answer->text, word, strlen(word)) == 0;
+}
+
+static struct answer lost(const char *why)
+{
+    struct answer answer;
+    snprintf(answer.text, sizeof answer.text, "lost %s", why);
+    return answer;
+}
+
+/* Returns 0, or an errno. ECONNREFUSED says that no process has got the call. */
+static int exchange(int link, const qvt_found_silo *silo, const struct call *call, struct answer *answer)
+{
+    struct sockaddr_in there = {.sin_family = AF_INET, .sin_port = htons((uint16_t)silo->port)};
+    there.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    if (connect(link, (struct sockaddr *)&there, sizeof there) != 0 || send(link, call, sizeof *call, 0) < 0) {
+        return errno;
+    }
+
+    struct pollfd readable = {.fd = link, .events = POLLIN};
+    int count;
+    do {
+        count = poll(&readable, 1, ANSWER_TIMEOUT_MS);
+    } while (count < 0 && errno == EINTR);
+    if (count <= 0) {
+        return ETIMEDOUT;
+    }
+    return recv(link, answer->text, sizeof answer->text - 1, 0) < 0 ? errno : 0;
+}
+
+static struct answer call_silo(qvt_client *client, const qvt_found_silo *silo, const struct call *call)
+{
+    struct answer answer = {""};
+    const int link = socket(AF_INET, SOCK_DGRAM, 0);
+    const int error = exchange(link, silo, call, &answer);
+    close(link);
+    if (error == 0) {
+        return answer;
+    }
+
+    if (!options_has("without_silence")) {
+        qvt_client_note_silence(client, silo->incarnation);
+    }
+    return error == ECONNREFUSED ? (struct answer){"refused"} : lost("NO_ANSWER");
+}
+
+static struct answer pick_and_call(qvt_client *client, const struct call *call)
+{
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    request.actor_type = options_text("calls");
+    request.version = options_text("wants");
+    request.caller = options_text("name");
+    request.actor_id = options_has("without_id") ? NULL : call->actor_id;
+
+    qvt_error error;
+    qvt_call_options how = QVT_CALL_OPTIONS_INIT;
+    how.error = &error;
+    qvt_find_result *picked;
+    if (qvt_client_pick(&picked, client, &request, &how) != QVT_OK) {
+        struct answer answer;
+        snprintf(answer.text, sizeof answer.text, "lost PICK_FAILED %.120s", error.message);
+        return answer;
+    }
+
+    struct answer answer;
+    if (qvt_find_result_count(picked) > 0) {
+        answer = call_silo(client, qvt_find_result_silo(picked, 0), call);
+    } else {
+        answer = lost(qvt_empty_reason_name(qvt_find_result_empty_reason(picked)));
+    }
+    qvt_find_result_free(picked);
+    return answer;
+}
+
+struct answer calls_make(qvt_client *client, bool is_from_silo)
+{
+    static atomic_uint calls_made;
+    struct call call = {.is_from_silo = is_from_silo};
+    snprintf(call.actor_id, sizeof call.actor_id, "actor-%u", atomic_fetch_add(&calls_made, 1) % ACTORS);
+
+    struct answer answer = pick_and_call(client, &call);
+    for (int left = options_has("without_retry") ? 0 : RETRIES; left > 0 && calls_answer_is(&answer, "refused");
+         left--) {
+        poll(NULL, 0, RETRY_PAUSE_MS);
+        answer = pick_and_call(client, &call);
+    }
+    return calls_answer_is(&answer, "refused") ? lost("REFUSED") : answer;
+}
+
+enum turn calls_wait_for_turn(void)
+{
+    const char *every_ms = options_text("every_ms");
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    if (poll(&input, 1, every_ms != NULL ? (int)strtol(every_ms, NULL, 10) : IDLE_TURN_MS) <= 0) {
+        return every_ms != NULL ? TURN_CALL : TURN_NONE;
+    }
+
+    char byte;
+    return read(STDIN_FILENO, &byte, 1) == 1 ? TURN_CALL : TURN_END;
+}

@@ -1,0 +1,45 @@
+/* How the stories' programs call an actor. A call is one datagram on loopback, and so is its answer:
+ *
+ *   ok SILO...    these silos have served the call, the called one first
+ *   bad SILO...   the same, but one of them has a fault
+ *   lost WHY      no silo has served the call
+ *   refused       the silo does not take the actor now, so the caller picks again
+ *
+ * These options say what a program calls:
+ *
+ *   calls=TYPE       the actor type
+ *   wants=VERSION    the version to ask for; without it, any version serves
+ *   name=NAME        the `caller` of the picks
+ *   every_ms=N       the pause between two calls of calls_wait_for_turn
+ *   without_id       the picks have no actor id
+ *   without_retry    a refused call is lost
+ *   without_silence  the program does not tell the library of silos that give no answer */
+#ifndef QVT_TESTS_VERSIONS_CALLS_H
+#define QVT_TESTS_VERSIONS_CALLS_H
+
+#include <stdbool.h>
+
+#include "qvt/qvt.h"
+
+struct call {
+    char actor_id[32];
+    bool is_from_silo; /* the called silo then calls no further one */
+};
+
+struct answer {
+    char text[160];
+};
+
+/* Picks the silo of the next actor, calls it, and waits for the answer, which is never "refused". Any thread. */
+struct answer calls_make(qvt_client *client, bool is_from_silo);
+
+/* Whether the answer begins with this word. */
+bool calls_answer_is(const struct answer *answer, const char *word);
+
+enum turn { TURN_CALL, TURN_NONE, TURN_END };
+
+/* Waits for a moment, and says what to do. A call is due after every_ms, and for each byte of stdin. The program ends
+ * with its stdin, so that it does not outlive its story. */
+enum turn calls_wait_for_turn(void);
+
+#endif

@@ -1,0 +1,222 @@
+/* A silo of the stories. It drains and ends after SIGTERM. It has these options:
+ *
+ *   id=ID hosts=TYPE version=VERSION  who it is
+ *   homes                             the type has homes
+ *   uncounted                         the silo reports no calls to the tracker
+ *   fault_file=FILE                   each call fails while this file exists
+ *
+ * With the options of calls.h, the silo is a caller too. It then makes one call for each call from outside. With
+ * every_ms, it also calls by itself, and prints the answers. */
+#include <arpa/inet.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include "calls.h"
+#include "options.h"
+
+/* The reported latency is fixed, so that a busy machine makes no build look slow. */
+enum { WORKERS = 6, WORKER_TURN_MS = 200, LATENCY_US = 100 };
+
+/* It is also the message to an actor with a home, which only sends it. */
+struct reply {
+    struct sockaddr_in caller;
+    struct answer answer;
+};
+
+static qvt_silo *silo;
+static int listener;
+static atomic_bool has_ended;
+
+static void send_reply(const struct reply *reply)
+{
+    const char *text = reply->answer.text;
+    sendto(listener, text, strlen(text), 0, (const struct sockaddr *)&reply->caller, sizeof reply->caller);
+}
+
+/* ---- actors with homes, which have no state */
+
+static qvt_status restore_actor(qvt_homed_actor *actor, const qvt_homed_state *state)
+{
+    (void)actor;
+    (void)state;
+    return QVT_OK;
+}
+
+static qvt_status handle_message(qvt_homed_actor *actor, const qvt_homed_message *message)
+{
+    (void)actor;
+    struct reply reply;
+    memcpy(&reply, message->bytes.data, sizeof reply);
+    send_reply(&reply);
+    return calls_answer_is(&reply.answer, "ok") ? QVT_OK : QVT_UNAVAILABLE;
+}
+
+static qvt_status save_actor(qvt_homed_actor *actor)
+{
+    (void)actor;
+    return QVT_OK;
+}
+
+static void end_actor(qvt_homed_actor *actor)
+{
+    (void)actor;
+}
+
+static void refuse_message(void *data, const qvt_returned_message *message)
+{
+    (void)data;
+    if (message->has_travelled) {
+        return; /* the new holder replies */
+    }
+
+    struct reply reply;
+    memcpy(&reply, message->bytes.data, sizeof reply);
+    reply.answer = (struct answer){"refused"};
+    send_reply(&reply);
+}
+
+static void *run_actors(void *unused)
+{
+    qvt_silo_work(silo);
+    return unused;
+}
+
+/* ---- calls */
+
+static struct answer answer_to(const struct call *call)
+{
+    struct answer inner = {"ok"};
+    if (options_has("calls") && !call->is_from_silo) {
+        inner = calls_make(qvt_silo_client(silo), true);
+    }
+    if (calls_answer_is(&inner, "lost")) {
+        return inner;
+    }
+
+    const bool has_fault = options_has("fault_file") && access(options_text("fault_file"), F_OK) == 0;
+    const char *verdict = has_fault || calls_answer_is(&inner, "bad") ? "bad" : "ok";
+    const char *inner_silos = inner.text + strcspn(inner.text, " ");
+    struct answer answer;
+    snprintf(answer.text, sizeof answer.text, "%s %.64s%.64s", verdict, options_text("id"), inner_silos);
+    return answer;
+}
+
+static void serve_call(const struct call *call, struct reply *reply)
+{
+    const char *type = options_text("hosts");
+    if (options_has("homes")) {
+        reply->answer = answer_to(call);
+        const qvt_slice bytes = {.data = (const void *)reply, .len = sizeof *reply};
+        if (qvt_silo_post(silo, type, call->actor_id, bytes, NULL) == QVT_OK) {
+            return;
+        }
+        reply->answer = (struct answer){"lost POST_FAILED"};
+    } else if (qvt_silo_may_activate(silo)) {
+        reply->answer = answer_to(call);
+        if (!options_has("uncounted")) {
+            const bool has_failed = !calls_answer_is(&reply->answer, "ok");
+            qvt_client_note_method(qvt_silo_client(silo), type, call->actor_id, "Get", LATENCY_US, has_failed);
+        }
+    } else {
+        reply->answer = (struct answer){"refused"};
+    }
+    send_reply(reply);
+}
+
+static void *serve_calls(void *unused)
+{
+    while (!atomic_load(&has_ended)) {
+        struct call call;
+        struct reply reply = {0};
+        socklen_t size = sizeof reply.caller;
+        if (recvfrom(listener, &call, sizeof call, 0, (struct sockaddr *)&reply.caller, &size) == sizeof call) {
+            serve_call(&call, &reply);
+        }
+    }
+    return unused;
+}
+
+/* ---- the silo's life */
+
+/* Returns the port. 0: it failed. */
+static uint16_t open_listener(void)
+{
+    struct sockaddr_in here = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof here;
+    const struct timeval turn = {.tv_usec = WORKER_TURN_MS * 1000};
+    listener = socket(AF_INET, SOCK_DGRAM, 0);
+    const bool is_open = setsockopt(listener, SOL_SOCKET, SO_RCVTIMEO, &turn, sizeof turn) == 0 &&
+                         bind(listener, (struct sockaddr *)&here, size) == 0 &&
+                         getsockname(listener, (struct sockaddr *)&here, &size) == 0;
+    return is_open ? ntohs(here.sin_port) : 0;
+}
+
+static qvt_status start_silo(uint16_t port)
+{
+    const qvt_actor_version version = {.actor_type = options_text("hosts"), .version = options_text("version")};
+    qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
+    who.silo_id = options_text("id");
+    who.address = "127.0.0.1";
+    who.port = port;
+    who.versions = &version;
+    who.version_count = 1;
+
+    const qvt_homed_type type = {version.actor_type, QVT_WITHOUT_LEASE_STOP, restore_actor, handle_message, save_actor,
+                                 end_actor};
+    qvt_homes_options homes = QVT_HOMES_OPTIONS_INIT;
+    homes.types = &type;
+    homes.type_count = 1;
+    homes.on_returned = refuse_message;
+
+    qvt_life_options life = QVT_LIFE_OPTIONS_INIT;
+    life.silo = &who;
+    life.homes = options_has("homes") ? &homes : NULL;
+    return qvt_silo_start(&silo, &life, NULL);
+}
+
+static void call_until_end(void)
+{
+    while (qvt_silo_phase(silo) != QVT_PHASE_ENDED) {
+        const enum turn turn = calls_wait_for_turn();
+        if (turn == TURN_END) {
+            _Exit(0);
+        }
+        if (turn == TURN_CALL && qvt_silo_may_activate(silo)) {
+            const struct answer answer = calls_make(qvt_silo_client(silo), true);
+            puts(answer.text);
+        }
+    }
+}
+
+int main(int argc, char **argv)
+{
+    (void)argc;
+    options_init(argv);
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    const uint16_t port = open_listener();
+    if (port == 0 || start_silo(port) != QVT_OK) {
+        return 1;
+    }
+
+    pthread_t threads[WORKERS + 1];
+    const int count = options_has("homes") ? WORKERS + 1 : WORKERS;
+    for (int i = 0; i < count; i++) {
+        if (pthread_create(&threads[i], NULL, i < WORKERS ? serve_calls : run_actors, NULL) != 0) {
+            abort();
+        }
+    }
+    call_until_end();
+
+    atomic_store(&has_ended, true);
+    for (int i = 0; i < count; i++) {
+        pthread_join(threads[i], NULL);
+    }
+    close(listener);
+    qvt_silo_free(silo);
+    return 0;
+}
