@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include <CUnit/CUnit.h>
+
 #include "tests/support/suite.h"
 #include "tests/unit/server/control/drains/asking.h"
 
