@@ -29,6 +29,7 @@ qvt_library(qvt_base
         text_source.c
         trace.c
         trim.c
+        typos.c
         utf8.c
         wire.c
         wire_list.c

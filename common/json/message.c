@@ -166,6 +166,24 @@ qvt_status json_members_begin(struct json_members *members, struct json_reader *
     return QVT_OK;
 }
 
+/* Refuses a name that the type does not have. The error names the nearest field, or else all fields. */
+static qvt_status refuse_unknown(struct json_reader *reader, const struct json_message_type *type, const char *name)
+{
+    json_reader_enter_field(reader, name);
+    if (type->descriptor->n_fields == 0) {
+        return json_reader_refuse(reader, "unknown field; this message has no fields");
+    }
+
+    const char *nearest = json_type_nearest_field(type, name);
+    if (nearest != NULL) {
+        return json_reader_refuse(reader, "unknown field; did you mean \"%s\"?", nearest);
+    }
+
+    char known[QVT_ERROR_MESSAGE_MAX];
+    json_type_list_fields(type, known, sizeof known);
+    return json_reader_refuse(reader, "unknown field; the fields here are %s", known);
+}
+
 /* Enters the field with this key. Returns false if the member is skipped or refused. A refusal sets members->status. */
 static bool enter_member(struct json_members *members, struct json_reader *reader, const char *key)
 {
@@ -174,8 +192,7 @@ static bool enter_member(struct json_members *members, struct json_reader *reade
     size_t index = json_type_find_field(members->type, key, strlen(key), members->index);
     if (index == descriptor->n_fields) {
         if (!reader->ignore_unknown) {
-            json_reader_enter_field(reader, key);
-            members->status = json_reader_refuse(reader, "unknown field");
+            members->status = refuse_unknown(reader, members->type, key);
             json_reader_leave(reader);
         }
         return false;
@@ -485,12 +502,6 @@ static qvt_status append_element(struct json_reader *reader, const ProtobufCFiel
     return QVT_OK;
 }
 
-static qvt_status refuse_unknown(struct json_reader *reader, const char *path)
-{
-    json_reader_enter_field(reader, path);
-    return json_reader_refuse(reader, "unknown field");
-}
-
 struct json_given {
     struct json_given *next;
     const void *member;
@@ -556,7 +567,7 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
     const char *rest = path + len + (path[len] == '.' ? 1 : 0);
     size_t index = json_type_find_field(type, path, len, 0);
     if (index == type->descriptor->n_fields) {
-        return refuse_unknown(reader, path);
+        return refuse_unknown(reader, type, path);
     }
 
     const ProtobufCFieldDescriptor *field = &type->descriptor->fields[index];
@@ -570,7 +581,9 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
         return json_reader_refuse(reader, "cannot be given as one text");
     }
     if (*rest != '\0' && (inner == NULL || inner->read_own != NULL)) {
-        return refuse_unknown(reader, rest);
+        json_reader_enter_field(reader, rest);
+        return json_reader_refuse(reader, "unknown field; \"%s\" takes one value, and has no fields",
+                                  type->fields[index].name);
     }
 
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {

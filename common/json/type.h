@@ -47,6 +47,12 @@ const struct json_message_type *json_type_find(const json_type_list *types, cons
  * `guess`. */
 size_t json_type_find_field(const struct json_message_type *type, const char *name, size_t len, size_t guess);
 
+/* The JSON name of the field that somebody meant with this mistyped name; NULL: no field is near. Static. */
+const char *json_type_nearest_field(const struct json_message_type *type, const char *typed);
+
+/* Writes the JSON names of all fields with commas between them, as many as fit. */
+void json_type_list_fields(const struct json_message_type *type, char *out, size_t size);
+
 /* Whether the field is a map: protobuf-c has a list of entries, whose type is not that of the values. */
 static inline bool json_type_is_map(const struct json_message_type *type, size_t index)
 {

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/amount.h"
 #include "base/check.h"
 #include "json/message.h"
 #include "json/time_text.h"
@@ -270,19 +271,6 @@ static void write_time(struct json_writer *writer, bool is_good, const char *tex
     }
 }
 
-static qvt_status read_time(struct json_reader *reader, const struct json_value *from, const char *rule,
-                            bool (*read)(const char *text, int64_t *seconds, int32_t *nanos), int64_t *seconds,
-                            int32_t *nanos)
-{
-    if (!json_value_is_text(from)) {
-        return json_reader_refuse(reader, "must be %s", rule);
-    }
-    if (!read(from->text, seconds, nanos)) {
-        return json_value_refuse(reader, from, rule);
-    }
-    return QVT_OK;
-}
-
 static void write_timestamp(struct json_writer *writer, const ProtobufCMessage *message)
 {
     const Google__Protobuf__Timestamp *time = (const Google__Protobuf__Timestamp *)message;
@@ -293,8 +281,10 @@ static void write_timestamp(struct json_writer *writer, const ProtobufCMessage *
 static qvt_status read_timestamp(struct json_reader *reader, const struct json_value *from, ProtobufCMessage *message)
 {
     Google__Protobuf__Timestamp *time = (Google__Protobuf__Timestamp *)message;
-    return read_time(reader, from, "a time such as \"2006-01-02T15:04:05.123Z\", from year 1 to 9999",
-                     time_text_read_timestamp, &time->seconds, &time->nanos);
+    if (json_value_is_text(from) && time_text_read_timestamp(from->text, &time->seconds, &time->nanos)) {
+        return QVT_OK;
+    }
+    return json_value_refuse(reader, from, "a time such as \"2006-01-02T15:04:05.123Z\", from year 1 to 9999");
 }
 
 static void write_duration(struct json_writer *writer, const ProtobufCMessage *message)
@@ -304,11 +294,27 @@ static void write_duration(struct json_writer *writer, const ProtobufCMessage *m
     write_time(writer, time_text_write_duration(time->seconds, time->nanos, text), text);
 }
 
+/* Writes a duration that people would understand, such as "10m" or 600, in the only form that proto3's JSON has. */
+static bool guess_duration(const struct json_value *from, char out[TIME_TEXT_MAX])
+{
+    uint64_t ms;
+    return (json_value_is_text(from) || from->kind == JSON_NUMBER) && amount_read_duration(from->text, &ms) &&
+           time_text_write_duration((int64_t)(ms / 1000), (int32_t)(ms % 1000) * 1000000, out);
+}
+
 static qvt_status read_duration(struct json_reader *reader, const struct json_value *from, ProtobufCMessage *message)
 {
     Google__Protobuf__Duration *time = (Google__Protobuf__Duration *)message;
-    return read_time(reader, from, "a duration such as \"1.5s\", at most 315576000000 s", time_text_read_duration,
-                     &time->seconds, &time->nanos);
+    if (json_value_is_text(from) && time_text_read_duration(from->text, &time->seconds, &time->nanos)) {
+        return QVT_OK;
+    }
+
+    char meant[TIME_TEXT_MAX], shown[JSON_SHOWN_MAX];
+    if (guess_duration(from, meant)) {
+        return json_reader_refuse(reader, "must be a duration in seconds: write \"%s\", not %s", meant,
+                                  json_value_show(from, shown));
+    }
+    return json_value_refuse(reader, from, "a duration in seconds, such as \"1.5s\", and at most 315576000000 s");
 }
 
 /* A wrapper is the value of its only field. */

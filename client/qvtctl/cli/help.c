@@ -1,14 +1,14 @@
 /* Prints the help of qvtctl from the tables of commands and flags, and suggests a command or flag for a word that
  * qvtctl does not know.
  *
- * A suggestion comes from the habits of those who use kubectl or Argo Rollouts, or else from the edit distance. Nothing
- * is suggested if more than a third of the letters are wrong. */
+ * A suggestion comes from the habits of those who use kubectl or Argo Rollouts, or else from the number of typos. */
 #include "client/qvtctl/cli/help.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "base/minmax.h"
+#include "base/typos.h"
 
 /* ---- help texts ---- */
 
@@ -98,40 +98,6 @@ void help_one(const struct command *command)
 
 enum { WORD_MAX = 48 };
 
-/* How many letters must be added, removed, replaced or swapped with their neighbour. Cut to WORD_MAX letters. */
-static size_t distance(const char *a, const char *b)
-{
-    size_t rows[3][WORD_MAX + 1];
-    size_t *before = rows[0], *last = rows[1], *now = rows[2];
-    size_t a_len = min_size(strlen(a), WORD_MAX), b_len = min_size(strlen(b), WORD_MAX);
-    for (size_t j = 0; j <= b_len; j++) {
-        before[j] = last[j] = j;
-    }
-
-    for (size_t i = 1; i <= a_len; i++) {
-        now[0] = i;
-        for (size_t j = 1; j <= b_len; j++) {
-            now[j] = min_size(min_size(last[j], now[j - 1]) + 1, last[j - 1] + (a[i - 1] != b[j - 1] ? 1 : 0));
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
-                now[j] = min_size(now[j], before[j - 2] + 1);
-            }
-        }
-
-        size_t *free_row = before;
-        before = last;
-        last = now;
-        now = free_row;
-    }
-    return last[b_len];
-}
-
-/* How many letters of the word are wrong; WORD_MAX: too many, or the word is missing. One in three may be wrong. */
-static size_t misses(const char *typed, const char *word)
-{
-    size_t letters = typed != NULL ? distance(typed, word) : WORD_MAX;
-    return letters * 3 <= strlen(word) ? letters : WORD_MAX;
-}
-
 /* The word of qvtctl for one that people know from other programs. Other words stay as they are, and so does NULL. */
 static const char *translate(const char *word)
 {
@@ -185,16 +151,16 @@ static const struct command *habit(const char *first, const char *second)
 static const struct command *nearest_by_letters(const char *first, const char *second)
 {
     const struct command *nearest = NULL;
-    size_t least = WORD_MAX;
+    size_t least = TYPOS_TOO_MANY;
     for (size_t i = 0; i < command_count; i++) {
         char word[2][WORD_MAX];
         size_t letters;
         if (sscanf(commands[i]->words, "%47s %47s", word[0], word[1]) == 2) {
-            size_t as_typed = misses(first, word[0]) + misses(second, word[1]);
-            size_t turned = misses(second, word[0]) + misses(first, word[1]);
+            size_t as_typed = typos_count(first, word[0]) + typos_count(second, word[1]);
+            size_t turned = typos_count(second, word[0]) + typos_count(first, word[1]);
             letters = min_size(as_typed, turned);
         } else {
-            letters = misses(first, word[0]);
+            letters = typos_count(first, word[0]);
         }
 
         if (letters < least) {
@@ -223,20 +189,10 @@ const struct command *nearest_command(const char *first, const char *second)
     return named("rollout", translate(first));
 }
 
-bool help_is_nearer(const char *typed, const char *word, size_t *least)
-{
-    size_t letters = misses(typed, word);
-    if (letters >= min_size(*least, WORD_MAX)) {
-        return false;
-    }
-    *least = letters;
-    return true;
-}
-
 static void choose_flag(const struct flag *flags, const char *name, size_t *least, const struct flag **nearest)
 {
     for (; flags != NULL && flags->name != NULL; flags++) {
-        if (help_is_nearer(name, flags->name + 2, least)) {
+        if (typos_is_nearer(name, flags->name + 2, least)) {
             *nearest = flags;
         }
     }
@@ -245,7 +201,7 @@ static void choose_flag(const struct flag *flags, const char *name, size_t *leas
 const struct flag *nearest_flag(const struct flag_parse *parse, const char *name, size_t len)
 {
     const struct flag *nearest = NULL;
-    size_t least = WORD_MAX;
+    size_t least = TYPOS_TOO_MANY;
     char typed[WORD_MAX + 1];
 
     if ((len == 2 && name[1] == 'n') || (len == 11 && strncmp(name, "--namespace", len) == 0)) {

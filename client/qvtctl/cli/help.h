@@ -24,8 +24,4 @@ const struct command *nearest_command(const char *first, const char *second);
 /* The nearest of the flags that the parse knows; NULL: none is near. */
 const struct flag *nearest_flag(const struct flag_parse *parse, const char *name, size_t len);
 
-/* Whether the word is near to what was typed, and nearer than *least says. If so, it lowers *least. Start with
- * SIZE_MAX. */
-bool help_is_nearer(const char *typed, const char *word, size_t *least);
-
 #endif

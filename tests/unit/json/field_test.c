@@ -65,9 +65,9 @@ static void well_known_types_are_set_from_their_text(void)
 
 static void faults_name_the_path_the_value_and_the_rule(void)
 {
-    expect("shelff=1", "shelff: unknown field");
-    expect("leaf.nam=1", "leaf.nam: unknown field");
-    expect("shelf.x=1", "shelf.x: unknown field");
+    expect("shelff=1", "shelff: unknown field; did you mean \"shelf\"?");
+    expect("leaf.nam=1", "leaf.nam: unknown field; did you mean \"name\"?");
+    expect("shelf.x=1", "shelf.x: unknown field; \"shelf\" takes one value, and has no fields");
     expect("leaf=1", "leaf: cannot be given as one text");
     expect("labels=1", "labels: cannot be given as one text");
     expect("book=-1", "book: must be a whole number from 0 to 18446744073709551615, not \"-1\"");
@@ -76,7 +76,8 @@ static void faults_name_the_path_the_value_and_the_rule(void)
     expect("deep=yes", "deep: must be true or false, not \"yes\"");
     expect("leaf.kind=RED", "leaf.kind: must be a value of golden.v1.Tree.Leaf.Kind, not \"RED\": KIND_GREEN");
     expect("since=now", "since: must be a time such as \"2006-01-02T15:04:05.123Z\", from year 1 to 9999, not \"now\"");
-    expect("=1", ": unknown field");
+    expect("=1", ": unknown field; the fields here are shelf, book, mood, tags, moods, leaf, since, mask, deep, "
+                 "author, byLeaf, labels, cover");
 }
 
 static void a_field_is_set_once(void)

@@ -117,9 +117,28 @@ static void wrong_types_say_path_value_and_rule(void)
     harness_expect_error(silo, "{\"labels\": []}", "labels: must be an object, not an array");
     harness_expect_error(silo, "{\"health\": 1.5}", "health: must be an object, not 1.5");
     harness_expect_error(silo, "{\"instanceId\": \"?\"}", "instance_id: must be base64, not \"?\"");
-    harness_expect_error(silo, "{\"leaseTtl\": 15}", "lease_ttl: must be a duration such as");
     harness_expect_error(silo, "{\"registeredAt\": \"today\"}", "registered_at: must be a time such as");
     harness_expect_error(&golden_v1_lists_json_type, "{\"strings\": \"a\"}", "strings: must be an array, not \"a\"");
+}
+
+static void an_unknown_field_leads_to_the_right_one(void)
+{
+    harness_expect_error(silo, "{\"adress\": 1}", "adress: unknown field; did you mean \"address\"?");
+    harness_expect_error(silo, "{\"LEASE_TTL\": 1}", "LEASE_TTL: unknown field; did you mean \"leaseTtl\"?");
+    harness_expect_error(silo, "{\"host\": 1}",
+                         "host: unknown field; the fields here are siloId, instanceId, incarnation, address, port, ");
+}
+
+static void a_wrong_duration_leads_to_the_right_one(void)
+{
+    harness_expect_error(silo, "{\"leaseTtl\": \"10m\"}",
+                         "lease_ttl: must be a duration in seconds: write \"600s\", not \"10m\"");
+    harness_expect_error(silo, "{\"leaseTtl\": \"1500ms\"}",
+                         "lease_ttl: must be a duration in seconds: write \"1.500s\", not \"1500ms\"");
+    harness_expect_error(silo, "{\"leaseTtl\": 15}", "lease_ttl: must be a duration in seconds: write \"15s\", not 15");
+    harness_expect_error(silo, "{\"leaseTtl\": \"PT10M\"}",
+                         "lease_ttl: must be a duration in seconds, such as \"1.5s\"");
+    harness_expect_error(silo, "{\"leaseTtl\": {}}", "lease_ttl: must be a duration in seconds, such as \"1.5s\"");
 }
 
 static void enums_are_names_or_numbers(void)
@@ -354,7 +373,8 @@ static void every_allocation_may_fail(void)
 }
 
 SUITE_MAIN("json/reader", SUITE_CASE(both_spellings_are_read_and_lower_camel_case_is_written),
-           SUITE_CASE(a_field_in_both_spellings_is_refused), SUITE_CASE(a_name_given_twice_is_refused),
+           SUITE_CASE(a_field_in_both_spellings_is_refused), SUITE_CASE(an_unknown_field_leads_to_the_right_one),
+           SUITE_CASE(a_wrong_duration_leads_to_the_right_one), SUITE_CASE(a_name_given_twice_is_refused),
            SUITE_CASE(a_name_given_twice_is_found_among_many), SUITE_CASE(escapes_are_replaced),
            SUITE_CASE(text_is_copied_once), SUITE_CASE(null_is_absent),
            SUITE_CASE(null_inside_a_list_or_map_is_refused), SUITE_CASE(default_values_are_left_out),

@@ -14,7 +14,6 @@
 
 #include "base/utf8.h"
 #include "client/qvtctl/cli/document.h"
-#include "client/qvtctl/cli/help.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/cli/steps.h"
@@ -51,28 +50,19 @@ static const char *add_place(struct reader *reader, const char *path, size_t lin
 
 static bool refuse_key(struct reader *reader, const struct json_message_type *type, const struct document_node *member)
 {
-    char known[256] = "";
-    const char *nearest = NULL;
-    size_t least = SIZE_MAX;
-    for (unsigned i = 0; i < type->descriptor->n_fields; i++) {
-        const char *name = type->fields[i].name;
-        if (help_is_nearer(member->key, name, &least)) {
-            nearest = name;
-        }
-        if (help_is_nearer(member->key, type->descriptor->fields[i].name, &least)) {
-            nearest = name;
-        }
-        (void)utf8_append(known, sizeof known, "%s%s", i > 0 ? ", " : "", name);
-    }
-
     const char *key = UTF8_SHORT_TEXT(member->key);
     if (type == &quark_version_v1_list_policies_response_json_type) {
         return document_fail(&reader->error, member->line, "unknown key '%s'; the file needs a list under 'policies'",
                              key);
     }
+
+    const char *nearest = json_type_nearest_field(type, member->key);
     if (nearest != NULL) {
         return document_fail(&reader->error, member->line, "unknown key '%s'; did you mean '%s'?", key, nearest);
     }
+
+    char known[256];
+    json_type_list_fields(type, known, sizeof known);
     return document_fail(&reader->error, member->line, "unknown key '%s'; the keys here are %s", key, known);
 }
 

@@ -1,0 +1,45 @@
+#include "base/typos.h"
+
+#include <string.h>
+
+#include <CUnit/CUnit.h>
+
+#include "tests/support/suite.h"
+
+static void each_edit_is_one_typo(void)
+{
+    CU_ASSERT_EQUAL(typos_count("version", "version"), 0);
+    CU_ASSERT_EQUAL(typos_count("versions", "version"), 1);
+    CU_ASSERT_EQUAL(typos_count("verion", "version"), 1);
+    CU_ASSERT_EQUAL(typos_count("verzion", "version"), 1);
+    CU_ASSERT_EQUAL(typos_count("versoin", "version"), 1);
+    CU_ASSERT_EQUAL(typos_count("leaseTTL", "leaseTtl"), 0);
+}
+
+static void a_third_of_the_letters_may_be_wrong(void)
+{
+    CU_ASSERT_EQUAL(typos_count("abcdXX", "abcdef"), 2);
+    CU_ASSERT_EQUAL(typos_count("abcXXX", "abcdef"), TYPOS_TOO_MANY);
+    CU_ASSERT_EQUAL(typos_count("", "port"), TYPOS_TOO_MANY);
+    CU_ASSERT_EQUAL(typos_count(NULL, "port"), TYPOS_TOO_MANY);
+}
+
+static void a_very_long_word_is_far_from_a_short_name(void)
+{
+    char typed[1000] = "";
+    memset(typed, 'p', sizeof typed - 1);
+    CU_ASSERT_EQUAL(typos_count(typed, "port"), TYPOS_TOO_MANY);
+    CU_ASSERT_EQUAL(typos_count(typed, typed), 0);
+}
+
+static void the_first_of_equally_near_names_wins(void)
+{
+    size_t fewest = TYPOS_TOO_MANY;
+    CU_ASSERT_FALSE(typos_is_nearer("sort", "address", &fewest));
+    CU_ASSERT_TRUE(typos_is_nearer("sort", "port", &fewest));
+    CU_ASSERT_FALSE(typos_is_nearer("sort", "fort", &fewest));
+    CU_ASSERT_TRUE(typos_is_nearer("sort", "Sort", &fewest));
+}
+
+SUITE_MAIN("base/typos", SUITE_CASE(each_edit_is_one_typo), SUITE_CASE(a_third_of_the_letters_may_be_wrong),
+           SUITE_CASE(a_very_long_word_is_far_from_a_short_name), SUITE_CASE(the_first_of_equally_near_names_wins))
