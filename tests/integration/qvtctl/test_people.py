@@ -63,12 +63,12 @@ class Lists(QvtctlTestCase):
             self.run_ok("silo", "register", f"s{number}", *words)
         self.run_ok("silo", "unregister", "s8")
 
-    def on_terminal(self, columns, *words, until=None, hints=False):
+    def on_terminal(self, columns, *words, until=None, hints=False, no_colour="1"):
         """What a terminal of that width gets; until: ends the command once this was printed."""
         near, far = pty.openpty()
         fcntl.ioctl(far, termios.TIOCSWINSZ, struct.pack("HHHH", 24, columns, 0, 0))
         command = [harness.BIN_DIR / "qvtctl", *words, "--endpoint", self.server.grpc]
-        with subprocess.Popen(command, stdout=far, stderr=far if hints else None, env={**os.environ, "NO_COLOR": "1"}) as process:
+        with subprocess.Popen(command, stdout=far, stderr=far if hints else None, env={**os.environ, "NO_COLOR": no_colour, "TERM": "xterm"}) as process:
             os.close(far)
             text = b""
             while until is None or text.count(until.encode()) < 2:
@@ -100,8 +100,37 @@ class Lists(QvtctlTestCase):
         for columns in (80, 100, 120):
             lines = self.on_terminal(columns, "silo", "list").splitlines()
             self.assertEqual(columns, max(map(len, lines)))
-            self.assertEqual(1, sum(line.endswith("…") for line in lines))
+            self.assertEqual(1, sum(line.endswith("… 1.0.0") for line in lines))
         self.assertIn("Long" * 40, self.on_terminal(80, "silo", "list", "-o", "wide"))
+
+    def test_80_columns_keep_the_port_and_the_versions(self):
+        self.run_ok("silo", "register", "orders-1", "--address", "10.0.0.5:11111", "--service", "orders", "--build", "9f3c2ab",
+                    "--type", "OrderActor=2.1.0", "--type", "CartActor=1.4.0")
+        self.assertRegex(self.on_terminal(80, "silo", "list"), r"\norders-1 .* 10.0.0.5:11111 .* CartActor=1.4.0,OrderActor=2.1.0\n")
+
+        self.run_ok("silo", "register", "carts-7d9f8b6c5d-x2x4z", "--address", "carts-0.carts.shop.svc.cluster.local:30123",
+                    "--type", "Shop.Carts.CartActor=3.0.0", "--type", "Shop.Carts.ItemActor=3.0.0", "--type", "Tax=3.1.0")
+        self.run_ok("silo", "cordon", "s9")
+        shown = self.on_terminal(80, "silo", "list")
+        self.assertRegex(shown, r"\ncarts-7d9f8b6c5d-x2x4z .*…:30123 .*… 3.0.0,3.1.0\n")
+        self.assertRegex(shown, r"\ns9 .* CORDONED ")
+        self.assertEqual(80, max(map(len, shown.splitlines())))
+
+    def test_only_a_silo_that_has_failed_is_red(self):
+        self.run_ok("silo", "register", "silent", "--address", "10.0.0.1:7", "--type", "Order=1.0.0", "--ttl", "2s")
+        harness.until(lambda: "DEAD" in self.run_ok("silo", "get", "silent"), what="the end of the lease")
+        rows = self.on_terminal(200, "silo", "list", no_colour="").splitlines()
+        self.assertEqual(["silent"], [row.split()[0] for row in rows if "\x1b[31m" in row])
+
+    def test_an_empty_find_shows_what_is_offered(self):
+        for words, reason, advice in (
+            ("Order --version 2.0.0", "NO_COMPATIBLE_VERSION", "qvtctl: silos offer 'Order' at 1.10.0, 1.9.0\n"),
+            ("Odrer", "UNKNOWN_TYPE", "qvtctl: no silo has the actor type 'Odrer'; did you mean 'Order'?\n"),
+            ("orderActor", "UNKNOWN_TYPE", "qvtctl: no silo has the actor type 'orderActor'; did you mean 'Order'?\n"),
+            ("Basket", "UNKNOWN_TYPE", ""),
+        ):
+            self.assertEqual((DONE, f"none: {reason}\n", advice), qvtctl("find", *words.split(), "--endpoint", self.server.grpc))
+        self.assertEqual("", self.run_ok("find", "Odrer", "-o", "name"))
 
     def test_ids_are_cut_last(self):
         silo_id = "orders-7d9f8b6c5d-x2x4z"
@@ -111,9 +140,10 @@ class Lists(QvtctlTestCase):
         self.assertEqual(80, max(map(len, self.on_terminal(80, "silo", "list").splitlines())))
 
     def test_people_get_hints_and_programs_do_not(self):
-        self.run_ok("silo", "cordon", "s9")
-        for columns, words, hint in ((60, "silo list", "-o wide"),
-                                     (200, "find Order --version 1.9.0", "--explain"), (200, "find Odrer", "qvtctl versions")):
+        for silo in ("s9", "s10"):
+            self.run_ok("silo", "cordon", silo)
+        for columns, words, hint in ((50, "silo list", "-o wide"),
+                                     (200, "find Order --version 1.9.0", "--explain"), (200, "find Basket", "qvtctl versions")):
             self.assertIn(hint, self.on_terminal(columns, *words.split(), hints=True))
             self.assertEqual("", qvtctl(*words.split(), "--endpoint", self.server.grpc)[2])
 

@@ -55,6 +55,10 @@ class QvtctlTestCase(harness.TestCase):
         self.assertEqual((DONE, ""), (code, err))
         return out
 
+    def finds_none(self, reason, *words):
+        """stderr may have advice, which test_people.py checks."""
+        self.assertEqual((DONE, f"none: {reason}\n"), qvtctl(*words, "--endpoint", self.server.grpc)[:2])
+
     def run_json(self, *words):
         return json.loads(self.run_ok(*words, "-o", "json"))
 
@@ -252,16 +256,16 @@ class Policies(QvtctlTestCase):
         self.register("a", "Order=1.2.0")
         words = ["find", "Order", "--version", "1.3.0", "--mode", "major"]
         self.assertIn("1.2.0", self.run_ok(*words))
-        self.assertEqual("none: NO_COMPATIBLE_VERSION\n", self.run_ok(*words, "--no-older"))
+        self.finds_none("NO_COMPATIBLE_VERSION", *words, "--no-older")
         self.assertEqual("MAJOR,no-older", self.rows("policy", "set", "Order", "--mode", "major", "--no-older")[0][1])
         self.run_ok("snapshot", "save", f"{self.folder}/saved")
         self.assertIn(" MAJOR,no-older ", self.run_ok("snapshot", "show", f"{self.folder}/saved"))
         self.assertIn(" MAJOR,no-older ", self.run_ok("watch", "--count", "3"))
-        self.assertEqual("none: NO_COMPATIBLE_VERSION\n", self.run_ok(*words))
+        self.finds_none("NO_COMPATIBLE_VERSION", *words)
 
     def test_policy_decides_a_find(self):
         self.register("a", "Order=1.2.0")
-        self.assertEqual("none: NO_COMPATIBLE_VERSION\n", self.run_ok("find", "Order", "--version", "1.1.0"))
+        self.finds_none("NO_COMPATIBLE_VERSION", "find", "Order", "--version", "1.1.0")
         self.run_ok("policy", "set", "Order", "--mode", "backward")
         self.assertIn("1.2.0", self.run_ok("find", "Order", "--version", "1.1.0"))
 
@@ -406,7 +410,7 @@ class Find(QvtctlTestCase):
     def test_finding_none_is_no_error_and_says_why(self):
         self.assertEqual("none: UNKNOWN_TYPE\n", self.run_ok("find", "Order"))
         self.register("a", "Order=2.1.0")
-        self.assertEqual("none: NO_COMPATIBLE_VERSION\n", self.run_ok("find", "Order", "--version", "3.0.0"))
+        self.finds_none("NO_COMPATIBLE_VERSION", "find", "Order", "--version", "3.0.0")
 
     def test_json_is_the_whole_answer(self):
         self.register("a", "Order=2.1.0")

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/commands/rollout_show.h"
 #include "client/qvtctl/cli/commands/silo.h"
@@ -14,10 +15,29 @@
 
 typedef Quark__Version__V1__SiloInfo silo_info;
 
+static bool is_dead(const silo_info *silo)
+{
+    return silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
+}
+
+/* Whether a dead silo has fallen silent or has crashed. Otherwise it has ended in order. */
+static bool has_failed(const silo_info *silo)
+{
+    const Google__Protobuf__Timestamp *crashed = silo->crashed_at, *died = silo->dead_since;
+    return silo->suspect ||
+           (crashed != NULL && died != NULL && crashed->seconds == died->seconds && crashed->nanos == died->nanos);
+}
+
+/* The scheduling of a dead silo has no effect. */
+static bool has_special_scheduling(const silo_info *silo)
+{
+    return !is_dead(silo) && silo->scheduling != QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
+}
+
 static enum style style_of(const silo_info *silo)
 {
     switch (silo->status) {
-    case QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD: return STYLE_BAD;
+    case QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD: return has_failed(silo) ? STYLE_BAD : STYLE_PLAIN;
     case QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE:
         return silo->suspect || silo->unhealthy || silo->shares_address_with[0] != '\0' ? STYLE_WARNING : STYLE_GOOD;
     default: return STYLE_WARNING;
@@ -38,15 +58,16 @@ static void add_scheduling(struct table *table, const void *row)
 {
     const silo_info *silo = row;
     char room[12];
-    bool is_usual = silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
-    table_add_styled(table, is_usual ? STYLE_PLAIN : STYLE_WARNING, "%s", show_scheduling((int)silo->scheduling, room));
+    table_add_styled(table, has_special_scheduling(silo) ? STYLE_WARNING : STYLE_PLAIN, "%s",
+                     show_scheduling((int)silo->scheduling, room));
 }
 
 static void add_address(struct table *table, const void *row)
 {
     const silo_info *silo = row;
-    char address[SHOW_ADDRESS_MAX];
-    table_add(table, show_address(silo->address, silo->port, address));
+    char address[SHOW_ADDRESS_MAX], port[sizeof ":4294967295"];
+    snprintf(port, sizeof port, ":%" PRIu32, silo->port);
+    table_add_with_essence(table, show_address(silo->address, silo->port, address), port);
 }
 
 /* ---- silo get ---- */
@@ -173,6 +194,24 @@ static void add_short_status(struct table *table, const void *row)
     add_status(table, row, ",");
 }
 
+/* Writes each different version once, without the types: " 1.0.0,2.1.0". */
+static void list_bare_versions(const silo_info *silo, char *out, size_t size)
+{
+    bool fits = true;
+    out[0] = '\0';
+    for (size_t i = 0; fits && i < silo->n_actor_type_versions; i++) {
+        const char *version = show_type_version(silo->actor_type_versions[i]->value);
+        size_t first = 0;
+        while (strcmp(show_type_version(silo->actor_type_versions[first]->value), version) != 0) {
+            first++;
+        }
+
+        if (first == i) {
+            fits = utf8_append(out, size, "%s%s", i > 0 ? "," : " ", version);
+        }
+    }
+}
+
 /* "Cart=1.0.0,Order=2.1.0" */
 static void add_versions(struct table *table, const void *row)
 {
@@ -192,7 +231,9 @@ static void add_versions(struct table *table, const void *row)
         command_end_without_memory();
     }
 
-    table_add(table, text);
+    char bare[128];
+    list_bare_versions(silo, bare, sizeof bare);
+    table_add_with_essence(table, text, bare);
     free(text);
 }
 
@@ -225,22 +266,23 @@ static void add_standing(struct table *table, const void *row)
 static enum exit_code show_rows(const silo_info **rows, size_t count)
 {
     enum { NOWHERE = IN_WIDE << 1 };
-    bool has_services = false;
+    bool has_services = false, needs_scheduling = false;
     for (size_t i = 0; i < count; i++) {
         has_services = has_services || rows[i]->service[0] != '\0';
+        needs_scheduling = needs_scheduling || has_special_scheduling(rows[i]);
     }
 
     const struct column columns[] = {
         {"SILO", .field = "silo_id"},
         {"STATUS", .cell = add_short_status},
-        {"SCHEDULING", .cell = add_scheduling},
+        {"SCHEDULING", .cell = add_scheduling, .spare = needs_scheduling ? 0 : 5},
         {"ADDRESS", .cell = add_address},
-        {"AGE", .field = "registered_at", .cell = columns_add_age, .views = IN_TERMINAL | IN_WIDE},
+        {"AGE", .field = "registered_at", .cell = columns_add_age, .views = IN_TERMINAL | IN_WIDE, .spare = 3},
         {"HEARTBEAT", .field = "last_heartbeat", .cell = columns_add_age,
-         .views = has_services ? IN_WIDE : IN_TERMINAL | IN_WIDE},
+         .views = has_services ? IN_WIDE : IN_TERMINAL | IN_WIDE, .spare = 4},
         {"ZONE", .field = "zone_id", .views = IN_WIDE},
-        {"BUILD", .field = "build_id", .views = has_services ? IN_TERMINAL | IN_WIDE : IN_WIDE},
-        {"STANDING", .cell = add_standing, .views = has_services ? IN_TERMINAL : NOWHERE},
+        {"BUILD", .field = "build_id", .views = has_services ? IN_TERMINAL | IN_WIDE : IN_WIDE, .spare = 1},
+        {"STANDING", .cell = add_standing, .views = has_services ? IN_TERMINAL : NOWHERE, .spare = 2},
         {"INCARNATION", .field = "incarnation", .views = IN_PLAIN | IN_WIDE},
         {"VERSIONS", .cell = add_versions},
         {"STANDING", .cell = add_standing, .views = has_services ? IN_WIDE : NOWHERE},
@@ -270,7 +312,7 @@ static enum exit_code show_silos(const void *message)
 
     for (int takes_last = 0; takes_last <= 1; takes_last++) {
         for (size_t i = 0; i < answer->n_silos; i++) {
-            bool is_last = sorts && answer->silos[i]->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
+            bool is_last = sorts && is_dead(answer->silos[i]);
             if (is_last == takes_last) {
                 rows[count++] = answer->silos[i];
             }
@@ -324,7 +366,7 @@ const struct command command_silo_list = {
     .summary = "List the silos of a cluster",
     .details = "Lists the silos that match every flag, in the order of their ids. Without --status, dead silos are "
                "listed too.\nA terminal shows them last. It also shows the build and its standing for the silos of a "
-               "service.\n",
+               "service.\nA narrow terminal leaves out some columns, but keeps the port and the versions.\n",
     .flags = list_flags,
     .rpc = {RPC(LIST_SILOS, list_silos), "silos", show_silos},
     .run = run_list,

@@ -57,6 +57,10 @@ struct table columns_make_table(const struct column *columns, const void *rows, 
     }
 
     struct table table = TABLE_INIT(width);
+    for (size_t i = 0; i < width; i++) {
+        table.spare[i] = shown[i]->spare;
+    }
+
     table_add_header(&table, header);
     for (size_t row = 0; row < count; row++) {
         for (size_t i = 0; i < width; i++) {

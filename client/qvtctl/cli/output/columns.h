@@ -13,6 +13,7 @@ struct column {
      * "yes". */
     void (*cell)(struct table *table, const void *value);
     unsigned views; /* which of the IN_ views have the column; 0: all */
+    unsigned spare; /* as in struct table; 0: no terminal leaves the column out */
 };
 
 /* A `cell` for a time: how long ago it was. */

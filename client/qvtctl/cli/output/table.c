@@ -1,5 +1,5 @@
 /* Tables for people. Commands add cells, which are escaped and kept in one buffer. Printing sorts the rows, measures
- * the columns, and narrows the widest ones until a list fits the terminal.
+ * the columns, and makes a list fit the terminal: it leaves out spare columns, and then narrows the widest ones.
  *
  * An unknown column of --sort-by is wrong usage. If memory runs out, qvtctl ends. */
 #define _GNU_SOURCE /* wcwidth, strverscmp */
@@ -23,32 +23,46 @@
 
 /* ---- adding cells ---- */
 
-static void add(struct table *table, enum style style, const char *text, const char *sorted_by)
+struct cell {
+    enum style style;
+    const char *text;
+    const char *essence;   /* NULL or empty: none */
+    const char *sorted_by; /* NULL or empty: by the text */
+};
+
+static void append_escaped(struct buf *cells, const char *text)
 {
-    const char *shown = text == NULL || text[0] == '\0' ? "-" : text;
-    size_t room = strlen(shown) * 4;
-    size_t sorted_size = strlen(sorted_by) + 1;
-    struct buf *cells = &table->cells;
-    if (buf_reserve(cells, room + 2 + sorted_size) != QVT_OK) {
+    const qvt_slice bytes = qvt_slice_text(text != NULL ? text : "");
+    const size_t room = bytes.len * 4;
+    if (buf_reserve(cells, room + 1) != QVT_OK) {
         command_end_without_memory();
     }
 
-    cells->data[cells->len++] = (uint8_t)style;
-    cells->len += utf8_escape(qvt_slice_text(shown), (char *)cells->data + cells->len, room);
+    cells->len += utf8_escape(bytes, (char *)cells->data + cells->len, room);
     cells->data[cells->len++] = '\0';
-    memcpy(cells->data + cells->len, sorted_by, sorted_size);
-    cells->len += sorted_size;
+}
+
+static void add(struct table *table, struct cell cell)
+{
+    if (buf_reserve(&table->cells, 1) != QVT_OK) {
+        command_end_without_memory();
+    }
+
+    table->cells.data[table->cells.len++] = (uint8_t)cell.style;
+    append_escaped(&table->cells, cell.text == NULL || cell.text[0] == '\0' ? "-" : cell.text);
+    append_escaped(&table->cells, cell.essence);
+    append_escaped(&table->cells, cell.sorted_by);
     table->cell_count++;
 }
 
 void table_add(struct table *table, const char *text)
 {
-    add(table, STYLE_PLAIN, text, "");
+    add(table, (struct cell){.text = text});
 }
 
-void table_add_sorted(struct table *table, const char *text, const char *sorted_by)
+void table_add_with_essence(struct table *table, const char *text, const char *essence)
 {
-    add(table, STYLE_PLAIN, text, sorted_by);
+    add(table, (struct cell){.text = text, .essence = essence});
 }
 
 static void add_format(struct table *table, enum style style, const char *format, va_list list) QVT_PRINTF(3, 0);
@@ -56,7 +70,7 @@ static void add_format(struct table *table, enum style style, const char *format
 static void add_format(struct table *table, enum style style, const char *format, va_list list)
 {
     char *text = output_make_text(format, list);
-    add(table, style, text, "");
+    add(table, (struct cell){.style = style, .text = text});
     free(text);
 }
 
@@ -98,14 +112,14 @@ void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time)
 
     snprintf(text, sizeof text, "%lld%c", (long long)(seconds / units[i].unit), units[i].name);
     snprintf(sorted_by, sizeof sorted_by, "%lld", (long long)seconds);
-    table_add_sorted(table, text, sorted_by);
+    add(table, (struct cell){.text = text, .sorted_by = sorted_by});
 }
 
 void table_add_header(struct table *table, const char *const *names)
 {
     table->is_list = true;
     for (size_t i = 0; i < table->columns; i++) {
-        add(table, STYLE_HEADER, names[i], "");
+        add(table, (struct cell){.style = STYLE_HEADER, .text = names[i]});
     }
 }
 
@@ -121,6 +135,7 @@ void table_add_pair(struct table *table, const char *name, const char *text)
 
 #define BETWEEN 2 /* blanks between two columns */
 #define NARROWEST 12
+#define READABLE 40 /* a text that is cut to this width is no reason to leave a column out */
 
 static struct table_view view;
 
@@ -146,12 +161,6 @@ bool table_has_names_only(void)
 
 /* ---- cells ---- */
 
-struct cell {
-    enum style style;
-    const char *text;
-    const char *sorted_by;
-};
-
 /* Returns the cells in the order of the table. The caller frees them. */
 static struct cell *list_cells(const struct table *table)
 {
@@ -162,8 +171,11 @@ static struct cell *list_cells(const struct table *table)
     }
 
     for (size_t i = 0; i < table->cell_count; i++) {
-        const char *text = at + 1, *sorted_by = text + strlen(text) + 1;
-        cells[i] = (struct cell){(enum style)(unsigned char)at[0], text, sorted_by[0] != '\0' ? sorted_by : text};
+        const char *text = at + 1;
+        const char *essence = text + strlen(text) + 1;
+        const char *sorted_by = essence + strlen(essence) + 1;
+        cells[i] =
+            (struct cell){(enum style)(unsigned char)at[0], text, essence, sorted_by[0] != '\0' ? sorted_by : text};
         at = sorted_by + strlen(sorted_by) + 1;
     }
     return cells;
@@ -226,6 +238,29 @@ static size_t columns_of(FILE *out)
     return SIZE_MAX;
 }
 
+/* How wide a line is if no column is wider than `most`. A column that is left out has the width 0. */
+static size_t line_width(const struct table *table, const size_t *widths, size_t most)
+{
+    size_t all = 0;
+    for (size_t i = 0; i < table->columns; i++) {
+        if (widths[i] > 0) {
+            all += min_size(widths[i], most) + BETWEEN;
+        }
+    }
+    return all - BETWEEN;
+}
+
+static void leave_out_spare(const struct table *table, size_t widths[TABLE_COLUMNS_MAX], size_t columns)
+{
+    for (unsigned spare = TABLE_COLUMNS_MAX; spare > 0; spare--) {
+        for (size_t i = 0; i < table->columns; i++) {
+            if (table->spare[i] == spare && line_width(table, widths, READABLE) > columns) {
+                widths[i] = 0;
+            }
+        }
+    }
+}
+
 /* Returns the widest column that may shrink, or SIZE_MAX. A column may shrink if it is not `spared`, and is wider than
  * both `least` and its header. */
 static size_t find_widest(const struct table *table, const struct cell *header, const size_t *widths, size_t least,
@@ -246,12 +281,10 @@ static size_t find_widest(const struct table *table, const struct cell *header, 
 static bool narrow(const struct table *table, const struct cell *header, size_t widths[TABLE_COLUMNS_MAX],
                    size_t columns)
 {
-    size_t all = (table->columns - 1) * BETWEEN;
-    for (size_t i = 0; i < table->columns; i++) {
-        all += widths[i];
-    }
+    leave_out_spare(table, widths, columns);
 
-    const size_t whole = all;
+    const size_t whole = line_width(table, widths, SIZE_MAX);
+    size_t all = whole;
     for (; all > columns; all--) {
         size_t widest = find_widest(table, header, widths, NARROWEST, table->name_column);
         if (widest == SIZE_MAX) {
@@ -307,20 +340,31 @@ static struct row *list_rows(const struct table *table, const struct cell *cells
     return rows;
 }
 
-/* Padding is not coloured. A text that is too wide is cut, and ends with "…". */
+/* Prints the beginning of the text, "…", and the essence if it has room. Returns the width of all that. */
+static size_t print_cut(const struct cell *cell, size_t columns, FILE *out)
+{
+    const char *essence = width_of(cell->essence) < columns ? cell->essence : "";
+    const size_t end_width = 1 + width_of(essence);
+
+    size_t width;
+    const size_t len = fit(cell->text, columns - end_width, &width);
+    fprintf(out, "%.*s…%s", (int)len, cell->text, essence);
+    return width + end_width;
+}
+
+/* Padding is not coloured. */
 static void print_cell(const struct cell *cell, size_t columns, bool is_last, bool has_colours, FILE *out)
 {
-    enum style style = has_colours ? cell->style : STYLE_PLAIN;
-    size_t width;
-    size_t len = fit(cell->text, columns, &width);
-    bool is_cut = cell->text[len] != '\0';
-    if (is_cut) {
-        len = fit(cell->text, columns - 1, &width);
-        width++;
-    }
+    const enum style style = has_colours ? cell->style : STYLE_PLAIN;
+    size_t width = width_of(cell->text);
 
-    fprintf(out, "%s%.*s%s%s%*s", style_begin(style), (int)len, cell->text, is_cut ? "…" : "", style_end(style),
-            is_last ? 0 : (int)(columns - width + BETWEEN), "");
+    fputs(style_begin(style), out);
+    if (width > columns) {
+        width = print_cut(cell, columns, out);
+    } else {
+        fputs(cell->text, out);
+    }
+    fprintf(out, "%s%*s", style_end(style), is_last ? 0 : (int)(columns - width + BETWEEN), "");
 }
 
 static void print_names(const struct table *table, const struct row *rows, size_t count, FILE *out)
@@ -345,13 +389,15 @@ static void print_rows(const struct table *table, const struct cell *cells, cons
 
     for (size_t i = 0; i < count; i++) {
         for (size_t column = 0; column < table->columns; column++) {
-            print_cell(&rows[i].cells[column], widths[column], column + 1 == table->columns, has_colours, out);
+            if (widths[column] > 0) {
+                print_cell(&rows[i].cells[column], widths[column], column + 1 == table->columns, has_colours, out);
+            }
         }
         fputc('\n', out);
     }
 
     if (is_cut) {
-        report_hint("texts that end with … are cut; -o wide shows them whole");
+        report_hint("texts with … are cut; -o wide shows them whole");
     }
 }
 

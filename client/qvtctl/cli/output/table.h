@@ -16,15 +16,20 @@
 /* Start from TABLE_INIT. */
 struct table {
     size_t columns;
-    struct buf cells; /* row after row, the header first; each is a style, a text and what it is sorted by */
+    struct buf cells; /* row after row, the header first; each is a style and the three texts of a cell */
     size_t cell_count;
     bool is_list;       /* the table has a header */
     size_t name_column; /* which column has the names of what is listed */
+    /* A narrow terminal leaves out the columns with a number here, the highest number first. */
+    unsigned spare[TABLE_COLUMNS_MAX];
 };
 
 #define TABLE_INIT(column_count)                                                                                       \
     {                                                                                                                  \
-        (column_count), BUF_INIT, 0, false, 0                                                                          \
+        (column_count), BUF_INIT, 0, false, 0,                                                                         \
+        {                                                                                                              \
+            0                                                                                                          \
+        }                                                                                                              \
     }
 
 /* How table_show prints lists. A struct of zeros: all columns, as wide as they are. */
@@ -51,8 +56,8 @@ void table_add_format(struct table *table, const char *format, ...) QVT_PRINTF(2
 /* As table_add_format, with a colour where the output has colours. */
 void table_add_styled(struct table *table, enum style style, const char *format, ...) QVT_PRINTF(3, 4);
 
-/* Adds a text that is sorted by another one. */
-void table_add_sorted(struct table *table, const char *text, const char *sorted_by);
+/* Adds a text with its essence, such as the port of an address. If the text is cut, the essence follows the "…". */
+void table_add_with_essence(struct table *table, const char *text, const char *essence);
 
 /* Adds how long ago that was, "5m"; "-" for NULL. */
 void table_add_age(struct table *table, const Google__Protobuf__Timestamp *time);
@@ -66,8 +71,8 @@ void table_add_pair(struct table *table, const char *name, const char *text);
 /* Prints and frees. */
 void table_print(struct table *table, FILE *out);
 
-/* Prints where commands print, as the view says, and frees. A terminal gets no lines that are too long: texts that are
- * cut end with "…". USAGE: there is no column to sort by. */
+/* Prints where commands print, as the view says, and frees. A terminal gets no lines that are too long: spare columns are
+ * left out, and texts are cut at a "…". USAGE: there is no column to sort by. */
 enum exit_code table_show(struct table *table);
 
 #endif
