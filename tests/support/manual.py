@@ -84,6 +84,14 @@ class Reader(harness.TestCase):
                 pass
         self.bash.communicate()
 
+    def link_repository(self):
+        """Lets `cc` find the headers, the examples and the library of this build, as at the top of the repository."""
+        Path(self.folder, "build/release").symlink_to(harness.BIN_DIR.parent)
+        for name in ("client", "common", "docs", "examples"):
+            Path(self.folder, name).symlink_to(harness.ROOT / name)
+        if sanitizers := os.environ.get("QVT_SANITIZE"):
+            self.succeed(f'cc() {{ command cc -fsanitize={sanitizers} "$@"; }}')
+
     def localize(self, command):
         command = re.sub(r"(?m)^\./dev .*", "true", command).replace("$PWD/build/release/bin", str(harness.BIN_DIR))
         return PORTS.sub(lambda port: self.free_port(port[0]), command)

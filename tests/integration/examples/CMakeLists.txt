@@ -27,6 +27,10 @@ if(TARGET hello_silo)
             ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py" -k readme
         NEEDS qvtd qvtctl qvt_shared
         LABELS integration quick)
+    qvt_script_test(integration_examples_caller
+        COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
+            ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_caller.py"
+        LABELS integration slow)
     qvt_script_test(integration_examples_install
         COMMAND "${CMAKE_COMMAND}" -E env "QVT_SANITIZE=${QVT_SANITIZE}"
             ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_install.py"

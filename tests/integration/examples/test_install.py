@@ -116,6 +116,13 @@ class Install(harness.TestCase):
         self.assertEqual(0, leaving.wait(harness.PATIENCE_S))
         self.assertEqual("apple is 2", count_apple()[1])
 
+    def test_the_orders_example_builds_as_a_project_of_its_own(self):
+        source = shutil.copytree(harness.ROOT / "examples/orders", Path(self.folder) / "orders")
+        flags = " ".join(["-Wall", "-Wextra", "-Werror"] + self.flags())
+        run("cmake", "-S", source, "-B", source / "build", f"-DCMAKE_PREFIX_PATH={self.prefix}", f"-DCMAKE_C_FLAGS={flags}")
+        run("cmake", "--build", source / "build")
+        self.assertTrue((source / "build/silo").exists() and (source / "build/caller").exists())
+
     def test_static_link_of_the_manual_works(self):
         command = re.search(r"^cc .*pkg-config --static.*", (harness.ROOT / "docs/reference/install.md").read_text(), re.M)[0]
         run("sh", "-c", " ".join([command, *self.flags()]), cwd=self.source, env={**os.environ, **self.at_prefix()[1]})

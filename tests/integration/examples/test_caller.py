@@ -1,0 +1,75 @@
+#!/usr/bin/python3
+"""The caller and the silo of examples/orders, as docs/actors/caller.md builds and starts them."""
+
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+
+import harness  # noqa: E402
+from manual import Reader, block, read, section  # noqa: E402
+
+PAGE = read("actors/caller.md")
+SCREEN_LINES = 40
+
+
+class Text(harness.TestCase):
+    def test_the_page_shows_the_function_of_the_example_on_one_screen(self):
+        shown = block(PAGE, "c", "call_order")
+        self.assertIn(shown, (harness.ROOT / "examples/orders/caller.c").read_text())
+        self.assertLessEqual(len(shown.splitlines()), SCREEN_LINES)
+
+
+class UnderLoad(Reader):
+    def setUp(self):
+        super().setUp()
+        self.link_repository()
+        self.succeed("export QVT_CACHE_TTL=1s")
+        self.follow(section(PAGE, "1. Build both versions").partition("### 3.")[0])
+
+    def calls(self):
+        return Path(self.folder, "build/calls.log").read_text().split("\n")[:-1]
+
+    def lost(self):
+        return [call for call in self.calls() if "served by" not in call]
+
+    def await_calls_of(self, version, numbers=(1, 2, 3)):
+        first = len(self.calls())
+        silos = {f"orders-{version}-{number}" for number in numbers}
+        self.wait_until(lambda: silos <= {call.split()[-1] for call in self.calls()[first:]}, f"calls of {silos}")
+
+    def test_no_call_is_lost_in_a_release_a_rollback_and_a_loss_of_data(self):
+        self.await_calls_of("1.0.0")
+        self.follow(section(PAGE, "3. Release 1.1"))
+        self.await_calls_of("1.1.0")
+
+        self.succeed("qvtctl rollout rollback orders && release 1.0.0")
+        self.await_calls_of("1.0.0")
+
+        self.succeed("kill -9 %1; wait %1; qvtd --store memory 2>build/qvtd.log &")
+        self.repeat_until("qvtctl silo list --status active -o name | wc -l", "3")
+        self.await_calls_of("1.0.0")
+        self.assertEqual([], self.lost())
+
+    def test_the_default_mode_keeps_the_silos_of_the_old_caller(self):
+        self.succeed("qvtctl policy set --steps 100%:5s")
+        output = self.succeed("release 1.1.0")
+        self.assertRegex(output, "build 1.0.0 keeps running .* checkout")
+        self.assertIn("untested", output)
+        self.await_calls_of("1.0.0")
+
+        self.succeed("kill %2; wait %2; build/caller-1.1.0 >>build/calls.log &")
+        self.assertIn("stopping build 1.0.0", self.succeed("release 1.1.0 --force"))
+        self.await_calls_of("1.1.0")
+        self.assertEqual([], self.lost())
+
+    def test_a_killed_silo_costs_at_most_the_call_that_it_had(self):
+        self.await_calls_of("1.0.0")
+        self.succeed("kill -9 $(head -1 build/1.0.0.pids)")
+        first = len(self.calls())
+        self.wait_until(lambda: len(self.calls()) > first + 100, "100 more calls")
+        self.assertLessEqual(len(self.lost()), 1)
+
+
+if __name__ == "__main__":
+    harness.main()
