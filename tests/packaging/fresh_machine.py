@@ -113,7 +113,7 @@ class FreshMachine(manual.Reader):
         else:
             self.fail(f"./dev run has ended:\n{''.join(lines[-100:])}")
 
-        self.follow(manual.section(manual.read("../README.md"), "Register and find with curl", "A silo in C"))
+        self.follow(manual.section(manual.read("../README.md"), "Register and find with curl", "Let an old version go"))
         tracker.kill()
 
     def pass_the_quick_tests(self):

@@ -54,16 +54,20 @@ class Tours(Reader):
         """tests/docker/test_single.py runs the commands for Compose."""
         page = section(read("../README.md"), "Register and find with curl", "Docker Compose")
         Path(self.folder, "cart.c").write_text(block(page, "c", "main"))
-        Path(self.folder, "build/release").symlink_to(harness.BIN_DIR.parent)
-        for name in ("client", "common"):
-            Path(self.folder, name).symlink_to(harness.ROOT / name)
-        if sanitizers := os.environ.get("QVT_SANITIZE"):
-            self.succeed(f'cc() {{ command cc -fsanitize={sanitizers} "$@"; }}')
+        self.link_repository()
         self.succeed("qvtd --cache-ttl 100ms 2>qvtd.log &")
         self.repeat_until("qvtctl status")
         self.follow(page)
         self.succeed("kill $! && wait $!")
         self.assertIn("DEAD", self.succeed("qvtctl silo get cart-1"))
+
+    def test_the_five_operations(self):
+        self.link_repository()
+        self.follow(read("start/operations.md"))
+        self.assertEqual(self.succeed("build/operations").splitlines(), [
+            "orders-1 serves CartActor 1.4.0", "orders-1 serves OrderActor 2.1.0",
+            "actor types of orders-1: 2", "actor types of orders-2: 1", "actor types of orders-c: 2",
+            "orders-2 is compatible", "OrderActor on orders-1: 2.1.0"])
 
     def test_a_canary_for_actors_works_when_it_is_pasted_whole(self):
         pasted = list(commands(read("start/actors.md")))
