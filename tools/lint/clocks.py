@@ -55,6 +55,8 @@ ALLOWED = {
     ("server/replica/commit.c", "propose_pending"): KEPT,
     ("server/replica/recovery.c", "make_refill"): KEPT,
     ("server/api/write.c", "creates_cluster"): KEPT,
+    ("server/api/api.c", "api_new"):
+        "records keep when a silo started; if the clock was set back, a restarted tracker may not wait for quiet callers",
     ("server/api/methods/snapshot.c", "encode_head"): KEPT,
     ("server/api/methods/cluster.c", "encode_cluster"): SHOWN,
     ("client/lib/local/cluster.c", "local_cluster_put"): KEPT,

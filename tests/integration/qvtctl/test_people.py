@@ -68,7 +68,8 @@ class Lists(QvtctlTestCase):
         near, far = pty.openpty()
         fcntl.ioctl(far, termios.TIOCSWINSZ, struct.pack("HHHH", 24, columns, 0, 0))
         command = [harness.BIN_DIR / "qvtctl", *words, "--endpoint", self.server.grpc]
-        with subprocess.Popen(command, stdout=far, stderr=far if hints else None, env={**os.environ, "NO_COLOR": no_colour, "TERM": "xterm"}) as process:
+        environment = {**os.environ, "NO_COLOR": no_colour, "TERM": "xterm"}
+        with subprocess.Popen(command, stdout=far, stderr=far if hints else None, env=environment) as process:
             os.close(far)
             text = b""
             while until is None or text.count(until.encode()) < 2:
@@ -106,7 +107,8 @@ class Lists(QvtctlTestCase):
     def test_80_columns_keep_the_port_and_the_versions(self):
         self.run_ok("silo", "register", "orders-1", "--address", "10.0.0.5:11111", "--service", "orders", "--build", "9f3c2ab",
                     "--type", "OrderActor=2.1.0", "--type", "CartActor=1.4.0")
-        self.assertRegex(self.on_terminal(80, "silo", "list"), r"\norders-1 .* 10.0.0.5:11111 .* CartActor=1.4.0,OrderActor=2.1.0\n")
+        shown = self.on_terminal(80, "silo", "list")
+        self.assertRegex(shown, r"\norders-1 .* 10.0.0.5:11111 .* CartActor=1.4.0,OrderActor=2.1.0\n")
 
         self.run_ok("silo", "register", "carts-7d9f8b6c5d-x2x4z", "--address", "carts-0.carts.shop.svc.cluster.local:30123",
                     "--type", "Shop.Carts.CartActor=3.0.0", "--type", "Shop.Carts.ItemActor=3.0.0", "--type", "Tax=3.1.0")

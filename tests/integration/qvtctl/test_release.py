@@ -298,7 +298,7 @@ class Kubernetes(Case):
 
     def test_the_release_does_not_wait_for_a_pod_that_is_held(self):
         self.prepare_kubectl()
-        self.succeed("sed -i 's/status: {observedGeneration: 1, replicas: 1/status: {observedGeneration: 1, replicas: 2/' kubectl")
+        self.succeed("sed -i -E 's/(status: [{]observedGeneration: 1, replicas:) 1/\\1 2/' kubectl")
         self.succeed("qvtctl find A --version 2 --caller billing; A=3 QVT_SERVICE=shop QVT_BUILD=b ./start")
         self.begin("b")
         self.succeed("qvtctl rollout approve shop")

@@ -39,15 +39,15 @@ static void builds_are_sorted_by_trust(void)
                                      "rejected b: 1 silo, absolutely rejected a: 1 silo");
 }
 
-static void a_completion_keeps_four_proven_builds_and_forgets_untried_ones_without_silos(void)
+static void a_completion_keeps_four_proven_builds_and_all_builds_with_silos(void)
 {
     struct lineup *lineup =
-        given_lineup("proven d: 1 silo, proven c: 0 silos, proven b: 0 silos, proven a: 1 silo, untried u: 1 silo, "
-                     "untried v: 0 silos, target t: 9 silos, rejected r: 0 silos");
+        given_lineup("proven d: 1 silo, proven c: 0 silos, proven b: 0 silos, proven a: 1 silo, proven z: 0 silos, "
+                     "untried u: 1 silo, untried v: 0 silos, target t: 9 silos, rejected r: 0 silos");
     lineup_complete(lineup, 't', NOW_US);
     EXPECT_TEXT(lineup_text(lineup), "proven t: 9 silos, proven d: 1 silo, proven c: 0 silos, proven b: 0 silos, "
-                                     "untried a: 1 silo, untried u: 1 silo, rejected r: 0 silos");
-    CU_ASSERT(lineup_find(lineup, 'a')->left_us == NOW_US && lineup_find(lineup, 'u')->left_us == NOW_US);
+                                     "proven a: 1 silo, untried u: 1 silo, rejected r: 0 silos");
+    CU_ASSERT(lineup_find(lineup, 'u')->left_us == NOW_US);
 }
 
 static void a_rollback_after_the_end_makes_the_build_before_current(void)
@@ -228,7 +228,7 @@ static void a_full_lineup_forgets_untried_builds_before_rejected_ones_and_none_w
 }
 
 SUITE_MAIN("rules/builds", SUITE_CASE(builds_are_sorted_by_trust),
-           SUITE_CASE(a_completion_keeps_four_proven_builds_and_forgets_untried_ones_without_silos),
+           SUITE_CASE(a_completion_keeps_four_proven_builds_and_all_builds_with_silos),
            SUITE_CASE(a_rollback_after_the_end_makes_the_build_before_current),
            SUITE_CASE(an_old_silo_starts_no_rollout_after_the_clock_was_set_back),
            SUITE_CASE(only_a_frozen_target_is_rejected_when_it_is_given_up),
