@@ -12,9 +12,11 @@ struct rollback {
     const struct registry *registry;
     int64_t now_us;
     const build_message *rejected;
-    const build_message *earlier; /* the build that gets the actors */
-    struct type_offers offers;    /* those of the type that is being searched */
-    struct needing_callers homeless;
+    const build_message *earlier;    /* the build that gets the actors */
+    bool earlier_runs;               /* it has a silo */
+    struct type_offers offers;       /* those of the type that is being searched */
+    struct needing_callers homeless; /* they have moved on, and their type has homes */
+    struct needing_callers moved_on; /* the others that have moved on; listed only if the earlier build has no silo */
     struct needing_callers stranded;
 };
 
@@ -29,11 +31,13 @@ static bool build_serves(const struct rollback *rollback, uint64_t key, const st
     return false;
 }
 
-/* The slots go to the earlier build, so the rejected one cannot keep its callers. Its own silos end with it. */
-static void find_homeless(struct rollback *rollback, const struct demand_asked *asked)
+/* Lists the callers of a version that the rejected build serves, and the earlier one does not. The silos of the rejected
+ * build end with it. If no record tells the versions of the earlier build, every caller that names a version counts. */
+static void find_moved_on(const struct rollback *rollback, const struct demand_asked *asked,
+                          struct needing_callers *found)
 {
     struct placement_asked read;
-    if (!question_read(&read, &asked->question, &rollback->offers) ||
+    if (question_version(&asked->question).len == 0 || !question_read(&read, &asked->question, &rollback->offers) ||
         !build_serves(rollback, rollback->rejected->key, &read.question) ||
         build_serves(rollback, rollback->earlier->key, &read.question)) {
         return;
@@ -42,8 +46,23 @@ static void find_homeless(struct rollback *rollback, const struct demand_asked *
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         if (demand_may_ask(caller, rollback->now_us) && !question_caller_has_died(rollback->registry, caller) &&
             question_caller_build(rollback->registry, caller) != rollback->rejected->key) {
-            needing_callers_add(&rollback->homeless, caller);
+            needing_callers_add(found, caller);
         }
+    }
+}
+
+/* Without homes, the needed builds name these callers. But a build is not needed while it has a share, and the rejected
+ * build keeps its share until the earlier one has silos. */
+static void search_own_type(struct rollback *rollback, const struct demand_type *type)
+{
+    const bool has_homes = rollback->offers.has_homes;
+    if (!has_homes && rollback->earlier_runs) {
+        return;
+    }
+
+    type_offers_add_stopped(&rollback->offers, rollback->registry, type->name, rollback->earlier->key);
+    for (size_t i = 0; i < type->count; i++) {
+        find_moved_on(rollback, type->list[i], has_homes ? &rollback->homeless : &rollback->moved_on);
     }
 }
 
@@ -79,9 +98,7 @@ static qvt_status search_type(struct rollback *rollback, const struct registry_s
 {
     QVT_TRY(type_offers_read(&rollback->offers, rollback->registry, type->name));
     if (is_of_service(&rollback->offers, service)) {
-        for (size_t i = 0; rollback->offers.has_homes && i < type->count; i++) {
-            find_homeless(rollback, type->list[i]);
-        }
+        search_own_type(rollback, type);
         return QVT_OK;
     }
 
@@ -104,6 +121,14 @@ static void warn_of_need(struct encoder *encoder, uint32_t field, const struct c
     }
 }
 
+static bool has_silos(const struct registry *registry, const struct registry_service *service, uint64_t key)
+{
+    struct lineup lineup;
+    registry_read_lineup(&lineup, registry, service->image);
+    const struct build *build = lineup_find(&lineup, key);
+    return build != NULL && build->silos.running > 0;
+}
+
 static void warn_of_callers(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
                             const struct registry_service *service, struct rollback *rollback, bool is_preview)
 {
@@ -112,6 +137,7 @@ static void warn_of_callers(struct encoder *encoder, uint32_t field, const struc
     struct demand *demand = finds_demand(cluster);
     rollback->registry = replica_registry(cluster->replica);
     rollback->now_us = demand_now_us(demand);
+    rollback->earlier_runs = has_silos(rollback->registry, service, rollback->earlier->key);
     if (is_preview) {
         warn_of_need(encoder, field, cluster, service, rollback);
     }
@@ -121,6 +147,11 @@ static void warn_of_callers(struct encoder *encoder, uint32_t field, const struc
     }
     type_offers_deinit(&rollback->offers);
 
+    if (rollback->moved_on.count > 0) {
+        needing_callers_describe(who, &rollback->moved_on);
+        WARN(encoder, field, "%s. When build %s runs again, build %s keeps serving such callers until you drain it",
+             who, UTF8_SHORT_TEXT(build_name(rollback->earlier)), UTF8_SHORT_TEXT(build_name(rollback->rejected)));
+    }
     if (rollback->homeless.count > 0) {
         needing_callers_describe(who, &rollback->homeless);
         WARN(encoder, field,

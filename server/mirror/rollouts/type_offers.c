@@ -54,6 +54,18 @@ qvt_status type_offers_read(struct type_offers *offers, const struct registry *r
     return QVT_OK;
 }
 
+void type_offers_add_stopped(struct type_offers *offers, const struct registry *registry, qvt_slice actor_type,
+                             uint64_t build_key)
+{
+    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        const struct type_set *entry = &type->sets[i];
+        if (!entry->runs && entry->set->build_key == build_key && entry->set->member_count > 0) {
+            add_offer(offers, registry, entry);
+        }
+    }
+}
+
 /* `holders` has the set of each slot's holder. */
 static bool holds_slots(const struct version_set *const holders[HOME_SLOTS], const struct version_set *set)
 {

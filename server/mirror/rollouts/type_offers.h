@@ -11,7 +11,7 @@ struct type_offer {
     struct placement_candidate candidate; /* as if the silos were ACTIVE and SCHEDULABLE */
     qvt_slice version;
     uint64_t build_key;
-    struct build_silos silos; /* at least one is running */
+    struct build_silos silos; /* at least one is running, unless type_offers_add_stopped has added the offer */
 };
 
 /* Start from all zero. The memory is used again for the next type. */
@@ -27,6 +27,10 @@ struct type_offers {
 /* Reads all offers of the type. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status type_offers_read(struct type_offers *offers, const struct registry *registry,
                                            qvt_slice actor_type);
+
+/* After type_offers_read, adds what the build has offered, if all its silos are dead and their records are still there. */
+void type_offers_add_stopped(struct type_offers *offers, const struct registry *registry, qvt_slice actor_type,
+                             uint64_t build_key);
 
 /* Reads only the offers whose silos hold slots. There are none if the type has no homes. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status type_offers_read_holders(struct type_offers *offers, const struct registry *registry,

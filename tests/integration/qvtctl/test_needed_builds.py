@@ -217,6 +217,17 @@ class Drains(Case):
             self.assertEqual(1, said.count('billing asks for "Order" 1.1'), said)
             self.assertIn('build 1.0 finds no silo for some of its calls: orders-1.0-a asks for "Front" 1.0', said)
 
+    def test_a_rollback_names_who_has_moved_on_although_the_earlier_build_has_stopped(self):
+        for silo_id in ("orders-1.0-a", "orders-1.0-b"):
+            self.ok("DELETE", f"/v1/silos/{silo_id}")
+        self.ends(DONE, "policy", "set", "--mode", "backward")
+        self.find("1.1")
+        self.find("1.0", "reports")
+        for flags in ["--dry-run"], []:
+            said = self.ends(DONE, "rollout", "rollback", "orders", *flags)
+            self.assertEqual(1, said.count('billing asks for "Order" 1.1'), said)
+            self.assertNotIn("reports", said)
+
 
 class Readiness(Case):
     def ready(self, silo_ids):
