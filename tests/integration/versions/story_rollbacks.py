@@ -39,6 +39,11 @@ class Others(GoingBack):
     def test_a_rollback_names_the_callers_of_the_rejected_build_and_keeps_it_under_strict(self):
         self.roll_back_and_clean_up("strict")
 
+    def test_a_rollback_names_the_callers_of_the_rejected_build_although_the_earlier_one_has_no_silo(self):
+        self.move_on("backward")
+        self.assert_stopped("orders-1.0.0")
+        self.roll_back()
+
     def test_a_rollback_of_homes_names_the_callers_that_lose_their_silos(self):
         self.move_on("backward", "--keep", homes=True)
         self.roll_back()
