@@ -96,6 +96,23 @@ bool secrets_may_have_password(const char *text)
     return (colon != NULL && strchr(colon, '@') != NULL) || secrets_has_password_option(text);
 }
 
+void secrets_cut_redis_echo(char *error, const char *password)
+{
+    char *arguments = strstr(error, ", with args beginning with");
+    if (arguments != NULL) {
+        *arguments = '\0';
+    }
+
+    /* The first word is the code of the error. */
+    size_t len = strnlen(password, SECRETS_START_BYTES);
+    for (char *at = error + strcspn(error, " "); len > 0 && *at != '\0'; at++) {
+        if (strncmp(at, password, len) == 0) {
+            *at = '\0';
+            return;
+        }
+    }
+}
+
 void secrets_wipe(void *memory, size_t len)
 {
     /* The compiler cannot know which function this is, so it cannot leave the call out. */

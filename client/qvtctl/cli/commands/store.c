@@ -109,9 +109,13 @@ static enum exit_code log_in(const struct store_redis *redis, struct redis_link 
         reply = redis_link_ask(link, "AUTH %s %s", redis->user, password);
     }
     const char *doubt = redis->password_file == NULL ? NULL : secret_file_doubt(password);
+    const bool is_refused = reply != NULL && reply->type == REDIS_REPLY_ERROR;
+    if (is_refused) {
+        secrets_cut_redis_echo(reply->str, password);
+    }
     secrets_wipe(password, sizeof password);
 
-    if (doubt != NULL && reply != NULL && reply->type == REDIS_REPLY_ERROR) {
+    if (doubt != NULL && is_refused) {
         (void)report(EXIT_REFUSED, "the first line of --redis-password-file %s", doubt);
     }
     return check_and_free(link, reply);
