@@ -95,7 +95,8 @@ static void update_degraded(struct cluster *cluster)
     cluster->has_changed = true;
 
     if (cluster->degraded) {
-        log_write(log, LOG_WARN, "store out of reach", log_text("cluster", cluster->name), log_uint("age_ms", age_ms));
+        log_write(log, LOG_WARN, "store out of reach", log_text("cluster", cluster->name), log_uint("age_ms", age_ms),
+                  log_optional("why", qvt_slice_text(replica_store_refusal(cluster->replica))));
     } else {
         log_write(log, LOG_INFO, "store answers again", log_text("cluster", cluster->name));
     }
@@ -256,8 +257,8 @@ static int64_t refuses_until_us(const struct api *api)
     return refuses && until_us > store_monotonic_us(store) ? until_us : 0;
 }
 
-/* Whether the store answers for at least one cluster. A Redis that takes no writes also fails the check of the head,
- * because that check writes the time. */
+/* Whether the store answers for at least one cluster. A Redis that takes no writes or renews no leases also fails the
+ * check of the head, because that check writes the time and tries a renewal. */
 static bool is_store_reachable(const struct api *api)
 {
     bool is_any_loaded = false;

@@ -148,6 +148,7 @@ struct api_cluster {
     size_t watchers;
     uint64_t silos_expired; /* since this tracker started */
     uint32_t age_ms;        /* 0: the store answers */
+    const char *refusal;    /* as store_refusal */
     struct replica_expiry_delay expiry_delay;
     struct registry_home_counts slots;
     uint32_t rollouts[ROLLOUT_STATE_ARRAY_SIZE]; /* by enum proto_rollout_state */

@@ -167,6 +167,7 @@ void api_cluster_at(const struct api *api, size_t index, struct api_cluster *out
         .watchers = count_watchers(cluster),
         .silos_expired = cluster->silos_expired,
         .age_ms = replica_age_ms(cluster->replica),
+        .refusal = replica_store_refusal(cluster->replica),
         .expiry_delay = replica_expiry_delay(cluster->replica),
         .slots = registry_count_homes(registry),
     };

@@ -60,6 +60,7 @@ struct readiness {
     const char *status;
     const char *message; /* "" : none */
     uint32_t age_ms;     /* the highest age among the clusters */
+    const char *refusal; /* why the store renews no leases for a degraded cluster; NULL: it refuses none */
     size_t total;
     size_t ready;
 };
@@ -75,6 +76,9 @@ static struct readiness judge_readiness(const struct gateway *gateway, qvt_error
             readiness.ready++;
         }
         readiness.age_ms = max_u32(cluster.age_ms, readiness.age_ms);
+        if (cluster.age_ms > 0 && cluster.refusal[0] != '\0') {
+            readiness.refusal = cluster.refusal;
+        }
     }
 
     if (gateway->leaving) {
@@ -82,6 +86,10 @@ static struct readiness judge_readiness(const struct gateway *gateway, qvt_error
         readiness.message = "the server is shutting down";
     } else if (api_ready(api, error) != QVT_OK) {
         readiness.status = status_of_fault(error);
+        readiness.message = error->message;
+    } else if (readiness.refusal != NULL) {
+        (void)qvt_error_set(error, QVT_UNAVAILABLE, NULL, "this tracker cannot renew leases. %s", readiness.refusal);
+        readiness.status = "degraded";
         readiness.message = error->message;
     } else if (readiness.age_ms > 0) {
         readiness.status = "degraded";
@@ -162,9 +170,9 @@ static void answer_readiness(struct request *request, bool for_writes)
                    "application/json", &body);
 }
 
-/* 200 while every cluster can be read: the status is "ready", or "degraded" if the store is unreachable. Otherwise
- * 503, with "warming_up", "draining" or "failed". A caller who may read all clusters also learns which of them are
- * the reason. */
+/* 200 while every cluster can be read: the status is "ready", or "degraded" if the store is unreachable or renews no
+ * leases. Otherwise 503, with "warming_up", "draining" or "failed". A caller who may read all clusters also learns
+ * which of them are the reason. */
 static void serve_readiness(struct request *request)
 {
     answer_readiness(request, false);

@@ -480,8 +480,10 @@ static void on_unmet(struct replica *replica)
 static void on_uncertain(struct replica *replica)
 {
     qvt_error error;
+    const char *refusal = store_metrics(replica->store)->refusal;
     (void)qvt_error_set(&error, QVT_UNAVAILABLE, "UNCERTAIN",
-                        "whether the write was committed cannot be known; repeating it with its request_id is safe");
+                        "whether the write was committed cannot be known; repeating it with its request_id is safe%s%s",
+                        refusal[0] == '\0' ? "" : ". ", refusal);
 
     end_batch(replica);
     answer_proposed(replica, &error);
@@ -544,7 +546,7 @@ static void on_head(void *data, qvt_status status, const struct position *head)
 
     if (status != QVT_OK) {
         qvt_error error;
-        replica_refusal(&error, "STORE_UNAVAILABLE", "the store does not answer");
+        replica_refusal(&error, "STORE_UNAVAILABLE", replica_explain_silence(replica));
         requeue_proposed(replica);
         replica_refuse_all(replica, &error);
     } else if (position_equal(head, &replica->expected)) {
@@ -701,7 +703,7 @@ static bool may_wait(const struct replica *replica, qvt_error *error)
     if (replica->phase == REPLICA_READY || !replica_is_degraded(replica)) {
         return true;
     }
-    replica_refusal(error, "STORE_UNAVAILABLE", "the store does not answer");
+    replica_refusal(error, "STORE_UNAVAILABLE", replica_explain_silence(replica));
     return false;
 }
 

@@ -1,6 +1,6 @@
 /* Why silos may expire later than their lease time says. There are three reasons:
  * - Expiry is paused, because too many silos lapsed at once. expiry_delay.h has the rule.
- * - A shared store does not answer (replica_is_degraded).
+ * - A shared store does not answer, or refuses to renew leases (replica_is_degraded).
  * - The store has restarted all leases (store_renewed_us).
  *
  * When leases lapse, this file counts the expected, late and lapsed silos, and applies the rule. The start and the

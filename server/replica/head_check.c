@@ -6,7 +6,8 @@
  *
  * The store may have lost changes, by a fail-over or because it was emptied. The replica then gives the history a
  * new store id, or refills the store (recovery.c). docs/how/redis.md says what is promised in these cases. If
- * the store does not answer, the replica is degraded: reads go on, and their answers carry their age. */
+ * the store does not answer, or refuses to renew leases, the replica is degraded: reads go on, and their answers carry
+ * their age. */
 #include "server/replica/head_check.h"
 
 #include <stdlib.h>
@@ -167,7 +168,7 @@ static void set_wait_targets(struct replica *replica, const struct position *hea
     while (!list_is_empty(&all)) {
         struct sync_wait *wait = take_first(&all);
         if (wait->state == WAIT_ASKED && head == NULL) {
-            fail_wait(wait, "STORE_UNAVAILABLE", "the store does not answer");
+            fail_wait(wait, "STORE_UNAVAILABLE", replica_explain_silence(replica));
             continue;
         }
 
@@ -278,8 +279,24 @@ bool replica_is_degraded(const struct replica *replica)
            store_monotonic_us(replica->store) - replica->answered_us > REPLICA_SILENCE_US;
 }
 
+const char *replica_store_refusal(const struct replica *replica)
+{
+    return store_refusal(replica->log);
+}
+
+const char *replica_explain_silence(const struct replica *replica)
+{
+    const char *refusal = store_refusal(replica->log);
+    return refusal[0] == '\0' ? "the store does not answer" : refusal;
+}
+
 void replica_answered(struct replica *replica)
 {
+    /* Such a store may still take appends, and pass on those of other replicas. */
+    if (store_refusal(replica->log)[0] != '\0') {
+        return;
+    }
+
     if (replica_is_degraded(replica)) {
         replica_assume_heard(replica);
         replica_hold_steps(replica);

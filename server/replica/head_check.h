@@ -4,11 +4,15 @@
 
 #include "server/replica/replica.h"
 
-/* Whether a shared store has not answered for REPLICA_SILENCE_US. Then no silo expires, and writes fail. */
+/* Whether a shared store has not answered, or has refused to renew leases, for REPLICA_SILENCE_US. Then no silo
+ * expires. */
 bool replica_is_degraded(const struct replica *replica);
 
-/* Records that the store has just answered. */
+/* Records that the store has just answered. No answer counts while the store refuses to renew leases. */
 void replica_answered(struct replica *replica);
+
+/* What to tell a caller after store_head has failed. Borrowed as store_refusal. */
+const char *replica_explain_silence(const struct replica *replica);
 
 /* Checks the store's head, and ends the view and the waits of replica_sync, when they are due. */
 void replica_check_store(struct replica *replica);

@@ -8,8 +8,8 @@
  * shows that the silo lives, so it is offered to callers again.
  *
  * A heartbeat is refused if its silo is unknown or superseded, or if its lease is gone. With a shared store the
- * mirror may only be behind, so the replica catches up and tries once more. If the store does not answer, the answer
- * is UNAVAILABLE. */
+ * mirror may only be behind, so the replica catches up and tries once more. If the store does not answer or
+ * refuses, the answer is UNAVAILABLE. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -58,8 +58,9 @@ static qvt_status check_renewed(const struct beat *beat, const struct registry_s
                                 uint32_t remaining_ms, qvt_error *error)
 {
     if (status != QVT_OK) {
+        const char *refusal = store_refusal(beat->replica->log);
         (void)qvt_error_set(error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "the lease could not be renewed: %s",
-                            qvt_status_text(status));
+                            refusal[0] == '\0' ? qvt_status_text(status) : refusal);
         error->retry_delay_ms = RETRY_DELAY_MS;
         return QVT_UNAVAILABLE;
     }

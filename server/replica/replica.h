@@ -77,6 +77,9 @@ uint32_t replica_age_ms(const struct replica *replica);
 /* The same for the mirror itself: 0 while the store answers. */
 uint32_t replica_mirror_age_ms(const struct replica *replica);
 
+/* As store_refusal. A refusal that lasts counts as a store that does not answer. */
+const char *replica_store_refusal(const struct replica *replica);
+
 /* Whether silos may run that the mirror does not show. That is so while the store is silent, and for a lease time after
  * it was emptied. Nobody is told when it ends, so ask again after a moment. */
 bool replica_may_lack_silos(const struct replica *replica);

@@ -22,6 +22,7 @@ qvt_library(qvt_store
         redis/conn.c
         redis/credentials.c
         redis/encoding.c
+        redis/errors.c
         redis/follow.c
         redis/lease_views.c
         redis/leases.c

@@ -163,6 +163,11 @@ void store_renew(struct store_log *log, const struct store_lease *lease, store_o
     log->store->ops->leases->renew(log, lease, on_renew, data);
 }
 
+const char *store_refusal(const struct store_log *log)
+{
+    return log->refusal;
+}
+
 void store_drop(struct store_log *log, const uint64_t *incarnations, size_t count)
 {
     log->store->ops->leases->drop(log, incarnations, count);

@@ -112,7 +112,8 @@ void store_append(struct store_log *log, const struct store_append *append, stor
 
 typedef void (*store_on_head)(void *data, qvt_status status, const struct position *head);
 
-/* Reads the head. Call this only for a shared store. In other stores, no other process moves the head. */
+/* Reads the head. Call this only for a shared store. In other stores, no other process moves the head.
+ * UNAVAILABLE: the store does not answer, or it would not renew a lease. */
 void store_head(struct store_log *log, store_on_head on_head, void *data);
 
 /* Begins a new history after a shared store has lost changes that this replica has seen. If the head is still `seen`,
@@ -151,6 +152,12 @@ void store_renew(struct store_log *log, const struct store_lease *lease, store_o
 
 /* Whether the renewal was made in another history than the one with this id. Call this only within on_renew. */
 bool store_renewed_elsewhere(const struct store_log *log, const char *store_id);
+
+/* Why a shared store refuses to renew leases, as one sentence without a full stop; "": it is not known to refuse.
+ * store_head fails for the same reason, so the answer changes even if no silo asks for a renewal. The sentence has no
+ * address and no secret, so whoever may read the cluster may see it. Borrowed until the store's next answer. */
+#define STORE_REFUSAL_MAX 128u
+const char *store_refusal(const struct store_log *log);
 
 /* Ends leases of incarnations that are gone; unknown ones are ignored. */
 void store_drop(struct store_log *log, const uint64_t *incarnations, size_t count);
@@ -203,6 +210,8 @@ struct store_metrics {
     /* Conflicts and unmet conditions do not count as failures. */
     int64_t failed_us; /* when an append last failed, store_monotonic_us */
     qvt_error failure; /* why it failed; OK: none has failed since the last success */
+    /* The cause of that failure, in the form of store_refusal; "": the store named none. */
+    char refusal[STORE_REFUSAL_MAX];
 };
 
 /* Borrowed, valid as long as the store. */

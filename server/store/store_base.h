@@ -59,11 +59,12 @@ struct store_log {
     void *on_append_data;
     int64_t append_began_us;
     size_t append_changes;
-    int64_t turn_us;            /* as store_turn_us */
-    int64_t renewed_us;         /* as store_renewed_us */
-    int64_t connected_us;       /* as store_connected_us */
-    struct position renewed_at; /* the head when the last renewal was made; revision 0: the store does not say */
-    uint32_t format_limit;      /* as store_format; 0: none */
+    int64_t turn_us;                 /* as store_turn_us */
+    int64_t renewed_us;              /* as store_renewed_us */
+    int64_t connected_us;            /* as store_connected_us */
+    struct position renewed_at;      /* the head when the last renewal was made; revision 0: the store does not say */
+    uint32_t format_limit;           /* as store_format; 0: none */
+    char refusal[STORE_REFUSAL_MAX]; /* as store_refusal */
 };
 
 /* Records how long another replica's turn still lasts. Pass 0 if no other has the turn, or if a change has arrived. */

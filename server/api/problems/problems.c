@@ -161,7 +161,13 @@ static void find_silent_store(struct problems *problems)
     const struct problem problem = {.kind = PROBLEM_KIND_STORE_SILENT,
                                     .severity = is_silent ? SEVERITY_CRITICAL : SEVERITY_WARNING,
                                     .subject = qvt_slice_text(problems->cluster->name)};
-    if (is_silent) {
+    const char *refusal = replica_store_refusal(replica);
+    if (is_silent && refusal[0] != '\0') {
+        problems_add(problems, &problem,
+                     "this tracker cannot renew leases, so it refuses heartbeats and lets no silo expire. %s. Read the "
+                     "log of qvtd and repair the store, and the tracker goes on by itself",
+                     refusal);
+    } else if (is_silent) {
         problems_add(problems, &problem,
                      "the store is out of reach or takes no writes, so finds go on and no silo expires, but nothing "
                      "can be changed: read the log of qvtd, and repair the store or the way to it");
@@ -171,8 +177,18 @@ static void find_silent_store(struct problems *problems)
     }
 }
 
+/* The error of a shared store may have its address, which readers must not learn. */
+static const char *explain_failed_write(const struct store *store)
+{
+    const struct store_metrics *metrics = store_metrics(store);
+    if (!store_is_shared(store)) {
+        return metrics->failure.message;
+    }
+    return metrics->refusal[0] == '\0' ? "the log of qvtd says why" : metrics->refusal;
+}
+
 /* Only a write shows that a disk works again. A shared store is checked all the time, so find_silent_store names a
- * refusal that lasts. The error of a shared store may have its address, which readers must not learn. */
+ * refusal that lasts. */
 static void find_refused_writes(struct problems *problems)
 {
     const struct store *store = problems->cluster->api->options.store;
@@ -185,7 +201,7 @@ static void find_refused_writes(struct problems *problems)
         problems_add(problems, &problem,
                      "the store takes no writes, so nobody can roll back or register a silo. The last write failed "
                      "%" PRId64 " s ago (%s): make room or repair the store, and the next write ends this problem",
-                     age_us / 1000000, store_is_shared(store) ? "the log of qvtd says why" : metrics->failure.message);
+                     age_us / 1000000, explain_failed_write(store));
     }
 }
 

@@ -215,6 +215,9 @@ static void finish_append(struct redis_log *log, enum store_append_outcome outco
         log->follows = false;
     }
 
+    if (outcome == STORE_FAILED || outcome == STORE_UNCERTAIN) {
+        memcpy(log->store->base.metrics.refusal, redis_conn_refusal(log->conn), STORE_REFUSAL_MAX);
+    }
     append->on_append(append->data, outcome, append->missed.items, append->missed.count, error);
 
     changes_clear(&append->missed);

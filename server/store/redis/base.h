@@ -36,6 +36,7 @@ struct redis_store {
     struct list logs;                  /* redis_log.link */
     uv_prepare_t flush;                /* renewals of a turn go out together */
     size_t open;                       /* how many handles and connections are not closed yet */
+    struct redis_error_log errors;
     bool warned_memory;
     bool warned_role;
     bool has_wait; /* Redis has shown that it takes WAIT */
@@ -235,6 +236,8 @@ void redis_follow_deliver(struct redis_log *log);
 extern const struct store_lease_ops redis_lease_ops;
 /* Sends the renewals that were collected. */
 void redis_renew_flush(struct redis_log *log);
+/* Sets store_refusal. Call this in on_done of a call that fails if leases cannot be renewed. */
+void redis_update_refusal(struct redis_log *log);
 /* Looks up the leases that may have been renewed elsewhere. */
 void redis_leases_refresh(struct redis_log *log);
 /* Redis's time. */

@@ -74,3 +74,20 @@ qvt_status redis_command_encode(const struct redis_command *command, const struc
     QVT_TRY(buf_append_slice(out, buf_slice(&before->bytes)));
     return buf_append_slice(out, buf_slice(&command->bytes));
 }
+
+/* The name is the third line: `*COUNT\r\n$LENGTH\r\nNAME\r\n`. */
+void redis_command_read_name(qvt_slice encoded, char out[REDIS_COMMAND_NAME_MAX])
+{
+    size_t at = 0;
+    for (unsigned lines = 0; at < encoded.len && lines < 2; at++) {
+        if (encoded.data[at] == '\n') {
+            lines++;
+        }
+    }
+
+    size_t len = 0;
+    while (at < encoded.len && encoded.data[at] != '\r' && len < REDIS_COMMAND_NAME_MAX - 1) {
+        out[len++] = (char)encoded.data[at++];
+    }
+    out[len] = '\0';
+}

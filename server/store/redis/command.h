@@ -24,4 +24,9 @@ void redis_command_append(struct redis_command *command, const struct redis_comm
 QVT_MUST_CHECK qvt_status redis_command_encode(const struct redis_command *command, const struct redis_command *before,
                                                struct buf *out);
 
+#define REDIS_COMMAND_NAME_MAX 16u
+
+/* Copies the name of a whole encoded command, which is its first argument. A longer name is cut. */
+void redis_command_read_name(qvt_slice encoded, char out[REDIS_COMMAND_NAME_MAX]);
+
 #endif

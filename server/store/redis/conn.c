@@ -1,7 +1,8 @@
 /* One connection to Redis; conn.h has its states.
  *
  * The connection resolves the name, connects, logs in, and loads the script. With Sentinels, it first asks one of
- * them for the master. Then it sends commands without waiting, and hands each answer to the oldest request.
+ * them for the master. Then it sends commands without waiting, and hands each answer to the oldest request. An
+ * answer that is an error goes through errors.c first.
  *
  * If a step fails or an answer takes too long, all open requests end without a reply. The connection then tries the
  * next address, after a pause that grows up to 2 s. If Redis or a Sentinel says that the data is elsewhere, it
@@ -60,6 +61,9 @@ struct redis_conn {
     const char *doubt;   /* what may be wrong with the last password (base/secret_file.h); NULL: nothing */
     char warned[96];     /* the reason that was last logged; "": none since it was up */
     uint64_t warned_ms;  /* when that reason was logged */
+    char password_start[SECRETS_START_BYTES + 1]; /* of the login that has no answer yet; else "" */
+    char refusal[STORE_REFUSAL_MAX];              /* as redis_conn_refusal */
+    bool is_error_repeated; /* the reply that is being handed out is an error that was logged a short time ago */
     void (*on_closed)(void *data);
     void *on_closed_data;
 };
@@ -71,6 +75,8 @@ struct redis_request {
     redis_on_reply on_reply;
     void *data;
     uint64_t due_ms;
+    char command[REDIS_COMMAND_NAME_MAX];
+    bool is_optional; /* it was sent with redis_conn_try */
 };
 
 static void conn_connect_soon(struct redis_conn *conn);
@@ -185,6 +191,11 @@ static void warn(struct redis_conn *conn, const char *why)
     uint64_t now_ms = uv_now(conn->options.loop);
     (void)snprintf(cut, sizeof cut, "%s", why);
 
+    /* A Redis that greets and then refuses, such as a replica, ends one connection after the other. */
+    if (conn->state == CONN_UP && conn->is_error_repeated) {
+        return;
+    }
+
     bool other = strcmp(cut, conn->warned) != 0 && now_ms - conn->warned_ms >= WARN_EVERY_MS;
     if (conn->state == CONN_UP || conn->warned[0] == '\0' || other) {
         memcpy(conn->warned, cut, sizeof cut);
@@ -202,6 +213,10 @@ static void conn_go_down(struct redis_conn *conn, const char *why)
     }
 
     warn(conn, why);
+    if (!conn->reading) {
+        conn->refusal[0] = '\0'; /* no reply has caused this */
+    }
+
     conn->state = CONN_DOWN;
     conn->sha[0] = '\0';
     conn_drop_stream(conn);
@@ -261,6 +276,11 @@ bool redis_conn_is_moving(const struct redis_conn *conn)
 const char *redis_conn_script(const struct redis_conn *conn)
 {
     return conn->sha;
+}
+
+const char *redis_conn_refusal(const struct redis_conn *conn)
+{
+    return conn->refusal;
 }
 
 /* ---- requests ---- */
@@ -323,32 +343,39 @@ static void dispatch_reply(struct redis_conn *conn, const redisReply *reply)
     answer_first(conn, reply);
 }
 
-/* Redis 6.2 puts the error that ended a script into one of its own. Leaves the script's error.
- * `ERR Error running script (call to f_…): @user_script:1: @user_script: 1: -READONLY …` */
-static void conn_unwrap_error(redisReply *reply)
+/* Takes the secrets out of an error reply, logs it, and remembers its cause. */
+static void conn_record_error(struct redis_conn *conn, redisReply *reply)
 {
-    static const char wrapped[] = "ERR Error running script";
-    static const char place[] = "@user_script:";
-    char *code = NULL;
-    if (reply->type != REDIS_REPLY_ERROR || strncmp(reply->str, wrapped, sizeof wrapped - 1) != 0) {
-        return;
+    struct redis_error_origin origin = {
+        .connection = conn->name,
+        .address = &conn->target,
+        .command = "",
+        .script = conn->options.script,
+        .password = conn->password_start,
+    };
+    if (!list_is_empty(&conn->requests)) {
+        const struct redis_request *request = LIST_ENTRY(conn->requests.next, struct redis_request, link);
+        origin.command = request->command;
+        origin.is_optional = request->is_optional;
     }
 
-    for (char *at = strstr(reply->str, place); at != NULL; at = strstr(code, place)) {
-        code = at + sizeof place - 1;
-        code += strspn(code, " 0123456789:");
+    struct redis_error error;
+    redis_error_read(&error, reply, &origin);
+    redis_error_describe(&error, conn->refusal);
+    if (conn->options.errors != NULL) {
+        conn->is_error_repeated = !redis_error_log_write(conn->options.errors, &error, uv_now(conn->options.loop));
     }
-    if (code == NULL) {
-        return;
+}
+
+static void conn_receive_reply(struct redis_conn *conn, redisReply *reply)
+{
+    conn->refusal[0] = '\0';
+    if (reply->type == REDIS_REPLY_ERROR) {
+        conn_record_error(conn, reply);
     }
 
-    if (*code == '-') {
-        code++;
-    }
-    if (strspn(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") > 1) {
-        reply->len -= (size_t)(code - reply->str);
-        memmove(reply->str, code, reply->len + 1);
-    }
+    dispatch_reply(conn, reply);
+    conn->is_error_repeated = false;
 }
 
 /* The stream brought these bytes. */
@@ -364,8 +391,7 @@ static void conn_on_bytes(void *data, qvt_slice bytes)
         if (result != REDIS_OK || reply == NULL) {
             break;
         }
-        conn_unwrap_error(reply);
-        dispatch_reply(conn, reply);
+        conn_receive_reply(conn, reply);
         freeReplyObject(reply);
     }
     if (result != REDIS_OK) {
@@ -394,6 +420,9 @@ static qvt_status expect_reply(struct redis_conn *conn, size_t start, qvt_status
 
     uint64_t due_ms = uv_now(conn->options.loop) + conn->options.timeout_ms + patience_ms;
     *request = (struct redis_request){.on_reply = on_reply, .data = data, .due_ms = due_ms};
+    const struct buf *out = &conn->stream->out;
+    redis_command_read_name(qvt_slice_make(out->data + start, out->len - start), request->command);
+
     bool first = list_is_empty(&conn->requests);
     list_push_back(&conn->requests, &request->link);
 
@@ -458,6 +487,21 @@ qvt_status redis_conn_ask(struct redis_conn *conn, uint32_t patience_ms, redis_o
     return status;
 }
 
+qvt_status redis_conn_try(struct redis_conn *conn, uint32_t patience_ms, redis_on_reply on_reply, void *data,
+                          const char *format, ...)
+{
+    va_list arguments;
+    QVT_TRY(begin_request(conn));
+    va_start(arguments, format);
+    qvt_status status = send_formatted(conn, patience_ms, on_reply, data, format, arguments);
+    va_end(arguments);
+
+    if (status == QVT_OK && !list_is_empty(&conn->requests)) {
+        LIST_ENTRY(conn->requests.prev, struct redis_request, link)->is_optional = true;
+    }
+    return status;
+}
+
 qvt_status redis_conn_send(struct redis_conn *conn, const struct redis_command *before,
                            const struct redis_command *command, redis_on_reply on_reply, void *data)
 {
@@ -496,6 +540,8 @@ static void on_logged_in(void *data, const redisReply *reply)
 {
     struct redis_conn *conn = data;
     char why[256];
+    secrets_wipe(conn->password_start, sizeof conn->password_start);
+
     if (conn->doubt == NULL || reply == NULL || reply->type != REDIS_REPLY_ERROR || conn->state != CONN_GREETING ||
         conn->closing) {
         on_greeted(conn, reply);
@@ -576,6 +622,7 @@ static void on_master(void *data, const redisReply *reply)
 
 static qvt_status send_login(struct redis_conn *conn, const char *user, const char *password)
 {
+    (void)snprintf(conn->password_start, sizeof conn->password_start, "%.*s", SECRETS_START_BYTES, password);
     if (user[0] == '\0') {
         return conn_greet_with(conn, on_logged_in, "AUTH %s", password);
     }
@@ -798,16 +845,6 @@ qvt_status redis_conn_new(struct redis_conn **out, const struct redis_conn_optio
 }
 
 /* ---- errors ---- */
-
-bool redis_error_is(const char *error, const char *const *words)
-{
-    for (; *words != NULL; words++) {
-        if (strncmp(error, *words, strlen(*words)) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* `MOVED 3999 host:port`. The host is ? or left out if the node does not know it: then it is the one that we asked. */
 static bool read_redirection(struct redis_conn *conn, const char *error)

@@ -14,19 +14,21 @@
 #include "base/log.h"
 #include "server/store/redis/command.h"
 #include "server/store/redis/credentials.h"
+#include "server/store/redis/errors.h"
 #include "server/store/redis/url.h"
 
 struct redis_conn;
 
 struct redis_conn_options {
     uv_loop_t *loop;
-    const struct redis_url *url; /* must outlive the connection, like tls and log */
-    struct redis_tls *tls;       /* NULL: cleartext */
-    const struct log *log;       /* may be NULL */
-    const char *name;            /* for the log; copied */
-    qvt_slice script;            /* loaded before on_up; static; empty: none */
-    uint32_t timeout_ms;         /* the limit for connecting, and for each answer */
-    void (*on_up)(void *data);   /* may be NULL */
+    const struct redis_url *url;    /* must outlive the connection, like tls, log and errors */
+    struct redis_tls *tls;          /* NULL: cleartext */
+    const struct log *log;          /* may be NULL */
+    struct redis_error_log *errors; /* gets every error reply; may be NULL */
+    const char *name;               /* for the log; copied */
+    qvt_slice script;               /* loaded before on_up; static; empty: none */
+    uint32_t timeout_ms;            /* the limit for connecting, and for each answer */
+    void (*on_up)(void *data);      /* may be NULL */
     /* Receives the messages of subscribed channels. Both texts are borrowed. NULL: there are no subscriptions. */
     void (*on_message)(void *data, const char *channel, const char *message);
     void *data;
@@ -65,7 +67,12 @@ bool redis_conn_is_moving(const struct redis_conn *conn);
 /* The SHA1 of the script, as Redis reported it; "": the connection has not loaded the script. */
 const char *redis_conn_script(const struct redis_conn *conn);
 
-/* reply is NULL if no answer came. Redis may then have received the command or not. */
+/* redis_error_describe for the last reply, which may have ended the connection. "": that reply was no error, or the
+ * connection has failed for another reason since. */
+const char *redis_conn_refusal(const struct redis_conn *conn);
+
+/* reply is NULL if no answer came. Redis may then have received the command or not. An error has been logged already,
+ * and has no secrets. */
 typedef void (*redis_on_reply)(void *data, const redisReply *reply);
 
 /* Sends `before` and `command` as one command. The answer comes exactly once, never before this returns. UNAVAILABLE:
@@ -78,6 +85,10 @@ QVT_MUST_CHECK qvt_status redis_conn_send(struct redis_conn *conn, const struct 
 QVT_MUST_CHECK qvt_status redis_conn_ask(struct redis_conn *conn, uint32_t patience_ms, redis_on_reply on_reply,
                                          void *data, const char *format, ...);
 
+/* The same for a command that the tracker can do without. If Redis lacks or forbids it, the log gets no warning. */
+QVT_MUST_CHECK qvt_status redis_conn_try(struct redis_conn *conn, uint32_t patience_ms, redis_on_reply on_reply,
+                                         void *data, const char *format, ...);
+
 /* Reacts to an error that Redis answered with. After MOVED, the connection goes to the named node. After ASK, it also
  * sends ASKING before its commands there. After READONLY and similar errors, it looks for the master again. */
 void redis_conn_handle_error(struct redis_conn *conn, const char *error);
@@ -85,8 +96,5 @@ void redis_conn_handle_error(struct redis_conn *conn, const char *error);
 /* Returns why the reply is no answer. If the reply is an error, this passes it to redis_conn_handle_error. A NULL reply
  * means that the connection was lost. */
 const char *redis_conn_explain(struct redis_conn *conn, const redisReply *reply);
-
-/* Whether the error begins with one of these words, the last of which is NULL. */
-bool redis_error_is(const char *error, const char *const *words);
 
 #endif

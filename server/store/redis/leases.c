@@ -3,8 +3,8 @@
  * The renewals of one turn of the loop go out as one call of the script. Other replicas renew leases too, so a lease
  * is looked up when half of it has passed without a renewal here. lease_views.h keeps what is known.
  *
- * If Redis does not answer, renewals and questions for lapsed leases end with UNAVAILABLE. A failed lookup is
- * repeated later. A lease whose drop failed lapses, and is dropped then. */
+ * If Redis does not answer or refuses, renewals and questions for lapsed leases end with UNAVAILABLE. A failed
+ * lookup is repeated later. A lease whose drop failed lapses, and is dropped then. */
 #include <stdlib.h>
 
 #include "server/store/redis/base.h"
@@ -34,12 +34,18 @@ struct redis_renewals {
 
 static void on_prepare(uv_prepare_t *prepare);
 
+void redis_update_refusal(struct redis_log *log)
+{
+    memcpy(log->base.refusal, redis_conn_refusal(log->leases), sizeof log->base.refusal);
+}
+
 /* The answer has a 1 for each lease that was found. */
 static void on_renewed(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
 {
     const struct redis_renewals *renewals = (const struct redis_renewals *)(const void *)call;
     struct redis_log *log = call->log;
     (void)why;
+    redis_update_refusal(log);
 
     const redisReply *found = NULL;
     if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE) {

@@ -141,7 +141,7 @@ static void on_head(struct redis_call *call, enum redis_result result, const red
 
 static void start(struct redis_load *load)
 {
-    struct head_call *head = redis_call_new(sizeof *head, load->log, "head", on_head);
+    struct head_call *head = redis_call_new(sizeof *head, load->log, "load", on_head);
     if (is_ok(load, head == NULL ? QVT_NO_MEMORY : QVT_OK)) {
         head->load = load;
         head->call.conn = load->log->conn;

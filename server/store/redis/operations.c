@@ -11,7 +11,7 @@
 /* ---- the head ---- */
 
 /* Replicas ask for the head each second. If nobody asked for a while, no heartbeat could succeed either, so the
- * script restarts all leases. */
+ * script restarts all leases. The call fails if Redis would refuse a renewal. */
 
 struct head_call {
     struct redis_call call;
@@ -33,6 +33,7 @@ static void on_head_done(struct redis_call *call, enum redis_result result, cons
     const struct head_call *head = (const struct head_call *)(const void *)call;
     struct redis_log *log = call->log;
     (void)why;
+    redis_update_refusal(log);
 
     struct position position;
     qvt_status status = QVT_UNAVAILABLE;

@@ -95,7 +95,7 @@ static void on_policy(void *data, const redisReply *reply)
 static void on_store_up(void *data)
 {
     struct redis_store *store = data;
-    qvt_status status = redis_conn_ask(store->conn, 0, on_policy, store, "CONFIG GET maxmemory-policy");
+    qvt_status status = redis_conn_try(store->conn, 0, on_policy, store, "CONFIG GET maxmemory-policy");
     (void)status; /* without memory, the next connection asks */
     redis_restart_began(store);
 }
@@ -193,6 +193,7 @@ static qvt_status connect_log(struct redis_log *log, const char *what, qvt_slice
         .url = &options->url,
         .tls = options->tls,
         .log = options->log,
+        .errors = &log->store->errors,
         .name = name,
         .script = script,
         .timeout_ms = options->timeout_ms,
@@ -308,6 +309,7 @@ qvt_status store_redis_new(struct store **out, const struct store_redis_options 
 
     store->base = (struct store){.ops = &redis_ops, .clock = options->clock, .shared = true};
     store->options = *options;
+    store->errors.log = options->log;
     list_init(&store->logs);
     position_make_store_id(store->replica, store->options.entropy);
 
@@ -316,6 +318,7 @@ qvt_status store_redis_new(struct store **out, const struct store_redis_options 
         .url = &store->options.url,
         .tls = options->tls,
         .log = options->log,
+        .errors = &store->errors,
         .name = "clusters",
         .timeout_ms = options->timeout_ms,
         .on_up = on_store_up,

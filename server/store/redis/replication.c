@@ -152,7 +152,7 @@ static void on_role(void *data, const redisReply *role)
     }
 
     if (has_new_wait && count_wanted(log) > 0) {
-        (void)!redis_conn_ask(log->leases, WAIT_PATIENCE_MS, on_waited, NULL, "WAIT %u %d", count_wanted(log),
+        (void)!redis_conn_try(log->leases, WAIT_PATIENCE_MS, on_waited, NULL, "WAIT %u %d", count_wanted(log),
                               PAUSE_MS);
     }
     if (!list_is_empty(waits)) {
@@ -175,7 +175,7 @@ static void ask_role(struct redis_log *log)
         LIST_ENTRY(node, struct replication_wait, link)->is_asked = true;
     }
 
-    if (redis_conn_ask(log->leases, WAIT_PATIENCE_MS, on_role, log, "ROLE") != QVT_OK) {
+    if (redis_conn_try(log->leases, WAIT_PATIENCE_MS, on_role, log, "ROLE") != QVT_OK) {
         on_role(log, NULL);
     }
 }

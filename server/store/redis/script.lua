@@ -4,6 +4,7 @@
 -- caller can write, the oldest, then what the operation takes.
 -- Answers {outcome, now, head, next lapse, ...}. Errors do not roll back, so everything is checked before the first
 -- write. Revisions exceed what a Lua number holds: they are only ever compared as text.
+-- errors.c finds the name of a failed command by its line, so write the name as the call's first argument, on that line.
 local records, changes, leases, ttls = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local TICK_LIMIT, TICK_EVERY, TURN = 2000000, 100000, 20000
 
@@ -64,7 +65,7 @@ local function renew_all()
   redis.call('HDEL', records, 'hold')
 end
 
-local function tick()
+local function write_tick()
   local last = tonumber(meta[3] or '0')
   if head == '' then
     return
@@ -78,6 +79,14 @@ local function tick()
     redis.call('HSET', records, 'tick', ticked)
     note_unshared()
   end
+end
+
+-- A tick says that leases could be renewed at this time. So it first gives the commands of a renewal, for a lease that does
+-- not exist. If Redis refuses one, the call ends here: no lease is called lapsed, and all begin anew when Redis is mended.
+local function tick()
+  redis.call('ZMSCORE', leases, '')
+  redis.call('ZADD', leases, 'XX', 0, '')
+  write_tick()
 end
 
 local function next_lapse()
@@ -271,10 +280,20 @@ function operations.renew()
   return {'ok', int(now), head, '?', table.concat(found)}
 end
 
+local function answer_head()
+  return answer('ok', meta[2] or '', renewed, int(reach))
+end
+
 -- The tick: how things stand.
 function operations.head()
   tick()
-  return answer('ok', meta[2] or '', renewed, int(reach))
+  return answer_head()
+end
+
+-- The same before a load. A tracker that cannot renew leases still loads the records, and answers reads.
+function operations.load()
+  write_tick()
+  return answer_head()
 end
 
 -- When leases end. The caller knows silos that have them: where these are still the records, one that has none gets a

@@ -152,6 +152,7 @@ static qvt_status connect_one(struct redis_sentinels *all, const struct redis_co
         .url = &sentinel->url,
         .tls = options->tls,
         .log = options->log,
+        .errors = options->errors,
         .name = "fail-overs",
         .timeout_ms = options->timeout_ms,
         .on_up = on_up,

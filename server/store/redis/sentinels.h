@@ -10,7 +10,8 @@ struct redis_sentinels;
  * times: each Sentinel says it. */
 typedef void (*redis_on_master)(void *data, const struct redis_address *from, const struct redis_address *to);
 
-/* Connects to every Sentinel of options->url. Uses only the options loop, url, tls, log and timeout_ms. NO_MEMORY. */
+/* Connects to every Sentinel of options->url. Uses only the options loop, url, tls, log, errors and timeout_ms.
+ * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status redis_sentinels_new(struct redis_sentinels **out, const struct redis_conn_options *options,
                                               redis_on_master on_master, void *data);
 

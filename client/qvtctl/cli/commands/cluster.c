@@ -152,7 +152,7 @@ static void add_age(struct table *table, const Google__Protobuf__Duration *age)
     char room[24];
     if (age != NULL) {
         table_add(table, "age");
-        table_add_styled(table, STYLE_WARNING, "%s: the store is out of reach", show_duration(age, room));
+        table_add_styled(table, STYLE_WARNING, "%s: the store is out of reach or refuses", show_duration(age, room));
     }
 }
 
@@ -161,7 +161,7 @@ static void add_expiry(struct table *table, const Quark__Version__V1__GetCluster
     static const char *const texts[] = {
         [EXPIRY_PAUSE_UNSPECIFIED] = "running",
         [EXPIRY_PAUSE_SILENT_SILOS] = "paused: too many leases lapsed at once",
-        [EXPIRY_PAUSE_STORE_SILENT] = "paused: the store is out of reach",
+        [EXPIRY_PAUSE_STORE_SILENT] = "paused: the store is out of reach or refuses",
         [EXPIRY_PAUSE_NEW_LEASES] = "running; every silo got a new lease, and some have sent no heartbeat since",
     };
 

@@ -19,6 +19,8 @@ endforeach()
 
 qvt_test(store_leases_test SOURCES leases_test.c LINK qvt_store test_support)
 
+qvt_test(store_redis_errors_test SOURCES redis_errors_test.c LINK qvt_store test_support)
+
 qvt_test(store_redis_time_test SOURCES redis_time_test.c LINK test_store_scene test_support)
 
 qvt_test(store_redis_addresses_test SOURCES redis_addresses_test.c LINK test_store_scene test_support)
