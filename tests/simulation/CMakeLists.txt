@@ -188,5 +188,5 @@ qvt_mutant(silos_are_no_callers server/control/drains/needs.c
     "caller != NULL || group->has_outside_caller"
     "group->has_outside_caller" --callers)
 qvt_mutant(winner_serves_nobody server/control/drains/needs.c
-    "return build->is_winner || (build->stays && build->is_sound)"
-    "return !build->is_winner && build->stays && build->is_sound" --callers)
+    "(build->is_winner && !awaits_cancel) || ("
+    "!build->is_winner && !awaits_cancel && (" --callers)

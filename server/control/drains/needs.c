@@ -407,10 +407,11 @@ static bool has_caller(const struct needs *needs, const struct question_group *g
 }
 
 /* Whether the build serves without being taken back. The winner counts even while its silos restart, because the shares
- * then decide who takes its actors. */
+ * then decide who takes its actors. It does not count while a release still drains all of them. */
 static bool serves_anyway(const struct running_build *build)
 {
-    return build->is_winner || (build->stays && build->is_sound);
+    const bool awaits_cancel = build->open == 0 && build->reserve > 0;
+    return (build->is_winner && !awaits_cancel) || (build->stays && build->is_sound);
 }
 
 /* A build whose drains must first be cancelled does not replace one that serves the group now. */
