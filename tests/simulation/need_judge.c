@@ -321,11 +321,19 @@ static bool has_vacancy(const struct need_judge *judge, const struct deployment 
     return false;
 }
 
+/* A pod that ends without a word stays registered beside its replacement, and the trackers remember that size. */
+static bool seems_larger(const struct team *team)
+{
+    const service_message *service = team_service(team);
+    return service != NULL && service->size > team->deployment.replicas;
+}
+
 static void note_admission(struct need_judge *judge)
 {
     for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
-        if (has_vacancy(judge, &judge->world->teams[i].deployment)) {
-            judge->services[i].refilled_us = now(judge);
+        const struct team *team = &judge->world->teams[i];
+        if (has_vacancy(judge, &team->deployment) || seems_larger(team)) {
+            judge->services[i].spare_place_us = now(judge);
         }
     }
 }
@@ -405,8 +413,7 @@ static int64_t last_refusal_us(const struct deployment *deployment)
 }
 
 /* Rule: no deployment deletes the last pod of the only build that a known caller can get. A further apply or an undo defeats that, and
- * replacing a rejected build is an undo. So does a new pod that ends or drains after it was ready, because another pod takes its place and its
- * successor is not held. */
+ * replacing a rejected build is an undo. A crash or an operator's drain defeats it too, if it gives the held pod a place. */
 void need_judge_last_pod(struct need_judge *judge, const struct pod *pod)
 {
     const struct team *team = team_of(judge->world, qvt_slice_text(pod->silo.service));
@@ -418,7 +425,7 @@ void need_judge_last_pod(struct need_judge *judge, const struct pod *pod)
     }
 
     if (team->is_applied_again || team_standing(team_service(team), pod->silo.minor) == STANDING_REJECTED ||
-        judge->services[index_of(judge, team)].refilled_us > team->applied_us) {
+        judge->services[index_of(judge, team)].spare_place_us > team->applied_us) {
         judge->excused++;
     } else {
         BROKEN(judge, "the deployment deletes %s, the last pod that %s can get", pod->silo.id, asker->name);

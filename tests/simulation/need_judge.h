@@ -36,9 +36,8 @@ struct need_stock {
 
 /* What the judge knows of one service. Its times are INT64_MAX while their condition is false. */
 struct need_service {
-    int64_t
-        refilled_us; /* when a pod last became ready while a new one that was ready had ended or drained; 0: never */
-    int64_t fallback_us;                 /* since when the current build has had a silo that callers can get */
+    int64_t spare_place_us; /* when a pod last became ready while a crash or a drain gave it a place; 0: never */
+    int64_t fallback_us;    /* since when the current build has had a silo that callers can get */
     int64_t useless_us[TEAM_BUILDS];     /* since when the build has run for nobody, while nothing was wrong */
     bool was_asked[ASK_BUILD_MINORS][2]; /* for each question that anybody has had, by `minor` and `is_strict` */
 };
