@@ -15,16 +15,9 @@ import certificates  # noqa: E402
 import example_calls  # noqa: E402
 import example_routes  # noqa: E402
 import harness  # noqa: E402
+from stock_clients import install_node_modules  # noqa: E402
 
 PATIENCE_S = 60
-
-
-def install():
-    """The packages of package-lock.json, when they are not there or older than it."""
-    installed = HERE / "node_modules/.package-lock.json"
-    if not installed.exists() or installed.stat().st_mtime < (HERE / "package-lock.json").stat().st_mtime:
-        command = ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"]
-        subprocess.run(command, cwd=HERE, check=True, capture_output=True)
 
 
 class NodeClient(harness.TestCase):
@@ -63,7 +56,8 @@ class NodeClient(harness.TestCase):
             self.assertEqual("found node-1 2.1.0 127.0.0.1:11113", lines.read_line(PATIENCE_S))
             example_calls.expect_one_call(server)
             process.send_signal(signal.SIGTERM)
-            self.assertEqual("left", lines.read_line(PATIENCE_S))
+            while (line := lines.read_line(PATIENCE_S)) != "left":
+                self.assertEqual("changed node-1", line)  # its watch shows its own drain
             self.assertEqual(0, process.wait(PATIENCE_S))
 
     def test_example_routes(self):
@@ -100,5 +94,5 @@ class NodeClient(harness.TestCase):
 
 
 if __name__ == "__main__":
-    install()
+    install_node_modules()
     harness.main()

@@ -6,7 +6,6 @@ usage: test_stock.py BUILD-DIR [TEST...]    BUILD-DIR: where the compiled client
 """
 
 import gzip
-import os
 import re
 import subprocess
 import sys
@@ -21,29 +20,12 @@ import certificates  # noqa: E402
 import example_calls  # noqa: E402
 import example_routes  # noqa: E402
 import harness  # noqa: E402
+from stock_clients import OURS, build_go, is_fresh, protoc, run  # noqa: E402
 
-PROTO = harness.ROOT / "proto"
 GOOGLEAPIS = Path("/usr/share/gocode/src/google.golang.org/genproto/googleapis/api/annotations")
 PATIENCE_S = 60
-OURS = [f"quark/version/v1/{name}.proto" for name in ("change", "homes", "policy", "silo", "upgrade", "version_tracker")]
 ANNOTATIONS = ["google/api/annotations.proto", "google/api/http.proto"]
 build = None
-
-
-def run(*command, **options):
-    done = subprocess.run([str(word) for word in command], capture_output=True, text=True, **options)
-    if done.returncode != 0:
-        raise RuntimeError(f"{command[0]} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
-    return done.stdout
-
-
-def is_fresh(program, *sources):
-    newest = max(path.stat().st_mtime for path in [*sources, *(PROTO / name for name in OURS)])
-    return program.exists() and program.stat().st_mtime > newest
-
-
-def protoc(*words):
-    run("protoc", f"-I{PROTO}", "-I/usr/include", *words)
 
 
 def make_python():
@@ -69,18 +51,7 @@ def make_cpp():
 
 
 def make_go(source=HERE / "go/main.go", name="client"):
-    """Debian's Go packages are for GOPATH mode."""
-    folder = build / "go"
-    program = folder / name
-    if not is_fresh(program, source):
-        package = folder / "src" / name
-        package.mkdir(parents=True, exist_ok=True)
-        (package / "main.go").write_text(source.read_text())
-        protoc(f"--go_out={folder}/src", f"--go-grpc_out={folder}/src", *OURS)
-        environment = {**os.environ, "GO111MODULE": "off", "GOFLAGS": "", "GOPATH": f"{folder}:/usr/share/gocode",
-                       "GOCACHE": str(folder / "cache")}
-        run("go", "build", "-o", program, name, env=environment)
-    return [str(program)], []
+    return [str(build_go(build, source, name))], []
 
 
 def googleapis_files():
