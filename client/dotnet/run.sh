@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds, checks and runs everything that is written in C#. Tests and the demo need qvtd and qvtctl in build/release/bin.
-# usage: run.sh pack | lint | test | test-slow | test-oldest | soak | only TEST... | demo [FLAG...]
+# usage: run.sh pack | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | demo [FLAG...]
 # Without the .NET SDK, the exit code is 77, which ./dev shows as a skip. With CI=true, it is 1.
 set -euo pipefail
 
@@ -53,13 +53,14 @@ test-oldest) UseOldestOrleans=true run_tests 'Length!=slow&Length!=soak' ;;
 test-slow) run_tests Length=slow ;;
 only) run_tests "$(printf 'FullyQualifiedName=%s\n' "${@:2}" | paste -sd'|')" ;;
 soak) run_tests Length=soak ;;
+build-example) build "$root/examples/dotnet" ;;
 demo)
     build "$root/examples/orleans/Upgrade"
     stop_compiler
     exec dotnet "$root/build/dotnet/bin/Upgrade/release/Upgrade.dll" "${@:2}"
     ;;
 *)
-    echo "usage: $0 pack | lint | test | test-slow | test-oldest | soak | only TEST... | demo [FLAG...]" >&2
+    echo "usage: $0 pack | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | demo [FLAG...]" >&2
     exit 2
     ;;
 esac

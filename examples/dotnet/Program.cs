@@ -1,4 +1,4 @@
-// A whole silo in .NET: registers, renews its lease, reports its calls, finds, and leaves on SIGTERM or Ctrl-C.
+// A whole silo in .NET: registers, renews its lease, reports its calls, picks, and drains on SIGTERM or Ctrl-C.
 // usage: dotnet run --project examples/dotnet http://localhost:7070 orders-1 11111
 //
 // With QVT_SERVICE and QVT_BUILD, the silo belongs to a service, and each new build gets a rollout.
@@ -9,7 +9,7 @@ using Quark.Version.V1;
 
 if (args.Length != 3 || !uint.TryParse(args[2], out uint port))
 {
-    Console.Error.WriteLine("usage: Silo URL SILO-ID PORT");
+    Console.Error.WriteLine("usage: Silo URL[,URL...] SILO-ID PORT");
     return 2;
 }
 var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -21,7 +21,9 @@ silo.ActorTypeVersions["OrderActor"] = new() { Version = "2.1.0" };
 try
 {
     using var client = new TrackerClient(new() { Endpoints = args[0] });
-    await using var lease = new SiloLease(client, silo);
+
+    // A drain ends only when Activity reports no actors. A real silo counts its actors, and saves them from DrainPhase.Unreachable on.
+    await using var lease = new SiloLease(client, silo) { Activity = () => new() { Actors = 0 } };
 
     // A real silo does this for each call to an actor. The call fails if it throws before End, or if it hangs.
     using (RunningCall served = lease.Calls("OrderActor").Begin("order-17"))
@@ -30,12 +32,16 @@ try
     }
     await lease.StartAsync();
 
-    var find = new FindCompatibleSilosRequest { ActorType = "OrderActor", Version = "2.1.0", Caller = silo.SiloId };
-    foreach (CompatibleSilo found in (await client.CallAsync((tracker, call) => tracker.FindCompatibleSilosAsync(find, call))).Silos)
+    // A caller calls the first silo of the route, and the next one if that refuses or is silent.
+    var pick = new FindCompatibleSilosRequest { ActorType = "OrderActor", Version = "2.1.0", ActorId = "order-17", Caller = silo.SiloId };
+    foreach (CompatibleSilo found in (await client.PickAsync(pick)).Silos)
     {
         Console.WriteLine($"found {found.SiloId} {found.Version} {found.Address}:{found.Port}");
     }
-    if (await Task.WhenAny(stop.Task, lease.Superseded) == lease.Superseded)
+
+    await Task.WhenAny(stop.Task, lease.Superseded);
+    await DrainAsync(lease);
+    if (lease.Superseded.IsCompleted)
     {
         Console.WriteLine("superseded");
         return 1;
@@ -48,3 +54,15 @@ catch (Exception error) when (error is TrackerException or ArgumentException)
 }
 Console.WriteLine("left");
 return 0;
+
+// The silo serves on until its callers know that it ends, and a heartbeat has said that it is empty.
+static async Task DrainAsync(SiloLease lease)
+{
+    var leaveTime = TimeSpan.FromSeconds(20); // longer than the tracker's --cache-ttl
+    using var deadline = new CancellationTokenSource(leaveTime);
+    lease.Drain(leaveTime);
+    while (lease.DrainPhase != DrainPhase.Empty && !lease.Superseded.IsCompleted && !deadline.IsCancellationRequested)
+    {
+        await Task.Delay(100);
+    }
+}

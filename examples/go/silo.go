@@ -1,6 +1,6 @@
-// A silo with the stock Go gRPC stubs: registers, reports its calls in heartbeats on one stream, finds, leaves on SIGTERM.
+// A silo with the stock Go gRPC stubs: registers, reports its calls in heartbeats, picks, drains on SIGTERM.
 //
-// usage: silo ENDPOINT SILO-ID PORT; docs/reference/languages.md says how to build it.
+// usage: silo ENDPOINT[,ENDPOINT...] SILO-ID PORT; docs/reference/languages.md says how to build it.
 //
 // QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKEN_FILE the file with the silo's token.
 // QVT_SERVICE names its service, and QVT_BUILD its build, such as a commit.
@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	tracker "quark/version/v1"
 )
@@ -31,18 +32,26 @@ import (
 const (
 	actorType = "OrderActor"
 	version   = "2.1.0"
-	patience  = 5 * time.Second
 	hangTime  = 30 * time.Second
 	buckets   = 24
+
+	attemptTime = 2500 * time.Millisecond // for one tracker to answer: a sixth of the default lease
+	patience    = 10 * time.Second        // for any tracker to answer
+	pause       = time.Second             // after a failure, and between the heartbeats of a drain
+	leaveTime   = 20 * time.Second        // for the silo's own drain: longer than the tracker's --cache-ttl
 )
 
 type silo struct {
+	trackers   *trackers
 	client     tracker.VersionTrackerClient
 	info       *tracker.SiloInfo
 	instanceID []byte // picked once a process: makes retries harmless
 	held       *tracker.HeldIncarnation
+	claim      *tracker.BuildClaim
 	ttl        time.Duration
 	calls      calls
+	isLost     bool // the tracker has forgotten the silo
+	isEmpty    bool
 }
 
 // calls counts calls, and hands them to heartbeats in numbered reports.
@@ -122,6 +131,43 @@ func connect(endpoint string) (*grpc.ClientConn, error) {
 	return grpc.Dial(endpoint, options...)
 }
 
+// trackers calls one tracker, and turns to the next one if it gets no answer. Only one goroutine may use it.
+type trackers struct {
+	*grpc.ClientConn
+	endpoints []string // the next one first
+}
+
+// turn connects anew even to a single endpoint, because it may stand for several trackers.
+func (t *trackers) turn() error {
+	next, err := connect(t.endpoints[0])
+	if err != nil {
+		return err
+	}
+	if t.ClientConn != nil {
+		t.Close()
+	}
+	t.ClientConn, t.endpoints = next, append(t.endpoints[1:], t.endpoints[0])
+	return nil
+}
+
+// Invoke makes each call of the stubs.
+func (t *trackers) Invoke(ctx context.Context, method string, request, answer interface{}, options ...grpc.CallOption) error {
+	deadline := time.Now().Add(patience)
+	for {
+		attempt, cancel := context.WithTimeout(ctx, attemptTime)
+		err := t.ClientConn.Invoke(attempt, method, request, answer, options...)
+		cancel()
+		isUnanswered := status.Code(err) == codes.Unavailable || status.Code(err) == codes.DeadlineExceeded
+		if !isUnanswered || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(pause)
+		if err := t.turn(); err != nil {
+			return err
+		}
+	}
+}
+
 // reason is the one of docs/reference/errors.md; empty if the error has none.
 func reason(err error) string {
 	for _, detail := range status.Convert(err).Details() {
@@ -132,11 +178,17 @@ func reason(err error) string {
 	return ""
 }
 
-func (s *silo) register(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	request := &tracker.RegisterSiloRequest{Silo: s.info, InstanceId: s.instanceID, Held: s.held}
-	answer, err := s.client.RegisterSilo(ctx, request, grpc.WaitForReady(true))
+// keepClaim keeps the last claim. After a loss of data, the claims of the silos tell the tracker which build is current
+// and which is rejected.
+func (s *silo) keepClaim(claim *tracker.BuildClaim) {
+	if claim != nil {
+		s.claim = claim
+	}
+}
+
+func (s *silo) register() error {
+	request := &tracker.RegisterSiloRequest{Silo: s.info, InstanceId: s.instanceID, Held: s.held, Claim: s.claim}
+	answer, err := s.client.RegisterSilo(context.Background(), request)
 	if err != nil {
 		return err
 	}
@@ -145,65 +197,104 @@ func (s *silo) register(ctx context.Context) error {
 		StoreId:     answer.GetPosition().GetStoreId(),
 	}
 	s.ttl = answer.GetSilo().GetLeaseTtl().AsDuration()
+	s.keepClaim(answer.Claim)
+	s.isLost = false
 	return nil
 }
 
-// beat sends heartbeats on one long stream, until it breaks or ctx ends.
-func (s *silo) beat(ctx context.Context) error {
-	stream, err := s.client.HeartbeatStream(ctx, grpc.WaitForReady(true))
+func (s *silo) announceDrain() error {
+	mask := &fieldmaskpb.FieldMask{Paths: []string{"scheduling"}}
+	request := &tracker.UpdateSiloRequest{SiloId: s.info.SiloId, Incarnation: s.held.Incarnation, Silo: s.info, UpdateMask: mask}
+	_, err := s.client.UpdateSilo(context.Background(), request)
+	return err
+}
+
+// beat returns the time until the next heartbeat.
+func (s *silo) beat() (time.Duration, error) {
+	request := &tracker.HeartbeatRequest{SiloId: s.info.SiloId, Incarnation: s.held.Incarnation, Empty: s.isEmpty}
+	request.Report, request.Calls = s.calls.report()
+	answer, err := s.client.Heartbeat(context.Background(), request)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	request := &tracker.HeartbeatRequest{SiloId: s.info.SiloId, Incarnation: s.held.Incarnation}
-	for {
-		request.Report, request.Calls = s.calls.report()
-		_ = stream.Send(request) // Recv has the reason if it fails
-		answer, err := stream.Recv()
-		if err != nil {
-			return err
-		}
-		s.calls.unanswered = nil
-		// A real silo saves its actors first.
-		phase := answer.DrainPhase
-		request.Empty = phase >= tracker.DrainPhase_DRAIN_PHASE_UNREACHABLE && phase <= tracker.DrainPhase_DRAIN_PHASE_TIMED_OUT
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(s.ttl / 3):
-		}
+	s.calls.unanswered = nil
+	s.keepClaim(answer.Claim)
+	// A real silo saves its actors first.
+	phase := answer.DrainPhase
+	s.isEmpty = phase >= tracker.DrainPhase_DRAIN_PHASE_UNREACHABLE && phase <= tracker.DrainPhase_DRAIN_PHASE_TIMED_OUT
+
+	if answer.Age != nil || int64(answer.LeaseRemainingMs) < s.ttl.Milliseconds()/2 { // the tracker is cut from its store
+		return s.ttl / 6, s.trackers.turn()
 	}
+	if phase != tracker.DrainPhase_DRAIN_PHASE_UNSPECIFIED && pause < s.ttl/3 {
+		return pause, nil
+	}
+	return s.ttl / 3, nil
 }
 
-// keepLease returns true if another process took the silo id. It asks again for a lease that is gone.
-func (s *silo) keepLease(ctx context.Context) bool {
+// renew tells the tracker what it does not know, and sends a heartbeat. It returns the time until the next one.
+// It ends the process if another one has taken the silo id.
+func (s *silo) renew() time.Duration {
+	var next time.Duration
+	var err error
+	if s.isLost {
+		err = s.register()
+	}
+	if err == nil && s.info.Scheduling == tracker.Scheduling_SCHEDULING_DRAINING {
+		err = s.announceDrain()
+	}
+	if err == nil {
+		next, err = s.beat()
+	}
+
+	switch status.Code(err) {
+	case codes.OK:
+		return next
+	case codes.Aborted:
+		fmt.Println("superseded")
+		os.Exit(0)
+	case codes.NotFound:
+		s.isLost = true
+	}
+	fmt.Fprintln(os.Stderr, "lease not renewed:", status.Convert(err).Message())
+	return pause
+}
+
+func (s *silo) keepLease(ctx context.Context) {
 	for ctx.Err() == nil {
-		switch status.Code(s.beat(ctx)) {
-		case codes.Aborted:
-			return true
-		case codes.NotFound:
-			_ = s.register(ctx) // if it fails, the next heartbeat leads here again
-		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(s.ttl / 6):
+		case <-time.After(s.renew()):
 		}
 	}
-	return false
 }
 
-func (s *silo) find(ctx context.Context) error {
-	request := &tracker.FindCompatibleSilosRequest{ActorType: actorType, Version: version, Caller: s.info.SiloId}
-	answer, err := s.client.FindCompatibleSilos(ctx, request)
+// pick prints the route of an actor. A caller calls the first silo, and the next one if that refuses or is silent.
+func (s *silo) pick(actorID string) error {
+	request := &tracker.FindCompatibleSilosRequest{
+		ActorType: actorType, Version: version, ActorId: actorID, Pick: true, Caller: s.info.SiloId,
+	}
+	answer, err := s.client.FindCompatibleSilos(context.Background(), request)
 	for _, found := range answer.GetSilos() {
 		fmt.Printf("found %s %s %s:%d\n", found.GetSiloId(), found.GetVersion(), found.GetAddress(), found.GetPort())
 	}
 	return err
 }
 
+// drain lets the silo serve on until its callers know that it ends, and its actors are saved.
+func (s *silo) drain() {
+	s.info.Scheduling = tracker.Scheduling_SCHEDULING_DRAINING
+	for deadline := time.Now().Add(leaveTime); !s.isEmpty && time.Now().Before(deadline); {
+		time.Sleep(s.renew())
+	}
+}
+
 func (s *silo) leave() error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	_, err := s.client.UnregisterSilo(ctx, &tracker.UnregisterSiloRequest{SiloId: s.info.SiloId, Incarnation: s.held.Incarnation})
+	if _, err := s.beat(); err != nil { // reports the last calls
+		return err
+	}
+	request := &tracker.UnregisterSiloRequest{SiloId: s.info.SiloId, Incarnation: s.held.Incarnation}
+	_, err := s.client.UnregisterSilo(context.Background(), request)
 	return err
 }
 
@@ -216,17 +307,15 @@ func check(err error) {
 
 func main() {
 	if len(os.Args) != 4 {
-		fmt.Fprintln(os.Stderr, "usage: silo ENDPOINT SILO-ID PORT")
+		fmt.Fprintln(os.Stderr, "usage: silo ENDPOINT[,ENDPOINT...] SILO-ID PORT")
 		os.Exit(2)
 	}
 	port, err := strconv.ParseUint(os.Args[3], 10, 16)
 	check(err)
-	connection, err := connect(os.Args[1])
-	check(err)
-	defer connection.Close()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
-	defer stop()
-	s := &silo{client: tracker.NewVersionTrackerClient(connection), instanceID: make([]byte, 16), calls: calls{counted: noCalls()}}
+	s := &silo{trackers: &trackers{endpoints: strings.Split(os.Args[1], ",")}, instanceID: make([]byte, 16)}
+	check(s.trackers.turn())
+	s.client, s.calls.counted = tracker.NewVersionTrackerClient(s.trackers), noCalls()
 	_, err = rand.Read(s.instanceID)
 	check(err)
 	s.info = &tracker.SiloInfo{
@@ -236,13 +325,14 @@ func main() {
 	if s.info.Service = os.Getenv("QVT_SERVICE"); s.info.Service != "" {
 		s.info.BuildId = os.Getenv("QVT_BUILD")
 	}
-	check(s.register(ctx))
+
+	check(s.register())
+	check(s.pick("order-17"))
 	check(s.calls.serve(func() error { return nil })) // a real silo does this for each call to an actor
-	check(s.find(ctx))
-	if s.keepLease(ctx) {
-		fmt.Println("superseded")
-		return
-	}
+	s.keepLease(ctx)
+
+	stop() // a second signal ends the process at once
+	s.drain()
 	check(s.leave())
 	fmt.Println("left")
 }

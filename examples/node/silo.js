@@ -1,6 +1,6 @@
 'use strict';
-// A silo with the stock Node gRPC client: registers, reports its calls in heartbeats, finds, watches, leaves on SIGTERM.
-// usage: silo.js ENDPOINT SILO-ID PORT PROTO-DIR; from the top of the repository, beside a running qvtd:
+// A silo with the stock Node gRPC client: registers, reports its calls in heartbeats, picks, watches, drains on SIGTERM.
+// usage: silo.js ENDPOINT[,ENDPOINT...] SILO-ID PORT PROTO-DIR; from the top of the repository, beside a running qvtd:
 //
 //     npm install --no-save --prefix examples/node @grpc/grpc-js @grpc/proto-loader
 //     node examples/node/silo.js localhost:7070 orders-1 11111 proto
@@ -12,13 +12,20 @@ const crypto = require('crypto');
 const fs = require('fs');
 const path = require('path');
 const { setTimeout: sleep } = require('timers/promises');
+const { promisify } = require('util');
 const grpc = require('@grpc/grpc-js');
 const loader = require('@grpc/proto-loader');
 const protobuf = require('protobufjs'); // comes with proto-loader
 
-const [endpoint, siloId, port, protoDir] = process.argv.slice(2);
+const [endpointList, siloId, port, protoDir] = process.argv.slice(2);
 const [TYPE, VERSION] = ['OrderActor', '2.1.0'];
 const [HANG_MS, BUCKETS] = [30000, 24];
+const ATTEMPT_MS = 2500; // for one tracker to answer: a sixth of the default lease
+const PATIENCE_MS = 10000; // for any tracker to answer
+const PAUSE_MS = 1000; // after a failure, and between the heartbeats of a drain
+const LEAVE_MS = 20000; // for the silo's own drain: longer than the tracker's --cache-ttl
+const WATCH_MS = 60000; // for one watch, so that a silent tracker cannot keep it
+const UNANSWERED = [grpc.status.UNAVAILABLE, grpc.status.DEADLINE_EXCEEDED];
 const definition = loader.loadSync('quark/version/v1/version_tracker.proto', {
   includeDirs: [protoDir, '/usr/include'],
   keepCase: true,
@@ -26,12 +33,25 @@ const definition = loader.loadSync('quark/version/v1/version_tracker.proto', {
   enums: String,
 });
 const { VersionTracker } = grpc.loadPackageDefinition(definition).quark.version.v1;
-const tracker = new VersionTracker(endpoint, credentials());
+const endpoints = endpointList.split(','); // the next one first
+const silo = {
+  silo_id: siloId,
+  address: '127.0.0.1',
+  port: Number(port),
+  service: process.env.QVT_SERVICE,
+  build_id: process.env.QVT_SERVICE && process.env.QVT_BUILD,
+  actor_type_versions: { [TYPE]: { version: VERSION } },
+};
 const instanceId = crypto.randomBytes(16); // picked once a process: makes retries harmless
+let tracker;
 let held;
+let claim; // After a loss of data, the claims of the silos tell the tracker which build is current and which is rejected.
 let ttlMs;
-let isLeaving = false;
+let isLost = false; // the tracker has forgotten the silo
+let empty = false;
 let counted = noCalls();
+let report = 0;
+let unanswered; // The same number and calls are sent until a tracker has accepted them.
 
 /** @returns {{actor_type: string, version: string, ok: number, failed: number, latency_buckets: number[]}} */
 function noCalls() {
@@ -45,7 +65,7 @@ function noCalls() {
  */
 async function serve(work) {
   const began = performance.now();
-  const running = work();
+  const running = Promise.resolve().then(work);
   let timer;
   const hang = new Promise((resolve) => (timer = setTimeout(resolve, HANG_MS, 'failed')));
   const outcome = await Promise.race([running.then(() => 'ok', () => 'failed'), hang]);
@@ -83,88 +103,138 @@ function reason(error) {
   return info ? types.lookupType('google.rpc.ErrorInfo').decode(info.value).reason : '';
 }
 
-function call(method, request) {
-  return new Promise((resolve, reject) => {
-    tracker[method](request, { deadline: Date.now() + 5000 }, (error, answer) =>
-      error ? reject(error) : resolve(answer),
-    );
-  });
+// Connects anew even to a single endpoint, because it may stand for several trackers.
+function turn() {
+  tracker?.close();
+  // Without this option, a new client may take over the old connection.
+  tracker = new VersionTracker(endpoints[0], credentials(), { 'grpc.use_local_subchannel_pool': 1 });
+  endpoints.push(endpoints.shift());
+}
+
+// Calls one tracker, and turns to the next one if it gets no answer.
+async function call(method, request) {
+  const deadline = performance.now() + PATIENCE_MS;
+  for (;;) {
+    try {
+      return await promisify(tracker[method]).call(tracker, request, { deadline: Date.now() + ATTEMPT_MS });
+    } catch (error) {
+      if (!UNANSWERED.includes(error.code) || performance.now() > deadline) {
+        throw error;
+      }
+    }
+    await sleep(PAUSE_MS);
+    turn();
+  }
 }
 
 async function register() {
-  const silo = {
-    silo_id: siloId,
-    address: '127.0.0.1',
-    port: Number(port),
-    service: process.env.QVT_SERVICE,
-    build_id: process.env.QVT_SERVICE && process.env.QVT_BUILD,
-    actor_type_versions: { [TYPE]: { version: VERSION } },
-  };
-  const answer = await call('RegisterSilo', { silo, instance_id: instanceId, held });
+  const answer = await call('RegisterSilo', { silo, instance_id: instanceId, held, claim });
   held = { incarnation: answer.silo.incarnation, store_id: answer.position.store_id };
-  ttlMs = Number(answer.silo.lease_ttl.seconds) * 1000 + answer.silo.lease_ttl.nanos / 1e6;
+  ttlMs = Number(answer.silo.lease_ttl.seconds ?? 0) * 1000 + (answer.silo.lease_ttl.nanos ?? 0) / 1e6;
+  claim = answer.claim ?? claim;
+  isLost = false;
 }
 
-// A lease that is gone is asked for again, unless another process took the silo id.
-async function keepLease() {
-  let empty = false;
-  let report = 0;
-  let unanswered; // The same number and calls are sent until a tracker has accepted them.
-  while (!isLeaving) {
-    if (!unanswered) {
-      [report, unanswered, counted] = [report + 1, [counted], noCalls()];
+// Returns the milliseconds until the next heartbeat.
+async function beat() {
+  if (!unanswered) {
+    [report, unanswered, counted] = [report + 1, [counted], noCalls()];
+  }
+  const answer = await call('Heartbeat', { silo_id: siloId, incarnation: held.incarnation, empty, report, calls: unanswered });
+  unanswered = undefined;
+  claim = answer.claim ?? claim;
+  empty = /UNREACHABLE|EMPTY|TIMED_OUT/.test(answer.drain_phase); // a real silo saves its actors first
+
+  const isCutFromStore = answer.age || (answer.lease_remaining_ms ?? 0) < ttlMs / 2;
+  if (isCutFromStore) {
+    turn();
+    return ttlMs / 6;
+  }
+  return answer.drain_phase ? Math.min(PAUSE_MS, ttlMs / 3) : ttlMs / 3;
+}
+
+// Tells the tracker what it does not know, and sends a heartbeat. Returns the milliseconds until the next one.
+async function renew() {
+  try {
+    if (isLost) {
+      await register();
     }
-    try {
-      const answer = await call('Heartbeat', { silo_id: siloId, incarnation: held.incarnation, empty, report, calls: unanswered });
-      unanswered = undefined;
-      empty = /UNREACHABLE|EMPTY|TIMED_OUT/.test(answer.drain_phase); // a real silo saves its actors first
-      await sleep(ttlMs / 3);
-    } catch (error) {
-      if (error.code === grpc.status.ABORTED) {
-        console.log('superseded');
-        process.exit(1);
-      }
-      if (error.code === grpc.status.NOT_FOUND && !isLeaving) {
-        await register().catch(() => {}); // if it fails, the next heartbeat leads here again
-      }
-      await sleep(ttlMs / 6);
+    if (silo.scheduling === 'SCHEDULING_DRAINING') {
+      await call('UpdateSilo', { silo_id: siloId, incarnation: held.incarnation, silo, update_mask: { paths: ['scheduling'] } });
     }
+    return await beat();
+  } catch (error) {
+    if (error.code === grpc.status.ABORTED) {
+      console.log('superseded');
+      process.exit(1);
+    }
+    console.error('lease not renewed:', error.details);
+    isLost ||= error.code === grpc.status.NOT_FOUND;
+    return PAUSE_MS;
   }
 }
 
 // Follows who serves the type; what has been applied is acknowledged.
-function watch() {
-  const stream = tracker.Watch();
+function watch(position) {
+  const stream = tracker.Watch({ deadline: Date.now() + WATCH_MS });
   stream.on('data', (told) => {
-    for (const record of (told.change && told.change.puts) || []) {
+    if (told.progress?.age) {
+      stream.cancel(); // the heartbeats turn to another tracker, and the next watch follows
+      return;
+    }
+    for (const record of told.change?.puts ?? []) {
       console.log('changed', record.key);
     }
     if (told.position) {
-      stream.write({ acknowledged: told.position });
+      position = told.position;
+      stream.write({ acknowledged: position });
     }
   });
-  stream.on('error', () => setTimeout(watch, 1000));
-  stream.write({ actor_types: [TYPE] });
+  stream.on('error', () => setTimeout(watch, PAUSE_MS, position));
+  stream.write({ actor_types: [TYPE], resume_after: position });
+}
+
+// Prints the route of an actor. A caller calls the first silo, and the next one if that refuses or is silent.
+async function pick(actorId) {
+  const request = { actor_type: TYPE, version: VERSION, actor_id: actorId, pick: true, caller: siloId };
+  for (const found of (await call('FindCompatibleSilos', request)).silos ?? []) {
+    console.log('found', found.silo_id, found.version, `${found.address}:${found.port}`);
+  }
+}
+
+// The silo serves on until its callers know that it ends, and its actors are saved.
+async function drain() {
+  silo.scheduling = 'SCHEDULING_DRAINING';
+  const deadline = performance.now() + LEAVE_MS;
+  while (!empty && performance.now() < deadline) {
+    await sleep(await renew());
+  }
 }
 
 async function leave() {
-  isLeaving = true;
+  await beat(); // reports the last calls
   await call('UnregisterSilo', { silo_id: siloId, incarnation: held.incarnation });
-  console.log('left');
-  process.exit(0);
 }
 
 async function main() {
+  // A second signal ends the process at once.
+  const stop = new AbortController();
+  process.once('SIGTERM', () => stop.abort());
+  process.once('SIGINT', () => stop.abort());
+
+  turn();
   await register();
-  process.on('SIGTERM', leave);
-  process.on('SIGINT', leave);
+  await pick('order-17');
   await serve(async () => {}); // a real silo does this for each call to an actor
-  keepLease();
   watch();
-  const answer = await call('FindCompatibleSilos', { actor_type: TYPE, version: VERSION, caller: siloId });
-  for (const silo of answer.silos) {
-    console.log('found', silo.silo_id, silo.version, `${silo.address}:${silo.port}`);
+  while (!stop.signal.aborted) {
+    await sleep(await renew(), null, { signal: stop.signal }).catch(() => {});
   }
+
+  await drain();
+  await leave();
+  console.log('left');
+  process.exit(0);
 }
 
 main().catch((error) => {

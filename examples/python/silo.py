@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-r"""A silo with the stock Python gRPC stubs: registers, reports its calls in heartbeats, finds, watches, leaves on SIGTERM.
+r"""A silo with the stock Python gRPC stubs: registers, reports its calls in heartbeats, picks, watches, drains on SIGTERM.
 
-usage: silo.py ENDPOINT SILO-ID PORT
+usage: silo.py ENDPOINT[,ENDPOINT...] SILO-ID PORT
 
 The stubs come from the contract, with Debian's python3-grpcio, protobuf-compiler and protobuf-compiler-grpc; from the top of
 the repository, beside a running qvtd:
@@ -15,7 +15,7 @@ QVT_CLIENT_TLS_CA names the authority of the tracker's certificate, and QVT_TOKE
 QVT_SERVICE names its service, and QVT_BUILD its build, such as a commit.
 """
 
-import contextlib
+import itertools
 import os
 import queue
 import signal
@@ -26,24 +26,32 @@ from collections.abc import Callable
 from pathlib import Path
 
 import grpc
+from google.protobuf.message import Message
 from google.rpc import error_details_pb2, status_pb2
 from quark.version.v1 import silo_pb2, upgrade_pb2, version_tracker_pb2 as tracker
 from quark.version.v1 import version_tracker_pb2_grpc as rpc
 
 TYPE, VERSION = "OrderActor", "2.1.0"
 HANG_S, BUCKETS = 30, 24
+ATTEMPT_S = 2.5  # for one tracker to answer: a sixth of the default lease
+PATIENCE_S = 10  # for any tracker to answer
+PAUSE_S = 1  # after a failure, and between the heartbeats of a drain
+LEAVE_S = 20  # for the silo's own drain: longer than the tracker's --cache-ttl
+WATCH_S = 60  # for one watch, so that a silent tracker cannot keep it
+UNANSWERED = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
 MUST_BE_EMPTY = range(upgrade_pb2.DRAIN_PHASE_UNREACHABLE, upgrade_pb2.DRAIN_PHASE_TIMED_OUT + 1)
 
 
 def connect(endpoint):
     authority, token_file = os.environ.get("QVT_CLIENT_TLS_CA"), os.environ.get("QVT_TOKEN_FILE")
+    options = [("grpc.use_local_subchannel_pool", 1)]  # otherwise a new channel may take over the old connection
     if not authority:
-        return grpc.insecure_channel(endpoint)
+        return grpc.insecure_channel(endpoint, options)
     credentials = grpc.ssl_channel_credentials(Path(authority).read_bytes())
     if token_file:
         token = grpc.access_token_call_credentials(Path(token_file).read_text().strip())
         credentials = grpc.composite_channel_credentials(credentials, token)
-    return grpc.secure_channel(endpoint, credentials)
+    return grpc.secure_channel(endpoint, credentials, options)
 
 
 def reason(error):
@@ -55,6 +63,29 @@ def reason(error):
                 if detail.Unpack(info):
                     return info.reason
     return ""
+
+
+class Trackers:
+    """Calls one tracker, and turns to the next one if it gets no answer."""
+
+    def __init__(self, endpoints: str) -> None:
+        self.endpoints = itertools.cycle(endpoints.split(","))
+        self.turn()
+
+    def turn(self) -> None:
+        """Connects anew even to a single endpoint, because it may stand for several trackers."""
+        self.stub = rpc.VersionTrackerStub(connect(next(self.endpoints)))
+
+    def call(self, method: str, request: Message) -> Message:
+        deadline = time.monotonic() + PATIENCE_S
+        while True:
+            try:
+                return getattr(self.stub, method)(request, timeout=ATTEMPT_S)
+            except grpc.RpcError as error:
+                if error.code() not in UNANSWERED or time.monotonic() > deadline:
+                    raise
+            time.sleep(PAUSE_S)
+            self.turn()
 
 
 class Calls:
@@ -100,52 +131,78 @@ class Calls:
 
 
 class Silo:
-    def __init__(self, endpoint, silo_id, port):
-        self.stub = rpc.VersionTrackerStub(connect(endpoint))
-        self.silo_id, self.port = silo_id, port
+    def __init__(self, endpoints, silo_id, port):
+        self.trackers = Trackers(endpoints)
+        self.silo_id = silo_id
+        self.info = silo_pb2.SiloInfo(silo_id=silo_id, address="127.0.0.1", port=port)
+        self.info.service = os.environ.get("QVT_SERVICE", "")
+        self.info.build_id = os.environ.get("QVT_BUILD", "") if self.info.service else ""
+        self.info.actor_type_versions[TYPE].version = VERSION
         self.instance_id = os.urandom(16)  # picked once a process: makes retries harmless
         self.held = None
+        self.claim = None
         self.calls = Calls()
+        self.is_lost = False  # the tracker has forgotten the silo
         self.is_superseded = False
         self.is_empty = False
         self.stopping = threading.Event()
 
+    def keep_claim(self, answer: Message) -> None:
+        """After a loss of data, the claims of the silos tell the tracker which build is current and which is rejected."""
+        if answer.HasField("claim"):
+            self.claim = answer.claim
+
     def register(self):
-        silo = silo_pb2.SiloInfo(silo_id=self.silo_id, address="127.0.0.1", port=self.port)
-        silo.service = os.environ.get("QVT_SERVICE", "")
-        silo.build_id = os.environ.get("QVT_BUILD", "") if silo.service else ""
-        silo.actor_type_versions[TYPE].version = VERSION
-        request = tracker.RegisterSiloRequest(silo=silo, instance_id=self.instance_id, held=self.held)
-        answer = self.stub.RegisterSilo(request, timeout=5, wait_for_ready=True)
+        request = tracker.RegisterSiloRequest(silo=self.info, instance_id=self.instance_id, held=self.held, claim=self.claim)
+        answer = self.trackers.call("RegisterSilo", request)
         self.held = tracker.HeldIncarnation(
             incarnation=answer.silo.incarnation, store_id=answer.position.store_id
         )
         self.ttl = answer.silo.lease_ttl.seconds + answer.silo.lease_ttl.nanos / 1e9
+        self.keep_claim(answer)
+        self.is_lost = False
 
-    def beat(self) -> None:
+    def announce_drain(self) -> None:
+        request = tracker.UpdateSiloRequest(
+            silo_id=self.silo_id, incarnation=self.held.incarnation, silo=self.info, update_mask={"paths": ["scheduling"]}
+        )
+        self.trackers.call("UpdateSilo", request)
+
+    def beat(self) -> float:
+        """Returns the seconds until the next heartbeat."""
         number, calls = self.calls.report()
         request = tracker.HeartbeatRequest(
             silo_id=self.silo_id, incarnation=self.held.incarnation, empty=self.is_empty, report=number, calls=[calls]
         )
-        answer = self.stub.Heartbeat(request, timeout=5, wait_for_ready=True)
+        answer = self.trackers.call("Heartbeat", request)
         self.calls.unanswered = None
+        self.keep_claim(answer)
         self.is_empty = answer.drain_phase in MUST_BE_EMPTY  # a real silo saves its actors first
 
+        if answer.HasField("age") or answer.lease_remaining_ms / 1000 < self.ttl / 2:  # the tracker is cut from its store
+            self.trackers.turn()
+            return self.ttl / 6
+        return min(PAUSE_S, self.ttl / 3) if answer.drain_phase else self.ttl / 3
+
+    def renew(self) -> float:
+        """Tells the tracker what it does not know, and sends a heartbeat. Returns the seconds until the next one."""
+        try:
+            if self.is_lost:
+                self.register()
+            if self.info.scheduling == silo_pb2.SCHEDULING_DRAINING:
+                self.announce_drain()
+            return self.beat()
+        except grpc.RpcError as error:
+            print("lease not renewed:", error.details(), file=sys.stderr)
+            self.is_lost |= error.code() == grpc.StatusCode.NOT_FOUND
+            if error.code() == grpc.StatusCode.ABORTED:
+                self.is_superseded = True
+                self.stopping.set()
+            return PAUSE_S
+
     def keep_lease(self):
-        """A lease that is gone is asked for again, unless another process took the silo id."""
-        while not self.stopping.is_set():
-            try:
-                self.beat()
-                self.stopping.wait(self.ttl / 3)
-            except grpc.RpcError as error:
-                if error.code() == grpc.StatusCode.ABORTED:
-                    print("superseded", flush=True)
-                    self.is_superseded = True
-                    self.stopping.set()
-                elif error.code() == grpc.StatusCode.NOT_FOUND:
-                    with contextlib.suppress(grpc.RpcError):  # the next heartbeat leads here again
-                        self.register()
-                self.stopping.wait(self.ttl / 6)
+        while not self.stopping.wait(self.renew()):
+            pass
 
     def watch(self):
         """Prints each silo of the type that changes. Acknowledging is optional, unless the request sets answers_finds."""
@@ -154,25 +211,40 @@ class Silo:
             acknowledged = queue.SimpleQueue()
             acknowledged.put(tracker.WatchRequest(actor_types=[TYPE], resume_after=position))
             try:
-                for told in self.stub.Watch(iter(acknowledged.get, None), wait_for_ready=True):
+                for told in self.trackers.stub.Watch(iter(acknowledged.get, None), timeout=WATCH_S):
+                    # After an age, the heartbeats turn to another tracker, and the next watch follows them.
+                    if self.stopping.is_set() or told.progress.HasField("age"):
+                        break
                     for record in told.change.puts:
                         print("changed", record.key, flush=True)
                     if told.HasField("position"):
                         position = told.position
                         acknowledged.put(tracker.WatchRequest(acknowledged=position))
             except grpc.RpcError:
-                self.stopping.wait(1)
+                pass
             acknowledged.put(None)
+            self.stopping.wait(PAUSE_S)
 
-    def find(self):
-        request = tracker.FindCompatibleSilosRequest(actor_type=TYPE, version=VERSION, caller=self.silo_id)
-        for silo in self.stub.FindCompatibleSilos(request, timeout=5).silos:
+    def pick(self, actor_id):
+        """Prints the route of an actor. A caller calls the first silo, and the next one if that refuses or is silent."""
+        request = tracker.FindCompatibleSilosRequest(
+            actor_type=TYPE, version=VERSION, actor_id=actor_id, pick=True, caller=self.silo_id
+        )
+        for silo in self.trackers.call("FindCompatibleSilos", request).silos:
             print("found", silo.silo_id, silo.version, f"{silo.address}:{silo.port}", flush=True)
+
+    def drain(self) -> None:
+        """The silo serves on until its callers know that it ends, and its actors are saved."""
+        self.info.scheduling = silo_pb2.SCHEDULING_DRAINING
+        deadline = time.monotonic() + LEAVE_S
+        while not self.is_empty and not self.is_superseded and time.monotonic() < deadline:
+            time.sleep(self.renew())
 
     def leave(self):
         request = tracker.UnregisterSiloRequest(silo_id=self.silo_id, incarnation=self.held.incarnation)
         try:
-            self.stub.UnregisterSilo(request, timeout=5, wait_for_ready=True)
+            self.beat()  # reports the last calls
+            self.trackers.call("UnregisterSilo", request)
         except grpc.RpcError as error:
             sys.exit(f"not unregistered, so the lease ends by itself: {error.details()}")
 
@@ -181,22 +253,33 @@ def main():
     if len(sys.argv) != 4:
         sys.exit(__doc__.splitlines()[2])
     silo = Silo(sys.argv[1], sys.argv[2], int(sys.argv[3]))
-    for number in (signal.SIGTERM, signal.SIGINT):
+
+    def stop(number, _):
+        signal.signal(number, signal.SIG_DFL)  # a second signal ends the process at once
         # In a thread: a handler may interrupt wait() while that holds the lock which set() needs.
-        signal.signal(number, lambda *_: threading.Thread(target=silo.stopping.set).start())
+        threading.Thread(target=silo.stopping.set).start()
+
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, stop)
     try:
         silo.register()
+        silo.pick("order-17")
     except grpc.RpcError as error:
-        if error.code() == grpc.StatusCode.DEADLINE_EXCEEDED:
+        if error.code() in UNANSWERED:
             sys.exit(f"no tracker answers at {sys.argv[1]}")
         sys.exit(f"refused: {reason(error)} {error.details()}")
     silo.calls.serve(lambda: None)  # a real silo does this for each call to an actor
-    for body in (silo.keep_lease, silo.watch):
-        threading.Thread(target=body, daemon=True).start()
-    silo.find()
-    while not silo.stopping.wait(0.5):  # Python handles a signal that another thread got only when this one runs
-        pass
-    if not silo.is_superseded:  # else the id belongs to the other process
+
+    threading.Thread(target=silo.watch, daemon=True).start()
+    lease = threading.Thread(target=silo.keep_lease)
+    lease.start()
+    while lease.is_alive():
+        lease.join(0.5)  # Python handles a signal that another thread got only when this one runs
+
+    silo.drain()
+    if silo.is_superseded:  # the id belongs to the other process
+        print("superseded", flush=True)
+    else:
         silo.leave()
         print("left", flush=True)
 

@@ -9,3 +9,9 @@ qvt_script_test(integration_versions_main COMMAND ${play} "[.]Main" LABELS integ
 # It takes minutes, so it starts first.
 set_tests_properties(integration_versions_main PROPERTIES COST 200)
 qvt_script_test(integration_versions_all COMMAND ${play} LABELS integration soak versions TIMEOUT 2400)
+
+set(play_language ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_languages.py")
+foreach(language IN ITEMS python go node)
+    qvt_script_test(integration_languages_${language} COMMAND ${play_language} ${language} LABELS integration slow TIMEOUT 900)
+endforeach()
+qvt_script_test(integration_languages_dotnet COMMAND ${play_language} dotnet LABELS integration slow TIMEOUT 900 MAY_SKIP)
