@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Checks that every document, section and C file that a page or a comment names is in the repository.
+It also checks that the index of examples/ names each entry of that folder.
 
 usage: references.py [ROOT]
 """
@@ -25,6 +26,7 @@ PRODUCT = ("common/", "server/", "client/")
 PAGES = (".md",)
 SOURCES = (".c", ".h", ".cc", ".py", ".js", ".cs", ".lua", ".proto", ".sh", ".cmake", ".txt", ".in", ".yml", ".yaml")
 NOT_OURS = ("proto/google/", "generated/", "tests/conformance/generated/")
+INDEX = "examples/README.md"
 
 
 @cache
@@ -89,12 +91,20 @@ def check_sources(path: str, text: str, files: list[str]) -> Iterator[str]:
                 yield f"{path}:{line}: {match.group()} is not there"
 
 
+def check_index(root: Path, files: list[str]) -> Iterator[str]:
+    """The index names an entry as code: `name`, `name/` or `name/file`."""
+    entries = {path.split("/")[1] for path in files if path.startswith("examples/") and path != INDEX}
+    for entry in sorted(entries):
+        if not re.search(f"`{re.escape(entry)}[`/]", (root / INDEX).read_text(encoding="utf-8")):
+            yield f"{INDEX}: examples/{entry} is not named"
+
+
 def check(root: Path) -> list[str]:
     listing = subprocess.run(
         ["git", "-C", str(root), "ls-files", "-z", "-co", "--exclude-standard"], check=True, capture_output=True, text=True
     )
-    faults: list[str] = []
     files = sorted(listing.stdout.split("\0"))
+    faults = list(check_index(root, files))
     for path in files:
         if path.startswith(NOT_OURS) or not path.endswith(PAGES + SOURCES) or not (root / path).is_file():
             continue

@@ -248,6 +248,15 @@ class References(Scratch):
         self.write("server/mirror/a.c", '#include "other.h"\n/* mirror/a.c, a.c, <uv.h>,\n * propose/a.c */\n')
         self.assertEqual(references.check(self.root), ["server/mirror/a.c:3: propose/a.c is not there"])
 
+    def test_example_that_the_index_lacks_is_found(self):
+        self.write("examples/README.md", "`a/main.c` `b.c` is a silo\n")
+        for name in ("a/main.c", "a/other.c", "b.c", "b/main.c", "silo/main.c"):
+            self.write(f"examples/{name}", "")
+        self.assertEqual(
+            references.check(self.root),
+            ["examples/README.md: examples/b is not named", "examples/README.md: examples/silo is not named"],
+        )
+
 
 if __name__ == "__main__":
     unittest.main()
