@@ -2,7 +2,7 @@
  *
  * GetRollout sends the stored record. For an open rollout it adds what this tracker measures. rollout_wait.c says what
  * the rollout waits for, and audit.c adds the timeline. StartRollout gets the other trackers' counts of calls before it
- * submits its command. rollout_warnings.c adds the warnings to the answers.
+ * submits its command, and a rollback gets their callers. rollout_warnings.c adds the warnings to the answers.
  *
  * GetRollout fails if there is no such rollout. server/propose makes all refusals of writes. */
 #include <inttypes.h>
@@ -20,6 +20,7 @@
 #include "server/api/methods/rollback_warnings.h"
 #include "server/api/methods/rollout_wait.h"
 #include "server/api/methods/rollout_warnings.h"
+#include "server/api/methods/stop_check.h"
 #include "server/api/page.h"
 #include "server/api/problems/problems.h"
 #include "server/api/write.h"
@@ -389,8 +390,12 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
     }
 }
 
-API_HANDLER(handle_control_rollout, ControlRollout)
+/* A rollback is never refused, so it goes on even if the other trackers could not be asked. */
+static void serve_control(struct api *api, qvt_rpc_unary *unary, const void *asked, bool knows_all_callers)
 {
+    const Quark__Version__V1__ControlRolloutRequest *request = asked;
+    (void)knows_all_callers;
+
     struct command command = {.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = request};
     command.control_notes = qvt_rpc_unary_alloc(unary, sizeof *command.control_notes);
     if (command.control_notes == NULL) {
@@ -399,5 +404,14 @@ API_HANDLER(handle_control_rollout, ControlRollout)
     }
 
     *command.control_notes = (struct control_notes){false, false};
-    write_serve(self, unary, &WRITE_PLAN(request, .command = command, .answer = answer_control));
+    write_serve(api, unary, &WRITE_PLAN(request, .command = command, .answer = answer_control));
+}
+
+API_HANDLER(handle_control_rollout, ControlRollout)
+{
+    if (rollout_real_action((int)request->action) == ROLLOUT_ACTION_ROLL_BACK) {
+        stop_ask_others(self, unary, request->cluster, request, serve_control);
+    } else {
+        serve_control(self, unary, request, true);
+    }
 }

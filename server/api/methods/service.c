@@ -131,12 +131,25 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
     }
 }
 
-API_HANDLER(handle_control_build, ControlBuild)
+static void serve_control(struct api *api, qvt_rpc_unary *unary, const void *asked, bool knows_all_callers)
 {
+    const Quark__Version__V1__ControlBuildRequest *request = asked;
+    (void)knows_all_callers;
+
     const struct command command = {.kind = COMMAND_CONTROL_BUILD, .control_build = request};
-    write_serve(self, unary,
+    write_serve(api, unary,
                 &WRITE_PLAN(request, .command = command, .answer = answer_control,
                             .unchanged_field = CONTROL_BUILD_RESPONSE_FIELD_UNCHANGED));
+}
+
+/* The answer to a rejection names the callers of the build, also those of other trackers. */
+API_HANDLER(handle_control_build, ControlBuild)
+{
+    if ((int)request->action == BUILD_ACTION_REJECT) {
+        stop_ask_others(self, unary, request->cluster, request, serve_control);
+    } else {
+        serve_control(self, unary, request, true);
+    }
 }
 
 API_HANDLER(handle_delete_service, DeleteService)
