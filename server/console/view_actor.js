@@ -54,9 +54,10 @@ function place(type, id, found) {
 /** @param {string} type @param {string} actorId @param {string} version */
 function result(type, actorId, version) {
   // The tracker counts each find. One with a version is not repeated, because it would keep that version in use.
+  const query = { actorId, version, explain: 'true', caller: 'console', look: 'true' };
   /** @type {Answer<Message<'FindCompatibleSilosResponse'>>} */
   const answer = ask({ type, actorId, version, submits },
-    () => read(inCluster('actor-types', type, 'compatible-silos'), { actorId, version, explain: 'true', caller: 'console', look: 'true' }), version ? [] : ['change']);
+    () => read(inCluster('actor-types', type, 'compatible-silos'), query), version ? [] : ['change']);
   return [
     whenAnswered(answer, found => [place(type, actorId, found), found.dropped.length > 0 && card('Why not elsewhere', table('Silos that were ruled out',
       ['Silo', 'Version', 'Reason'], found.dropped.map(silo => [siloLink(silo.siloId), versionChip(type, silo.version), emptyReason(silo.reason)])))]),

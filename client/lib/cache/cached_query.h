@@ -124,8 +124,8 @@ static inline uint64_t cached_query_hash(const qvt_find_request *request)
     return hash;
 }
 
-/* Whether the find belongs to the query. Its actor_type is not NULL. Finds for different actors share one query, because an actor id only chooses among prepared answers. Inlined, because each
- * find in the process runs it. */
+/* Whether the find belongs to the query. Its actor_type is not NULL. Finds for different actors share one query, because
+ * an actor id only chooses among prepared answers. Inlined, because each find in the process runs it. */
 __attribute__((always_inline)) static inline bool cached_query_is(const struct cached_query *query,
                                                                   const qvt_find_request *asked, enum query_kind kind)
 {

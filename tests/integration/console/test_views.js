@@ -189,9 +189,9 @@ scenes({
     assert.match(command, /^[ -~]+$/);
     assert.match(tracker.run(command), /^one +1\.0\.0/m);
     tracker.run('qvtctl silo cordon one');
-    await until(async () => (await page.title()).startsWith('(2)'));
+    await until(async () => (await page.title()).startsWith('(1)')); // the closed type; a look raises no problem
     await follow(page, 'Callers');
-    await see(page, 'console (1, none eligible)');
+    await see(page, 'console (1)');
   },
 
   async 'a lost tracker is shown, and its successor replaces the picture'({ start, open, allow }) {

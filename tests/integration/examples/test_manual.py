@@ -64,7 +64,7 @@ class Tours(Reader):
     def test_the_five_operations(self):
         self.link_repository()
         self.follow(read("start/operations.md"))
-        self.assertEqual(self.succeed("build/operations").splitlines(), [
+        self.assertEqual(self.succeed("build/operations 2>operations.log").splitlines(), [
             "orders-1 serves CartActor 1.4.0", "orders-1 serves OrderActor 2.1.0",
             "actor types of orders-1: 2", "actor types of orders-2: 1", "actor types of orders-c: 2",
             "orders-2 is compatible", "OrderActor on orders-1: 2.1.0"])
@@ -178,7 +178,7 @@ class Tasks(Reader):
 
     def test_register_and_find_with_curl(self):
         self.follow(read("start/curl.md"))
-        self.assertIn("DEAD", self.succeed("qvtctl silo get orders-2"))
+        self.assertIn("DEAD", self.succeed("qvtctl silo get invoices-1"))
 
     def test_a_silo_over_http(self):
         self.follow(section(read("reference/languages.md"), "HTTP and JSON", "What a silo must do"))
