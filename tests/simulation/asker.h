@@ -1,5 +1,5 @@
-/* A caller that names the version that it needs. It is an outside program, or a silo of the service `front`. It asks any tracker
- * again and again, and may be quiet for minutes in between. */
+/* A caller that names the version that it needs. It is an outside program, or a silo of the service `front`. It asks
+ * any tracker again and again, and may be quiet for minutes in between. */
 #ifndef QVT_TESTS_SIMULATION_ASKER_H
 #define QVT_TESTS_SIMULATION_ASKER_H
 

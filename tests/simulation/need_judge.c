@@ -5,8 +5,8 @@
  * 3. It tells a release that nobody needs a build, and the release stops or undoes that build.
  * 4. It calls so many new pods ready that a deployment deletes the last old one.
  *
- * A tracker decides some time before its decision acts. So the judge notes since when each caller has been known and has depended on a
- * build, and compares that with the moment at which the tracker was asked. */
+ * A tracker decides some time before its decision acts. So the judge notes since when each caller has been known and
+ * has depended on a build, and compares that with the moment at which the tracker was asked. */
 #include "tests/simulation/need_judge.h"
 
 #include <string.h>
@@ -206,7 +206,8 @@ static const struct asker *find_dependent(const struct need_judge *judge, const 
     return NULL;
 }
 
-/* A silo is a caller while it drains. It is also one if its build has actors, is a target, or is the only one for a program. */
+/* A silo is a caller while it drains. It is also one if its build has actors, is a target, or is the only one for a
+ * program. */
 static bool keeps_calling(const struct need_judge *judge, const struct pod *pod)
 {
     const struct team *front = &judge->world->teams[TEAM_FRONT];
@@ -273,9 +274,9 @@ void need_judge_asked(struct need_judge *judge, const struct ask *ask)
     judge->asked_us[world_request_number(qvt_slice_text(ask->request_id)) % NEED_JUDGE_REQUESTS] = now(judge);
 }
 
-/* Rule: no release's drain begins on the last silo that a known caller can get. If the same append ends another of its silos, the
- * tracker could not see that. If a rollback or a loss of data has made the build current again, the tracker accepts the drain and then
- * cancels it, which check_stranded checks. */
+/* Rule: no release's drain begins on the last silo that a known caller can get. If the same append ends another of its
+ * silos, the tracker could not see that. If a rollback or a loss of data has made the build current again, the tracker
+ * accepts the drain and then cancels it, which check_stranded checks. */
 static void check_drain(struct need_judge *judge, const struct image *silo, int64_t asked_us)
 {
     judge->drains++;
@@ -380,8 +381,8 @@ static void check_stranded(struct need_judge *judge)
 
 /* ---- stops and deployments ---- */
 
-/* Rule: no release stops or undoes the only build that a known caller can get. If the current build has no silo, no tracker knows
- * whom it will serve, and an undo is the only way back to it. */
+/* Rule: no release stops or undoes the only build that a known caller can get. If the current build has no silo, no
+ * tracker knows whom it will serve, and an undo is the only way back to it. */
 void need_judge_lets_go(struct need_judge *judge, const struct team *team, unsigned build, int64_t looked_us)
 {
     follow_callers(judge);
@@ -412,8 +413,9 @@ static int64_t last_refusal_us(const struct deployment *deployment)
     return last_us;
 }
 
-/* Rule: no deployment deletes the last pod of the only build that a known caller can get. A further apply or an undo defeats that, and
- * replacing a rejected build is an undo. A crash or an operator's drain defeats it too, if it gives the held pod a place. */
+/* Rule: no deployment deletes the last pod of the only build that a known caller can get. A further apply or an undo
+ * defeats that, and replacing a rejected build is an undo. A crash or an operator's drain defeats it too, if it gives
+ * the held pod a place. */
 void need_judge_last_pod(struct need_judge *judge, const struct pod *pod)
 {
     const struct team *team = team_of(judge->world, qvt_slice_text(pod->silo.service));
@@ -447,8 +449,8 @@ static bool may_be_needed(const struct need_service *known, unsigned build, unsi
     return false;
 }
 
-/* Rule: when nothing is wrong any more, a release stops each build that nobody needs. Without this rule, a tracker that keeps all builds
- * would pass. */
+/* Rule: when nothing is wrong any more, a release stops each build that nobody needs. Without this rule, a tracker that
+ * keeps all builds would pass. */
 static void check_useless(struct need_judge *judge, const struct team *team)
 {
     struct need_service *known = &judge->services[index_of(judge, team)];

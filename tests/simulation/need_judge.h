@@ -1,5 +1,6 @@
-/* The rule that qvt itself never lets the last silo go that a known caller can get (tests/simulation/README.md). The judge goes by
- * the store's records, and by what the story knows: who asks for which version, and which tracker has answered that. */
+/* The rule that qvt itself never lets the last silo go that a known caller can get (tests/simulation/README.md). The
+ * judge goes by the store's records, and by what the story knows: who asks for which version, and which tracker has
+ * answered that. */
 #ifndef QVT_TESTS_SIMULATION_NEED_JUDGE_H
 #define QVT_TESTS_SIMULATION_NEED_JUDGE_H
 

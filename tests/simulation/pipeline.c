@@ -1,5 +1,5 @@
-/* Each step follows a fresh look with ListServices, as in client/qvtctl/release/losers.c. The silos and their drains are read from
- * the store itself, in the place of linearizable reads. */
+/* Each step follows a fresh look with ListServices, as in client/qvtctl/release/losers.c. The silos and their drains
+ * are read from the store itself, in the place of linearizable reads. */
 #include "tests/simulation/pipeline.h"
 
 #include <stdio.h>

@@ -159,8 +159,8 @@ static bool is_drained_by_release(const struct silo *silo)
     return drain_view(server_record(&silo->world->server, RECORD_KIND_DRAIN, qvt_slice_text(silo->id))).is_by_release;
 }
 
-/* It empties itself once nobody calls it any more, and ends when the tracker knows that it is empty or waits no longer. After a
- * release's drain, it runs until that release stops it. */
+/* It empties itself once nobody calls it any more, and ends when the tracker knows that it is empty or waits no longer.
+ * After a release's drain, it runs until that release stops it. */
 static void follow_drain(struct silo *silo, int phase)
 {
     bool empties = phase == DRAIN_PHASE_UNREACHABLE || phase == DRAIN_PHASE_EMPTYING;

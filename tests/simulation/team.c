@@ -334,7 +334,8 @@ static void run_turn(struct event *event)
     timeline_set(&team->world->timeline, event, now(team) + TURN_US);
 }
 
-/* The deployment is that of the manual, without maxUnavailable. It is small and has short steps, so that many releases end. */
+/* The deployment is that of the manual, without maxUnavailable. It is small and has short steps, so that many releases
+ * end. */
 static void prepare_for_callers(struct team *team, unsigned index)
 {
     struct dice *dice = &team->world->dice;

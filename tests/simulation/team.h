@@ -38,8 +38,8 @@ struct team {
     struct event turn;
 };
 
-/* All teams use the same names for their builds. In a story with callers, each offers its own actor type. Otherwise all offer
- * RELEASE_TYPE. index: 0 or 1. */
+/* All teams use the same names for their builds. In a story with callers, each offers its own actor type. Otherwise all
+ * offer RELEASE_TYPE. index: 0 or 1. */
 void team_init(struct team *team, struct world *world, unsigned index);
 
 /* The team that has this service. */

@@ -28,7 +28,8 @@
 #define SERVICES_END_US INT64_C(900000000)
 #define GONE_US INT64_C(20000000)
 
-/* A story with callers has faults for as long as one with services. It ends before trackers forget a find, which takes 10 minutes. */
+/* A story with callers has faults for as long as one with services. It ends before trackers forget a find, which takes
+ * 10 minutes. */
 #define CALLERS_US INT64_C(300000000)
 #define CALLERS_TURN_US INT64_C(250000)
 

@@ -155,8 +155,9 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_client_find_async(qvt_client *client, cons
                                                         const qvt_call_options *call, qvt_find_done *on_done,
                                                         void *data);
 
-/* Says that the silo with this incarnation (qvt_found_silo) did not answer. Finds and picks of this client then list it behind
- * the others for 10 seconds, or until a new process registers the silo. Takes no lock and makes no system call. */
+/* Says that the silo with this incarnation (qvt_found_silo) did not answer. Finds and picks of this client then list it
+ * behind the others for 10 seconds, or until a new process registers the silo. Takes no lock and makes no system
+ * call. */
 QVT_API void qvt_client_note_silence(qvt_client *client, uint64_t incarnation);
 
 /* How many silos were found. */

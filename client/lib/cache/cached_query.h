@@ -101,7 +101,8 @@ static inline bool find_has_more(const qvt_find_request *request)
             (uintptr_t)request->has_no_older) != 0;
 }
 
-/* Whether both have the same mode, version, range, fingerprint and no_older. The same silos of a type can then serve them. `kept` is the request of a query. */
+/* Whether both have the same mode, version, range, fingerprint and no_older. The same silos of a type can then serve
+ * them. `kept` is the request of a query. */
 bool find_is_same_question(const qvt_find_request *kept, const qvt_find_request *asked);
 
 /* These compare and hash the members that find_has_more looks at. */

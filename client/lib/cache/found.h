@@ -60,7 +60,8 @@ QVT_MUST_CHECK qvt_status found_pick(struct found **out, struct type_table *tabl
 QVT_MUST_CHECK qvt_status found_pick_all(struct found **out, struct type_table *table, const qvt_find_request *request,
                                          uint64_t own);
 
-/* Another found with the answer of one from found_pick_all. It borrows that answer, and can be retired apart from it. NO_MEMORY. */
+/* Another found with the answer of one from found_pick_all. It borrows that answer, and can be retired apart from it.
+ * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status found_share(struct found **out, struct found *found);
 
 /* Narrows a result of this found, which has verdicts, to the home of the slot with this index. own: the incarnation of
