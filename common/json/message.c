@@ -152,11 +152,22 @@ void json_message_write(struct json_writer *writer, const struct json_message_ty
 
 /* ---- the members of an object ---- */
 
+static qvt_status refuse_non_object(struct json_reader *reader, const struct json_value *value,
+                                    const struct json_message_type *type)
+{
+    char shown[JSON_SHOWN_MAX], known[QVT_ERROR_MESSAGE_MAX];
+    json_type_list_fields(type, known, sizeof known);
+    return json_reader_refuse(reader, "must be an object, not %s%s%s", json_value_show(value, shown),
+                              known[0] != '\0' ? "; its fields are " : "", known);
+}
+
 qvt_status json_members_begin(struct json_members *members, struct json_reader *reader, const struct json_value *value,
                               const struct json_message_type *type)
 {
     *members = (struct json_members){.type = type, .object = value};
-    QVT_TRY(json_reader_expect_object(reader, value));
+    if (value->kind != JSON_OBJECT) {
+        return refuse_non_object(reader, value, type);
+    }
     if (reader->depth == JSON_DEPTH_MAX) {
         return json_reader_refuse(reader, "more than %d messages in each other", JSON_DEPTH_MAX);
     }

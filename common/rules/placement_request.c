@@ -13,7 +13,10 @@ static qvt_status read_version(struct placement_asked *out, qvt_slice text, qvt_
     }
 
     if (semver_parse(&out->version, text, &why) != QVT_OK) {
-        return qvt_error_field(error, "version", "version \"%s\": %s", UTF8_SHORT(text), why);
+        const char *why_no_range = NULL;
+        const bool is_range = range_parse(&out->range, text, &why_no_range) == QVT_OK;
+        return qvt_error_field(error, "version", "version \"%s\": %s%s", UTF8_SHORT(text), why,
+                               is_range ? "; give a range as `range`" : "");
     }
     out->question.version = &out->version;
     return QVT_OK;

@@ -91,6 +91,7 @@ GRPC = [
     ("an absurd version", "RegisterSilo", silo(more=version("T", "one.two")), "INVALID_ARGUMENT", ["silo.actor_type_versions[T].version", '"one.two"']),
     ("a version that overflows", "RegisterSilo", silo(more=version("T", "1.2.99999999999")), "INVALID_ARGUMENT", ["[T].version", "99999999999"]),
     ("a version of 129 bytes", "RegisterSilo", silo(more=version("T", "1.0.0-" + "x" * 123)), "INVALID_ARGUMENT", ["[T].version", "128"]),
+    ("a range as the version to find", "FindCompatibleSilos", text(2, "T") + text(3, "^1.0"), "INVALID_ARGUMENT", ["version", "`range`"]),
     ("a version that is no version to find", "FindCompatibleSilos", text(2, "T") + text(3, "0x10"), "INVALID_ARGUMENT", ["version", '"0x10"']),
     ("a range that is none", "FindCompatibleSilos", text(2, "T") + text(4, ">=1 <<2") + number(7, 6), "INVALID_ARGUMENT", ["range", ">=1 <<2"]),
     # size

@@ -127,6 +127,8 @@ static void an_unknown_field_leads_to_the_right_one(void)
     harness_expect_error(silo, "{\"LEASE_TTL\": 1}", "LEASE_TTL: unknown field; did you mean \"leaseTtl\"?");
     harness_expect_error(silo, "{\"host\": 1}",
                          "host: unknown field; the fields here are siloId, instanceId, incarnation, address, port, ");
+    harness_expect_error(silo, "{\"actorTypeVersions\": {\"Order\": \"1.0.0\"}}",
+                         "actor_type_versions[\"Order\"]: must be an object, not \"1.0.0\"; its fields are version, ");
 }
 
 static void a_wrong_duration_leads_to_the_right_one(void)
