@@ -1,5 +1,6 @@
 #include "client/qvtctl/release/needed.h"
 
+#include "client/qvtctl/cli/commands/rollout_show.h"
 #include "client/qvtctl/cli/output/report.h"
 
 /* This outlasts the tracker's wait for quiet callers, and the usual drain of a caller. */
@@ -10,8 +11,22 @@ static void warn_of_need(const struct release *release, const char *build, const
     const char *now = release->platform->stop != NULL ? "--force stops it now" : "A drain of its silos frees it now";
     report_notice(
         "warning: build %s keeps running with %u %s, because %s. Move such callers to another version, or let "
-        "`qvtctl policy set` give them another build. Then run `%s` again. %s",
+        "`qvtctl policy set` give them another build. Then run `%s` again. A caller that is no silo counts for 10 "
+        "minutes after its last find. %s",
         build, (unsigned)need->silos, need->silos == 1 ? "silo" : "silos", need->why, release->command, now);
+}
+
+void needed_announce(struct release *release)
+{
+    const service_message *service = release->seen.service;
+    for (size_t i = 0; !release->has_printed_need && i < service->n_builds; i++) {
+        const need_message *need = build_find_need(service->builds[i], release->seen.needs, release->seen.need_count);
+        if (need != NULL && !need->brief) {
+            release_print(release, "build %s will stay after the rollout, because %s", build_name(service->builds[i]),
+                          need->why);
+            release->has_printed_need = true;
+        }
+    }
 }
 
 bool needed_is_lasting(const struct release *release, const char *build, const need_message *need,

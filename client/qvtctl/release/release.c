@@ -12,6 +12,7 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/checks.h"
 #include "client/qvtctl/release/losers.h"
+#include "client/qvtctl/release/needed.h"
 #include "client/qvtctl/release/success.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/finding.h"
@@ -480,6 +481,9 @@ static void show_progress(struct release *release, const struct build_state *own
 
     if (lack == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
         waiting_show_progress(&release->waiting, &release->seen);
+    }
+    if (own->is_target && !release->force) {
+        needed_announce(release);
     }
     trial_hint_at_flags(release);
 }

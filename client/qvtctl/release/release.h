@@ -73,6 +73,7 @@ struct release {
     enum build_checks checks; /* for the release's own build */
     bool has_had_silo;        /* a look has shown the release's own build */
     bool has_printed_lack;
+    bool has_printed_need;
     bool has_hinted_at_trial;
     uint64_t timed_rollout;   /* the number of the rollout that has got --drain-time, or 0 */
     bool has_skipped;         /* the tracker has answered the request to skip the steps */

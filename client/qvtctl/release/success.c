@@ -66,7 +66,7 @@ void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
         (void)utf8_format(
             out, SUCCESS_TEXT_MAX,
             "has served no request that the guard could judge, but is current; it is untested, because no "
-            "known caller can get it");
+            "known caller could get it during its rollout");
     } else {
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has served no request that the guard could judge, but is current; %s",
                           release->trial != NULL ? "--try and --test check only a build that waits at 0 %"

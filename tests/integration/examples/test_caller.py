@@ -54,6 +54,7 @@ class UnderLoad(Reader):
     def test_the_default_mode_keeps_the_silos_of_the_old_caller(self):
         self.succeed("qvtctl policy set --steps 100%:5s")
         output = self.succeed("release 1.1.0")
+        self.assertEqual(1, output.count("build 1.0.0 will stay after the rollout, because checkout"), output)
         self.assertRegex(output, "build 1.0.0 keeps running .* checkout")
         self.assertIn("untested", output)
         self.await_calls_of("1.0.0")
