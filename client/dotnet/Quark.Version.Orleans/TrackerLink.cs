@@ -105,7 +105,15 @@ internal sealed class TrackerLink(
             // A version that serves calls is in use. Its callers would take any version, because Orleans judges compatibility.
             if (grain.TakeCalls() is > 0 and ulong calls)
             {
-                yield return new() { ActorType = grain.ActorType, Version = $"{grain.Version}", Finds = calls, Mode = CompatibilityMode.Major, Caller = "orleans" };
+                yield return new()
+                {
+                    ActorType = grain.ActorType,
+                    Version = $"{grain.Version}",
+                    Finds = calls,
+                    Mode = CompatibilityMode.Major,
+                    Caller = "orleans",
+                    Served = true,
+                };
             }
             // Without a silo of the current version, the grains would come back to this bad one. So the stop check must keep one.
             if (VersionsOf(grain) is { Target: null, Current: not null } type && type.IsRolledBack(grain.Version))

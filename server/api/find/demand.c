@@ -89,7 +89,9 @@ void finds_count_reported(struct cluster *cluster, uint64_t caller, const Quark_
         .no_older = reported->no_older,
     };
     struct demand_report report = {
-        .who = {.name = qvt_slice_text(reported->caller), .silo_id = qvt_slice_text(reported->silo_id)},
+        .who = {.name = qvt_slice_text(reported->caller),
+                .silo_id = qvt_slice_text(reported->silo_id),
+                .is_served = reported->served},
         .finds = reported->finds,
         .is_idle = reported->idle,
         .lacks_actor = reported->without_actor,

@@ -107,7 +107,8 @@ static bool matches_caller(const void *item, const void *key)
     const struct demand_asker *one = &caller->who, *other = wanted->who;
     return caller->asked == wanted->asked && qvt_slice_equal(one->name, other->name) &&
            qvt_slice_equal(one->silo_id, other->silo_id) && one->build == other->build &&
-           one->is_look == other->is_look && one->is_verified == other->is_verified;
+           one->is_look == other->is_look && one->is_served == other->is_served &&
+           one->is_verified == other->is_verified;
 }
 
 static uint64_t hash_caller(const struct demand_asked *asked, const struct demand_asker *who)
@@ -454,13 +455,14 @@ static void advance_window(struct demand_caller *caller, int64_t window)
 /* A silo id may get another build at its next start, so the build is looked up when the finds are counted. */
 static struct demand_asker identify(const struct registry *registry, struct demand_asker who, int64_t wall_us)
 {
-    if (qvt_slice_equal(who.silo_id, who.name)) {
+    const qvt_slice silo_id = who.is_served ? who.silo_id : demand_silo_id(&who);
+    if (who.is_served || qvt_slice_equal(who.silo_id, who.name)) {
         who.silo_id.len = 0;
     }
 
     const struct registry_silo *silo = NULL;
-    if (demand_silo_id(&who).len > 0 && !who.is_look && registry_has_services(registry)) {
-        silo = registry_silo(registry, demand_silo_id(&who));
+    if (silo_id.len > 0 && !who.is_look && registry_has_services(registry)) {
+        silo = registry_silo(registry, silo_id);
     }
     who.build = 0;
     if (silo != NULL && silo->has_service && question_may_come_from(silo, wall_us)) {
@@ -620,6 +622,7 @@ static void encode_asker(const struct demand_asker *who, struct encoder *encoder
     encode_bytes(encoder, QUESTION_CALLER_FIELD_NAME, who->name);
     encode_bytes(encoder, QUESTION_CALLER_FIELD_SILO_ID, who->silo_id);
     encode_uint(encoder, QUESTION_CALLER_FIELD_LOOK, who->is_look);
+    encode_uint(encoder, QUESTION_CALLER_FIELD_SERVED, who->is_served);
     encode_uint(encoder, QUESTION_CALLER_FIELD_VERIFIED, who->is_verified);
     if (who->build != 0) {
         encode_fixed64(encoder, QUESTION_CALLER_FIELD_BUILD, who->build);
@@ -763,6 +766,7 @@ static struct decoded_caller read_caller(qvt_slice message)
         case QUESTION_CALLER_FIELD_SILO_ID: who->silo_id = field.bytes; break;
         case QUESTION_CALLER_FIELD_BUILD: who->build = field.value; break;
         case QUESTION_CALLER_FIELD_LOOK: who->is_look = field.value != 0; break;
+        case QUESTION_CALLER_FIELD_SERVED: who->is_served = field.value != 0; break;
         case QUESTION_CALLER_FIELD_VERIFIED: who->is_verified = field.value != 0; break;
         case QUESTION_CALLER_FIELD_WITHOUT_ACTOR: out.report.lacks_actor = field.value != 0; break;
         case QUESTION_CALLER_FIELD_FINDS: out.report.finds = field.value; break;

@@ -35,6 +35,7 @@ struct placement_request demand_request(const struct demand_question *question);
 struct demand_asker {
     uint64_t build;    /* the key of the silo's build, which demand_record looks up; 0: it is no silo of a service */
     bool is_look;      /* a person only looks */
+    bool is_served;    /* the finds are calls that silos of the build have served; they belong to no single silo */
     bool is_verified;  /* the credential may register the silo */
     qvt_slice name;    /* a silo id or the name of a program; empty: the caller gave no name */
     qvt_slice silo_id; /* the silo whose process asks, if `name` is not its id; empty: none */
@@ -43,6 +44,9 @@ struct demand_asker {
 /* The id of the silo that the caller may be. */
 static inline qvt_slice demand_silo_id(const struct demand_asker *who)
 {
+    if (who->is_served) {
+        return qvt_slice_make(NULL, 0);
+    }
     return who->silo_id.len > 0 ? who->silo_id : who->name;
 }
 

@@ -212,6 +212,7 @@ static uint32_t find_share(struct home_scene *scene, struct build_shares *shares
     }
 
     if (index == shares->count && index < HOME_SHARES) {
+        QVT_ASSERT(shares->size > 0); /* it includes the size of the build's service */
         shares->builds[shares->count++] = build;
         scene->shares[index] = (uint32_t)(((uint64_t)build->slots * size_of(build) + shares->size - 1) / shares->size);
         if (scene->rollout == 0) {

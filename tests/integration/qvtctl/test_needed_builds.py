@@ -83,6 +83,16 @@ class Needs(Case):
         super().setUp()
         self.deploy("orders-1.0-a orders-1.0-b front-1.0-a")
 
+    def report(self, **count):
+        """Sends a DemandCount on a watch, as a library does."""
+        requests = queue.SimpleQueue()
+        self.addCleanup(requests.put, None)
+        stream = self.server.stub().Watch(iter(requests.get, None))
+        self.addCleanup(stream.cancel)
+        requests.put(harness.messages().WatchRequest(actor_types=["Order"]))
+        next(stream)
+        requests.put(harness.messages().WatchRequest(counts=[harness.messages().DemandCount(**count)]))
+
     def test_the_status_names_the_caller_from_the_first_step_on(self):
         self.find("1.0")
         self.assertEqual({}, self.needs())
@@ -150,16 +160,17 @@ class Needs(Case):
 
     def test_an_idle_question_keeps_a_build_and_counts_for_nothing_else(self):
         self.release("orders-1.1-a")
-        requests = queue.SimpleQueue()
-        self.addCleanup(requests.put, None)
-        stream = self.server.stub().Watch(iter(requests.get, None))
-        self.addCleanup(stream.cancel)
-        requests.put(harness.messages().WatchRequest(actor_types=["Order"]))
-        next(stream)
-        idle = harness.messages().DemandCount(actor_type="Order", version="1.0", caller="nightly", idle=True)
-        requests.put(harness.messages().WatchRequest(counts=[idle]))
+        self.report(actor_type="Order", version="1.0", caller="nightly", idle=True)
         until(lambda: self.needs() == {"1.0": ["nightly"]})
         self.assertNotIn("nightly", self.run_ok("versions"))
+
+    def test_served_calls_keep_their_last_silo_in_a_stop_check_but_not_their_build_in_a_release(self):
+        self.report(actor_type="Front", version="1.0", caller="orleans", silo_id="front-1.0-a", finds=5, served=True)
+        until(lambda: "orleans" in self.run_ok("versions"))
+        self.assertIn("orleans", self.ends(11, "silo", "can-stop", "front-1.0-a"))
+
+        self.release("front-1.1-a")
+        self.assertEqual({}, self.needs("front"))
 
     def test_a_flood_of_questions_keeps_the_last_build_of_each_version(self):
         self.release("orders-1.1-a")

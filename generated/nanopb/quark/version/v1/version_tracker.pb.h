@@ -2058,6 +2058,9 @@ typedef struct _quark_version_v1_DemandCount {
     bool idle;
     /* The finds had no actor id, and were no picks. */
     bool without_actor;
+    /* `finds` counts calls that the silo `silo_id` has served, and their callers are unknown. The stop check counts them even
+ if that silo stops. They do not keep the silo's own build, because its silos may have made all these calls. */
+    bool served;
 } quark_version_v1_DemandCount;
 
 typedef struct _quark_version_v1_WatchRequest {
@@ -2689,7 +2692,7 @@ extern "C" {
 #define quark_version_v1_MoveActorResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Home_init_default, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_WatchRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, false, quark_version_v1_Position_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_WatchResponse_init_default {false, quark_version_v1_Position_init_default, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_default}}
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
@@ -2831,7 +2834,7 @@ extern "C" {
 #define quark_version_v1_MoveActorResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Home_init_zero, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_WatchRequest_init_zero  {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_WatchResponse_init_zero {false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_zero}}
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
@@ -3589,6 +3592,7 @@ extern "C" {
 #define quark_version_v1_DemandCount_silo_id_tag 9
 #define quark_version_v1_DemandCount_idle_tag    10
 #define quark_version_v1_DemandCount_without_actor_tag 11
+#define quark_version_v1_DemandCount_served_tag  12
 #define quark_version_v1_WatchRequest_cluster_tag 1
 #define quark_version_v1_WatchRequest_actor_types_tag 2
 #define quark_version_v1_WatchRequest_silo_ids_tag 3
@@ -5212,7 +5216,8 @@ X(a, STATIC,   OPTIONAL, FIXED64,  contract_fingerprint,   7) \
 X(a, STATIC,   OPTIONAL, BOOL,     no_older,          8) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           9) \
 X(a, STATIC,   SINGULAR, BOOL,     idle,             10) \
-X(a, STATIC,   SINGULAR, BOOL,     without_actor,    11)
+X(a, STATIC,   SINGULAR, BOOL,     without_actor,    11) \
+X(a, STATIC,   SINGULAR, BOOL,     served,           12)
 #define quark_version_v1_DemandCount_CALLBACK pb_default_field_callback
 #define quark_version_v1_DemandCount_DEFAULT NULL
 

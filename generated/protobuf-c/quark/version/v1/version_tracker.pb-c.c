@@ -19035,7 +19035,7 @@ const ProtobufCMessageDescriptor quark__version__v1__list_audit_entries_response
   (ProtobufCMessageInit) quark__version__v1__list_audit_entries_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__demand_count__field_descriptors[11] =
+static const ProtobufCFieldDescriptor quark__version__v1__demand_count__field_descriptors[12] =
 {
   {
     "actor_type",
@@ -19169,6 +19169,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__demand_count__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "served",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__DemandCount, served),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__demand_count__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
@@ -19179,6 +19191,7 @@ static const unsigned quark__version__v1__demand_count__field_indices_by_name[] 
   4,   /* field[4] = mode */
   7,   /* field[7] = no_older */
   3,   /* field[3] = range */
+  11,   /* field[11] = served */
   8,   /* field[8] = silo_id */
   1,   /* field[1] = version */
   10,   /* field[10] = without_actor */
@@ -19186,7 +19199,7 @@ static const unsigned quark__version__v1__demand_count__field_indices_by_name[] 
 static const ProtobufCIntRange quark__version__v1__demand_count__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__demand_count__descriptor =
 {
@@ -19196,7 +19209,7 @@ const ProtobufCMessageDescriptor quark__version__v1__demand_count__descriptor =
   "Quark__Version__V1__DemandCount",
   "quark.version.v1",
   sizeof(Quark__Version__V1__DemandCount),
-  11,
+  12,
   quark__version__v1__demand_count__field_descriptors,
   quark__version__v1__demand_count__field_indices_by_name,
   1,  quark__version__v1__demand_count__number_ranges,

@@ -3793,6 +3793,11 @@ struct  Quark__Version__V1__DemandCount
    * The finds had no actor id, and were no picks.
    */
   protobuf_c_boolean without_actor;
+  /*
+   * `finds` counts calls that the silo `silo_id` has served, and their callers are unknown. The stop check counts them even
+   * if that silo stops. They do not keep the silo's own build, because its silos may have made all these calls.
+   */
+  protobuf_c_boolean served;
   Quark__Version__V1__DemandCount__ContractFingerprintCase _contract_fingerprint_case;
   union {
     uint64_t contract_fingerprint;
@@ -3807,7 +3812,7 @@ struct  Quark__Version__V1__DemandCount
 };
 #define QUARK__VERSION__V1__DEMAND_COUNT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__demand_count__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, QUARK__VERSION__V1__DEMAND_COUNT___CONTRACT_FINGERPRINT__NOT_SET, {0}, QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, QUARK__VERSION__V1__DEMAND_COUNT___CONTRACT_FINGERPRINT__NOT_SET, {0}, QUARK__VERSION__V1__DEMAND_COUNT___NO_OLDER__NOT_SET, {0} }
 
 
 struct  Quark__Version__V1__WatchRequest

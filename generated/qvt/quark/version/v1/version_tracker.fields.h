@@ -1443,6 +1443,7 @@ enum {
     DEMAND_COUNT_FIELD_SILO_ID = 9,
     DEMAND_COUNT_FIELD_IDLE = 10,
     DEMAND_COUNT_FIELD_WITHOUT_ACTOR = 11,
+    DEMAND_COUNT_FIELD_SERVED = 12,
 };
 
 /* quark.version.v1.WatchRequest */

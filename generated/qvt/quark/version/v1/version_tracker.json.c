@@ -1371,6 +1371,7 @@ static const struct json_field quark_version_v1_demand_count_fields[] = {
     {"siloId", ",\"siloId\":", NULL, NULL},
     {"idle", ",\"idle\":", NULL, NULL},
     {"withoutActor", ",\"withoutActor\":", NULL, NULL},
+    {"served", ",\"served\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_demand_count_json_type = {
     &quark__version__v1__demand_count__descriptor, quark_version_v1_demand_count_fields, false, NULL, NULL};
