@@ -8,13 +8,16 @@ qvt_library(qvtctl_commands
         failover.c
         flags.c
         help.c
+        host_port.c
         library.c
         redis_link.c
         request.c
+        rpcs.c
         session.c
         steps.c
         commands/actor_type.c
         commands/agent.c
+        commands/all.c
         commands/apply.c
         commands/audit.c
         commands/capabilities.c

@@ -12,9 +12,9 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/output.h"
-#include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/table.h"
+#include "client/qvtctl/cli/request.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
 /* ---- a cluster that does not exist ---- */
@@ -30,7 +30,7 @@ static const void *ask_aside(struct session *session, const struct rpc *rpc)
 
 static bool has_only_other_clusters(struct session *session)
 {
-    const Quark__Version__V1__ListClustersResponse *list = ask_aside(session, &command_cluster_list.rpc);
+    const Quark__Version__V1__ListClustersResponse *list = ask_aside(session, &rpc_list_clusters);
     for (size_t i = 0; list != NULL && i < list->n_clusters; i++) {
         if (strcmp(list->clusters[i]->cluster, "default") == 0) {
             return false;
@@ -51,7 +51,7 @@ void ask_warn_of_cluster(const struct settings *settings)
 static void check_cluster(struct session *session, const struct rpc *rpc, const ProtobufCMessage *answer)
 {
     if (session->error.status == QVT_NOT_FOUND && !session->has_checked_cluster) {
-        rpc = &command_policy_get.rpc;
+        rpc = &rpc_get_policy;
         answer = ask_aside(session, rpc);
     }
 
@@ -161,6 +161,11 @@ void *ask_tracker(struct session *session, const struct rpc *rpc, ProtobufCMessa
 
     check_cluster(session, rpc, answer);
     return answer;
+}
+
+bool ask_found_silo_dead(const qvt_error *refusal)
+{
+    return refusal->reason != NULL && strcmp(refusal->reason, "LEASE_EXPIRED") == 0;
 }
 
 enum exit_code ask_report(const struct session *session)

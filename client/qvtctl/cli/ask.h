@@ -2,6 +2,7 @@
 #ifndef QVT_CLIENT_QVTCTL_CLI_ASK_H
 #define QVT_CLIENT_QVTCTL_CLI_ASK_H
 
+#include "client/qvtctl/cli/rpcs.h"
 #include "client/qvtctl/cli/session.h"
 
 /* Makes the RPC, for all pages if it is a list, and shows the answer or reports the error. */
@@ -17,6 +18,9 @@ void *ask_new_request(struct session *session, const struct rpc *rpc);
  * session's. The answer to a list has the items of all pages. NULL: the call failed, and session->error says why. If a
  * read or a NOT_FOUND shows that the cluster does not exist, this prints a warning, once in a session. */
 void *ask_tracker(struct session *session, const struct rpc *rpc, ProtobufCMessage *request);
+
+/* Whether a write that named no incarnation was refused because the silo is DEAD. */
+bool ask_found_silo_dead(const qvt_error *refusal);
 
 /* Prints the warning that the cluster of the settings does not exist. */
 void ask_warn_of_cluster(const struct settings *settings);

@@ -16,9 +16,9 @@
 #include "base/amount.h"
 #include "base/check.h"
 #include "base/minmax.h"
+#include "base/typos.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/command.h"
-#include "client/qvtctl/cli/help.h"
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/request.h"
 #include "json/value.h"
@@ -329,6 +329,37 @@ static const struct flag *find_flag(const struct flag_parse *parse, const char *
         }
     }
     return NULL;
+}
+
+static void choose_flag(const struct flag *flags, const char *name, size_t *least, const struct flag **nearest)
+{
+    for (; flags != NULL && flags->name != NULL; flags++) {
+        if (typos_is_nearer(name, flags->name + 2, least)) {
+            *nearest = flags;
+        }
+    }
+}
+
+/* The nearest of the flags that the parse knows. NULL: none is near. */
+static const struct flag *nearest_flag(const struct flag_parse *parse, const char *name, size_t len)
+{
+    enum { TYPED_NAME_MAX = 48 };
+    const struct flag *nearest = NULL;
+    size_t least = TYPOS_TOO_MANY;
+    char typed[TYPED_NAME_MAX + 1];
+
+    if ((len == 2 && name[1] == 'n') || (len == 11 && strncmp(name, "--namespace", len) == 0)) {
+        return flags_find(command_shared_flags, "--cluster", strlen("--cluster"));
+    }
+    if (len <= 3 || name[1] != '-') {
+        return NULL;
+    }
+
+    snprintf(typed, sizeof typed, "%.*s", (int)min_size(len - 2, TYPED_NAME_MAX), name + 2);
+    for (size_t i = 0; i < FLAG_TABLES; i++) {
+        choose_flag(parse->tables[i].flags, typed, &least, &nearest);
+    }
+    return nearest;
 }
 
 /* Parses a flag with its value, which may be the next argument. Returns how many arguments it used; 0: failed. */

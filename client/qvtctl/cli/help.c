@@ -1,4 +1,4 @@
-/* Prints the help of qvtctl from the tables of commands and flags, and suggests a command or flag for a word that
+/* Prints the help of qvtctl from the tables of commands and flags, and suggests a command for a word that
  * qvtctl does not know.
  *
  * A suggestion comes from the habits of those who use kubectl or Argo Rollouts, or else from the number of typos. */
@@ -9,6 +9,7 @@
 
 #include "base/minmax.h"
 #include "base/typos.h"
+#include "client/qvtctl/cli/commands/all.h"
 
 /* ---- help texts ---- */
 
@@ -187,33 +188,4 @@ const struct command *nearest_command(const char *first, const char *second)
         return meant;
     }
     return named("rollout", translate(first));
-}
-
-static void choose_flag(const struct flag *flags, const char *name, size_t *least, const struct flag **nearest)
-{
-    for (; flags != NULL && flags->name != NULL; flags++) {
-        if (typos_is_nearer(name, flags->name + 2, least)) {
-            *nearest = flags;
-        }
-    }
-}
-
-const struct flag *nearest_flag(const struct flag_parse *parse, const char *name, size_t len)
-{
-    const struct flag *nearest = NULL;
-    size_t least = TYPOS_TOO_MANY;
-    char typed[WORD_MAX + 1];
-
-    if ((len == 2 && name[1] == 'n') || (len == 11 && strncmp(name, "--namespace", len) == 0)) {
-        return flags_find(command_shared_flags, "--cluster", strlen("--cluster"));
-    }
-    if (len <= 3 || name[1] != '-') {
-        return NULL;
-    }
-
-    snprintf(typed, sizeof typed, "%.*s", (int)min_size(len - 2, WORD_MAX), name + 2);
-    for (size_t i = 0; i < FLAG_TABLES; i++) {
-        choose_flag(parse->tables[i].flags, typed, &least, &nearest);
-    }
-    return nearest;
 }

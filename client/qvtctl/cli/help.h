@@ -1,4 +1,4 @@
-/* The help texts of qvtctl, and suggestions for words that it does not know. */
+/* The help texts of qvtctl, and suggestions for commands that it does not know. */
 #ifndef QVT_CLIENT_QVTCTL_CLI_HELP_H
 #define QVT_CLIENT_QVTCTL_CLI_HELP_H
 
@@ -20,8 +20,5 @@ bool help_group(const char *word);
 /* The command whose words are nearest to the first two that were typed, in either order. `second` is NULL if only one
  * word was typed. Returns NULL if no command is near. */
 const struct command *nearest_command(const char *first, const char *second);
-
-/* The nearest of the flags that the parse knows; NULL: none is near. */
-const struct flag *nearest_flag(const struct flag_parse *parse, const char *name, size_t len);
 
 #endif

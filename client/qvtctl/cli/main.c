@@ -12,6 +12,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/help.h"
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/output.h"

@@ -63,10 +63,9 @@ struct router {
  * cache time. An unreachable tracker is no error. */
 static enum exit_code check_tracker(struct session *session, const struct invocation *invocation)
 {
-    static const struct rpc rpc = {RPC(GET_PROXIES, get_proxies), NULL, NULL};
-    Quark__Version__V1__GetProxiesRequest *request = ask_new_request(session, &rpc);
+    Quark__Version__V1__GetProxiesRequest *request = ask_new_request(session, &rpc_get_proxies);
     request->actor_type = invocation->argument;
-    if (ask_tracker(session, &rpc, &request->base) != NULL || session->error.status == QVT_UNIMPLEMENTED) {
+    if (ask_tracker(session, &rpc_get_proxies, &request->base) != NULL || session->error.status == QVT_UNIMPLEMENTED) {
         return EXIT_DONE;
     }
 

@@ -9,9 +9,8 @@ enum { ASKED_SILOS_MAX = 4096 }; /* GetProxies refuses more */
 
 const proxies_answer *release_ask_proxies(struct release *release, const struct build_state *build, char *actor_type)
 {
-    static const struct rpc rpc = {RPC(GET_PROXIES, get_proxies), NULL, NULL};
     struct session *session = release->waiting.session;
-    Quark__Version__V1__GetProxiesRequest *request = ask_new_request(session, &rpc);
+    Quark__Version__V1__GetProxiesRequest *request = ask_new_request(session, &rpc_get_proxies);
     request->actor_type = actor_type;
     request->linearizable = true;
 
@@ -22,7 +21,7 @@ const proxies_answer *release_ask_proxies(struct release *release, const struct 
         }
     }
 
-    return ask_tracker(session, &rpc, &request->base);
+    return ask_tracker(session, &rpc_get_proxies, &request->base);
 }
 
 static qvt_status read_checks_of_type(struct release *release, const struct build_state *build, char *actor_type)

@@ -58,12 +58,11 @@ static bool is_draining(const silo_message *silo)
 /* NULL: the silo has no drain, or the tracker has not answered. */
 static const Quark__Version__V1__Drain *get_drain(struct session *session, const silo_message *silo)
 {
-    Quark__Version__V1__GetDrainRequest *request = ask_new_request(session, &command_drain_status.rpc);
+    Quark__Version__V1__GetDrainRequest *request = ask_new_request(session, &rpc_get_drain);
     request->silo_id = silo->silo_id;
     request->linearizable = true;
 
-    const Quark__Version__V1__GetDrainResponse *answer =
-        ask_tracker(session, &command_drain_status.rpc, &request->base);
+    const Quark__Version__V1__GetDrainResponse *answer = ask_tracker(session, &rpc_get_drain, &request->base);
     if (answer == NULL || answer->drain == NULL || answer->drain->incarnation != silo->incarnation) {
         return NULL;
     }
@@ -92,11 +91,10 @@ bool losers_can_serve_again(const struct release *release, const struct build_st
 
 static enum exit_code cancel_drain(struct release *release, const silo_message *silo)
 {
-    Quark__Version__V1__CancelDrainRequest *request =
-        ask_new_request(release->waiting.session, &command_drain_cancel.rpc);
+    Quark__Version__V1__CancelDrainRequest *request = ask_new_request(release->waiting.session, &rpc_cancel_drain);
     request->silo_id = silo->silo_id;
     release_print(release, "cancelling the drain of %s, because its build is needed again", silo->silo_id);
-    return release_write(release, &command_drain_cancel.rpc, &request->base);
+    return release_write(release, &rpc_cancel_drain, &request->base);
 }
 
 /* An earlier run without --keep may have begun to drain the standby. The tracker does not know of that flag. */
@@ -134,13 +132,12 @@ enum drain_reason {
 /* The drain waits in no queue, because the service does not need the silo. */
 static enum exit_code begin_drain(struct release *release, const silo_message *silo, enum drain_reason reason)
 {
-    static const struct rpc DRAIN = {RPC(DRAIN_SILO, drain_silo), NULL, NULL};
-    Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->waiting.session, &DRAIN);
+    Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->waiting.session, &rpc_drain_silo);
     request->silo_id = silo->silo_id;
     request->timeout = release->drain_time;
     request->by_release = reason == DRAIN_LOSER;
     request->force = reason == DRAIN_FORCED;
-    return release_write(release, &DRAIN, &request->base);
+    return release_write(release, &rpc_drain_silo, &request->base);
 }
 
 /* A drain that has timed out becomes EMPTY when its silo is. That may take hours, so it is left to a later run. */

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
-#include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/checks.h"
@@ -67,12 +66,12 @@ qvt_status release_list_silos(struct release *release)
 {
     static Quark__Version__V1__SiloStatus living[] = {STATUS(JOINING), STATUS(ACTIVE), STATUS(SHUTTING_DOWN)};
     struct session *session = release->waiting.session;
-    Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, &command_silo_list.rpc);
+    Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, &rpc_list_silos);
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
     request->linearizable = true;
 
-    const Quark__Version__V1__ListSilosResponse *list = ask_tracker(session, &command_silo_list.rpc, &request->base);
+    const Quark__Version__V1__ListSilosResponse *list = ask_tracker(session, &rpc_list_silos, &request->base);
     if (list == NULL) {
         return session->error.status;
     }
@@ -140,7 +139,8 @@ enum exit_code release_write(struct release *release, const struct rpc *rpc, Pro
     struct session *session = release->waiting.session;
     *(char **)request_field(&session->memory, request, "why").member = why;
 
-    if (ask_tracker(session, rpc, request) != NULL || silo_is_gone(&session->error) || is_needed(&session->error)) {
+    if (ask_tracker(session, rpc, request) != NULL || ask_found_silo_dead(&session->error) ||
+        is_needed(&session->error)) {
         return EXIT_DONE;
     }
     return release_handle_failed_call(release);
@@ -196,14 +196,13 @@ struct build_state release_find(const struct release *release, const char *name)
 
 static enum exit_code skip_steps(struct release *release)
 {
-    Quark__Version__V1__ControlBuildRequest *request =
-        ask_new_request(release->waiting.session, &command_rollout_skip.rpc);
+    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiting.session, &rpc_control_build);
     request->service = release->service;
     request->build = release->build;
     request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
 
     release_print(release, "build %s is proven, so it takes no steps", release->build);
-    const enum exit_code code = release_write(release, &command_rollout_skip.rpc, &request->base);
+    const enum exit_code code = release_write(release, &rpc_control_build, &request->base);
     release->has_skipped = !release->waiting.is_unreachable;
 
     if (code == EXIT_REFUSED && release->platform->stop == NULL) {
@@ -217,7 +216,7 @@ static enum exit_code skip_steps(struct release *release)
 static ProtobufCMessage *new_start_request(const struct release *release)
 {
     struct session *session = release->waiting.session;
-    ProtobufCMessage *request = ask_new_request(session, &command_rollout_start.rpc);
+    ProtobufCMessage *request = ask_new_request(session, &rpc_start_rollout);
     *(char **)request_field(&session->memory, request, "rollout.actor_types.actor_type").member = release->service;
     *(char **)request_field(&session->memory, request, "rollout.target_version").member = release->build;
     return request;
@@ -233,7 +232,7 @@ static bool cuts_off_callers(const struct sighting *seen)
 static void check_callers_again(const struct release *release)
 {
     if (cuts_off_callers(&release->seen)) {
-        (void)ask_tracker(release->waiting.session, &command_rollout_start.rpc, new_start_request(release));
+        (void)ask_tracker(release->waiting.session, &rpc_start_rollout, new_start_request(release));
     }
 }
 
@@ -274,7 +273,7 @@ static enum exit_code ask_for_rollout(struct release *release, const struct buil
     if (service->rollout != 0) {
         return yield_to_later_rollout(release);
     }
-    return release_write(release, &command_rollout_start.rpc, new_start_request(release));
+    return release_write(release, &rpc_start_rollout, new_start_request(release));
 }
 
 /* ---- a build that does not come up ---- */
@@ -497,12 +496,12 @@ static void send_drain_time(struct release *release, const struct build_state *o
         return;
     }
 
-    Quark__Version__V1__ControlRolloutRequest *request = ask_new_request(session, &command_rollout_advance.rpc);
+    Quark__Version__V1__ControlRolloutRequest *request = ask_new_request(session, &rpc_control_rollout);
     request->actor_type = release->service;
     request->version = release->build;
     request->action = QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_SET_DRAIN_TIME;
     request->drain_time = release->drain_time;
-    (void)ask_tracker(session, &command_rollout_advance.rpc, &request->base);
+    (void)ask_tracker(session, &rpc_control_rollout, &request->base);
 
     if (session->error.status == QVT_PERMISSION_DENIED) {
         report_notice("warning: --drain-time does not limit the wait for pinned users: %s", session->error.message);
@@ -645,7 +644,7 @@ static enum exit_code run(struct session *session, const struct invocation *invo
 {
     struct release *release = invocation->options;
     Quark__Version__V1__GetRolloutRequest *request =
-        (void *)request_new_message(release->memory, command_rollout_wait.rpc.request);
+        (void *)request_new_message(release->memory, rpc_get_rollout.request);
     request->actor_type = release->service;
     request->version = release->build;
     waiting_init(&release->waiting, session, release->memory, request, release->time);

@@ -60,7 +60,7 @@ const char *url_read(struct url *out, const char *text, const char *slot, const 
 
     const size_t len = strcspn(text, "/?");
     snprintf(out->authority, sizeof out->authority, "%.*s", (int)len, text);
-    if (strcspn(out->authority, "@${# \t\r\n") != len || !silo_read_address(&out->server, out->authority) ||
+    if (strcspn(out->authority, "@${# \t\r\n") != len || !host_port_read(&out->server, out->authority) ||
         out->server.host.len == 0) {
         return "needs HOST or HOST:PORT after http://, without a user or a variable";
     }

@@ -2,7 +2,7 @@
 #ifndef QVT_CLIENT_QVTCTL_WRAPPER_URL_H
 #define QVT_CLIENT_QVTCTL_WRAPPER_URL_H
 
-#include "client/qvtctl/cli/commands/silo.h"
+#include "client/qvtctl/cli/host_port.h"
 
 struct url {
     char authority[300];

@@ -4,12 +4,13 @@
 #include <string.h>
 
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
+#include "client/qvtctl/cli/flags.h"
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/request.h"
-#include "client/qvtctl/cli/flags.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 /* ---- versions ---- */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/qvtctl/agent/agent.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/library.h"
 #include "client/qvtctl/cli/output/report.h"
@@ -32,7 +33,7 @@ static const struct flag agent_flags[] = {
 static enum exit_code add_service(struct agent_options *options, const char *argument)
 {
     struct host_port typed;
-    if (!silo_read_address(&typed, argument)) {
+    if (!host_port_read(&typed, argument)) {
         return report(EXIT_USAGE, "'%s' is not SERVICE:PORT: the port must be a number from 1 to 65535", argument);
     }
     if (typed.port == 0 || typed.host.len == 0 || strspn(argument, COMPOSE_NAME_BYTES) != typed.host.len) {

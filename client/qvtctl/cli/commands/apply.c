@@ -2,13 +2,14 @@
 #include <stdio.h>
 
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/policy_diff.h"
 #include "client/qvtctl/cli/commands/policy_file.h"
 #include "client/qvtctl/cli/commands/policy_sources.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
-#include "qvt/quark/version/v1/version_tracker.json.h"
 #include "quark/version/v1/version_tracker.fields.h"
+#include "qvt/quark/version/v1/version_tracker.json.h"
 
 struct apply_options {
     char *path;

@@ -6,6 +6,7 @@
 #include "base/amount.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/rollout_show.h"
 #include "client/qvtctl/cli/output/columns.h"
 #include "client/qvtctl/cli/output/report.h"

@@ -7,6 +7,7 @@
 
 #include "base/utf8.h"
 #include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/output/report.h"
 
 /* ---- what all shells need ---- */

@@ -11,11 +11,12 @@
 #include <time.h>
 
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
+#include "client/qvtctl/cli/commands/silo.h"
+#include "client/qvtctl/cli/commands/stop_check.h"
 #include "client/qvtctl/cli/output/columns.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
-#include "client/qvtctl/cli/commands/silo.h"
-#include "client/qvtctl/cli/commands/stop_check.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/drains/drain.h"
 
@@ -270,8 +271,7 @@ static enum exit_code report_refusal(struct session *session, struct awaited *aw
 
 static enum exit_code begin_drain(struct session *session, const struct options *options, struct awaited *awaited)
 {
-    static const struct rpc DRAIN = {RPC(DRAIN_SILO, drain_silo), NULL, NULL};
-    Quark__Version__V1__DrainSiloRequest *request = ask_new_request(session, &DRAIN);
+    Quark__Version__V1__DrainSiloRequest *request = ask_new_request(session, &rpc_drain_silo);
     request->silo_id = awaited->silo_id;
     request->careful = !options->end_pins;
     request->pins = (Quark__Version__V1__DrainPins)(options->end_pins ? DRAIN_PINS_ENDED : DRAIN_PINS_UNSPECIFIED);
@@ -281,9 +281,9 @@ static enum exit_code begin_drain(struct session *session, const struct options 
     request->why = command_or_empty(options->selection.why);
     request->request_id = command_or_empty(options->selection.request_id);
 
-    const Quark__Version__V1__DrainSiloResponse *begun = ask_tracker(session, &DRAIN, &request->base);
+    const Quark__Version__V1__DrainSiloResponse *begun = ask_tracker(session, &rpc_drain_silo, &request->base);
     if (begun == NULL) {
-        awaited->was_gone = silo_is_gone(&session->error);
+        awaited->was_gone = ask_found_silo_dead(&session->error);
         if (awaited->was_gone) {
             return EXIT_DONE;
         }

@@ -7,6 +7,7 @@
 #include "base/typos.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/output/columns.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"

@@ -2,9 +2,10 @@
 #include <stdio.h>
 
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
+#include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
-#include "client/qvtctl/cli/output/output.h"
 #include "protobuf-c/grpc/health/v1/health.pb-c.h"
 #include "qvt/grpc/health/v1/health.methods.h"
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/output/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 

@@ -8,6 +8,7 @@
 
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/home_loads.h"
 #include "client/qvtctl/cli/output/columns.h"
 #include "client/qvtctl/cli/output/output.h"

@@ -5,12 +5,13 @@
 #include "base/amount.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/policy_diff.h"
 #include "client/qvtctl/cli/commands/policy_file.h"
 #include "client/qvtctl/cli/commands/policy_sources.h"
-#include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/cli/steps.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/guard/endpoint.h"
@@ -150,7 +151,6 @@ static enum exit_code run_list(const struct invocation *invocation)
 
 static enum exit_code send_get(struct session *session, const struct invocation *invocation)
 {
-    static const struct rpc SERVICES = {RPC(LIST_SERVICES, list_services), "services", NULL};
     const Quark__Version__V1__GetPolicyResponse *answer =
         ask_tracker(session, &invocation->command->rpc, invocation->request);
     if (answer == NULL) {
@@ -168,10 +168,10 @@ static enum exit_code send_get(struct session *session, const struct invocation 
         return ask_report(session);
     }
 
-    Quark__Version__V1__ListServicesRequest *request = ask_new_request(session, &SERVICES);
+    Quark__Version__V1__ListServicesRequest *request = ask_new_request(session, &rpc_list_services);
     request->name = command_or_empty(invocation->argument);
     /* The tracker refuses a name that no service can have, and an old tracker refuses the call. */
-    const Quark__Version__V1__ListServicesResponse *services = ask_tracker(session, &SERVICES, &request->base);
+    const Quark__Version__V1__ListServicesResponse *services = ask_tracker(session, &rpc_list_services, &request->base);
     if (session_is_unreachable(session->error.status)) {
         return ask_report(session);
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/policy_diff.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/table.h"

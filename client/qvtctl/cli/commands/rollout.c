@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/rollout_show.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/request.h"
@@ -22,12 +23,11 @@ static const struct settings *list_settings;
 /* A list lacks the share that a rejected target really keeps, so this asks for each rollout that was rolled back. */
 static enum exit_code ask_kept_shares(struct session *session, const list_answer *list, unsigned *kept)
 {
-    static const struct rpc GET = {RPC(GET_ROLLOUT, get_rollout), NULL, NULL};
     for (size_t i = 0; i < list->n_rollouts; i++) {
         if (list->rollouts[i]->state == STATE(ROLLED_BACK)) {
-            Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &GET);
+            Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &rpc_get_rollout);
             request->number = list->rollouts[i]->number;
-            const rollout_answer *answer = ask_tracker(session, &GET, &request->base);
+            const rollout_answer *answer = ask_tracker(session, &rpc_get_rollout, &request->base);
             if (answer == NULL && session->error.status != QVT_NOT_FOUND) {
                 return ask_report(session);
             }

@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
@@ -28,12 +29,10 @@
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
 
-static const struct rpc GET = {RPC(GET_ROLLOUT, get_rollout), NULL, NULL};
-
 /* Asks for a rollout, as ask_tracker does. An answer always has one. */
 static const rollout_answer *ask_rollout(struct session *session, get_request *request)
 {
-    const rollout_answer *answer = ask_tracker(session, &GET, &request->base);
+    const rollout_answer *answer = ask_tracker(session, &rpc_get_rollout, &request->base);
     if (answer != NULL && answer->rollout == NULL) {
         (void)qvt_error_set(&session->error, QVT_NOT_FOUND, NULL, "there is no such rollout");
         return NULL;
@@ -44,7 +43,7 @@ static const rollout_answer *ask_rollout(struct session *session, get_request *r
 static enum exit_code show(const struct session *session, const rollout_answer *answer, const char *actor_type)
 {
     if (session->settings->json) {
-        return json_output(GET.answer, &answer->base);
+        return json_output(rpc_get_rollout.answer, &answer->base);
     }
     return rollout_show_status(answer, actor_type);
 }
@@ -60,7 +59,7 @@ static bool is_version(const char *text, const struct semver *wanted)
 /* A later rollout may have given the version its slots again. */
 static bool is_last_rollout(struct session *session, const rollout_message *rollout, char *actor_type)
 {
-    get_request *request = ask_new_request(session, &GET);
+    get_request *request = ask_new_request(session, &rpc_get_rollout);
     request->actor_type = actor_type;
     const rollout_answer *last = ask_rollout(session, request);
     return last != NULL && last->rollout->number == rollout->number;
@@ -331,7 +330,7 @@ static qvt_status get_awaited(struct waiting *waiting, get_request *request, con
  * service can have. */
 static qvt_status get_service(struct waiting *waiting, struct sighting *out)
 {
-    const struct rpc *rpc = &command_services.rpc;
+    const struct rpc *rpc = &rpc_list_services;
     Quark__Version__V1__ListServicesRequest *request = ask_new_request(waiting->session, rpc);
     request->name = waiting->request->actor_type;
     request->linearizable = true;
@@ -415,7 +414,7 @@ static qvt_status look_at_service(struct waiting *waiting, struct sighting *out)
 
 static qvt_status look_at_versions(struct waiting *waiting, struct sighting *out)
 {
-    const struct rpc *rpc = &command_versions.rpc;
+    const struct rpc *rpc = &rpc_list_versions;
     Quark__Version__V1__ListVersionsRequest *request = ask_new_request(waiting->session, rpc);
     bool has_current = false, is_offered = false;
     request->actor_type = waiting->request->actor_type;
@@ -639,7 +638,7 @@ void waiting_show_rollout(const struct waiting *waiting, const struct sighting *
     if (sighting->answer != NULL) {
         (void)show(waiting->session, sighting->answer, request->actor_type);
     } else if (waiting->session->settings->json) {
-        (void)json_output(GET.answer, &none.base);
+        (void)json_output(rpc_get_rollout.answer, &none.base);
     } else if (sighting->is_current) {
         output_format("%s %s of %s is current\n", waiting->is_service ? "build" : "version", request->version,
                       UTF8_SHORT_TEXT(request->actor_type));

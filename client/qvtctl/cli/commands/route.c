@@ -5,12 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/qvtctl/proxy/router.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/session.h"
 #include "client/qvtctl/proxy/haproxy/files.h"
+#include "client/qvtctl/proxy/router.h"
 #include "client/qvtctl/wrapper/port.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/placement_request.h"
@@ -115,7 +116,7 @@ static bool are_options(const char *text)
 static bool is_host_and_port(const char *text)
 {
     struct host_port address;
-    return text == NULL || (is_name(text, ":[]") && silo_read_address(&address, text) && address.port != 0);
+    return text == NULL || (is_name(text, ":[]") && host_port_read(&address, text) && address.port != 0);
 }
 
 /* RFC 9110 §7.2: a name or an address, and perhaps a port. */

@@ -1,5 +1,6 @@
 /* qvtctl services, service delete, and the commands that act on a build: rollout reject and rollout skip. */
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/rollout_show.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"

@@ -3,6 +3,7 @@
 #define QVT_CLIENT_QVTCTL_CLI_COMMANDS_SILO_H
 
 #include "client/qvtctl/cli/commands/selection.h"
+#include "client/qvtctl/cli/host_port.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
 /* The flags that describe a silo in a RegisterSiloRequest, as rows of a table. */
@@ -23,14 +24,6 @@
     {"--build", "ID", "the silo's build, such as a commit; with a service, $QVT_BUILD is appended", .field = "silo.build_id"}
 /* clang-format on */
 
-struct host_port {
-    qvt_slice host;
-    uint32_t port; /* 0: none was typed */
-};
-
-/* Reads "HOST", "HOST:PORT", "[::1]:PORT", or an IPv6 address alone. False: there is no such port. */
-bool silo_read_address(struct host_port *out, const char *text);
-
 /* If --address has a port, moves it into the silo's port. Any result but EXIT_DONE was reported. */
 enum exit_code silo_split_address(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo);
 
@@ -50,8 +43,5 @@ enum exit_code silo_show_list(struct session *session, const Quark__Version__V1_
 /* Gives the silos the scheduling that is the command's preset, and prints them. It is no failure to drain a DEAD
  * silo. */
 selection_work silo_schedule;
-
-/* Whether a write that named no incarnation was refused because the silo is DEAD. */
-bool silo_is_gone(const qvt_error *refusal);
 
 #endif

@@ -1,5 +1,4 @@
 /* qvtctl silo register, and the flags that describe a silo: its address, and the defaults that come with a service. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,28 +7,13 @@
 #include "base/trim.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/request.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/rollouts/build_key.h"
-
-bool silo_read_address(struct host_port *out, const char *text)
-{
-    const char *colon = strrchr(text, ':');
-    bool has_port = colon != NULL && (strchr(text, ':') == colon || (colon > text && colon[-1] == ']'));
-    *out = (struct host_port){.host = qvt_slice_text(text)};
-    if (!has_port) {
-        return true;
-    }
-
-    errno = 0;
-    unsigned long port = strtoul(colon + 1, NULL, 10);
-    out->host.len = (size_t)(colon - text);
-    out->port = (uint32_t)port;
-    return colon[1 + strspn(colon + 1, "0123456789")] == '\0' && errno == 0 && port >= 1 && port <= 65535;
-}
 
 enum exit_code silo_split_address(const struct invocation *invocation, const Quark__Version__V1__SiloInfo *silo)
 {
@@ -40,7 +24,7 @@ enum exit_code silo_split_address(const struct invocation *invocation, const Qua
         return EXIT_DONE; /* no port can be cut off, and the tracker says what is wrong */
     }
 
-    if (!silo_read_address(&typed, silo->address)) {
+    if (!host_port_read(&typed, silo->address)) {
         return report(EXIT_USAGE, "--address: the port must be a number from 1 to 65535");
     }
     if (typed.port != 0 && silo->port != 0 && silo->port != typed.port) {

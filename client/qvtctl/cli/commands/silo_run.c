@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/secrets.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/library.h"
 #include "client/qvtctl/cli/output/report.h"

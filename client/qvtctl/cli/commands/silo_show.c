@@ -5,6 +5,7 @@
 
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/rollout_show.h"
 #include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/output/columns.h"

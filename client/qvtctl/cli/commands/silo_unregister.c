@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
@@ -205,7 +206,7 @@ static const char *find_fault(const struct invocation *invocation)
         return "--zone is empty";
     }
     if (options->address != NULL &&
-        (!silo_read_address(&options->target, options->address) || options->target.host.len == 0)) {
+        (!host_port_read(&options->target, options->address) || options->target.host.len == 0)) {
         return "--address is ADDR or ADDR:PORT";
     }
     return NULL;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/silo.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/request.h"
@@ -65,11 +66,6 @@ static enum exit_code show_updated(const void *message)
 
 static const struct rpc UPDATE = {RPC(UPDATE_SILO, update_silo), NULL, show_updated};
 
-bool silo_is_gone(const qvt_error *refusal)
-{
-    return refusal->reason != NULL && strcmp(refusal->reason, "LEASE_EXPIRED") == 0;
-}
-
 /* Sends the update, as ask_tracker does. The tracker refuses to drain or to end a DEAD silo. But such a silo has
  * nothing left to drain or to end, so the answer then has its record as it is. */
 static update_answer *send_update(struct session *session, update_request *request)
@@ -78,7 +74,7 @@ static update_answer *send_update(struct session *session, update_request *reque
                         (request->silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD ||
                          request->silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING);
     update_answer *answer = ask_tracker(session, &UPDATE, &request->base);
-    if (answer != NULL || !only_ends_it || !silo_is_gone(&session->error)) {
+    if (answer != NULL || !only_ends_it || !ask_found_silo_dead(&session->error)) {
         return answer;
     }
 

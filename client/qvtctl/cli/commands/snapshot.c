@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/commands/snapshot_file.h"
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/output.h"

@@ -12,6 +12,7 @@
 #include "base/secret_file.h"
 #include "base/secrets.h"
 #include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/secrets.h"
+#include "client/qvtctl/cli/commands/all.h"
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "credentials/credentials.h"

@@ -151,12 +151,11 @@ static const char *find_only_build(const struct containers *all)
 
 static enum exit_code control_build(struct release *release, const char *build, Quark__Version__V1__BuildAction action)
 {
-    Quark__Version__V1__ControlBuildRequest *request =
-        ask_new_request(release->waiting.session, &command_rollout_skip.rpc);
+    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiting.session, &rpc_control_build);
     request->service = release->service;
     request->build = request_copy_text(release->memory, build);
     request->action = action;
-    return release_write(release, &command_rollout_skip.rpc, &request->base);
+    return release_write(release, &rpc_control_build, &request->base);
 }
 
 /* After a plain `compose up`, the current build has no container. So the untried build is the only way back. If it does

@@ -73,7 +73,7 @@ static bool awaits_testers(const rollout_message *rollout)
 
 static control_request *new_control_request(struct release *release, Quark__Version__V1__RolloutAction action)
 {
-    control_request *request = ask_new_request(release->waiting.session, &command_rollout_approve.rpc);
+    control_request *request = ask_new_request(release->waiting.session, &rpc_control_rollout);
     request->actor_type = release->service;
     request->version = release->build;
     request->action = action;
@@ -169,12 +169,12 @@ static enum exit_code check_steps(struct release *release, Quark__Version__V1__R
 static enum exit_code check_policy(struct release *release)
 {
     struct session *session = release->waiting.session;
-    Quark__Version__V1__GetPolicyRequest *request = ask_new_request(session, &command_policy_get.rpc);
+    Quark__Version__V1__GetPolicyRequest *request = ask_new_request(session, &rpc_get_policy);
     request->actor_type = release->service;
     request->linearizable = true;
 
     const Quark__Version__V1__GetPolicyResponse *answer;
-    while ((answer = ask_tracker(session, &command_policy_get.rpc, &request->base)) == NULL) {
+    while ((answer = ask_tracker(session, &rpc_get_policy, &request->base)) == NULL) {
         EXIT_TRY(release_handle_failed_call(release));
         waiting_pause();
     }
@@ -200,7 +200,7 @@ static enum exit_code check_role(struct release *release)
 {
     struct session *session = release->waiting.session;
     control_request *request = new_control_request(release, ACTION(PREVIEW_ADVANCE));
-    (void)ask_tracker(session, &command_rollout_approve.rpc, &request->base);
+    (void)ask_tracker(session, &rpc_control_rollout, &request->base);
     if (session->error.status != QVT_PERMISSION_DENIED) {
         return EXIT_DONE;
     }
@@ -389,8 +389,7 @@ static enum exit_code send_verdict(struct release *release, const rollout_messag
     }
 
     /* ABORTED: the rollout has changed since the look. */
-    if (ask_tracker(session, &command_rollout_approve.rpc, &request->base) != NULL ||
-        session->error.status == QVT_ABORTED) {
+    if (ask_tracker(session, &rpc_control_rollout, &request->base) != NULL || session->error.status == QVT_ABORTED) {
         return EXIT_DONE;
     }
 
@@ -501,11 +500,11 @@ void trial_hint_at_flags(struct release *release)
 static const char *find_earlier_pass(struct release *release, uint64_t rollout)
 {
     struct session *session = release->waiting.session;
-    Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &command_rollout_wait.rpc);
+    Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &rpc_get_rollout);
     request->number = rollout;
     request->timeline = true;
 
-    const rollout_answer *answer = ask_tracker(session, &command_rollout_wait.rpc, &request->base);
+    const rollout_answer *answer = ask_tracker(session, &rpc_get_rollout, &request->base);
     for (size_t i = 0; answer != NULL && i < answer->n_timeline; i++) {
         const char *why = answer->timeline[i]->why;
         if (strncmp(why, HAS_PASSED THE_TRIAL, strlen(HAS_PASSED THE_TRIAL)) == 0) {
