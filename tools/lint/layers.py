@@ -59,9 +59,10 @@ MAY_INCLUDE = {
     "client/lib/client_new.c": THIN_CLIENT + ["client/lib/local"],
     # qvtctl and libqvt use one rule to tell a tracker from another program.
     "client/qvtctl/cli": BELOW_CLI + ["client/lib/core/tracker_error.h"],
+    "client/qvtctl/rollout": BELOW_CLI + ["client/qvtctl/cli"],
     "client/qvtctl/wrapper": BELOW_CLI + ["client/qvtctl/cli", "client/lib/host/life/detached.h"],
     "client/qvtctl/agent": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/wrapper"],
-    "client/qvtctl/release": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/wrapper/process.h",
+    "client/qvtctl/release": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/rollout", "client/qvtctl/wrapper/process.h",
                                           "client/qvtctl/agent/compose_build.h"],
     "client/qvtctl/proxy": BELOW_CLI + ["client/qvtctl/cli"],
     "client/qvtctl/proxy/known.c": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy", "client/lib/cache/routes.h"],
@@ -69,8 +70,7 @@ MAY_INCLUDE = {
     # Only the router joins the general parts with those for HAProxy.
     "client/qvtctl/proxy/router.c": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy"],
     "client/qvtctl/proxy/router.h": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy"],
-    "client/qvtctl/cli/commands": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/agent", "client/qvtctl/proxy",
-                                               "client/qvtctl/wrapper"],
+    "client/qvtctl/commands": BELOW_CLI + ["client/qvtctl"],
     "examples": ["common/base/include", "common/rpc/include", "client/include"],
 }
 

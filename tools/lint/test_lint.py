@@ -137,6 +137,23 @@ class Layers(Scratch):
     def test_cli_does_not_include_the_server(self):
         self.expect_fault("client/qvtctl/cli/a.c", '"server/store/store.h"', "must not include server/store")
 
+    def expect_below_commands(self, part):
+        self.write("client/qvtctl/commands/all.h", "")
+        self.expect_fault(f"client/qvtctl/{part}/a.c", '"client/qvtctl/commands/all.h"', "must not include client/qvtctl/commands")
+
+    def test_cli_does_not_include_the_commands(self):
+        self.expect_below_commands("cli")
+
+    def test_release_does_not_include_the_commands(self):
+        self.expect_below_commands("release")
+
+    def test_wrapper_does_not_include_the_commands(self):
+        self.expect_below_commands("wrapper")
+
+    def test_cli_does_not_include_the_release(self):
+        self.write("client/qvtctl/release/release.h", "")
+        self.expect_fault("client/qvtctl/cli/a.c", '"client/qvtctl/release/release.h"', "must not include client/qvtctl/release")
+
     def test_generator_does_not_include_rpc(self):
         self.expect_fault("tools/generator/a.c", '"rpc/call/call.h"', "must not include common/rpc/call")
 

@@ -1,5 +1,5 @@
 # The daemon behind `qvtctl agent compose`.
-target_sources(qvtctl_commands PRIVATE
+target_sources(qvtctl_parts PRIVATE
     agent.c
     compose_build.c
     container_silo.c

@@ -3,6 +3,7 @@
 #define QVT_CLIENT_QVTCTL_AGENT_DOCKER_H
 
 #include "base/buf.h"
+#include "client/qvtctl/cli/command.h"
 #include "client/qvtctl/wrapper/http_call.h"
 #include "json/value.h"
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/qvtctl/cli/output/report.h"
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "rules/agent.h"
 
 typedef Quark__Version__V1__SiloInfo silo_message;

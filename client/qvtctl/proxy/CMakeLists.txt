@@ -1,5 +1,5 @@
 # The daemon behind `qvtctl route haproxy`.
-target_sources(qvtctl_commands PRIVATE
+target_sources(qvtctl_parts PRIVATE
     choice.c
     hosts.c
     keepers.c

@@ -1,6 +1,6 @@
 # `qvtctl release`, with one file for each way to start and stop a build.
 add_subdirectory(compose)
-target_sources(qvtctl_commands PRIVATE
+target_sources(qvtctl_parts PRIVATE
     checks.c
     failure.c
     kubernetes.c

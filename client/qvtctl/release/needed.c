@@ -1,7 +1,7 @@
 #include "client/qvtctl/release/needed.h"
 
-#include "client/qvtctl/cli/commands/rollout_show.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/rollout/show.h"
 
 /* This outlasts the tracker's wait for quiet callers, and the usual drain of a caller. */
 enum { BRIEF_PATIENCE_MS = 90000 };

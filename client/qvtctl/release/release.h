@@ -5,8 +5,8 @@
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
 #define QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
 
-#include "client/qvtctl/cli/commands/rollout_follow.h"
 #include "client/qvtctl/release/tool.h"
+#include "client/qvtctl/rollout/wait.h"
 
 typedef Quark__Version__V1__SiloInfo silo_message;
 

@@ -1,5 +1,5 @@
 # The daemon behind `qvtctl silo run`.
-target_sources(qvtctl_commands PRIVATE
+target_sources(qvtctl_parts PRIVATE
     draining.c
     handover.c
     homed.c

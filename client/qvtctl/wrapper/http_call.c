@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/minmax.h"
+#include "client/qvtctl/cli/command.h"
 
 enum { LINE_BYTES = 256, MALFORMED = -1, UNTIL_CLOSE = -2, CHUNKED = -3 };
 

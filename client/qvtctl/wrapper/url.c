@@ -1,6 +1,7 @@
 #include "client/qvtctl/wrapper/url.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 

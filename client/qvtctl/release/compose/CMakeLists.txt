@@ -1,5 +1,5 @@
 # `qvtctl release compose`. Begin reading at command.c.
-target_sources(qvtctl_commands PRIVATE
+target_sources(qvtctl_parts PRIVATE
     agent.c
     build.c
     command.c

@@ -1,5 +1,5 @@
 # --try and --test of `qvtctl release`. Begin reading at trial.c.
-target_sources(qvtctl_commands PRIVATE
+target_sources(qvtctl_parts PRIVATE
     address.c
     fetch.c
     judge.c
@@ -7,4 +7,4 @@ target_sources(qvtctl_commands PRIVATE
     page.c
     trial.c
     visit.c)
-target_link_libraries(qvtctl_commands PRIVATE dep::gumbo)
+target_link_libraries(qvtctl_parts PRIVATE dep::gumbo)

@@ -1,0 +1,368 @@
+/* qvtctl policy list, get, set and delete */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/amount.h"
+#include "base/utf8.h"
+#include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/request.h"
+#include "client/qvtctl/cli/steps.h"
+#include "client/qvtctl/commands/all.h"
+#include "client/qvtctl/commands/policy_diff.h"
+#include "client/qvtctl/commands/policy_file.h"
+#include "client/qvtctl/commands/policy_sources.h"
+#include "qvt/quark/version/v1/version_tracker.json.h"
+#include "rules/guard/endpoint.h"
+#include "rules/placement_rules.h"
+
+static void add_policy(struct table *table, const policy_message *policy)
+{
+    char room[12];
+    bool has_min_ready = policy->_min_ready_case != QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET;
+    table_add(table, policy->actor_type[0] != '\0' ? policy->actor_type : "(default)");
+    table_add_format(table, "%s%s", show_mode(policy, room), show_no_older(policy));
+    table_add(table, show_selector(policy, room));
+    table_add(table, policy->range);
+
+    if (policy->ramp != NULL) {
+        table_add_format(table, "%s=%u.%02u%%",
+                         show_version(policy->ramp->typed_target_version, policy->ramp->target_version),
+                         (unsigned)policy->ramp->basis_points / 100, (unsigned)policy->ramp->basis_points % 100);
+    } else {
+        table_add(table, "");
+    }
+
+    if (has_min_ready || policy->actor_type[0] == '\0') {
+        table_add_format(table, "%u", has_min_ready ? (unsigned)policy->min_ready : PLACEMENT_MIN_READY_DEFAULT);
+    } else {
+        table_add(table, SHOW_DEFAULT);
+    }
+    table_add(table, policy->etag);
+}
+
+static void add_rollout(struct table *table, const policy_message *policy, const policy_message *general)
+{
+    const Quark__Version__V1__RolloutPolicy *rollout = policy->rollout;
+    struct arena memory;
+    uint32_t failures;
+    char room[12], limits[128 + ENDPOINT_PLACES * (sizeof ",tolerate-endpoint=" + ENDPOINT_NAME_MAX)] = "";
+
+    if (rollout == NULL) {
+        table_add(table, "");
+        table_add(table, "");
+        return;
+    }
+
+    const char *action = policy->service[0] != '\0' ? "ROLL_BACK" : "ROLL_BACK(service)/FREEZE(type)";
+    if (policy->inherits && general != NULL && general->rollout != NULL && general->rollout->on_bad_version != 0) {
+        action = SHOW_DEFAULT;
+    }
+    if (rollout->on_bad_version != 0) {
+        action = show_enum(&quark__version__v1__bad_version_action__descriptor, (int)rollout->on_bad_version, room);
+    }
+
+    if (rollout->max_load > 0) {
+        (void)utf8_append(limits, sizeof limits, ",max-load=%g", rollout->max_load);
+    }
+    if (rollout->tolerate != NULL && amount_read_share(rollout->tolerate->failures, &failures)) {
+        (void)utf8_append(limits, sizeof limits, ",tolerate-failures=%s", AMOUNT_PERCENT(failures));
+    }
+    if (rollout->tolerate != NULL && rollout->tolerate->latency != NULL) {
+        (void)utf8_append(limits, sizeof limits, ",tolerate-latency=%.7gms",
+                          (double)rollout->tolerate->latency->seconds * 1e3 + rollout->tolerate->latency->nanos / 1e6);
+    }
+    for (size_t i = 0; rollout->tolerate != NULL && i < rollout->tolerate->n_endpoints; i++) {
+        (void)utf8_append(limits, sizeof limits, ",tolerate-endpoint=%s", rollout->tolerate->endpoints[i]);
+    }
+
+    arena_init(&memory, SIZE_MAX);
+    table_add(table, steps_show(&memory, rollout->steps, rollout->n_steps));
+    table_add_format(table, "%s%s%s%s", action, rollout->require_comparison ? ",require-comparison" : "",
+                     rollout->keep_current ? ",keep-current" : "", limits);
+    arena_deinit(&memory);
+}
+
+/* The last two columns are there only if a policy has steps, because scripts may count on the others. */
+static enum exit_code show(policy_message *const *policies, size_t count, const policy_message *general)
+{
+    static const char *const header[] = {"TYPE",      "MODE", "SELECTOR", "RANGE",         "RAMP",
+                                         "MIN-READY", "ETAG", "STEPS",    "ON-BAD-VERSION"};
+    bool has_steps = false;
+    for (size_t i = 0; i < count; i++) {
+        has_steps = has_steps || policies[i]->rollout != NULL;
+    }
+
+    struct table table = TABLE_INIT(has_steps ? 9 : 7);
+    table_add_header(&table, header);
+
+    for (size_t i = 0; i < count; i++) {
+        add_policy(&table, policies[i]);
+        if (has_steps) {
+            add_rollout(&table, policies[i], general);
+        }
+    }
+    return table_show(&table);
+}
+
+static enum exit_code show_all(const void *message)
+{
+    const Quark__Version__V1__ListPoliciesResponse *answer = message;
+    return show(answer->policies, answer->n_policies, policy_find(answer, ""));
+}
+
+static enum exit_code show_one(const void *message)
+{
+    const Quark__Version__V1__GetPolicyResponse *answer = message;
+    return show(&answer->policy, answer->policy != NULL ? 1 : 0, NULL);
+}
+
+/* `apply` lets a policy inherit unless its file forbids it. So an export must say which policies do not. */
+static void mark_for_export(policy_message *policy)
+{
+    if (!policy_inherits(policy) && policy->actor_type[0] != '\0') {
+        policy_set_inherits(policy, false);
+    }
+}
+
+static enum exit_code export_all(struct session *session, const struct invocation *invocation)
+{
+    const policy_list *list = ask_tracker(session, &invocation->command->rpc, invocation->request);
+    if (list == NULL) {
+        return ask_report(session);
+    }
+
+    for (size_t i = 0; i < list->n_policies; i++) {
+        mark_for_export(list->policies[i]);
+    }
+
+    const enum exit_code code = ask_show(session, &invocation->command->rpc, list);
+    return code == EXIT_DONE && session->settings->fail_empty && list->n_policies == 0 ? EXIT_NOT_FOUND : code;
+}
+
+static enum exit_code run_list(const struct invocation *invocation)
+{
+    if (invocation->settings->json && !invocation->settings->watch) {
+        return session_run(invocation, export_all);
+    }
+    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
+}
+
+static enum exit_code send_get(struct session *session, const struct invocation *invocation)
+{
+    const Quark__Version__V1__GetPolicyResponse *answer =
+        ask_tracker(session, &invocation->command->rpc, invocation->request);
+    if (answer == NULL) {
+        return ask_report(session);
+    }
+
+    mark_for_export(answer->policy);
+    if (session->settings->json || table_columns() == TABLE_PLAIN || answer->policy == NULL ||
+        (session->lacks_cluster && output_is_terminal())) {
+        return ask_show(session, &invocation->command->rpc, answer);
+    }
+
+    const policy_list *list = policy_ask_list(session);
+    if (list == NULL) {
+        return ask_report(session);
+    }
+
+    Quark__Version__V1__ListServicesRequest *request = ask_new_request(session, &rpc_list_services);
+    request->name = command_or_empty(invocation->argument);
+    /* The tracker refuses a name that no service can have, and an old tracker refuses the call. */
+    const Quark__Version__V1__ListServicesResponse *services = ask_tracker(session, &rpc_list_services, &request->base);
+    if (session_is_unreachable(session->error.status)) {
+        return ask_report(session);
+    }
+
+    const bool is_default = request->name[0] == '\0';
+    const bool is_service =
+        is_default || answer->policy->service[0] != '\0' || (services != NULL && services->n_services > 0);
+    return policy_show_sources(invocation->memory, *answer->policy,
+                               is_default ? NULL : policy_find(list, request->name), policy_find(list, ""), is_service);
+}
+
+static enum exit_code run_get(const struct invocation *invocation)
+{
+    return session_run(invocation, send_get);
+}
+
+static enum exit_code show_deleted(const void *message)
+{
+    (void)message;
+    puts("deleted");
+    return EXIT_DONE;
+}
+
+struct set_options {
+    char *steps;
+    Google__Protobuf__Duration *step_time;
+};
+
+static enum exit_code read_steps(const struct invocation *invocation, policy_message *policy)
+{
+    const struct set_options *options = invocation->options;
+    qvt_error error;
+    if (options->steps == NULL) {
+        if (options->step_time != NULL) {
+            return report(EXIT_USAGE, "--step-time needs --steps");
+        }
+        return EXIT_DONE;
+    }
+
+    (void)request_field(invocation->memory, &policy->base, "rollout.on_bad_version");
+    Quark__Version__V1__RolloutPolicy *rollout = policy->rollout;
+    if (steps_read(invocation->memory, options->steps, &rollout->steps, &rollout->n_steps, &error) != QVT_OK) {
+        return report(EXIT_USAGE, "--steps: %s", error.message);
+    }
+    steps_fill_times(rollout->steps, rollout->n_steps, options->step_time);
+    return EXIT_DONE;
+}
+
+static void warn_of_resets(struct arena *memory, const policy_message *before, const policy_message *after)
+{
+    struct policy_difference *differences;
+    size_t count = policy_diff(memory, before, after, &differences);
+    for (size_t i = 0; i < count; i++) {
+        if (differences[i].after == NULL) {
+            report_notice("warning: %s was %s and is now reset, because `policy set` replaces the whole policy",
+                          differences[i].field, differences[i].before);
+        }
+    }
+}
+
+/* If the tracker refuses the list, the write is still tried: its own error says more. */
+static enum exit_code replace(struct session *session, const struct invocation *invocation)
+{
+    const Quark__Version__V1__SetPolicyRequest *request = (const void *)invocation->request;
+    session->has_checked_cluster = true; /* the write may create the cluster */
+    const policy_list *before = policy_ask_list(session);
+    if (session_is_unreachable(session->error.status)) {
+        return ask_report(session);
+    }
+
+    const struct rpc *rpc = &invocation->command->rpc;
+    const Quark__Version__V1__SetPolicyResponse *answer = ask_tracker(session, rpc, invocation->request);
+    if (answer == NULL) {
+        return ask_report(session);
+    }
+
+    const policy_message *general = policy_find(before, "");
+    enum exit_code code;
+    if (session->settings->json) {
+        code = ask_show(session, rpc, answer);
+    } else {
+        code = show(&answer->policy, answer->policy != NULL ? 1 : 0, general);
+    }
+
+    policy_show_inherited(invocation->memory, session->settings->json, request->policy, answer->policy, general);
+    warn_of_resets(invocation->memory, policy_find(before, request->actor_type), request->policy);
+    return code;
+}
+
+static enum exit_code set(const struct invocation *invocation)
+{
+    const Quark__Version__V1__SetPolicyRequest *request = (const void *)invocation->request;
+    /* Without flags, the policy has only defaults, but it has to be there. */
+    (void)request_field(invocation->memory, invocation->request, "policy.mode");
+    policy_set_inherits(request->policy, true);
+
+    if (request->policy->ramp != NULL && request->policy->ramp->target_version[0] == '\0') {
+        return report(EXIT_USAGE, "--ramp-basis-points: of which version? give --ramp-version too");
+    }
+
+    const char *doubt = policy_doubt_name(request->actor_type);
+    if (doubt != NULL) {
+        report_notice("warning: '%s' %s", request->actor_type, doubt);
+    }
+
+    EXIT_TRY(read_steps(invocation, request->policy));
+    return session_run(invocation, replace);
+}
+
+static const struct flag set_flags[] = {
+    {"--mode", "strict|patch|minor|major|backward|range", "which versions serve a caller", .field = "policy.mode"},
+    {"--selector", "all|latest|minimum|closest", "which compatible silos are offered", .field = "policy.selector"},
+    {"--range", "RANGE", "the range for the mode range, if a request has none, such as ^2.1", .field = "policy.range"},
+    {"--ramp-version", "VERSION", "a new version whose pre-releases are offered like releases",
+     .field = "policy.ramp.target_version"},
+    {"--ramp-basis-points", "N", "the share of --ramp-version, in hundredths of a percent; 0: offer none",
+     .field = "policy.ramp.basis_points", .max = 10000},
+    {"--min-ready", "N", "how many eligible silos of a version are enough", .field = "policy.min_ready"},
+    {"--no-older", NULL, "never offer an older version than the caller's", .field = "policy.no_older"},
+    {"--other-contents", "warn|cordon|refuse",
+     "what happens to a silo that offers a version with another contract than other silos",
+     .field = "policy.other_contents"},
+    {"--balance", "load|count", "what the tracker evens out between the silos of a type with homes (load)",
+     .field = "policy.balance"},
+    {"--steps", "SHARE[:TIME][:approval],...", "roll each new version out in these steps, without `rollout start`",
+     OPTION(STRING, struct set_options, steps)},
+    {"--step-time", "DURATION", "how long each step takes at least (2m)",
+     OPTION(MESSAGE, struct set_options, step_time), .takes_no_time = true},
+    {"--require-comparison", NULL, "let each step wait until both versions had enough calls to be compared",
+     .field = "policy.rollout.require_comparison", .records_zero = true},
+    {"--on-bad-version", "freeze|roll_back", "what a finding does (roll_back for a service, else freeze)",
+     .field = "policy.rollout.on_bad_version"},
+    {"--keep-current", NULL, "no new silo is ready until its rollout is complete, so the old silos stay",
+     .field = "policy.rollout.keep_current", .records_zero = true},
+    {"--max-load", "FACTOR", "no silo gets more than this many times its even share of the actors (2)",
+     .field = "policy.rollout.max_load", .records_zero = true},
+    {"--tolerate-failures", "SHARE", "the target may fail so many more of its calls, such as 0.5%",
+     .field = "policy.rollout.tolerate.failures"},
+    {"--tolerate-latency", "DURATION", "a call that takes less is never slow, such as 50ms",
+     .field = "policy.rollout.tolerate.latency", .takes_no_time = true},
+    {"--tolerate-endpoint", "ENDPOINT", "the guard does not judge it, such as 'GET /old/*'; may be repeated",
+     .field = "policy.rollout.tolerate.endpoints"},
+    AUDIT_FLAGS,
+    {.name = NULL},
+};
+
+const struct command command_policy_list = {
+    .words = "policy list",
+    .argument = "",
+    .summary = "List the policies that were set",
+    .details = "",
+    .rpc = {RPC(LIST_POLICIES, list_policies), "policies", show_all},
+    .run = run_list,
+};
+
+const struct command command_policy_get = {
+    .words = "policy get",
+    .argument = "[TYPE or SERVICE]",
+    .summary = "Show the policy in force for an actor type or a service, or the cluster's default",
+    .details = "On a terminal or with -o wide, this lists each key with its value and its source: the own policy,\n"
+               "the cluster's default, or built in. In a pipe, it prints one row.\n",
+    .rpc = {RPC(GET_POLICY, get_policy), NULL, show_one},
+    .run = run_get,
+    .argument_field = "actor_type",
+};
+
+const struct command command_policy_set = {
+    .words = "policy set",
+    .argument = "[TYPE or SERVICE]",
+    .summary = "Set the policy of an actor type or a service, or the cluster's default",
+    .details = "Replaces the whole policy. Each key that it leaves out comes from the cluster's default, or else is "
+               "built in.\n"
+               "The output names each inherited key. An explicit false or 0 overrides, as in --keep-current=false.\n"
+               "A warning names each key that was set before and is left out now.\n"
+               "example: qvtctl policy set Order --mode backward --why 'additive changes only'\n",
+    .refuses_empty_names = true,
+    .flags = set_flags,
+    .options_size = sizeof(struct set_options),
+    .rpc = {RPC(SET_POLICY, set_policy), NULL, NULL},
+    .argument_field = "actor_type",
+    .run = set,
+};
+
+const struct command command_policy_delete = {
+    .words = "policy delete",
+    .argument = "[TYPE or SERVICE]",
+    .summary = "Delete the policy of an actor type or a service, or the cluster's default",
+    .details = "The cluster's default then applies. If you delete the default, the built-in policy applies.\n"
+               "If the policy was not set, nothing changes, and the exit code is 0.\n",
+    .refuses_empty_names = true,
+    .flags = command_audit_flags,
+    .rpc = {RPC(DELETE_POLICY, delete_policy), NULL, show_deleted},
+    .argument_field = "actor_type",
+};

@@ -1,0 +1,23 @@
+/* How two policies differ, field by field. */
+#ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_DIFF_H
+#define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_DIFF_H
+
+#include "base/arena.h"
+#include "protobuf-c/quark/version/v1/policy.pb-c.h"
+
+struct policy_difference {
+    const char *field;  /* as files name it: "rollout.onBadVersion" */
+    const char *before; /* NULL: not set */
+    const char *after;
+    bool is_switch; /* its values are true and false */
+};
+
+/* Returns how many settings differ. A policy that is NULL sets nothing. *out lives in the memory. */
+size_t policy_diff(struct arena *memory, const Quark__Version__V1__Policy *before,
+                   const Quark__Version__V1__Policy *after, struct policy_difference **out);
+
+/* Like policy_diff, but for all keys, even those that do not differ. Their order is always the same. */
+size_t policy_keys(struct arena *memory, const Quark__Version__V1__Policy *before,
+                   const Quark__Version__V1__Policy *after, struct policy_difference **out);
+
+#endif

@@ -1,0 +1,5 @@
+# Shows a rollout and waits for it, for `qvtctl rollout` and `qvtctl release`.
+target_sources(qvtctl_parts PRIVATE
+    endpoints.c
+    show.c
+    wait.c)

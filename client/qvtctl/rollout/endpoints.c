@@ -1,0 +1,97 @@
+#include "client/qvtctl/rollout/endpoints.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/utf8.h"
+#include "rules/guard/finding.h"
+
+typedef Quark__Version__V1__ComparedEndpoint endpoint_message;
+
+enum { WORST_SHOWN = 5 };
+
+static bool has_votes(const Quark__Version__V1__VoteCounts *counts)
+{
+    return counts != NULL && counts->votes > 0;
+}
+
+static void add_votes(struct table *table, const rollout_message *rollout, const Quark__Version__V1__VoteCounts *counts)
+{
+    static const char *const names[] = {"failed", "dropped", "refused", "redirected", "empty", "slow", "ms"};
+    char text[256] = "";
+    if (has_votes(counts)) {
+        const uint32_t numbers[] = {counts->failed, counts->dropped, counts->refused,  counts->redirected,
+                                    counts->empty,  counts->slow,    counts->median_ms};
+        const struct finding_words words = finding_words(rollout);
+        (void)utf8_format(text, sizeof text, "%" PRIu32 " %s", counts->votes,
+                          counts->votes == 1 ? words.actor : words.actors);
+
+        for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+            if (numbers[i] > 0) {
+                (void)utf8_append(text, sizeof text, ", %" PRIu32 " %s", numbers[i], names[i]);
+            }
+        }
+    }
+    table_add(table, text);
+}
+
+void rollout_print_endpoints(const rollout_answer *answer)
+{
+    static const char *const header[] = {"ENDPOINT", "OLD", "NEW", "NOTE"};
+    const bool is_live = answer->progress != NULL && answer->progress->n_endpoints > 0;
+    endpoint_message *const *rows = is_live ? answer->progress->endpoints : answer->rollout->endpoints;
+    const size_t count = is_live ? answer->progress->n_endpoints : answer->rollout->n_endpoints;
+    const size_t shown = count > WORST_SHOWN && table_columns() != TABLE_WIDE ? WORST_SHOWN : count;
+    struct table table = TABLE_INIT(4);
+    if (count == 0 || table_has_names_only()) {
+        return;
+    }
+
+    table_add_header(&table, header);
+    for (size_t i = 0; i < shown; i++) {
+        table_add(&table, rows[i]->endpoint);
+        add_votes(&table, answer->rollout, rows[i]->current);
+        add_votes(&table, answer->rollout, rows[i]->target);
+        if (rows[i]->tolerated) {
+            table_add(&table, "tolerated");
+        } else {
+            table_add(&table, rows[i]->unseen ? "few votes" : "");
+        }
+    }
+
+    fputc('\n', output());
+    table_print(&table, output());
+    if (shown < count) {
+        fprintf(output(), "and %zu more (-o wide shows each endpoint)\n", count - shown);
+    }
+}
+
+static bool was_never_called(const rollout_message *rollout, const char *endpoint)
+{
+    for (size_t i = 0; i < rollout->n_endpoints; i++) {
+        if (strcmp(rollout->endpoints[i]->endpoint, endpoint) == 0) {
+            return !has_votes(rollout->endpoints[i]->target);
+        }
+    }
+    return false;
+}
+
+static void add_unseen(struct table *table, const rollout_message *rollout, const char *name, bool had_none)
+{
+    const struct finding_words words = finding_words(rollout);
+    table_add(table, "not seen");
+    table_add_styled(table, STYLE_WARNING, "%s was busy on the old build, but had %s %s on the new one%s", name,
+                     had_none ? "no" : "too few", had_none ? words.calls : words.actors,
+                     had_none ? "" : " before 100%");
+}
+
+void rollout_add_unseen(struct table *table, const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_unseen_types; i++) {
+        add_unseen(table, rollout, rollout->unseen_types[i], true);
+    }
+    for (size_t i = 0; i < rollout->n_unseen_endpoints; i++) {
+        add_unseen(table, rollout, rollout->unseen_endpoints[i],
+                   was_never_called(rollout, rollout->unseen_endpoints[i]));
+    }
+}
