@@ -3,6 +3,7 @@ qvt_require(gnutls nanopb uv zlib)
 qvt_library(qvt_client
     SOURCES
         cache/cache.c
+        cache/cached_cluster.c
         cache/cached_query.c
         cache/cached_service.c
         cache/cached_silo.c
@@ -11,7 +12,6 @@ qvt_library(qvt_client
         cache/find.c
         cache/found.c
         cache/lookup.c
-        cache/mirror.c
         cache/pick.c
         cache/readers.c
         cache/result.c

@@ -1,12 +1,12 @@
 /* Publishes the snapshots from which finds are answered, and keeps the queries that finds have asked. Between
  * cache_init and cache_deinit, only the loop thread calls these functions.
  *
- * When the mirror changes, cache_publish posts a job. The job makes new tables for the types that changed, and prepares
+ * When the cached cluster changes, cache_publish posts a job. The job makes new tables for the types that changed, and prepares
  * the answer to each query about them. Then it swaps in a new snapshot. What the old snapshot showed is freed when
  * no reader uses it any more. After a slow publication the cache rests for a while. The feed's timer calls
  * cache_report, which tells the tracker how often each query was asked (demand.c).
  *
- * If memory runs out, the old snapshot stays, and the cache tries again after the rest. A mirror that has lost a record
+ * If memory runs out, the old snapshot stays, and the cache tries again after the rest. A cached cluster that has lost a record
  * is never published. */
 #include "client/lib/cache/cache.h"
 
@@ -86,22 +86,22 @@ static void drop_answer(struct cache *cache, struct cached_query *query)
     query->choice = NULL;
 }
 
-static void drop_mirror(struct cache *cache)
+static void drop_cached_cluster(struct cache *cache)
 {
-    if (cache->mirror == NULL) {
+    if (cache->cached == NULL) {
         return;
     }
 
-    struct mirror_type *type;
-    for (size_t cursor = 0; (type = table_next(&cache->mirror->types, &cursor)) != NULL;) {
+    struct cached_type *type;
+    for (size_t cursor = 0; (type = table_next(&cache->cached->types, &cursor)) != NULL;) {
         if (type->table != NULL) {
             retire_push(&cache->replaced, &type->table->retired, NULL, free_table);
             type->table = NULL;
         }
     }
 
-    mirror_free(cache->mirror);
-    cache->mirror = NULL;
+    cached_cluster_free(cache->cached);
+    cache->cached = NULL;
 }
 
 /* If one of the answers cannot be made, none is kept. */
@@ -168,7 +168,7 @@ static void prepare_answer(struct cache *cache, struct cached_query *query, stru
 
 static struct type_table *table_of(const struct cache *cache, const struct cached_query *query)
 {
-    const struct mirror_type *type = mirror_type(cache->mirror, query->request.actor_type);
+    const struct cached_type *type = cached_cluster_type(cache->cached, query->request.actor_type);
     return type == NULL ? NULL : type->table;
 }
 
@@ -176,10 +176,10 @@ static struct type_table *table_of(const struct cache *cache, const struct cache
  * dirty. */
 static bool refresh(struct cache *cache)
 {
-    while (!list_is_empty(&cache->mirror->dirty)) {
-        struct mirror_type *type = LIST_ENTRY(cache->mirror->dirty.next, struct mirror_type, dirty);
+    while (!list_is_empty(&cache->cached->dirty)) {
+        struct cached_type *type = LIST_ENTRY(cache->cached->dirty.next, struct cached_type, dirty);
         struct type_table *old;
-        if (mirror_refresh(cache->mirror, type, &old) != QVT_OK) {
+        if (cached_cluster_refresh(cache->cached, type, &old) != QVT_OK) {
             return false;
         }
         if (old != NULL) {
@@ -203,12 +203,12 @@ static void describe_answer(const struct cache *cache, qvt_answer *out)
     const struct snapshot *before = atomic_load_explicit(&cache->snapshot, memory_order_relaxed);
 
     out->cache_ttl_ms = CACHE_TTL_MS;
-    out->is_stale = cache->mirror->has_lost_records;
+    out->is_stale = cache->cached->has_lost_records;
     out->is_aged = cache->is_interrupted || out->is_stale;
     int64_t since_us = out->is_stale ? cache->loss_us : cache->heard_us;
     out->age_ms = out->is_aged ? (uint32_t)((now_us - since_us) / 1000) : 0;
 
-    if (cache->shown != NULL && cache->shown->mirror == cache->mirror) {
+    if (cache->shown != NULL && cache->shown->cached == cache->cached) {
         out->position = cache->shown->position;
     } else if (before != NULL) {
         out->position = before->answer.position;
@@ -265,10 +265,10 @@ static void add_query(struct snapshot *snapshot, struct cached_query *query)
 static qvt_status build_snapshot(struct cache *cache, struct snapshot **out)
 {
     struct snapshot *snapshot;
-    const struct table *types = &cache->mirror->types;
+    const struct table *types = &cache->cached->types;
     QVT_TRY(new_snapshot(&snapshot, cache->query_count, types->count));
 
-    struct mirror_type *type;
+    struct cached_type *type;
     for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
         add_type(snapshot, type->table);
     }
@@ -293,7 +293,7 @@ static void retire_replaced(struct cache *cache)
 
 void cache_acknowledge(struct cache *cache, const qvt_position *position)
 {
-    if (cache->shown != NULL && cache->shown->mirror == cache->mirror) {
+    if (cache->shown != NULL && cache->shown->cached == cache->cached) {
         watch_stream_acknowledge(cache->shown->watch, position);
     }
 }
@@ -327,7 +327,7 @@ static void publish_now(struct cache *cache)
 {
     int64_t began_us = monotonic_us();
     bool is_done = true;
-    if (cache->mirror != NULL && !cache->mirror->is_damaged) {
+    if (cache->cached != NULL && !cache->cached->is_damaged) {
         is_done = publish(cache);
     }
     int64_t took_us = monotonic_us() - began_us;
@@ -370,11 +370,11 @@ void cache_publish(struct cache *cache)
     }
 }
 
-void cache_show(struct cache *cache, struct mirror *mirror)
+void cache_show(struct cache *cache, struct cached_cluster *cached)
 {
-    if (cache->mirror != mirror) {
-        drop_mirror(cache);
-        cache->mirror = mirror;
+    if (cache->cached != cached) {
+        drop_cached_cluster(cache);
+        cache->cached = cached;
     }
     cache_publish(cache);
 }
@@ -398,7 +398,7 @@ void cache_unpublish(struct cache *cache)
     if (snapshot != NULL) {
         retire_push(&cache->retired, &snapshot->retired, &snapshot->answer, free_snapshot);
     }
-    drop_mirror(cache);
+    drop_cached_cluster(cache);
     retire_replaced(cache);
 }
 
@@ -453,7 +453,7 @@ static bool keep_query(struct cache *cache, struct cached_query *query)
     query->counted = reader_counter_sum(query->counter);
     list_push_back(&cache->queries, &query->node);
     cache->query_count++;
-    if (cache->mirror != NULL) {
+    if (cache->cached != NULL) {
         cache_publish(cache);
     }
     return true;

@@ -1,7 +1,7 @@
 /* The snapshot cache answers finds on any thread, without the network.
  *
  * The loop thread watches the actor types that finds have asked for. Such a watch is called a feed (feed.c). The feed
- * fills a mirror (mirror.c), and the cache publishes snapshots of the mirror (cache.c). Finds read the newest snapshot
+ * fills a cached cluster (cached_cluster.c), and the cache publishes snapshots of the cached cluster (cache.c). Finds read the newest snapshot
  * (lookup.h).
  *
  * The first find of a type goes to the tracker. The cache then starts a new feed for all types beside the one that it
@@ -21,7 +21,7 @@
 #include "base/table.h"
 #include "client/lib/cache/demand.h"
 #include "client/lib/cache/found.h"
-#include "client/lib/cache/mirror.h"
+#include "client/lib/cache/cached_cluster.h"
 #include "client/lib/cache/cached_query.h"
 #include "client/lib/core/loop.h"
 
@@ -56,12 +56,12 @@ struct snapshot {
     size_t type_slots;
 };
 
-/* One watch, and the mirror that it fills. The watch's on_closed frees it. */
+/* One watch, and the cached cluster that it fills. The watch's on_closed frees it. */
 struct feed {
     struct cache *cache;
     qvt_watch *watch;
-    struct mirror *mirror;
-    qvt_position position; /* the mirror has all changes up to here */
+    struct cached_cluster *cached;
+    qvt_position position; /* the cached cluster has all changes up to here */
     size_t type_count;
     bool is_broken; /* a record was lost because memory ran out; the next walk clears this */
 };
@@ -72,11 +72,11 @@ struct cache {
     _Atomic(uint32_t) posted_queries;    /* how many queries wait for the loop thread */
     _Atomic(uint64_t) incarnation;       /* the incarnation of the client's silo; 0: it was never registered */
     /* Only the loop thread uses the members below. */
-    struct mirror *mirror; /* the snapshot is made from it */
-    struct feed *shown;    /* fills the mirror; NULL: none */
-    struct feed *next;     /* replaces `shown` when its walk ends; NULL: none */
-    struct table wanted;   /* the names of the types to watch */
-    struct list queries;   /* struct cached_query */
+    struct cached_cluster *cached; /* the snapshot is made from it */
+    struct feed *shown;            /* fills the cached cluster; NULL: none */
+    struct feed *next;             /* replaces `shown` when its walk ends; NULL: none */
+    struct table wanted;           /* the names of the types to watch */
+    struct list queries;           /* struct cached_query */
     size_t query_count;
     struct client_demand demand;
     struct retire_list replaced; /* objects that the current snapshot may show, but the next one will not */
@@ -86,7 +86,7 @@ struct cache {
     uv_timer_t tick;
     int64_t heard_us;      /* when the tracker last sent a message, by the monotonic clock */
     int64_t loss_us;       /* when the cache last got the records of another store */
-    int64_t lost_until_us; /* until then, the mirror keeps what that store lacks; 0: it is not kept any more */
+    int64_t lost_until_us; /* until then, the cached cluster keeps what that store lacks; 0: it is not kept any more */
     int64_t reported_us;   /* when the cache last reported its demand */
     int64_t report_us;     /* the time between two reports of demand; constant */
     uint64_t tick_ms;      /* the time between two ticks while the answers are current; constant */
@@ -144,12 +144,12 @@ struct cached_silo *cache_silo(struct cache *cache, const char *silo_id, qvt_ans
 
 /* ---- snapshots, loop thread ---- */
 
-/* Publishes a new snapshot soon. Call it when the mirror or its age has changed. */
+/* Publishes a new snapshot soon. Call it when the cached cluster or its age has changed. */
 void cache_publish(struct cache *cache);
 
-/* Takes over this mirror, and makes snapshots of it from now on. Frees the previous one; its tables stay while a
+/* Takes over this cached cluster, and makes snapshots of it from now on. Frees the previous one; its tables stay while a
  * snapshot shows them. */
-void cache_show(struct cache *cache, struct mirror *mirror);
+void cache_show(struct cache *cache, struct cached_cluster *cached);
 
 /* Tells the tracker that no older snapshot than the one at this position is in use. */
 void cache_acknowledge(struct cache *cache, const qvt_position *position);

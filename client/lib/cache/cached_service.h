@@ -14,7 +14,7 @@ struct cached_build {
 };
 
 struct cached_service {
-    struct list adopting; /* in mirror.adopters, if `unnamed` is set */
+    struct list adopting; /* in cached_cluster.adopters, if `unnamed` is set */
     _Atomic(uint32_t) refs;
     const char *name;
     const struct cached_build *unnamed; /* the build of the silos without a service; NULL: it has none */

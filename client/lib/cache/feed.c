@@ -1,7 +1,7 @@
-/* A feed is a watch that fills a mirror for the cache. Everything here runs on the loop thread.
+/* A feed is a watch that fills a cached cluster for the cache. Everything here runs on the loop thread.
  *
- * cache_start opens a feed for all wanted types. The feed puts the records of its walk into a new mirror. At the end of
- * the walk, the cache shows this mirror and closes the previous feed. From then on each change updates the mirror, and
+ * cache_start opens a feed for all wanted types. The feed puts the records of its walk into a new cached cluster. At the end of
+ * the walk, the cache shows this cached cluster and closes the previous feed. From then on each change updates the cached cluster, and
  * the cache publishes it.
  *
  * If the tracker is silent or cannot reach its store, the snapshot stays, and a timer renews its age. If the tracker
@@ -25,33 +25,34 @@
 
 static void free_feed(struct feed *feed)
 {
-    if (feed->mirror != feed->cache->mirror) {
-        mirror_free(feed->mirror);
+    if (feed->cached != feed->cache->cached) {
+        cached_cluster_free(feed->cached);
     }
     free(feed);
 }
 
-/* An empty mirror of the types in the table. NULL: out of memory. */
-static struct mirror *new_mirror(const struct cache *cache, const struct table *types, table_name_of name_of)
+/* An empty cached cluster of the types in the table. NULL: out of memory. */
+static struct cached_cluster *new_cached_cluster(const struct cache *cache, const struct table *types,
+                                                 table_name_of name_of)
 {
-    struct mirror *mirror = calloc(1, sizeof *mirror);
-    if (mirror == NULL) {
+    struct cached_cluster *cached = calloc(1, sizeof *cached);
+    if (cached == NULL) {
         return NULL;
     }
 
-    mirror_init(mirror);
-    mirror->is_local = qvt_client_is_local(cache->client);
+    cached_cluster_init(cached);
+    cached->is_local = qvt_client_is_local(cache->client);
 
     /* The types come in the order of their hashes. In a smaller table, many of them would collide. */
-    (void)!table_reserve(&mirror->types, types->count);
+    (void)!table_reserve(&cached->types, types->count);
     const void *type;
     for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
-        if (mirror_add_type(mirror, name_of(type)) != QVT_OK) {
-            mirror_free(mirror);
+        if (cached_cluster_add_type(cached, name_of(type)) != QVT_OK) {
+            cached_cluster_free(cached);
             return NULL;
         }
     }
-    return mirror;
+    return cached;
 }
 
 static void walk_again(struct feed *feed)
@@ -63,7 +64,7 @@ static void break_on_error(struct feed *feed, qvt_status status)
 {
     if (status != QVT_OK && !feed->is_broken) {
         feed->is_broken = true;
-        feed->mirror->is_damaged = true;
+        feed->cached->is_damaged = true;
         walk_again(feed);
     }
 }
@@ -74,7 +75,7 @@ static uint32_t ttl_ms(const struct cache *cache)
     return ttl > 0 ? ttl : TTL_DEFAULT_MS;
 }
 
-/* The feed's mirror is about to replace the cache's. After a loss of data it takes over the silos that it lacks,
+/* The feed's cached cluster is about to replace the cache's. After a loss of data it takes over the silos that it lacks,
  * because they need up to a lease time to register again. */
 static void keep_lost_silos(struct feed *feed)
 {
@@ -87,10 +88,10 @@ static void keep_lost_silos(struct feed *feed)
         cache->lost_until_us = now_us + (int64_t)ttl_ms(cache) * 1000;
     }
 
-    if (cache->mirror != NULL && now_us < cache->lost_until_us) {
-        mirror_take_lost(feed->mirror, cache->mirror);
+    if (cache->cached != NULL && now_us < cache->lost_until_us) {
+        cached_cluster_take_lost(feed->cached, cache->cached);
     }
-    if (!feed->mirror->has_lost_records) {
+    if (!feed->cached->has_lost_records) {
         cache->lost_until_us = 0;
     }
 }
@@ -129,18 +130,18 @@ static void on_reset(void *data, const qvt_watch_reset *reset)
 {
     struct feed *feed = data;
     struct cache *cache = feed->cache;
-    struct mirror *mirror = new_mirror(cache, &feed->mirror->types, mirror_type_name);
+    struct cached_cluster *cached = new_cached_cluster(cache, &feed->cached->types, cached_type_name);
     (void)reset;
-    feed->is_broken = mirror == NULL;
-    if (mirror == NULL) {
+    feed->is_broken = cached == NULL;
+    if (cached == NULL) {
         walk_again(feed);
         return;
     }
 
-    if (feed->mirror != cache->mirror) {
-        mirror_free(feed->mirror);
+    if (feed->cached != cache->cached) {
+        cached_cluster_free(feed->cached);
     }
-    feed->mirror = mirror;
+    feed->cached = cached;
     keep_ticking(cache);
 }
 
@@ -148,7 +149,7 @@ static void on_record(void *data, const qvt_record *record)
 {
     struct feed *feed = data;
     if (!feed->is_broken) {
-        break_on_error(feed, mirror_put(feed->mirror, record));
+        break_on_error(feed, cached_cluster_put(feed->cached, record));
     }
 }
 
@@ -156,30 +157,30 @@ static void on_state(void *data, const struct watched_state *state)
 {
     struct feed *feed = data;
     if (!feed->is_broken) {
-        break_on_error(feed, mirror_put_state(feed->mirror, state));
+        break_on_error(feed, cached_cluster_put_state(feed->cached, state));
     }
 }
 
 static void on_removed(void *data, const qvt_record_key *key)
 {
     struct feed *feed = data;
-    mirror_remove(feed->mirror, key);
+    cached_cluster_remove(feed->cached, key);
 }
 
-/* If the cache shows the feed's mirror, the cache owns it and frees it. */
+/* If the cache shows the feed's cached cluster, the cache owns it and frees it. */
 static void retire_feed(struct feed *feed)
 {
-    if (feed->mirror == feed->cache->mirror) {
-        feed->mirror = NULL;
+    if (feed->cached == feed->cache->cached) {
+        feed->cached = NULL;
     }
     qvt_watch_close(feed->watch);
 }
 
-/* Shows the feed's mirror, whose walk is over. */
+/* Shows the feed's cached cluster, whose walk is over. */
 static void show(struct feed *feed)
 {
     struct cache *cache = feed->cache;
-    if (feed->mirror != cache->mirror) {
+    if (feed->cached != cache->cached) {
         keep_lost_silos(feed);
     }
 
@@ -195,7 +196,7 @@ static void show(struct feed *feed)
         client_demand_repeat_soon(&cache->demand); /* the previous watch may have ended with a report on its way */
     }
 
-    cache_show(cache, feed->mirror);
+    cache_show(cache, feed->cached);
     keep_ticking(cache);
 }
 
@@ -207,7 +208,7 @@ static void on_walk_end(void *data, const qvt_position *position)
     }
 
     feed->position = *position;
-    version_pool_trim(&feed->mirror->pool);
+    version_pool_trim(&feed->cached->pool);
     update_age(feed);
     show(feed);
 }
@@ -216,7 +217,7 @@ static void advance_position(struct feed *feed, const qvt_position *position)
 {
     feed->position = *position;
     update_age(feed);
-    if (feed->mirror == feed->cache->mirror) {
+    if (feed->cached == feed->cache->cached) {
         cache_publish(feed->cache);
     }
 }
@@ -225,11 +226,11 @@ static void on_change(void *data, const qvt_change *change)
 {
     struct feed *feed = data;
     for (size_t i = 0; i < change->put_count && !feed->is_broken; i++) {
-        break_on_error(feed, mirror_put(feed->mirror, &change->puts[i]));
+        break_on_error(feed, cached_cluster_put(feed->cached, &change->puts[i]));
         lease_on_silo_record(&feed->cache->client->registration.lease, change->puts[i].silo);
     }
     for (size_t i = 0; i < change->delete_count; i++) {
-        mirror_remove(feed->mirror, &change->deletes[i]);
+        cached_cluster_remove(feed->cached, &change->deletes[i]);
     }
 
     if (!feed->is_broken) {
@@ -305,14 +306,14 @@ static void on_tick(uv_timer_t *timer)
 
 static qvt_status open_watch(struct feed *feed)
 {
-    const struct table *types = &feed->mirror->types;
+    const struct table *types = &feed->cached->types;
     qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
     const char **names = malloc(types->count * sizeof *names);
     if (names == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    struct mirror_type *type;
+    struct cached_type *type;
     for (size_t cursor = 0; (type = table_next(types, &cursor)) != NULL;) {
         names[options.actor_type_count++] = type->name;
     }
@@ -357,8 +358,8 @@ void cache_start(struct cache *cache)
 
     feed->cache = cache;
     feed->type_count = cache->wanted.count;
-    feed->mirror = new_mirror(cache, &cache->wanted, cache_wanted_name);
-    if (feed->mirror == NULL || open_watch(feed) != QVT_OK) {
+    feed->cached = new_cached_cluster(cache, &cache->wanted, cache_wanted_name);
+    if (feed->cached == NULL || open_watch(feed) != QVT_OK) {
         free_feed(feed);
         return;
     }

@@ -1,13 +1,13 @@
 /* The methods of the local tracker that only read: find, and the capabilities of silos. They run with the lock held.
  *
- * A find puts the silos of its actor type into a temporary mirror. So it is answered by the same code as a find in the
+ * A find puts the silos of its actor type into a temporary cached cluster. So it is answered by the same code as a find in the
  * snapshot cache. */
 #include <inttypes.h>
 
 #include "base/check.h"
 #include "base/entropy.h"
 #include "client/lib/cache/found.h"
-#include "client/lib/cache/mirror.h"
+#include "client/lib/cache/cached_cluster.h"
 #include "client/lib/codec/decode.h"
 #include "client/lib/codec/pack.h"
 #include "client/lib/codec/field_tables.h"
@@ -66,13 +66,14 @@ static qvt_status check_min_position(const struct local_cluster *cluster, const 
 }
 
 /* Puts the silos that have the type. Each gets only its version of this type, because the answer needs no other. */
-static qvt_status fill_mirror(struct mirror *mirror, const struct local_cluster *cluster, const char *actor_type)
+static qvt_status fill_cached_cluster(struct cached_cluster *cached, const struct local_cluster *cluster,
+                                      const char *actor_type)
 {
     struct home_slot slots[HOME_BLOCK_SLOTS];
     struct watched_state homes;
-    QVT_TRY(mirror_add_type(mirror, actor_type));
+    QVT_TRY(cached_cluster_add_type(cached, actor_type));
     for (size_t i = 0; local_homes_record(cluster, i, slots, &homes); i++) {
-        QVT_TRY(mirror_put_state(mirror, &homes));
+        QVT_TRY(cached_cluster_put_state(cached, &homes));
     }
 
     for (size_t i = 0; i < cluster->entry_count; i++) {
@@ -80,7 +81,7 @@ static qvt_status fill_mirror(struct mirror *mirror, const struct local_cluster 
         info.versions = version_find(info.versions, info.version_count, actor_type);
         info.version_count = 1;
         if (info.versions != NULL) {
-            QVT_TRY(mirror_put(mirror, &(qvt_record){.silo = &info}));
+            QVT_TRY(cached_cluster_put(cached, &(qvt_record){.silo = &info}));
         }
     }
     return QVT_OK;
@@ -90,15 +91,15 @@ static qvt_status fill_mirror(struct mirror *mirror, const struct local_cluster 
 static qvt_status place(struct found **out, const struct local_cluster *cluster, const qvt_find_request *find,
                         const struct picking *picking, qvt_error *error)
 {
-    struct mirror mirror;
+    struct cached_cluster cached;
     struct type_table *none;
-    mirror_init(&mirror);
-    mirror.is_local = true;
+    cached_cluster_init(&cached);
+    cached.is_local = true;
 
-    qvt_status status = fill_mirror(&mirror, cluster, find->actor_type);
-    struct mirror_type *type = mirror_type(&mirror, find->actor_type);
+    qvt_status status = fill_cached_cluster(&cached, cluster, find->actor_type);
+    struct cached_type *type = cached_cluster_type(&cached, find->actor_type);
     if (status == QVT_OK) {
-        status = mirror_refresh(&mirror, type, &none);
+        status = cached_cluster_refresh(&cached, type, &none);
     }
     if (status == QVT_OK && picking->is_on) {
         status = found_pick(out, type->table, find, picking->slot, 0, error);
@@ -106,7 +107,7 @@ static qvt_status place(struct found **out, const struct local_cluster *cluster,
         status = found_answer(out, type->table, find, error);
     }
 
-    mirror_deinit(&mirror);
+    cached_cluster_deinit(&cached);
     return status;
 }
 

@@ -1,4 +1,4 @@
-/* Same question, same position: same answer. A registry makes changes at random; the mirror is told each in
+/* Same question, same position: same answer. A registry makes changes at random; the cached cluster is told each in
  * the bytes a watch brings; both are asked the same. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "client/lib/cache/found.h"
-#include "client/lib/cache/mirror.h"
+#include "client/lib/cache/cached_cluster.h"
 #include "client/lib/codec/watch_message.h"
 #include "nanopb/quark/version/v1/change.pb.h"
 #include "tests/support/suite.h"
@@ -167,7 +167,7 @@ static void change_something(struct scene *scene)
 }
 
 /* What the registry changed since, as a watch tells it. */
-static uint64_t follow(struct mirror *mirror, const struct scene *scene, uint64_t seen)
+static uint64_t follow(struct cached_cluster *cached, const struct scene *scene, uint64_t seen)
 {
     static struct arena arena;
     arena_init(&arena, DECODE_MEMORY_MAX);
@@ -183,21 +183,21 @@ static uint64_t follow(struct mirror *mirror, const struct scene *scene, uint64_
         states = (struct decode_list){.count = 0};
         CU_ASSERT_FATAL(decode_change(&stream, &told, &states));
         for (const struct decode_node *node = states.first; node != NULL; node = node->next) {
-            CU_ASSERT_EQUAL_FATAL(mirror_put_state(mirror, (const struct watched_state *)node->item), QVT_OK);
+            CU_ASSERT_EQUAL_FATAL(cached_cluster_put_state(cached, (const struct watched_state *)node->item), QVT_OK);
         }
         for (size_t i = 0; i < told.put_count; i++) {
-            CU_ASSERT_EQUAL_FATAL(mirror_put(mirror, &told.puts[i]), QVT_OK);
+            CU_ASSERT_EQUAL_FATAL(cached_cluster_put(cached, &told.puts[i]), QVT_OK);
         }
         for (size_t i = 0; i < told.delete_count; i++) {
-            mirror_remove(mirror, &told.deletes[i]);
+            cached_cluster_remove(cached, &told.deletes[i]);
         }
         buf_deinit(&bytes);
     }
     arena_deinit(&arena);
-    while (!list_is_empty(&mirror->dirty)) {
+    while (!list_is_empty(&cached->dirty)) {
         struct type_table *old;
-        struct mirror_type *type = LIST_ENTRY(mirror->dirty.next, struct mirror_type, dirty);
-        CU_ASSERT_EQUAL_FATAL(mirror_refresh(mirror, type, &old), QVT_OK);
+        struct cached_type *type = LIST_ENTRY(cached->dirty.next, struct cached_type, dirty);
+        CU_ASSERT_EQUAL_FATAL(cached_cluster_refresh(cached, type, &old), QVT_OK);
         type_table_unref(old);
     }
     return seen;
@@ -323,12 +323,13 @@ static qvt_status find(struct found **out, struct type_table *table, const qvt_f
     return found_answer_for(out, table, request, first);
 }
 
-static void ask_mirror(const struct mirror *mirror, const qvt_find_request *request, char *out, size_t size)
+static void ask_cached_cluster(const struct cached_cluster *cached, const qvt_find_request *request, char *out,
+                               size_t size)
 {
     struct found *found;
     qvt_error error;
     out[0] = '\0';
-    if (find(&found, mirror_type(mirror, request->actor_type)->table, request, &error) != QVT_OK) {
+    if (find(&found, cached_cluster_type(cached, request->actor_type)->table, request, &error) != QVT_OK) {
         tell_error(out, size, &error);
         return;
     }
@@ -349,10 +350,10 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
 }
 
 /* The pick of one slot against the prepared routes of all slots. */
-static void compare_picks(const struct mirror *mirror, qvt_find_request request)
+static void compare_picks(const struct cached_cluster *cached, qvt_find_request request)
 {
     struct found *one, *all;
-    struct type_table *table = mirror_type(mirror, request.actor_type)->table;
+    struct type_table *table = cached_cluster_type(cached, request.actor_type)->table;
     const uint32_t slot = found_slot(&request, pick(ROLLOUT_SLOTS));
     request.limit = 0;
     if (found_pick(&one, table, &request, slot, 0, NULL) != QVT_OK) {
@@ -374,26 +375,26 @@ static void compare_answers(unsigned cases)
 {
     static char theirs[8192], ours[8192];
     struct scene scene;
-    struct mirror mirror;
+    struct cached_cluster cached;
     uint64_t seen = 0;
     unsigned answered = 0;
     state = suite_seed() | 1;
     scene_init(&scene);
-    mirror_init(&mirror);
+    cached_cluster_init(&cached);
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
-        CU_ASSERT_EQUAL_FATAL(mirror_add_type(&mirror, types[i]), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(cached_cluster_add_type(&cached, types[i]), QVT_OK);
     }
     for (unsigned i = 0; i < cases; i++) {
         qvt_find_request request;
         if (i % CASES_A_CHANGE == 0) {
             change_something(&scene);
-            seen = follow(&mirror, &scene, seen);
+            seen = follow(&cached, &scene, seen);
         }
         ask_at_random(&request);
         ask_registry(scene.registry, &request, theirs, sizeof theirs);
-        ask_mirror(&mirror, &request, ours, sizeof ours);
+        ask_cached_cluster(&cached, &request, ours, sizeof ours);
         if (i % CASES_A_CHANGE == 0) {
-            compare_picks(&mirror, request);
+            compare_picks(&cached, request);
         }
         answered += ours[0] == 's'; /* a silo's id */
         EXPECT_TEXT(ours, theirs);
@@ -403,7 +404,7 @@ static void compare_answers(unsigned cases)
     }
     CU_ASSERT(answered > cases / 10);
     CU_ASSERT(seen > cases / CASES_A_CHANGE / 4);
-    mirror_deinit(&mirror);
+    cached_cluster_deinit(&cached);
     scene_deinit(&scene);
 }
 
