@@ -24,7 +24,7 @@ struct health health_make(double cpu_percent, double memory_percent, double late
     return health;
 }
 
-enum health_verdict health_judge(const struct health *health, const struct registry_limits *limits, bool in_time,
+enum health_verdict health_judge(const struct health *health, const struct cluster_limits *limits, bool in_time,
                                  uint32_t *fit)
 {
     if (health->known && health->score < limits->unhealthy_below) {

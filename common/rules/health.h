@@ -22,7 +22,7 @@ enum health_verdict { HEALTH_UNCHANGED, HEALTH_UNHEALTHY, HEALTH_RECOVERED };
 
 /* Judges the last health of a silo when it renews its lease. One bad score makes the silo unhealthy. It recovers
  * after some renewals in a row with a good score, which *fit counts. in_time: this renewal was not late. */
-enum health_verdict health_judge(const struct health *health, const struct registry_limits *limits, bool in_time,
+enum health_verdict health_judge(const struct health *health, const struct cluster_limits *limits, bool in_time,
                                  uint32_t *fit);
 
 #endif

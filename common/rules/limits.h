@@ -8,7 +8,7 @@
 
 #include "base/minmax.h"
 
-struct registry_limits {
+struct cluster_limits {
     uint32_t silos;              /* the silos of a cluster that are not DEAD */
     uint32_t silo_types;         /* actor types of a silo */
     uint32_t type_bytes;         /* the length of an actor type's name */
@@ -44,7 +44,7 @@ struct registry_limits {
     int64_t replace_wait_us;   /* how long a new silo waits for the slots of the next one that leaves */
 };
 
-#define REGISTRY_LIMITS_DEFAULT                                                                                        \
+#define CLUSTER_LIMITS_DEFAULT                                                                                         \
     {                                                                                                                  \
         .silos = 100000, .silo_types = 16384, .type_bytes = 4096, .labels = 256, .label_bytes = 16384,                 \
         .registration_bytes = 4u << 20, .lease_default_ms = 15000, .lease_min_ms = 2000, .lease_max_ms = 600000,       \
@@ -58,32 +58,32 @@ struct registry_limits {
     }
 
 /* Returns the lease that a silo gets if it asks for asked_ms. */
-static inline uint32_t limits_clamp_lease(const struct registry_limits *limits, int64_t asked_ms)
+static inline uint32_t limits_clamp_lease(const struct cluster_limits *limits, int64_t asked_ms)
 {
     return (uint32_t)shorter_of(longer_of(asked_ms, limits->lease_min_ms), limits->lease_max_ms);
 }
 
 /* The bytes that the audit log, the dead silos and the closed rollouts may take. Each follows the number of records
  * that may be kept. By default, they are about 26, 8 and 16 MiB. */
-static inline uint64_t limits_audit_bytes(const struct registry_limits *limits)
+static inline uint64_t limits_audit_bytes(const struct cluster_limits *limits)
 {
     return (UINT64_C(16) << 20) + UINT64_C(1024) * limits->audit_entries;
 }
 
-static inline uint64_t limits_dead_bytes(const struct registry_limits *limits)
+static inline uint64_t limits_dead_bytes(const struct cluster_limits *limits)
 {
     return (UINT64_C(4) << 20) + UINT64_C(4096) * limits->dead_silos;
 }
 
-static inline uint64_t limits_closed_rollout_bytes(const struct registry_limits *limits)
+static inline uint64_t limits_closed_rollout_bytes(const struct cluster_limits *limits)
 {
     return (UINT64_C(160) << 10) * limits->closed_rollouts;
 }
 
 /* Whether the oldest of `count` dead silos is forgotten now. If operators had cordoned or staged them, only their
  * number counts, because a silo that comes back gets its scheduling again. Both times are of one clock. */
-static inline bool limits_forget_dead(const struct registry_limits *limits, bool has_operator_scheduling,
-                                      uint32_t count, int64_t dead_since_us, int64_t now_us)
+static inline bool limits_forget_dead(const struct cluster_limits *limits, bool has_operator_scheduling, uint32_t count,
+                                      int64_t dead_since_us, int64_t now_us)
 {
     if (has_operator_scheduling) {
         return count > limits->dead_cordoned;

@@ -171,12 +171,12 @@ qvt_status validate_count(size_t count, uint32_t max, const char *things, const 
     return qvt_error_field(error, field, "%zu %s: at most %" PRIu32 " are allowed", count, things, max);
 }
 
-qvt_status validate_label_count(size_t count, const struct registry_limits *limits, const char *field, qvt_error *error)
+qvt_status validate_label_count(size_t count, const struct cluster_limits *limits, const char *field, qvt_error *error)
 {
     return validate_count(count, limits->labels, "labels (--max-labels)", field, error);
 }
 
-qvt_status validate_type_count(size_t count, const struct registry_limits *limits, const char *field, qvt_error *error)
+qvt_status validate_type_count(size_t count, const struct cluster_limits *limits, const char *field, qvt_error *error)
 {
     return validate_count(count, limits->silo_types, "actor types (--max-actor-types)", field, error);
 }

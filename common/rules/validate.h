@@ -65,9 +65,9 @@ QVT_MUST_CHECK qvt_status validate_count(size_t count, uint32_t max, const char 
                                          qvt_error *error);
 
 /* The same for the labels and the actor types of a silo. The message names the flag that sets the limit. */
-QVT_MUST_CHECK qvt_status validate_label_count(size_t count, const struct registry_limits *limits, const char *field,
+QVT_MUST_CHECK qvt_status validate_label_count(size_t count, const struct cluster_limits *limits, const char *field,
                                                qvt_error *error);
-QVT_MUST_CHECK qvt_status validate_type_count(size_t count, const struct registry_limits *limits, const char *field,
+QVT_MUST_CHECK qvt_status validate_type_count(size_t count, const struct cluster_limits *limits, const char *field,
                                               qvt_error *error);
 
 /* The name of an actor type that a write keeps has at most max bytes, and is bare (validate_bare). */

@@ -425,7 +425,7 @@ qvt_status api_new(struct api **out, const struct api_options *options)
     list_init(&api->filters);
     list_init(&api->cluster_lists);
 
-    qvt_status status = registry_new(&api->empty, &options->limits);
+    qvt_status status = mirror_new(&api->empty, &options->limits);
     if (status != QVT_OK) {
         free(api);
         return status;
@@ -442,7 +442,7 @@ static void free_api(struct api *api)
     void (*on_closed)(void *data) = api->on_closed;
     void *data = api->on_closed_data;
 
-    registry_free(api->empty);
+    mirror_free(api->empty);
     answer_cache_deinit(&api->cache);
     buf_deinit(&api->candidates);
     buf_deinit(&api->scratch);

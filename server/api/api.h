@@ -45,7 +45,7 @@ struct api_options {
     const struct entropy *entropy; /* outlives the API */
     const struct log *log;         /* outlives the API; may be NULL */
     struct authorizer *authorizer; /* who may do what; outlives the API; NULL: all is allowed */
-    struct registry_limits limits;
+    struct cluster_limits limits;
     uint32_t clusters_max;
     uint32_t page_size_max;
     uint32_t message_bytes_max; /* pages of lists stay below it */
@@ -141,7 +141,7 @@ void api_on_call_end(void *data, const qvt_rpc_call_end *end);
 struct api_cluster {
     const char *name;
     const struct position *head;
-    const struct registry_counts *counts;
+    const struct mirror_counts *counts;
     uint64_t history_changes;
     uint64_t history_bytes;
     size_t leases;
@@ -150,7 +150,7 @@ struct api_cluster {
     uint32_t age_ms;        /* 0: the store answers */
     const char *refusal;    /* as store_refusal */
     struct replica_expiry_delay expiry_delay;
-    struct registry_home_counts slots;
+    struct mirror_home_counts slots;
     uint32_t rollouts[ROLLOUT_STATE_ARRAY_SIZE]; /* by enum proto_rollout_state */
     uint32_t contested_ids;                      /* silo ids that two processes have used in the last 10 minutes */
     uint32_t drains[DRAIN_PHASE_ARRAY_SIZE];     /* by phase; an ended one counts while its silo is DRAINING */

@@ -97,7 +97,7 @@ static bool is_held_back(const struct change *change)
     if (change->event != CHANGE_EVENT_SILO_REGISTERED || change->put_count == 0) {
         return false;
     }
-    const struct registry_silo *silo = image_silo(change->puts[0]);
+    const struct mirror_silo *silo = image_silo(change->puts[0]);
     return silo != NULL && silo->scheduling > SCHEDULING_SCHEDULABLE;
 }
 
@@ -125,7 +125,7 @@ static void add_field(struct line *line, struct log_field field)
 }
 
 /* Writes the silo's actor types with commas between. If there is no room for all, the text ends with "…". */
-static void list_types(char out[TYPES_MAX], const struct registry_silo *silo)
+static void list_types(char out[TYPES_MAX], const struct mirror_silo *silo)
 {
     qvt_slice versions = silo->versions;
     qvt_slice actor_type;
@@ -139,7 +139,7 @@ static void list_types(char out[TYPES_MAX], const struct registry_silo *silo)
 
 static void add_silo(struct line *line, struct image *image, char types[TYPES_MAX])
 {
-    const struct registry_silo *silo = image_silo(image);
+    const struct mirror_silo *silo = image_silo(image);
     if (silo == NULL) {
         return;
     }
@@ -329,7 +329,7 @@ void change_log_flush(struct change_log *changes, const struct log *log, const c
 
 /* ---- the start and end of drains ---- */
 
-static void write_drain(const struct cluster *cluster, const struct change *change, const struct registry_drain *drain)
+static void write_drain(const struct cluster *cluster, const struct change *change, const struct mirror_drain *drain)
 {
     const struct log *log = cluster->api->options.log;
     if (drain->phase == DRAIN_PHASE_QUEUED && drain->needed && !drain->forced) {
@@ -354,7 +354,7 @@ void drain_log_on_change(const struct cluster *cluster, const struct change *cha
 {
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_DRAIN) {
-            const struct registry_drain drain = drain_view(change->puts[i]);
+            const struct mirror_drain drain = drain_view(change->puts[i]);
             write_drain(cluster, change, &drain);
         }
     }
@@ -444,9 +444,9 @@ static void keep_record(struct cluster *cluster, struct image *image)
 
 static void keep_all(struct cluster *cluster, uint32_t kind)
 {
-    const struct registry *registry = replica_registry(cluster->replica);
-    struct image *image = registry_first_of_kind(registry, kind);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    const struct mirror *mirror = replica_mirror(cluster->replica);
+    struct image *image = mirror_first_of_kind(mirror, kind);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         keep_record(cluster, image);
     }
 }

@@ -128,7 +128,7 @@ static void on_other_history(void *data, const char *silo_id, const char *store_
 /* If the store has another history than before, changes that clients were told of may be lost. */
 static void update_store_id(struct cluster *cluster)
 {
-    const struct position *head = registry_head(replica_registry(cluster->replica));
+    const struct position *head = mirror_head(replica_mirror(cluster->replica));
     if (cluster->store_id[0] != '\0' && head->revision == 0) {
         /* Somebody deleted the cluster, and the store has forgotten it. */
         cluster->listed = false;
@@ -150,7 +150,7 @@ static void on_ready(void *data)
     update_store_id(cluster);
 
     const struct store *store = cluster->api->options.store;
-    if (!store_is_shared(store) && registry_head(replica_registry(cluster->replica))->revision > 0) {
+    if (!store_is_shared(store) && mirror_head(replica_mirror(cluster->replica))->revision > 0) {
         /* Watchers of the previous process may still answer finds. On a shared store, that process has reported them
          * itself. */
         cluster->left_us = store_monotonic_us(store);
@@ -282,7 +282,7 @@ static qvt_status make_cluster(struct api *api, const char *name, bool listed, s
 /* Whether the store has the cluster, as far as this tracker knows. */
 static bool exists(const struct cluster *cluster)
 {
-    return cluster->listed || !cluster->known_empty || registry_head(replica_registry(cluster->replica))->revision > 0;
+    return cluster->listed || !cluster->known_empty || mirror_head(replica_mirror(cluster->replica))->revision > 0;
 }
 
 /* Whether a write that may create the cluster is on its way. */
@@ -403,7 +403,7 @@ static int64_t kept_until_us(const struct cluster *cluster)
 static bool is_idle(const struct cluster *cluster)
 {
     return !cluster->listed && cluster->known_empty && replica_ready(cluster->replica, NULL) == QVT_OK &&
-           registry_head(replica_registry(cluster->replica))->revision == 0 && list_is_empty(&cluster->watchers) &&
+           mirror_head(replica_mirror(cluster->replica))->revision == 0 && list_is_empty(&cluster->watchers) &&
            !is_being_created(cluster) && cluster->reading == 0 && !replica_is_freeing_silos(cluster->replica);
 }
 
@@ -482,7 +482,7 @@ int64_t clusters_deadline_us(const struct api *api)
     return due_us;
 }
 
-const struct registry_silo *cluster_peek_silo(const struct api *api, const char *cluster_name, const char *silo_id)
+const struct mirror_silo *cluster_peek_silo(const struct api *api, const char *cluster_name, const char *silo_id)
 {
     struct cluster *cluster = NULL;
     const char *name;
@@ -490,5 +490,5 @@ const struct registry_silo *cluster_peek_silo(const struct api *api, const char 
         replica_ready(cluster->replica, NULL) != QVT_OK) {
         return NULL;
     }
-    return registry_silo(replica_registry(cluster->replica), qvt_slice_text(silo_id));
+    return mirror_silo(replica_mirror(cluster->replica), qvt_slice_text(silo_id));
 }

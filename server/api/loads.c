@@ -67,7 +67,7 @@ static void give_type_shares(struct lineup *lineup, const struct cluster *cluste
 {
     const type_state_message *state = image_message(record);
     const struct type_shares shares = type_shares_make(
-        replica_registry(cluster->replica), state, lineup, state->rollout,
+        replica_mirror(cluster->replica), state, lineup, state->rollout,
         replica_format(cluster->replica) >= RECORD_FORMAT_SERVICES ? TYPE_REACH_ALL : TYPE_REACH_OVERFLOW);
 
     struct build *current = lineup_find(lineup, version_text_key(image_key(record), shares.current_version));
@@ -109,7 +109,7 @@ static void give_real_shares(struct lineup *lineup, const struct cluster *cluste
 
 void loads_read_lineup(struct lineup *out, const struct cluster *cluster, const struct image *record)
 {
-    registry_read_lineup(out, replica_registry(cluster->replica), record);
+    mirror_read_lineup(out, replica_mirror(cluster->replica), record);
     give_real_shares(out, cluster, record);
 }
 
@@ -128,7 +128,7 @@ static bool read_scene(struct scene *scene, const struct cluster *cluster, const
 {
     scene->words = finding_words(rollout);
     scene->transition = rollout_transition(rollout, index);
-    scene->record = registry_owner_record(replica_registry(cluster->replica), scene->transition.owner);
+    scene->record = mirror_owner_record(replica_mirror(cluster->replica), scene->transition.owner);
     if (scene->record != NULL) {
         loads_read_lineup(&scene->lineup, cluster, scene->record);
     }
@@ -252,17 +252,17 @@ static void describe_scene(char out[LOADS_EFFECT_MAX], const struct scene *scene
     }
 }
 
-static uint32_t count_rejected_homes(const struct registry *registry, qvt_slice actor_type)
+static uint32_t count_rejected_homes(const struct mirror *mirror, qvt_slice actor_type)
 {
-    struct registry_homes *homes = NULL;
+    struct mirror_homes *homes = NULL;
     uint32_t count = 0;
-    if (registry_type_has_homes(registry, actor_type) && registry_homes_new(&homes, registry, actor_type) == QVT_OK) {
+    if (mirror_type_has_homes(mirror, actor_type) && mirror_homes_new(&homes, mirror, actor_type) == QVT_OK) {
         for (uint32_t i = 0; i < HOME_SLOTS; i++) {
             const struct home_silo *holder = home_scene_find(&homes->scene, homes->slots[i].holder);
             count += holder != NULL && holder->role < HOME_ENDED && holder->rank == HOME_ROLLED_BACK;
         }
     }
-    registry_homes_free(homes);
+    mirror_homes_free(homes);
     return count;
 }
 
@@ -271,7 +271,7 @@ static void append_homes_left(char out[LOADS_EFFECT_MAX], const struct cluster *
 {
     for (size_t i = 0; i < rollout->n_actor_types && i < TYPES_LISTED; i++) {
         const qvt_slice actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
-        const uint32_t count = count_rejected_homes(replica_registry(cluster->replica), actor_type);
+        const uint32_t count = count_rejected_homes(replica_mirror(cluster->replica), actor_type);
         if (count > 0) {
             (void)utf8_append(out, LOADS_EFFECT_MAX, "; but rejected silos still hold %u of the 1024 slots of \"%s\"",
                               (unsigned)count, UTF8_SHORT(actor_type));

@@ -7,7 +7,7 @@
 
 #define LOADS_EFFECT_MAX 1024u
 
-/* As registry_read_lineup, but the shares are those that callers really use. */
+/* As mirror_read_lineup, but the shares are those that callers really use. */
 void loads_read_lineup(struct lineup *out, const struct cluster *cluster, const struct image *record);
 
 /* Describes in words where the actors of the rollout belong now. */

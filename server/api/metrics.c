@@ -131,21 +131,21 @@ static uint32_t known_or_zero(uint32_t value, uint32_t array_size)
     return value < array_size ? value : 0;
 }
 
-static void count_rollouts(const struct registry *registry, struct api_cluster *out)
+static void count_rollouts(const struct mirror *mirror, struct api_cluster *out)
 {
-    struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         out->rollouts[known_or_zero(rollout_state_of(image), ROLLOUT_STATE_ARRAY_SIZE)]++;
     }
 }
 
-static void count_drains(const struct registry *registry, struct api_cluster *out)
+static void count_drains(const struct mirror *mirror, struct api_cluster *out)
 {
-    struct image *image = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-        const struct registry_silo *silo = registry_silo(registry, image_key(image));
-        const struct registry_drain drain = drain_view(image);
-        bool is_drained = drain.phase == DRAIN_PHASE_EMPTY && registry_silo_drains(silo);
+    struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_DRAIN);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
+        const struct mirror_silo *silo = mirror_silo(mirror, image_key(image));
+        const struct mirror_drain drain = drain_view(image);
+        bool is_drained = drain.phase == DRAIN_PHASE_EMPTY && mirror_silo_drains(silo);
         if (drain_has_silo(&drain, silo) || drain_is_stuck(&drain, silo) || is_drained) {
             out->drains[known_or_zero(drain.phase, DRAIN_PHASE_ARRAY_SIZE)]++;
         }
@@ -155,25 +155,25 @@ static void count_drains(const struct registry *registry, struct api_cluster *ou
 void api_cluster_at(const struct api *api, size_t index, struct api_cluster *out)
 {
     struct cluster *cluster = api->clusters[index];
-    struct registry *registry = replica_registry(cluster->replica);
-    const struct position *head = registry_head(registry);
+    struct mirror *mirror = replica_mirror(cluster->replica);
+    const struct position *head = mirror_head(mirror);
     *out = (struct api_cluster){
         .name = cluster->name,
         .head = head,
-        .counts = registry_counts(registry),
-        .history_changes = head->revision + 1 - registry_history_first(registry),
-        .history_bytes = registry_history_bytes(registry),
+        .counts = mirror_counts(mirror),
+        .history_changes = head->revision + 1 - mirror_history_first(mirror),
+        .history_bytes = mirror_history_bytes(mirror),
         .leases = replica_lease_count(cluster->replica),
         .watchers = count_watchers(cluster),
         .silos_expired = cluster->silos_expired,
         .age_ms = replica_age_ms(cluster->replica),
         .refusal = replica_store_refusal(cluster->replica),
         .expiry_delay = replica_expiry_delay(cluster->replica),
-        .slots = registry_count_homes(registry),
+        .slots = mirror_count_homes(mirror),
     };
 
-    count_rollouts(registry, out);
-    count_drains(registry, out);
+    count_rollouts(mirror, out);
+    count_drains(mirror, out);
     for (size_t cursor = 0; conflicts_next_contested(cluster, &cursor) != NULL;) {
         out->contested_ids++;
     }
@@ -184,18 +184,18 @@ void blocked_link_metrics_each(const struct api *api,
                                void (*visit)(void *data, const struct blocked_link_metrics *link), void *data)
 {
     for (size_t i = 0; i < api_cluster_count(api); i++) {
-        const struct registry *registry = replica_registry(api->clusters[i]->replica);
+        const struct mirror *mirror = replica_mirror(api->clusters[i]->replica);
         struct blocked_link_metrics shown = {.cluster = api->clusters[i]->name};
         const struct image *first_block = NULL;
         struct home_links links;
         qvt_slice actor_type;
 
-        while (registry_next_homed_type(registry, &first_block, &actor_type)) {
+        while (mirror_next_homed_type(mirror, &first_block, &actor_type)) {
             shown.actor_type = (const char *)actor_type.data;
-            (void)registry_home_links(registry, first_block, &links);
+            (void)mirror_home_links(mirror, first_block, &links);
             for (const struct home_link *link = links.list; link < links.list + links.count; link++) {
-                const struct registry_silo *target = registry_silo_with(registry, link->target);
-                shown.from_silo_id = (const char *)image_key(registry_silo_with(registry, link->holder)->image).data;
+                const struct mirror_silo *target = mirror_silo_with(mirror, link->target);
+                shown.from_silo_id = (const char *)image_key(mirror_silo_with(mirror, link->holder)->image).data;
                 shown.to_silo_id = (const char *)image_key(target->image).data;
                 shown.peer_port = target->peer_port;
                 if (link->failure != MOVE_FAILURE_UNSPECIFIED) {
@@ -222,7 +222,7 @@ qvt_status caller_metrics_read(struct caller_troubles *out, const struct api *ap
 {
     const struct cluster *cluster = api->clusters[index];
     struct demand *demand = controller_demand(cluster->controller);
-    return versions_count_troubles(out, replica_registry(cluster->replica), demand, demand_now_us(demand));
+    return versions_count_troubles(out, replica_mirror(cluster->replica), demand, demand_now_us(demand));
 }
 
 const struct traffic *traffic_metrics_read(const struct api *api, size_t index, const char **cluster)
@@ -233,7 +233,7 @@ const struct traffic *traffic_metrics_read(const struct api *api, size_t index, 
 
 /* ---- rollouts ---- */
 
-static uint32_t read_share(const struct registry *registry, const rollout_message *rollout, const char *actor_type)
+static uint32_t read_share(const struct mirror *mirror, const rollout_message *rollout, const char *actor_type)
 {
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
     if (!rollout_is_open(state)) {
@@ -243,7 +243,7 @@ static uint32_t read_share(const struct registry *registry, const rollout_messag
         return rollout_basis_points(rollout);
     }
 
-    const struct registry_type_state *type = registry_type_state(registry, qvt_slice_text(actor_type));
+    const struct mirror_type_state *type = mirror_type_state(mirror, qvt_slice_text(actor_type));
     return type == NULL ? 0 : type->placement.basis_points;
 }
 
@@ -273,7 +273,7 @@ static struct rollout_type_metrics make_type(const struct cluster *cluster, cons
         .number = rollout->number,
         .state = rollout_state_of(image),
         .changed_us = timestamp_us(rollout->changed_at),
-        .basis_points = read_share(replica_registry(cluster->replica), rollout, type->actor_type),
+        .basis_points = read_share(replica_mirror(cluster->replica), rollout, type->actor_type),
         .findings = rollout_findings(rollout, type->actor_type),
         .finding = finding != NULL ? finding->text : NULL,
         .is_question = finding_asks(rollout),
@@ -302,11 +302,11 @@ static qvt_status add_types(struct rollout_metrics *metrics, const struct cluste
 
 static qvt_status add_rollouts(struct rollout_metrics *metrics, const struct cluster *cluster)
 {
-    const struct registry *registry = replica_registry(cluster->replica);
-    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    const struct mirror *mirror = replica_mirror(cluster->replica);
+    const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         const rollout_message *rollout = image_message(image);
-        if (rollout_has_service(rollout) && registry_last_rollout(registry, rollout_owner(rollout, 0)) != image) {
+        if (rollout_has_service(rollout) && mirror_last_rollout(mirror, rollout_owner(rollout, 0)) != image) {
             continue;
         }
 
@@ -343,7 +343,7 @@ static int compare_newest_first(const void *left, const void *right)
     return (a->number < b->number) - (a->number > b->number);
 }
 
-/* Sorts once, because registry_last_rollout would read all rollouts again for each type. */
+/* Sorts once, because mirror_last_rollout would read all rollouts again for each type. */
 static void keep_last_rollouts(struct rollout_metrics *metrics)
 {
     size_t kept = 1;
@@ -364,10 +364,10 @@ static void keep_last_rollouts(struct rollout_metrics *metrics)
 
 static qvt_status add_currents(struct rollout_metrics *metrics, const struct cluster *cluster)
 {
-    const struct registry *registry = replica_registry(cluster->replica);
-    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ACTOR_TYPE);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-        const struct registry_type_state *state = registry_type_state(registry, image_key(image));
+    const struct mirror *mirror = replica_mirror(cluster->replica);
+    const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ACTOR_TYPE);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
+        const struct mirror_type_state *state = mirror_type_state(mirror, image_key(image));
         const type_state_message *record = image_message(image);
         if (state == NULL || state->placement.current == NULL) {
             continue;
@@ -378,7 +378,7 @@ static qvt_status add_currents(struct rollout_metrics *metrics, const struct clu
             return QVT_NO_MEMORY;
         }
 
-        const struct type_need need = type_need_of_current(registry, state);
+        const struct type_need need = type_need_of_current(mirror, state);
         metrics->currents = all;
         all[metrics->current_count++] = (struct current_version_metrics){
             .cluster = cluster->name,
@@ -433,19 +433,19 @@ static qvt_status add_build(struct rollout_metrics *metrics, const char *cluster
 /* kind is RECORD_KIND_SERVICE or RECORD_KIND_ACTOR_TYPE. */
 static qvt_status add_lineups(struct rollout_metrics *metrics, const struct cluster *cluster, uint32_t kind)
 {
-    const struct registry *registry = replica_registry(cluster->replica);
+    const struct mirror *mirror = replica_mirror(cluster->replica);
     const size_t most = metrics->build_count + (kind == RECORD_KIND_SERVICE ? BUILDS_SHOWN_MAX : 0);
     struct lineup lineup;
 
-    const struct image *image = registry_first_of_kind(registry, kind);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    const struct image *image = mirror_first_of_kind(mirror, kind);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         const char *name = (const char *)image_key(image).data;
         struct unproven_metrics *all = array_grow(metrics->unproven, metrics->unproven_count, sizeof *all);
         if (all == NULL) {
             return QVT_NO_MEMORY;
         }
 
-        registry_read_lineup(&lineup, registry, image);
+        mirror_read_lineup(&lineup, mirror, image);
         metrics->unproven = all;
         all[metrics->unproven_count++] = (struct unproven_metrics){
             cluster->name, name, owner_of_record(image).kind->label, shares_unproven(&lineup)};

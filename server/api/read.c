@@ -18,11 +18,11 @@ enum { SCRATCH_KEPT = 256 * 1024 };
 
 /* ---- the start and end of an answer ---- */
 
-/* Chooses the empty registry if nobody created the cluster, or if it is new and not loaded yet. A cluster counts as not
+/* Chooses the empty mirror if nobody created the cluster, or if it is new and not loaded yet. A cluster counts as not
  * created if the last list of clusters does not have it, so the answer is as old as that list. */
-static qvt_status choose_registry(struct read *read, bool from_mirror, qvt_error *error)
+static qvt_status choose_mirror(struct read *read, bool from_mirror, qvt_error *error)
 {
-    read->registry = read->api->empty;
+    read->mirror = read->api->empty;
     read->age_ms = api_list_age_ms(read->api);
     if (read->cluster == NULL) {
         return QVT_OK;
@@ -36,10 +36,10 @@ static qvt_status choose_registry(struct read *read, bool from_mirror, qvt_error
     QVT_TRY(status);
 
     if (from_mirror) {
-        read->registry = replica_registry(replica);
+        read->mirror = replica_mirror(replica);
         read->age_ms = replica_mirror_age_ms(replica);
     } else {
-        read->registry = replica_view(replica);
+        read->mirror = replica_view(replica);
         read->age_ms = replica_age_ms(replica);
     }
     return QVT_OK;
@@ -53,7 +53,7 @@ static qvt_status check_min_position(const struct read *read, qvt_error *error)
     }
 
     struct position position = answer_read_position(wanted);
-    enum resume found = registry_resume(read->registry, &position);
+    enum resume found = mirror_resume(read->mirror, &position);
     if (found == RESUME_LIVE || found == RESUME_WALK) {
         return QVT_OK;
     }
@@ -71,12 +71,12 @@ static qvt_status begin_answer(struct read *read, bool from_mirror, qvt_error *e
 {
     struct api *api = read->api;
     QVT_TRY(cluster_look_up(api, read->plan->cluster, &read->cluster_name, &read->cluster, error));
-    QVT_TRY(choose_registry(read, from_mirror, error));
+    QVT_TRY(choose_mirror(read, from_mirror, error));
     QVT_TRY(check_min_position(read, error));
 
     buf_clear(&api->shares.list);
     api->shares.bytes = 0;
-    read->encoder = answer_begin(api, registry_head(read->registry), read->age_ms);
+    read->encoder = answer_begin(api, mirror_head(read->mirror), read->age_ms);
     return QVT_OK;
 }
 
@@ -145,8 +145,8 @@ struct slow_read {
     qvt_rpc_unary *unary;
     struct read_plan plan;
     bool from_mirror;
-    struct read read;                /* its encoder writes into the members below */
-    struct registry_read_view *view; /* NULL: the read waits in late_reads */
+    struct read read;              /* its encoder writes into the members below */
+    struct mirror_read_view *view; /* NULL: the read waits in late_reads */
     struct buf out;
     struct encode_shares shares;
 };
@@ -165,7 +165,7 @@ static void free_slow(struct slow_read *slow)
         slow->read.rest->free(slow->read.rest);
     }
 
-    registry_read_view_free(slow->view);
+    mirror_read_view_free(slow->view);
     buf_deinit(&slow->out);
     buf_deinit(&slow->shares.list);
     free(slow);
@@ -176,7 +176,7 @@ static qvt_status move_to_own_buffers(struct slow_read *slow)
 {
     struct encoder *encoder = &slow->read.encoder;
     QVT_TRY(encoder->status);
-    QVT_TRY(registry_read_view_new(&slow->view, slow->read.registry));
+    QVT_TRY(mirror_read_view_new(&slow->view, slow->read.mirror));
     slow->read.api->slow_read_count++;
 
     QVT_TRY(buf_append_slice(&slow->out, buf_slice(encoder->out)));
@@ -291,7 +291,7 @@ static void trim_buffer(struct buf *buf)
     }
 }
 
-/* Answers the request now, or begins to. from_mirror: it reads replica_registry, not replica_view. */
+/* Answers the request now, or begins to. from_mirror: it reads replica_mirror, not replica_view. */
 static void answer_now(struct api *api, qvt_rpc_unary *unary, const struct read_plan *plan, bool from_mirror)
 {
     struct read read = {.api = api, .plan = plan};

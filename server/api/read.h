@@ -42,11 +42,11 @@ struct read {
     struct api *api;
     const struct read_plan *plan;
     const char *cluster_name;
-    struct cluster *cluster;   /* NULL: nobody created it */
-    struct registry *registry; /* the cluster's, or the empty one */
-    uint32_t age_ms;           /* how old the registry's data is; 0: the store answers */
-    struct encoder encoder;    /* has written position, cache_ttl and age */
-    struct read_rest *rest;    /* NULL: the answer is complete once the method returns */
+    struct cluster *cluster; /* NULL: nobody created it */
+    struct mirror *mirror;   /* the cluster's, or the empty one */
+    uint32_t age_ms;         /* how old the mirror's data is; 0: the store answers */
+    struct encoder encoder;  /* has written position, cache_ttl and age */
+    struct read_rest *rest;  /* NULL: the answer is complete once the method returns */
 };
 
 /* Answers the request now, or when the mirror is as current as the plan wants. Besides what the method itself refuses,
@@ -55,7 +55,7 @@ struct read {
 void read_serve(struct api *api, qvt_rpc_unary *unary, const struct read_plan *plan);
 
 /* Encodes the first part now, and any further parts in later turns. Takes ownership of `rest`. In later turns, the
- * method may use the silos that it has seen, as registry_read_view_new says. All other pointers into the registry are
+ * method may use the silos that it has seen, as mirror_read_view_new says. All other pointers into the mirror are
  * invalid then. */
 QVT_MUST_CHECK qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *error);
 

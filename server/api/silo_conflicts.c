@@ -8,12 +8,12 @@
 #include "server/propose/propose.h"
 #include "server/api/api_impl.h"
 
-static void log_conflict(const struct cluster *cluster, const struct registry_conflict *conflict)
+static void log_conflict(const struct cluster *cluster, const struct mirror_conflict *conflict)
 {
-    const struct registry_silo *silo = conflict->silo;
-    const struct registry_silo *other = &conflict->other;
+    const struct mirror_silo *silo = conflict->silo;
+    const struct mirror_silo *other = &conflict->other;
     const struct log *log = cluster->api->options.log;
-    if (conflict->kind == REGISTRY_CONFLICT_ID) {
+    if (conflict->kind == MIRROR_CONFLICT_ID) {
         log_write(log, LOG_WARN, "two processes use one silo id and end each other", log_text("cluster", cluster->name),
                   log_slice("silo", silo->id), log_slice("address", silo->address), log_uint("port", silo->port),
                   log_slice("other_address", other->address), log_uint("other_port", other->port));
@@ -70,13 +70,12 @@ static bool mark_contested(struct cluster *cluster, qvt_slice silo_id)
     return is_new;
 }
 
-const struct registry_silo *conflicts_next_contested(const struct cluster *cluster, size_t *cursor)
+const struct mirror_silo *conflicts_next_contested(const struct cluster *cluster, size_t *cursor)
 {
     int64_t now_us = store_monotonic_us(cluster->api->options.store);
     while (*cursor < cluster->contested_count) {
         const struct contested_id *entry = &cluster->contested[(*cursor)++];
-        const struct registry_silo *silo =
-            registry_silo(replica_registry(cluster->replica), qvt_slice_text(entry->silo_id));
+        const struct mirror_silo *silo = mirror_silo(replica_mirror(cluster->replica), qvt_slice_text(entry->silo_id));
         if (entry->until_us > now_us && silo_lives(silo)) {
             return silo;
         }
@@ -86,13 +85,13 @@ const struct registry_silo *conflicts_next_contested(const struct cluster *clust
 
 void conflicts_on_refused_heartbeat(struct cluster *cluster, qvt_slice silo_id, uint64_t incarnation)
 {
-    const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), silo_id);
-    if (!silo_lives(silo) || !registry_was_taken_for_crashed(silo, incarnation)) {
+    const struct mirror_silo *silo = mirror_silo(replica_mirror(cluster->replica), silo_id);
+    if (!silo_lives(silo) || !mirror_was_taken_for_crashed(silo, incarnation)) {
         return;
     }
 
     if (mark_contested(cluster, silo_id)) {
-        log_conflict(cluster, &(struct registry_conflict){.kind = REGISTRY_CONFLICT_ID, .silo = silo, .other = *silo});
+        log_conflict(cluster, &(struct mirror_conflict){.kind = MIRROR_CONFLICT_ID, .silo = silo, .other = *silo});
     }
 }
 
@@ -112,7 +111,7 @@ static void on_offered(void *data, const struct replica_outcome *outcome)
 
 /* Trackers of earlier versions do not know displaced silos. When such a silo sends them a heartbeat, they only clear
  * `suspect`. So the silo is alive, and callers may be offered it again. */
-static void offer_again(struct cluster *cluster, const struct registry_silo *silo)
+static void offer_again(struct cluster *cluster, const struct mirror_silo *silo)
 {
     struct offer *offer = malloc(sizeof *offer + silo->id.len);
     if (offer == NULL) {
@@ -125,18 +124,18 @@ static void offer_again(struct cluster *cluster, const struct registry_silo *sil
     replica_submit(cluster->replica, &command, on_offered, offer);
 }
 
-static void check_silo(struct cluster *cluster, const struct registry_silo *silo)
+static void check_silo(struct cluster *cluster, const struct mirror_silo *silo)
 {
-    struct registry_conflict conflict;
+    struct mirror_conflict conflict;
     if (silo->status != SILO_STATUS_DEAD && !silo->suspect &&
         address_is_displaced(silo->scheduling, silo->displaced_by)) {
         offer_again(cluster, silo);
     }
 
-    if (!registry_conflict(silo, &conflict)) {
+    if (!mirror_conflict(silo, &conflict)) {
         return;
     }
-    if (conflict.kind == REGISTRY_CONFLICT_ID) {
+    if (conflict.kind == MIRROR_CONFLICT_ID) {
         (void)mark_contested(cluster, silo->id);
     }
     if (conflict.should_log) {
@@ -145,10 +144,10 @@ static void check_silo(struct cluster *cluster, const struct registry_silo *silo
 }
 
 /* A caller that asks for this version may get either of two contracts. */
-static void log_other_contents(const struct cluster *cluster, const struct registry_silo *silo)
+static void log_other_contents(const struct cluster *cluster, const struct mirror_silo *silo)
 {
-    struct registry_other_contents other;
-    if (registry_other_contents(silo, &other)) {
+    struct mirror_other_contents other;
+    if (mirror_other_contents(silo, &other)) {
         log_write(cluster->api->options.log, LOG_WARN, "two silos offer one version with other contents",
                   log_text("cluster", cluster->name), log_slice("silo", silo->id),
                   log_slice("other_silo", other.silo_id), log_slice("type", other.actor_type),
@@ -158,7 +157,7 @@ static void log_other_contents(const struct cluster *cluster, const struct regis
 
 void conflicts_on_change(struct cluster *cluster, const struct change *change)
 {
-    const struct registry *registry = replica_registry(cluster->replica);
+    const struct mirror *mirror = replica_mirror(cluster->replica);
     bool brings_versions =
         change->event == CHANGE_EVENT_SILO_REGISTERED || change->event == CHANGE_EVENT_SILO_VERSIONS_REGISTERED;
 
@@ -166,7 +165,7 @@ void conflicts_on_change(struct cluster *cluster, const struct change *change)
         if (image_kind(change->puts[i]) != RECORD_KIND_SILO) {
             continue;
         }
-        const struct registry_silo *silo = registry_silo(registry, image_key(change->puts[i]));
+        const struct mirror_silo *silo = mirror_silo(mirror, image_key(change->puts[i]));
         if (silo == NULL) {
             continue;
         }

@@ -6,7 +6,7 @@
  * 3. The replica calls on_outcome, which logs the write and answers the call. The answer has position, cache_ttl, age,
  *    and what the handler's plan encodes.
  *
- * If the store is not shared, a command for an unknown cluster is first tried on the empty registry. So a write that is
+ * If the store is not shared, a command for an unknown cluster is first tried on the empty mirror. So a write that is
  * refused or changes nothing opens no cluster.
  *
  * On a shared store, the answer to an operator's decision waits until the store has replicated the decision. It waits
@@ -132,7 +132,7 @@ static void reply_to_write(struct write *write, const struct replica_outcome *ou
         write->plan.answer(&encoder, cluster, &write->plan.command, outcome->image);
     }
 
-    const bool is_repeated = requests_has(replica_registry(cluster->replica), qvt_slice_text(write->plan.request_id));
+    const bool is_repeated = requests_has(replica_mirror(cluster->replica), qvt_slice_text(write->plan.request_id));
     encode_unchanged(&encoder, &write->plan, !outcome->changed && !is_repeated);
 
     if (store_is_shared(cluster->api->options.store) && is_decision(&write->plan.command)) {
@@ -296,7 +296,7 @@ static bool creates_cluster(struct api *api, qvt_rpc_unary *unary, const struct 
     } else {
         creates = proposal.change != NULL;
         if (!creates) {
-            struct encoder encoder = answer_begin(api, registry_head(api->empty), 0);
+            struct encoder encoder = answer_begin(api, mirror_head(api->empty), 0);
             encode_record(&encoder, proposal.image);
             encode_unchanged(&encoder, plan, true);
             answer_end(&encoder, unary);

@@ -52,7 +52,7 @@ const struct settings settings_default = {
     .tls = QVT_RPC_TLS_SERVER_OPTIONS_INIT,
     .grpc = QVT_RPC_SERVER_OPTIONS_INIT,
     .http = {.connections_max = 10000, .idle_timeout_ms = 75 * SECOND, .keepalive_interval_ms = 10 * SECOND},
-    .api = {.limits = REGISTRY_LIMITS_DEFAULT,
+    .api = {.limits = CLUSTER_LIMITS_DEFAULT,
             .clusters_max = 1024,
             .page_size_max = 1000,
             .cache_ttl_ms = 10 * SECOND,

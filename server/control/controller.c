@@ -124,7 +124,7 @@ const struct past_moves *controller_past_moves(const struct controller *controll
 static void forget_old_history(struct controller *controller, const struct change *change)
 {
     struct replica *replica = controller->options.replica;
-    const char *store_id = registry_head(replica_registry(replica))->store_id;
+    const char *store_id = mirror_head(replica_mirror(replica))->store_id;
     const bool is_another = controller->store_id[0] != '\0' && strcmp(controller->store_id, store_id) != 0;
     const bool is_deleted = change != NULL && change->event == CHANGE_EVENT_CLUSTER_DELETED;
 
@@ -153,7 +153,7 @@ void controller_on_change(struct controller *controller, const struct change *ch
         builds_on_change(&controller->builds, change);
         actor_types_on_change(&controller->types, change);
         drains_on_change(&controller->drains, change);
-        past_moves_on_change(&controller->past_moves, replica_registry(controller->options.replica), change);
+        past_moves_on_change(&controller->past_moves, replica_mirror(controller->options.replica), change);
     }
 }
 

@@ -89,7 +89,7 @@ static void on_collect(void *data, qvt_status status, const struct store_value *
 
 static bool may_have_others(const struct exchange *exchange)
 {
-    return store_is_shared(exchange->store) && registry_head(replica_registry(exchange->replica))->revision > 0;
+    return store_is_shared(exchange->store) && mirror_head(replica_mirror(exchange->replica))->revision > 0;
 }
 
 void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *data)

@@ -8,9 +8,9 @@ qvt_library(qvt_mirror
         decisions.c
         find.c
         many.c
+        mirror.c
         policy.c
         records.c
-        registry.c
         requests.c
         silo.c
         silo_order.c

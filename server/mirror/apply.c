@@ -1,5 +1,5 @@
-/* Applies a committed change to the mirror, which is a struct registry. It applies all of the change or nothing.
- * Begin to read at registry_apply.
+/* Applies a committed change to the mirror. It applies all of the change or nothing.
+ * Begin to read at mirror_apply.
  *
  * The change must follow the head. The first phase, prepare_change, decodes each put and allocates all that the change
  * needs. The second phase, install_change, cannot fail: it notifies the listener, and replaces and deletes the records.
@@ -7,7 +7,7 @@
  *
  * Each record enters a table by its kind and key. silo_install (mirror/silo.c) also puts a silo into its version set:
  * the silos that have the same versions and the same build. Each actor type lists the sets that contain it. So the index
- * is: actor type -> version sets -> silos. For a find, registry_candidates (mirror/find.c) walks that index.
+ * is: actor type -> version sets -> silos. For a find, mirror_candidates (mirror/find.c) walks that index.
  *
  * If the first phase fails, it is undone. The status is NO_MEMORY, or DATA_LOSS if a record is damaged or is in the
  * change twice. */
@@ -30,52 +30,52 @@ struct pending_put {
     struct silo *silo;
     struct policy *policy;
     struct type_state *type_state;
-    struct registry_service *service;
+    struct mirror_service *service;
 
-    bool is_new; /* the registry had no record with this kind and key */
+    bool is_new; /* the mirror had no record with this kind and key */
 };
 
 /* Decodes the value, if the mirror keeps records of this kind decoded. `puts` is the number of puts in the change. */
-static qvt_status decode_put(struct registry *registry, struct pending_put *put, size_t puts)
+static qvt_status decode_put(struct mirror *mirror, struct pending_put *put, size_t puts)
 {
     if (image_is_damaged(put->image)) {
         return QVT_DATA_LOSS;
     }
 
     switch (image_kind(put->image)) {
-    case RECORD_KIND_SILO: return silo_prepare(registry, put->image, put->record->silo, &put->silo);
+    case RECORD_KIND_SILO: return silo_prepare(mirror, put->image, put->record->silo, &put->silo);
     case RECORD_KIND_POLICY: return policy_new(&put->policy, put->image);
     case RECORD_KIND_ACTOR_TYPE: return type_state_new(&put->type_state, put->image);
-    case RECORD_KIND_SERVICE: return service_view_new(&put->service, registry, put->image, puts);
+    case RECORD_KIND_SERVICE: return service_view_new(&put->service, mirror, put->image, puts);
     default: return QVT_OK;
     }
 }
 
-static qvt_status prepare_put(struct registry *registry, struct image *image, struct pending_put *put, size_t puts)
+static qvt_status prepare_put(struct mirror *mirror, struct image *image, struct pending_put *put, size_t puts)
 {
     *put = (struct pending_put){.image = image};
-    put->record = records_find(registry, image_kind(image), image_key(image));
+    put->record = records_find(mirror, image_kind(image), image_key(image));
     if (put->record == NULL) {
-        QVT_TRY(records_new(registry, image_kind(image), image_key(image), image, &put->record));
+        QVT_TRY(records_new(mirror, image_kind(image), image_key(image), image, &put->record));
         put->is_new = true;
     } else if (put->record->pending) {
         return QVT_DATA_LOSS; /* the change puts the record twice */
     }
 
-    qvt_status status = decode_put(registry, put, puts);
+    qvt_status status = decode_put(mirror, put, puts);
     if (status == QVT_OK) {
         put->record->pending = true;
     } else if (put->is_new) {
-        records_discard(registry, put->record);
+        records_discard(mirror, put->record);
     }
     return status;
 }
 
 /* Undoes prepare_put. */
-static void abandon_put(struct registry *registry, struct pending_put *put)
+static void abandon_put(struct mirror *mirror, struct pending_put *put)
 {
     if (put->silo != NULL) {
-        silo_abandon(registry, put->silo);
+        silo_abandon(mirror, put->silo);
     }
     free(put->policy);
     free(put->type_state);
@@ -83,21 +83,21 @@ static void abandon_put(struct registry *registry, struct pending_put *put)
 
     put->record->pending = false;
     if (put->is_new) {
-        records_discard(registry, put->record);
+        records_discard(mirror, put->record);
     }
 }
 
 /* image is NULL if the setting is deleted. */
-static void apply_setting(struct registry *registry, const struct image *image, qvt_slice name)
+static void apply_setting(struct mirror *mirror, const struct image *image, qvt_slice name)
 {
     if (qvt_slice_equal(name, qvt_slice_text(SETTING_EXPIRY_PAUSED))) {
-        registry->counts.expiry_paused = image != NULL;
-        registry->counts.expiry_paused_since_us = 0;
+        mirror->counts.expiry_paused = image != NULL;
+        mirror->counts.expiry_paused_since_us = 0;
         if (image != NULL) {
-            registry->counts.expiry_paused_since_us = (int64_t)setting_number(image);
+            mirror->counts.expiry_paused_since_us = (int64_t)setting_number(image);
         }
     } else if (image != NULL && qvt_slice_equal(name, qvt_slice_text(SETTING_INCARNATION_FLOOR))) {
-        registry->last_incarnation = max_u64(registry->last_incarnation, setting_number(image));
+        mirror->last_incarnation = max_u64(mirror->last_incarnation, setting_number(image));
     }
 }
 
@@ -107,15 +107,15 @@ static bool is_strict(const struct policy *policy)
     return policy->view.other_contents > QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_WARN;
 }
 
-static void install_policy(struct registry *registry, struct pending_put *put)
+static void install_policy(struct mirror *mirror, struct pending_put *put)
 {
     if (put->record->policy == NULL) {
-        registry->counts.policies++;
+        mirror->counts.policies++;
     } else if (is_strict(put->record->policy)) {
-        registry->strict_policies--;
+        mirror->strict_policies--;
     }
     if (is_strict(put->policy)) {
-        registry->strict_policies++;
+        mirror->strict_policies++;
     }
 
     free(put->record->policy);
@@ -123,71 +123,71 @@ static void install_policy(struct registry *registry, struct pending_put *put)
     put->policy->record = put->record;
 }
 
-static void install_type_state(struct registry *registry, struct pending_put *put)
+static void install_type_state(struct mirror *mirror, struct pending_put *put)
 {
     if (put->record->type_state == NULL) {
-        registry->type_states++;
+        mirror->type_states++;
     }
     free(put->record->type_state);
     put->record->type_state = put->type_state;
 }
 
-static void install_put(struct registry *registry, struct pending_put *put)
+static void install_put(struct mirror *mirror, struct pending_put *put)
 {
     struct record *record = put->record;
     record->pending = false;
 
     /* Each kind has its own indexes and counts. */
     if (put->silo != NULL) {
-        silo_install(registry, record, put->silo);
+        silo_install(mirror, record, put->silo);
     } else if (put->policy != NULL) {
-        install_policy(registry, put);
+        install_policy(mirror, put);
     } else if (put->type_state != NULL) {
-        install_type_state(registry, put);
+        install_type_state(mirror, put);
     } else if (put->service != NULL) {
-        service_view_install(registry, record, put->service);
+        service_view_install(mirror, record, put->service);
     } else if (image_kind(put->image) == RECORD_KIND_SETTING) {
-        apply_setting(registry, put->image, image_key(put->image));
+        apply_setting(mirror, put->image, image_key(put->image));
     } else if (image_kind(put->image) == RECORD_KIND_DRAIN) {
-        registry->has_drains = true;
+        mirror->has_drains = true;
     } else if (image_kind(put->image) == RECORD_KIND_AUDIT) {
         record->audit = audit_summarize(put->image);
     } else if (image_kind(put->image) == RECORD_KIND_HOMES && put->is_new) {
-        registry->home_blocks++;
+        mirror->home_blocks++;
     }
 
     if (put->is_new) {
-        records_link(registry, record);
+        records_link(mirror, record);
         if (record->silo != NULL) {
-            silo_linked(registry, record->silo);
+            silo_linked(mirror, record->silo);
         }
     } else {
-        records_replace(registry, record, put->image);
+        records_replace(mirror, record, put->image);
     }
 }
 
-static void install_delete(struct registry *registry, struct record *record)
+static void install_delete(struct mirror *mirror, struct record *record)
 {
     if (record->silo != NULL) {
-        silo_remove(registry, record->silo);
+        silo_remove(mirror, record->silo);
     } else if (record->policy != NULL) {
-        registry->counts.policies--;
+        mirror->counts.policies--;
         if (is_strict(record->policy)) {
-            registry->strict_policies--;
+            mirror->strict_policies--;
         }
         free(record->policy);
     } else if (record->type_state != NULL) {
-        registry->type_states--;
+        mirror->type_states--;
         free(record->type_state);
     } else if (record->service != NULL) {
-        service_view_install(registry, record, NULL);
+        service_view_install(mirror, record, NULL);
     } else if (record->kind == RECORD_KIND_SETTING) {
-        apply_setting(registry, NULL, image_key(record->image));
+        apply_setting(mirror, NULL, image_key(record->image));
     } else if (record->kind == RECORD_KIND_HOMES) {
-        registry->home_blocks--;
+        mirror->home_blocks--;
     }
 
-    records_delete(registry, record);
+    records_delete(mirror, record);
 }
 
 /* ---- a whole change ---- */
@@ -212,17 +212,16 @@ static void prepared_change_deinit(struct prepared_change *prepared)
     }
 }
 
-static qvt_status prepare_deletes(struct registry *registry, const struct change *change,
-                                  struct prepared_change *prepared)
+static qvt_status prepare_deletes(struct mirror *mirror, const struct change *change, struct prepared_change *prepared)
 {
     for (size_t i = 0; i < change->delete_count; i++) {
         const struct change_key *gone = &change->deletes[i];
-        const struct record *record = records_find(registry, gone->kind, gone->key);
+        const struct record *record = records_find(mirror, gone->kind, gone->key);
         if (record != NULL && record->pending) {
             return QVT_DATA_LOSS; /* the change both puts and deletes the record */
         }
 
-        if (!list_is_empty(&registry->walks) && gone->kind != RECORD_KIND_AUDIT) {
+        if (!list_is_empty(&mirror->walks) && gone->kind != RECORD_KIND_AUDIT) {
             struct tombstone *tombstone = NULL;
             QVT_TRY(tombstone_new(&tombstone, gone->kind, gone->key, change->position.revision));
             list_push_back(&prepared->tombstones, &tombstone->order.link);
@@ -232,8 +231,7 @@ static qvt_status prepare_deletes(struct registry *registry, const struct change
 }
 
 /* The first phase: allocates all that the change needs. */
-static qvt_status prepare_change(struct registry *registry, const struct change *change,
-                                 struct prepared_change *prepared)
+static qvt_status prepare_change(struct mirror *mirror, const struct change *change, struct prepared_change *prepared)
 {
     prepared->put_count = 0;
     list_init(&prepared->tombstones);
@@ -246,47 +244,47 @@ static qvt_status prepare_change(struct registry *registry, const struct change 
     }
 
     for (size_t i = 0; i < change->put_count; i++) {
-        QVT_TRY(prepare_put(registry, change->puts[i], &prepared->puts[i], change->put_count));
+        QVT_TRY(prepare_put(mirror, change->puts[i], &prepared->puts[i], change->put_count));
         prepared->put_count++;
     }
-    QVT_TRY(prepare_deletes(registry, change, prepared));
+    QVT_TRY(prepare_deletes(mirror, change, prepared));
 
-    QVT_TRY(table_reserve_apart(&registry->incarnations, change->put_count, TABLE_OF_INCARNATIONS));
-    QVT_TRY(table_reserve_apart(&registry->addresses, change->put_count, TABLE_OF_ADDRESSES));
-    QVT_TRY(requests_reserve(&registry->requests));
-    return history_reserve(&registry->history, 1);
+    QVT_TRY(table_reserve_apart(&mirror->incarnations, change->put_count, TABLE_OF_INCARNATIONS));
+    QVT_TRY(table_reserve_apart(&mirror->addresses, change->put_count, TABLE_OF_ADDRESSES));
+    QVT_TRY(requests_reserve(&mirror->requests));
+    return history_reserve(&mirror->history, 1);
 }
 
 /* Notifies the listener that a silo's record changes. `before` or `now` may be NULL. */
-static void notify_listener(const struct registry *registry, const struct change *change, const struct silo *before,
+static void notify_listener(const struct mirror *mirror, const struct change *change, const struct silo *before,
                             const struct silo *now)
 {
-    if (registry->on_silo != NULL && (before != NULL || now != NULL)) {
-        registry->on_silo(registry->on_silo_data, change, before == NULL ? NULL : &before->view,
-                          now == NULL ? NULL : &now->view);
+    if (mirror->on_silo != NULL && (before != NULL || now != NULL)) {
+        mirror->on_silo(mirror->on_silo_data, change, before == NULL ? NULL : &before->view,
+                        now == NULL ? NULL : &now->view);
     }
 }
 
 /* The second phase, which cannot fail. */
-static void install_change(struct registry *registry, const struct change *change, struct prepared_change *prepared)
+static void install_change(struct mirror *mirror, const struct change *change, struct prepared_change *prepared)
 {
     for (size_t i = 0; i < change->put_count; i++) {
-        notify_listener(registry, change, prepared->puts[i].record->silo, prepared->puts[i].silo);
-        install_put(registry, &prepared->puts[i]);
+        notify_listener(mirror, change, prepared->puts[i].record->silo, prepared->puts[i].silo);
+        install_put(mirror, &prepared->puts[i]);
     }
 
     /* Rollouts are indexed after all puts, because the same change may create the record of their service or type. */
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_ROLLOUT) {
-            rollout_index_owners(registry, change->puts[i]);
+            rollout_index_owners(mirror, change->puts[i]);
         }
     }
 
     for (size_t i = 0; i < change->delete_count; i++) {
-        struct record *record = records_find(registry, change->deletes[i].kind, change->deletes[i].key);
+        struct record *record = records_find(mirror, change->deletes[i].kind, change->deletes[i].key);
         if (record != NULL) {
-            notify_listener(registry, change, record->silo, NULL);
-            install_delete(registry, record);
+            notify_listener(mirror, change, record->silo, NULL);
+            install_delete(mirror, record);
         }
     }
 
@@ -294,75 +292,73 @@ static void install_change(struct registry *registry, const struct change *chang
     while (!list_is_empty(&prepared->tombstones)) {
         struct tombstone *tombstone = LIST_ENTRY(prepared->tombstones.next, struct tombstone, order.link);
         list_remove(&tombstone->order.link);
-        list_push_back(&registry->order, &tombstone->order.link);
-        list_push_back(&registry->tombstones, &tombstone->in_registry);
+        list_push_back(&mirror->order, &tombstone->order.link);
+        list_push_back(&mirror->tombstones, &tombstone->in_mirror);
     }
 }
 
-static bool follows_head(const struct registry *registry, const struct change *change)
+static bool follows_head(const struct mirror *mirror, const struct change *change)
 {
-    const struct position *head = &registry->head;
+    const struct position *head = &mirror->head;
     return change->position.revision == head->revision + 1 && change->previous_token == head->token &&
            (head->revision == 0 || strcmp(change->position.store_id, head->store_id) == 0);
 }
 
 /* Adds the change to the history, and makes it the head. Its records must be committed, and room in the history
  * reserved. */
-static void advance_head(struct registry *registry, struct change *change, int64_t now_us)
+static void advance_head(struct mirror *mirror, struct change *change, int64_t now_us)
 {
-    history_push(&registry->history, change, now_us);
-    requests_add(&registry->requests, change, now_us);
-    registry_trim(registry, now_us);
+    history_push(&mirror->history, change, now_us);
+    requests_add(&mirror->requests, change, now_us);
+    mirror_trim(mirror, now_us);
 
-    registry->head = change->position;
+    mirror->head = change->position;
     if (change_moves_offers(change)) {
-        registry->offers_revision = change->position.revision;
+        mirror->offers_revision = change->position.revision;
     }
 }
 
-bool registry_is_emptied_by(const struct registry *registry, const struct change *change)
+bool mirror_is_emptied_by(const struct mirror *mirror, const struct change *change)
 {
-    return change_deletes_all(change) && change->delete_count == registry->table.count &&
-           list_is_empty(&registry->walks);
+    return change_deletes_all(change) && change->delete_count == mirror->table.count && list_is_empty(&mirror->walks);
 }
 
-qvt_status registry_replace_with_empty(struct registry **out, struct registry *registry, struct change *change,
-                                       int64_t now_us)
+qvt_status mirror_replace_with_empty(struct mirror **out, struct mirror *mirror, struct change *change, int64_t now_us)
 {
-    if (!follows_head(registry, change)) {
+    if (!follows_head(mirror, change)) {
         return QVT_DATA_LOSS;
     }
 
-    struct registry *next;
-    QVT_TRY(history_reserve(&registry->history, 1));
-    QVT_TRY(requests_reserve(&registry->requests));
-    QVT_TRY(registry_new(&next, &registry->limits));
+    struct mirror *next;
+    QVT_TRY(history_reserve(&mirror->history, 1));
+    QVT_TRY(requests_reserve(&mirror->requests));
+    QVT_TRY(mirror_new(&next, &mirror->limits));
 
-    registry_listen(next, registry->on_silo, registry->on_silo_data);
-    registry_inherit_incarnations(next, registry);
-    next->history = registry->history;
-    registry->history = (struct history){.count = 0};
-    requests_move(&next->requests, &registry->requests);
+    mirror_listen(next, mirror->on_silo, mirror->on_silo_data);
+    mirror_inherit_incarnations(next, mirror);
+    next->history = mirror->history;
+    mirror->history = (struct history){.count = 0};
+    requests_move(&next->requests, &mirror->requests);
 
     advance_head(next, change, now_us);
     *out = next;
     return QVT_OK;
 }
 
-qvt_status registry_apply(struct registry *registry, struct change *change, int64_t now_us)
+qvt_status mirror_apply(struct mirror *mirror, struct change *change, int64_t now_us)
 {
-    if (!follows_head(registry, change)) {
+    if (!follows_head(mirror, change)) {
         return QVT_DATA_LOSS;
     }
 
     struct prepared_change prepared;
-    qvt_status status = prepare_change(registry, change, &prepared);
+    qvt_status status = prepare_change(mirror, change, &prepared);
     if (status == QVT_OK) {
-        install_change(registry, change, &prepared);
-        advance_head(registry, change, now_us);
+        install_change(mirror, change, &prepared);
+        advance_head(mirror, change, now_us);
     } else {
         while (prepared.put_count > 0) {
-            abandon_put(registry, &prepared.puts[--prepared.put_count]);
+            abandon_put(mirror, &prepared.puts[--prepared.put_count]);
         }
     }
 
@@ -372,28 +368,28 @@ qvt_status registry_apply(struct registry *registry, struct change *change, int6
 
 /* ---- records outside a change ---- */
 
-qvt_status registry_load_record(struct registry *registry, struct image *image)
+qvt_status mirror_load_record(struct mirror *mirror, struct image *image)
 {
-    if (records_find(registry, image_kind(image), image_key(image)) != NULL) {
+    if (records_find(mirror, image_kind(image), image_key(image)) != NULL) {
         return QVT_DATA_LOSS;
     }
-    return registry_put_record(registry, image);
+    return mirror_put_record(mirror, image);
 }
 
-void registry_drop_record(struct registry *registry, uint32_t kind, qvt_slice key)
+void mirror_drop_record(struct mirror *mirror, uint32_t kind, qvt_slice key)
 {
-    struct record *record = records_find(registry, kind, key);
+    struct record *record = records_find(mirror, kind, key);
     if (record != NULL) {
-        install_delete(registry, record);
+        install_delete(mirror, record);
     }
 }
 
-qvt_status registry_put_record(struct registry *registry, struct image *image)
+qvt_status mirror_put_record(struct mirror *mirror, struct image *image)
 {
     struct pending_put put;
-    QVT_TRY(table_reserve(&registry->incarnations, 1));
-    QVT_TRY(table_reserve(&registry->addresses, 1));
-    QVT_TRY(prepare_put(registry, image, &put, 1));
-    install_put(registry, &put);
+    QVT_TRY(table_reserve(&mirror->incarnations, 1));
+    QVT_TRY(table_reserve(&mirror->addresses, 1));
+    QVT_TRY(prepare_put(mirror, image, &put, 1));
+    install_put(mirror, &put);
     return QVT_OK;
 }

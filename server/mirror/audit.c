@@ -77,9 +77,9 @@ static struct audit_cursor cursor_at(const struct record *record)
     return (struct audit_cursor){record->image, record->audit, record};
 }
 
-struct audit_cursor audit_cursor_after(const struct registry *registry, qvt_slice key)
+struct audit_cursor audit_cursor_after(const struct mirror *mirror, qvt_slice key)
 {
-    return cursor_at(records_after(registry, RECORD_KIND_AUDIT, key));
+    return cursor_at(records_after(mirror, RECORD_KIND_AUDIT, key));
 }
 
 void audit_cursor_advance(struct audit_cursor *cursor)
@@ -87,13 +87,13 @@ void audit_cursor_advance(struct audit_cursor *cursor)
     *cursor = cursor_at(cursor->record->next[0]);
 }
 
-qvt_status audit_index_new(struct table *index, const struct registry *registry)
+qvt_status audit_index_new(struct table *index, const struct mirror *mirror)
 {
-    struct image *entry = registry_first_of_kind(registry, RECORD_KIND_AUDIT);
+    struct image *entry = mirror_first_of_kind(mirror, RECORD_KIND_AUDIT);
     while (entry != NULL) {
         QVT_TRY(table_reserve(index, 1));
         table_add(index, audit_view(entry).identity, entry);
-        entry = registry_next_of_kind(registry, entry);
+        entry = mirror_next_of_kind(mirror, entry);
     }
     return QVT_OK;
 }

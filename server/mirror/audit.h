@@ -38,11 +38,11 @@ struct audit_cursor {
 };
 
 /* The first entry whose key is greater than this one. */
-struct audit_cursor audit_cursor_after(const struct registry *registry, qvt_slice key);
+struct audit_cursor audit_cursor_after(const struct mirror *mirror, qvt_slice key);
 void audit_cursor_advance(struct audit_cursor *cursor);
 
-/* Fills an empty table with the registry's entries, which it borrows. Call table_deinit even after NO_MEMORY. */
-QVT_MUST_CHECK qvt_status audit_index_new(struct table *index, const struct registry *registry);
+/* Fills an empty table with the mirror's entries, which it borrows. Call table_deinit even after NO_MEMORY. */
+QVT_MUST_CHECK qvt_status audit_index_new(struct table *index, const struct mirror *mirror);
 
 /* The entry with the same identity, or NULL. */
 const struct image *audit_index_find(const struct table *index, const struct audit_view *entry);

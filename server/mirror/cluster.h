@@ -3,7 +3,7 @@
 #define QVT_SERVER_MIRROR_CLUSTER_H
 
 #include "base/buf.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 
 struct cluster_info {
     const char *name;
@@ -11,8 +11,8 @@ struct cluster_info {
     uint32_t age_ms; /* 0: the store answers */
 };
 
-/* Appends an encoded `quark.version.v1.ClusterInfo`. registry is NULL if the records cannot be read yet. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status cluster_info_encode(const struct registry *registry, const struct cluster_info *info,
+/* Appends an encoded `quark.version.v1.ClusterInfo`. mirror is NULL if the records cannot be read yet. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status cluster_info_encode(const struct mirror *mirror, const struct cluster_info *info,
                                               struct buf *out);
 
 #endif

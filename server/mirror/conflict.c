@@ -53,7 +53,7 @@ static void takeover_record(struct takeover *takeover, const struct takeover_sid
     }
 }
 
-static struct takeover_side side_of(const struct registry_silo *silo)
+static struct takeover_side side_of(const struct mirror_silo *silo)
 {
     uint64_t instance = 0;
     if (silo->instance_id.len > 0) {
@@ -64,7 +64,7 @@ static struct takeover_side side_of(const struct registry_silo *silo)
     return (struct takeover_side){silo->address_hash, instance, is_leaving ? 0 : silo->incarnation};
 }
 
-bool registry_was_taken_for_crashed(const struct registry_silo *silo, uint64_t incarnation)
+bool mirror_was_taken_for_crashed(const struct mirror_silo *silo, uint64_t incarnation)
 {
     return incarnation != 0 && incarnation == silo_entry(silo)->takeover.restarted.incarnation;
 }
@@ -89,7 +89,7 @@ void conflict_detect(struct silo *silo, const struct silo *old)
 
 /* ---- two silos at one address ---- */
 
-bool silos_share_address(const struct registry_silo *one, const struct registry_silo *other)
+bool silos_share_address(const struct mirror_silo *one, const struct mirror_silo *other)
 {
     return one->address_hash == other->address_hash &&
            address_is_same(one->address, one->port, other->address, other->port);
@@ -110,17 +110,17 @@ static struct silo *next_at_address(const struct silo *silo)
     return LIST_ENTRY(silo->address_link.next, struct silo, address_link);
 }
 
-bool silo_is_open(const struct registry_silo *silo)
+bool silo_is_open(const struct mirror_silo *silo)
 {
     return silo->address_hash != 0 && address_is_open(silo->status, silo->scheduling);
 }
 
-const struct silo *addresses_first(const struct registry *registry, const struct registry_silo *at)
+const struct silo *addresses_first(const struct mirror *mirror, const struct mirror_silo *at)
 {
     if (at->address_hash == 0) {
         return NULL;
     }
-    return table_find(&registry->addresses, at->address_hash, has_same_address, at);
+    return table_find(&mirror->addresses, at->address_hash, has_same_address, at);
 }
 
 const struct silo *addresses_next(const struct silo *first, const struct silo *silo)
@@ -128,69 +128,68 @@ const struct silo *addresses_next(const struct silo *first, const struct silo *s
     return next_at_address(silo) == first ? NULL : next_at_address(silo);
 }
 
-void addresses_join(struct registry *registry, struct silo *silo)
+void addresses_join(struct mirror *mirror, struct silo *silo)
 {
     if (!silo_is_open(&silo->view)) {
         return;
     }
 
-    struct silo *first = table_find(&registry->addresses, silo->view.address_hash, has_same_address, &silo->view);
+    struct silo *first = table_find(&mirror->addresses, silo->view.address_hash, has_same_address, &silo->view);
     if (first == NULL) {
-        table_add(&registry->addresses, silo->view.address_hash, silo);
+        table_add(&mirror->addresses, silo->view.address_hash, silo);
     } else {
         list_insert_before(&first->address_link, &silo->address_link);
     }
 }
 
-void addresses_leave(struct registry *registry, struct silo *silo)
+void addresses_leave(struct mirror *mirror, struct silo *silo)
 {
-    if (table_find(&registry->addresses, silo->view.address_hash, is_itself, silo) != NULL) {
-        table_remove(&registry->addresses, silo->view.address_hash, silo);
+    if (table_find(&mirror->addresses, silo->view.address_hash, is_itself, silo) != NULL) {
+        table_remove(&mirror->addresses, silo->view.address_hash, silo);
         if (!list_is_empty(&silo->address_link)) {
-            table_add(&registry->addresses, silo->view.address_hash, next_at_address(silo));
+            table_add(&mirror->addresses, silo->view.address_hash, next_at_address(silo));
         }
     }
     list_remove(&silo->address_link);
 }
 
-void addresses_renew(struct registry *registry, struct silo *old, struct silo *silo)
+void addresses_renew(struct mirror *mirror, struct silo *old, struct silo *silo)
 {
     bool stays = silo_is_open(&old->view) && silo_is_open(&silo->view) && silos_share_address(&old->view, &silo->view);
     if (stays && list_is_empty(&old->address_link)) { /* nearly always: it is alone there */
-        table_replace(&registry->addresses, old->view.address_hash, old, silo);
+        table_replace(&mirror->addresses, old->view.address_hash, old, silo);
     } else {
-        addresses_leave(registry, old);
-        addresses_join(registry, silo);
+        addresses_leave(mirror, old);
+        addresses_join(mirror, silo);
     }
 }
 
 /* Returns another open silo at the same address. NULL: there is none, or this silo is not open. */
-static const struct registry_silo *find_neighbour(const struct silo *silo)
+static const struct mirror_silo *find_neighbour(const struct silo *silo)
 {
     const struct silo *next = next_at_address(silo);
     return next == silo ? NULL : &next->view;
 }
 
-qvt_slice registry_shares_address(const struct registry_silo *silo)
+qvt_slice mirror_shares_address(const struct mirror_silo *silo)
 {
-    const struct registry_silo *other = find_neighbour(silo_entry(silo));
+    const struct mirror_silo *other = find_neighbour(silo_entry(silo));
     return other == NULL ? qvt_slice_make(NULL, 0) : other->id;
 }
 
-const struct registry_silo *registry_other_build_at_address(const struct registry *registry,
-                                                            const struct registry_silo *silo)
+const struct mirror_silo *mirror_other_build_at_address(const struct mirror *mirror, const struct mirror_silo *silo)
 {
     const struct silo *own = silo_entry(silo), *next = next_at_address(own);
     if (next == own || silo->suspect) {
         return NULL;
     }
 
-    const struct placement_build *build = set_build(registry, own->set);
+    const struct placement_build *build = set_build(mirror, own->set);
     for (; build != NULL && next != own; next = next_at_address(next)) {
         if (next->view.suspect) {
             continue;
         }
-        const struct placement_build *other = set_build(registry, next->set);
+        const struct placement_build *other = set_build(mirror, next->set);
         if (other != NULL && build_service(other) == build_service(build)) {
             return other == build ? NULL : &next->view;
         }
@@ -198,12 +197,12 @@ const struct registry_silo *registry_other_build_at_address(const struct registr
     return NULL;
 }
 
-bool registry_conflict(const struct registry_silo *silo, struct registry_conflict *out)
+bool mirror_conflict(const struct mirror_silo *silo, struct mirror_conflict *out)
 {
     const struct silo *inner = silo_entry(silo);
     out->silo = silo;
     if (inner->rival != NULL) {
-        out->kind = REGISTRY_CONFLICT_ID;
+        out->kind = MIRROR_CONFLICT_ID;
         out->should_log = inner->takeover.should_log;
         out->other = *image_silo(inner->rival);
         return true;
@@ -212,12 +211,12 @@ bool registry_conflict(const struct registry_silo *silo, struct registry_conflic
     if (!inner->returns) {
         return false;
     }
-    const struct registry_silo *other = find_neighbour(inner);
+    const struct mirror_silo *other = find_neighbour(inner);
     if (other == NULL) {
         return false;
     }
 
-    out->kind = REGISTRY_CONFLICT_ADDRESS;
+    out->kind = MIRROR_CONFLICT_ADDRESS;
     out->should_log = true;
     out->other = *other;
     return true;
@@ -235,10 +234,10 @@ bool contents_differ(const struct version_contents *one, const struct version_co
            semver_compare(one->semver, other->semver) == 0;
 }
 
-static const struct registry_silo *find_living(const struct version_set *set, silo_filter counts, const void *data)
+static const struct mirror_silo *find_living(const struct version_set *set, silo_filter counts, const void *data)
 {
     for (uint32_t i = 0; i < set->member_count; i++) {
-        const struct registry_silo *member = &set->members[i]->view;
+        const struct mirror_silo *member = &set->members[i]->view;
         if (member->status != SILO_STATUS_DEAD && counts(data, member)) {
             return member;
         }
@@ -246,10 +245,10 @@ static const struct registry_silo *find_living(const struct version_set *set, si
     return NULL;
 }
 
-const struct registry_silo *contents_find_other(const struct actor_type *type, const struct version_contents *own,
-                                                uint32_t most_sets, silo_filter counts, const void *data)
+const struct mirror_silo *contents_find_other(const struct actor_type *type, const struct version_contents *own,
+                                              uint32_t most_sets, silo_filter counts, const void *data)
 {
-    const struct registry_silo *other = NULL;
+    const struct mirror_silo *other = NULL;
     for (uint32_t i = 0; other == NULL && i < type->set_count && i < most_sets; i++) {
         const struct version_entry *entry = type->sets[i].version;
         const struct version_contents its = {&entry->semver, entry->fingerprint, entry->has_fingerprint};
@@ -260,12 +259,12 @@ const struct registry_silo *contents_find_other(const struct actor_type *type, c
     return other;
 }
 
-static bool is_other_silo(const void *silo, const struct registry_silo *other)
+static bool is_other_silo(const void *silo, const struct mirror_silo *other)
 {
     return other != silo;
 }
 
-bool registry_other_contents(const struct registry_silo *silo, struct registry_other_contents *out)
+bool mirror_other_contents(const struct mirror_silo *silo, struct mirror_other_contents *out)
 {
     const struct version_set *set = silo_entry(silo)->set;
     if (set == NULL || set->silos.living > 1 || silo->status == SILO_STATUS_DEAD) {
@@ -276,10 +275,10 @@ bool registry_other_contents(const struct registry_silo *silo, struct registry_o
         const struct actor_type *type = set->types[i].type;
         const struct version_entry *entry = set->types[i].version;
         const struct version_contents own = {&entry->semver, entry->fingerprint, entry->has_fingerprint};
-        const struct registry_silo *other = contents_find_other(type, &own, SETS_MAX, is_other_silo, silo);
+        const struct mirror_silo *other = contents_find_other(type, &own, SETS_MAX, is_other_silo, silo);
         if (other != NULL) {
-            *out = (struct registry_other_contents){qvt_slice_make(type->name, type->name_len),
-                                                    qvt_slice_make(entry->text, entry->text_len), other->id};
+            *out = (struct mirror_other_contents){qvt_slice_make(type->name, type->name_len),
+                                                  qvt_slice_make(entry->text, entry->text_len), other->id};
             return true;
         }
     }

@@ -5,12 +5,12 @@
 #include "server/mirror/rollouts/service.h"
 #include "server/mirror/state.h"
 
-static bool is_compared(const struct registry *registry, const struct type_set *set)
+static bool is_compared(const struct mirror *mirror, const struct type_set *set)
 {
     if (!set->version->has_fingerprint || set->set->silos.running == 0) {
         return false;
     }
-    const struct placement_build *build = registry_silo_build(registry, &set->set->members[0]->view);
+    const struct placement_build *build = mirror_silo_build(mirror, &set->set->members[0]->view);
     return build == NULL || build->trust == 0;
 }
 
@@ -75,10 +75,10 @@ static bool has_several_fingerprints(const struct actor_type *type)
     return false;
 }
 
-qvt_status registry_visit_contract_conflicts(const struct registry *registry, qvt_slice actor_type,
-                                             contract_conflict_visitor visit, void *data)
+qvt_status mirror_visit_contract_conflicts(const struct mirror *mirror, qvt_slice actor_type,
+                                           contract_conflict_visitor visit, void *data)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     if (type == NULL || !has_several_fingerprints(type)) {
         return QVT_OK;
     }
@@ -90,7 +90,7 @@ qvt_status registry_visit_contract_conflicts(const struct registry *registry, qv
     }
 
     for (uint32_t i = 0; i < type->set_count; i++) {
-        if (is_compared(registry, &type->sets[i])) {
+        if (is_compared(mirror, &type->sets[i])) {
             sets[count++] = type->sets[i];
         }
     }

@@ -19,8 +19,8 @@ typedef void (*contract_conflict_visitor)(void *data, const struct contract_conf
 
 /* Calls the function for each such version. Only the current build of a service counts, because its builds need no
  * versions of their own. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status registry_visit_contract_conflicts(const struct registry *registry, qvt_slice actor_type,
-                                                            contract_conflict_visitor visit, void *data);
+QVT_MUST_CHECK qvt_status mirror_visit_contract_conflicts(const struct mirror *mirror, qvt_slice actor_type,
+                                                          contract_conflict_visitor visit, void *data);
 
 /* Visits the silos that do not have the usual fingerprint. There is at least one. */
 void contract_conflict_visit_odd(const struct contract_conflict *conflict, silo_visitor visit, void *data);

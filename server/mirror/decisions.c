@@ -1,10 +1,10 @@
 /* Keeps the decisions that a store has lost, until propose/put_back.c has put them back.
  *
- * When a tracker loads a cluster again, decisions_compare compares the old registry with the new one. It keeps the
+ * When a tracker loads a cluster again, decisions_compare compares the old mirror with the new one. It keeps the
  * policies, rollouts, schedulings and drains that the new one lacks. Each later change passes
  * decisions_on_change, which drops the decisions that the change overrules.
  *
- * If decisions_compare runs out of memory, the caller repeats it with the next registry. The other functions report
+ * If decisions_compare runs out of memory, the caller repeats it with the next mirror. The other functions report
  * no failure. Without memory, they may forget that a silo was ready, or that a drain waits for it. */
 #include "server/mirror/decisions.h"
 
@@ -243,7 +243,7 @@ static enum proto_scheduling operator_scheduling_of(struct image *image)
     if (image == NULL) {
         return SCHEDULING_UNSPECIFIED;
     }
-    const struct registry_silo *silo = image_silo(image);
+    const struct mirror_silo *silo = image_silo(image);
     return silo == NULL ? SCHEDULING_UNSPECIFIED : silo->operator_scheduling;
 }
 
@@ -285,13 +285,13 @@ void decisions_drop_rewritten(struct decisions *decisions, const struct change *
 
 /* Records that the silo is to be ready again, if it was ready with the same versions before the loss. If memory runs
  * out, the silo has to pass the readiness check again. */
-static void keep_awaited_readiness(struct decisions *decisions, const struct registry_silo *now)
+static void keep_awaited_readiness(struct decisions *decisions, const struct mirror_silo *now)
 {
     struct image *known = images_find(&decisions->awaited, RECORD_KIND_SILO, now->id);
     if (known == NULL) {
         return;
     }
-    const struct registry_silo *before = image_silo(known);
+    const struct mirror_silo *before = image_silo(known);
     if (before == NULL || now->was_ready || !silo_view_same_versions(before, now)) {
         return;
     }
@@ -304,10 +304,10 @@ static void keep_awaited_readiness(struct decisions *decisions, const struct reg
 
 /* Records that the silo's drain is to be put back again, if the registration did not take it over. A registration
  * through an older tracker does not take it over. */
-static void keep_awaited_drain(struct decisions *decisions, const struct registry_silo *now)
+static void keep_awaited_drain(struct decisions *decisions, const struct mirror_silo *now)
 {
     struct image *known = images_find(&decisions->awaited, RECORD_KIND_DRAIN, now->id);
-    bool is_due = drain_view(known).awaited_until_us > image_origin(now->image).time_us && !registry_silo_drains(now);
+    bool is_due = drain_view(known).awaited_until_us > image_origin(now->image).time_us && !mirror_silo_drains(now);
     if (!is_due) {
         return;
     }
@@ -322,7 +322,7 @@ static void keep_awaited_drain(struct decisions *decisions, const struct registr
 /* Call it with a record that the store has. If the silo is alive, nothing waits for its registration any more. */
 static void end_wait_for_silo(struct decisions *decisions, struct image *image)
 {
-    const struct registry_silo *now = image_silo(image);
+    const struct mirror_silo *now = image_silo(image);
     if (now != NULL && now->status != SILO_STATUS_DEAD) {
         keep_awaited_readiness(decisions, now);
         keep_awaited_drain(decisions, now);
@@ -366,12 +366,12 @@ void decisions_on_change(struct decisions *decisions, const struct change *chang
     decisions_drop_rewritten(decisions, change);
 }
 
-/* ---- the decisions that one registry has and the next one lacks ---- */
+/* ---- the decisions that one mirror has and the next one lacks ---- */
 
 struct loss_search {
     struct decisions *decisions;
-    const struct registry *before;
-    const struct registry *after;
+    const struct mirror *before;
+    const struct mirror *after;
     struct table old_entries; /* as audit_index_new */
     struct table new_entries;
     uint64_t first_number; /* the number of the first new entry; those before it were too old, or too many */
@@ -413,8 +413,8 @@ static bool is_lost(const struct decision_trail *trail)
 /* Adds the silo to loss->all. Sets *out to NULL if `before` has no record of the silo. */
 static qvt_status list_silo(struct loss_search *loss, qvt_slice silo_id, struct lost_silo **out)
 {
-    const struct registry_silo *silo = registry_silo(loss->before, silo_id);
-    struct image *drain = registry_drain(loss->before, silo_id).image;
+    const struct mirror_silo *silo = mirror_silo(loss->before, silo_id);
+    struct image *drain = mirror_drain(loss->before, silo_id).image;
     if (silo == NULL && drain == NULL) {
         *out = NULL;
         return QVT_OK;
@@ -451,47 +451,47 @@ static qvt_status list_entry(struct loss_search *loss, const struct audit_view *
 
 static qvt_status list_all(struct loss_search *loss)
 {
-    const struct registry *before = loss->before;
-    for (struct image *image = registry_first_of_kind(before, RECORD_KIND_ROLLOUT); image != NULL;
-         image = registry_next_of_kind(before, image)) {
+    const struct mirror *before = loss->before;
+    for (struct image *image = mirror_first_of_kind(before, RECORD_KIND_ROLLOUT); image != NULL;
+         image = mirror_next_of_kind(before, image)) {
         if (decisions_keep_rollout(&loss->all, image) == NULL) {
             return QVT_NO_MEMORY;
         }
     }
 
     struct lost_silo *listed;
-    for (struct image *image = registry_first_of_kind(before, RECORD_KIND_SILO); image != NULL;
-         image = registry_next_of_kind(before, image)) {
+    for (struct image *image = mirror_first_of_kind(before, RECORD_KIND_SILO); image != NULL;
+         image = mirror_next_of_kind(before, image)) {
         if (operator_scheduling_of(image) != SCHEDULING_UNSPECIFIED) {
             QVT_TRY(list_silo(loss, image_key(image), &listed));
         }
     }
-    for (struct image *image = registry_first_of_kind(before, RECORD_KIND_DRAIN); image != NULL;
-         image = registry_next_of_kind(before, image)) {
+    for (struct image *image = mirror_first_of_kind(before, RECORD_KIND_DRAIN); image != NULL;
+         image = mirror_next_of_kind(before, image)) {
         QVT_TRY(list_silo(loss, image_key(image), &listed));
     }
 
-    for (struct image *image = registry_first_of_kind(before, RECORD_KIND_AUDIT); image != NULL;
-         image = registry_next_of_kind(before, image)) {
+    for (struct image *image = mirror_first_of_kind(before, RECORD_KIND_AUDIT); image != NULL;
+         image = mirror_next_of_kind(before, image)) {
         const struct audit_view entry = audit_view(image);
         QVT_TRY(list_entry(loss, &entry));
     }
     return QVT_OK;
 }
 
-static bool has_rollout(const struct registry *registry, uint64_t identity)
+static bool has_rollout(const struct mirror *mirror, uint64_t identity)
 {
-    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
+    const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
     while (image != NULL && audit_rollout_identity(image_value(image)) != identity) {
-        image = registry_next_of_kind(registry, image);
+        image = mirror_next_of_kind(mirror, image);
     }
     return image != NULL;
 }
 
 /* The record of the target's service or actor type, if it rejects the target. */
-static struct image *find_rejection(const struct registry *registry, const struct audit_targets *target)
+static struct image *find_rejection(const struct mirror *mirror, const struct audit_targets *target)
 {
-    struct image *record = registry_owner_record(registry, target->owner);
+    struct image *record = mirror_owner_record(mirror, target->owner);
     return record != NULL && target->owner.kind->rejects(record, target->key) ? record : NULL;
 }
 
@@ -518,8 +518,8 @@ static qvt_status keep_rollout_if_lost(const struct loss_search *loss, struct lo
     const Quark__Version__V1__Rollout *rollout = image_message(known->image);
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
         const struct owner owner = rollout_owner(rollout, i);
-        if (registry_last_rollout(loss->before, owner) == known->image) {
-            QVT_TRY(images_put(&known->states, registry_owner_record(loss->before, owner)));
+        if (mirror_last_rollout(loss->before, owner) == known->image) {
+            QVT_TRY(images_put(&known->states, mirror_owner_record(loss->before, owner)));
         }
     }
 
@@ -601,9 +601,9 @@ static qvt_status keep_rejected_build(const struct loss_search *loss, const stru
 static qvt_status keep_rejection_if_lost(const struct loss_search *loss, struct image *image)
 {
     const struct audit_view entry = audit_view(image);
-    const struct registry_service *service = NULL;
+    const struct mirror_service *service = NULL;
     if (entry.event == CHANGE_EVENT_BUILD_REJECTED && is_missing(loss, &entry)) {
-        service = registry_service(loss->before, entry.key);
+        service = mirror_service(loss->before, entry.key);
     }
 
     for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
@@ -623,11 +623,11 @@ static qvt_status keep_rejection_if_lost(const struct loss_search *loss, struct 
  * the audit entry of a cordon or a drain, and still lack the record. */
 static qvt_status keep_silo_if_lost(const struct loss_search *loss, struct lost_silo *known)
 {
-    const struct registry_silo *stored = registry_silo(loss->after, lost_silo_id(known));
+    const struct mirror_silo *stored = mirror_silo(loss->after, lost_silo_id(known));
     enum proto_scheduling by_operator = operator_scheduling_of(known->silo);
     bool lacks_scheduling =
         by_operator != SCHEDULING_UNSPECIFIED && (stored == NULL || stored->operator_scheduling != by_operator);
-    bool lacks_drain = registry_drain_holds(loss->before, lost_silo_id(known)) && !registry_silo_drains(stored);
+    bool lacks_drain = mirror_drain_holds(loss->before, lost_silo_id(known)) && !mirror_silo_drains(stored);
 
     known->has_scheduling =
         known->silo != NULL && (is_lost(&known->scheduling_trail) || (loss->is_other_history && lacks_scheduling));
@@ -675,12 +675,12 @@ static bool is_about_kept_decision(const struct loss_search *loss, const struct 
 
 static qvt_status keep_lost_decisions(struct loss_search *loss)
 {
-    const struct registry *before = loss->before;
+    const struct mirror *before = loss->before;
     for (size_t i = 0; i < loss->all.rollout_count; i++) {
         QVT_TRY(keep_rollout_if_lost(loss, &loss->all.rollouts[i]));
     }
-    for (struct image *image = registry_first_of_kind(before, RECORD_KIND_AUDIT); image != NULL;
-         image = registry_next_of_kind(before, image)) {
+    for (struct image *image = mirror_first_of_kind(before, RECORD_KIND_AUDIT); image != NULL;
+         image = mirror_next_of_kind(before, image)) {
         QVT_TRY(keep_rejection_if_lost(loss, image));
     }
 
@@ -690,8 +690,8 @@ static qvt_status keep_lost_decisions(struct loss_search *loss)
         QVT_TRY(keep_silo_if_lost(loss, silo));
     }
 
-    for (struct image *image = registry_first_of_kind(before, RECORD_KIND_AUDIT); image != NULL;
-         image = registry_next_of_kind(before, image)) {
+    for (struct image *image = mirror_first_of_kind(before, RECORD_KIND_AUDIT); image != NULL;
+         image = mirror_next_of_kind(before, image)) {
         const struct audit_view entry = audit_view(image);
         if (is_missing(loss, &entry) && (loss->was_emptied || is_about_kept_decision(loss, &entry))) {
             QVT_TRY(decisions_keep_entry(loss->decisions, image));
@@ -703,45 +703,45 @@ static qvt_status keep_lost_decisions(struct loss_search *loss)
 static qvt_status await_ready_silos(const struct loss_search *loss)
 {
     struct decisions *decisions = loss->decisions;
-    const struct registry_silo *silo = registry_silo_after(loss->before, qvt_slice_make(NULL, 0));
-    for (; loss->is_other_history && silo != NULL; silo = registry_silo_next(silo)) {
+    const struct mirror_silo *silo = mirror_silo_after(loss->before, qvt_slice_make(NULL, 0));
+    for (; loss->is_other_history && silo != NULL; silo = mirror_silo_next(silo)) {
         if (silo->was_ready && silo->status != SILO_STATUS_DEAD) {
             QVT_TRY(images_put(&decisions->awaited, silo->image));
         }
     }
 
-    silo = registry_silo_after(loss->after, qvt_slice_make(NULL, 0));
-    for (; decisions->awaited.table.count > 0 && silo != NULL; silo = registry_silo_next(silo)) {
+    silo = mirror_silo_after(loss->after, qvt_slice_make(NULL, 0));
+    for (; decisions->awaited.table.count > 0 && silo != NULL; silo = mirror_silo_next(silo)) {
         end_wait_for_silo(decisions, silo->image);
     }
     return QVT_OK;
 }
 
-bool record_outlasts_silos(const struct registry *registry, const struct image *image)
+bool record_outlasts_silos(const struct mirror *mirror, const struct image *image)
 {
     uint32_t kind = image_kind(image);
-    return kind != RECORD_KIND_SILO && !registry_is_pause(image) &&
-           !(kind == RECORD_KIND_DRAIN && registry_drain_holds(registry, image_key(image)));
+    return kind != RECORD_KIND_SILO && !mirror_is_pause(image) &&
+           !(kind == RECORD_KIND_DRAIN && mirror_drain_holds(mirror, image_key(image)));
 }
 
 /* Whether the record belongs in decisions->records. A state that has a rollout comes back with that rollout. The slots
  * of homes come back with the claims of their silos. */
-static bool comes_back_alone(const struct registry *registry, const struct image *image)
+static bool comes_back_alone(const struct mirror *mirror, const struct image *image)
 {
     switch (image_kind(image)) {
     case RECORD_KIND_ACTOR_TYPE:
-    case RECORD_KIND_SERVICE: return registry_last_rollout(registry, owner_of_record(image)) == NULL;
+    case RECORD_KIND_SERVICE: return mirror_last_rollout(mirror, owner_of_record(image)) == NULL;
     case RECORD_KIND_ROLLOUT:
     case RECORD_KIND_DRAIN:
     case RECORD_KIND_AUDIT:
     case RECORD_KIND_HOMES: return false;
-    default: return record_outlasts_silos(registry, image) && !registry_is_end_of_hold(image);
+    default: return record_outlasts_silos(mirror, image) && !mirror_is_end_of_hold(image);
     }
 }
 
-static bool was_put_back(const struct registry *registry, const struct image *image)
+static bool was_put_back(const struct mirror *mirror, const struct image *image)
 {
-    const struct change *change = registry_change(registry, image_origin(image).revision);
+    const struct change *change = mirror_change(mirror, image_origin(image).revision);
     return change != NULL &&
            (change->event == CHANGE_EVENT_DECISIONS_PUT_BACK || change->event == CHANGE_EVENT_CLUSTER_CREATED);
 }
@@ -762,8 +762,8 @@ static bool is_record_lost(const struct loss_search *loss, const struct image *i
 
 static qvt_status keep_lost_records(const struct loss_search *loss)
 {
-    struct image *image = registry_record_after(loss->before, 0, qvt_slice_make(NULL, 0));
-    for (; image != NULL; image = registry_record_after(loss->before, image_kind(image), image_key(image))) {
+    struct image *image = mirror_record_after(loss->before, 0, qvt_slice_make(NULL, 0));
+    for (; image != NULL; image = mirror_record_after(loss->before, image_kind(image), image_key(image))) {
         if (loss->is_other_history && comes_back_alone(loss->before, image) && is_record_lost(loss, image)) {
             QVT_TRY(images_put(&loss->decisions->records, image));
         }
@@ -773,8 +773,8 @@ static qvt_status keep_lost_records(const struct loss_search *loss)
 
 static qvt_status search_losses(struct loss_search *loss)
 {
-    const struct registry *after = loss->after;
-    struct image *first = registry_first_of_kind(after, RECORD_KIND_AUDIT);
+    const struct mirror *after = loss->after;
+    struct image *first = mirror_first_of_kind(after, RECORD_KIND_AUDIT);
     if (first != NULL) {
         loss->first_number = audit_view(first).number;
     }
@@ -786,7 +786,7 @@ static qvt_status search_losses(struct loss_search *loss)
     QVT_TRY(keep_lost_records(loss));
 
     /* Entries that only the store has may overrule what was just kept. */
-    for (struct image *image = first; image != NULL; image = registry_next_of_kind(after, image)) {
+    for (struct image *image = first; image != NULL; image = mirror_next_of_kind(after, image)) {
         const struct audit_view entry = audit_view(image);
         if (audit_index_find(&loss->old_entries, &entry) == NULL) {
             apply_new_entry(loss->decisions, image);
@@ -795,7 +795,7 @@ static qvt_status search_losses(struct loss_search *loss)
     return await_ready_silos(loss);
 }
 
-qvt_status decisions_compare(struct decisions *decisions, const struct registry *before, const struct registry *after,
+qvt_status decisions_compare(struct decisions *decisions, const struct mirror *before, const struct mirror *after,
                              struct store_loss loss)
 {
     struct loss_search search = {
@@ -804,7 +804,7 @@ qvt_status decisions_compare(struct decisions *decisions, const struct registry 
         .after = after,
         .was_emptied = loss.was_emptied,
         .refill_revision = loss.refill_revision,
-        .is_other_history = strcmp(registry_head(before)->store_id, registry_head(after)->store_id) != 0,
+        .is_other_history = strcmp(mirror_head(before)->store_id, mirror_head(after)->store_id) != 0,
     };
     qvt_status status = search_losses(&search);
 

@@ -10,7 +10,7 @@
 #ifndef QVT_SERVER_MIRROR_DECISIONS_H
 #define QVT_SERVER_MIRROR_DECISIONS_H
 
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/record/images.h"
 
 /* What the tracker's audit log says about one rollout, scheduling or drain. */
@@ -62,18 +62,18 @@ bool decisions_are_waiting(const struct decisions *decisions);
 void decisions_keep_awaited(struct decisions *decisions);
 
 /* Whether the record means something in a store without silos. A pause of expiry and a drain that holds do not. */
-bool record_outlasts_silos(const struct registry *registry, const struct image *image);
+bool record_outlasts_silos(const struct mirror *mirror, const struct image *image);
 
-/* What happened to the store between two registries. All zero: a fail-over, or nothing. */
+/* What happened to the store between two mirrors. All zero: a fail-over, or nothing. */
 struct store_loss {
     bool was_emptied;
     uint64_t refill_revision; /* > 0: it was refilled with the records that the old history had before this revision */
 };
 
-/* Call it when the registry `after` replaces `before`. Keeps the decisions that `after` lacks, and forgets those
- * that it overrules. NO_MEMORY: call it again with the next registry. */
-QVT_MUST_CHECK qvt_status decisions_compare(struct decisions *decisions, const struct registry *before,
-                                            const struct registry *after, struct store_loss loss);
+/* Call it when the mirror `after` replaces `before`. Keeps the decisions that `after` lacks, and forgets those
+ * that it overrules. NO_MEMORY: call it again with the next mirror. */
+QVT_MUST_CHECK qvt_status decisions_compare(struct decisions *decisions, const struct mirror *before,
+                                            const struct mirror *after, struct store_loss loss);
 
 /* Forgets the decisions that a new change overrules. */
 void decisions_on_change(struct decisions *decisions, const struct change *change);

@@ -8,7 +8,7 @@
  * This file filters nothing, so even DEAD silos are candidates. The rules in rules/placement.h then decide which
  * candidates are compatible and may get actors.
  *
- * registry_candidates makes one candidate for each silo. registry_groups is for large clusters: it makes one candidate
+ * mirror_candidates makes one candidate for each silo. mirror_groups is for large clusters: it makes one candidate
  * for each group of silos that differ only in their ids. Nothing here allocates memory or fails. */
 #include "base/check.h"
 #include "server/mirror/many.h"
@@ -17,7 +17,7 @@
 /* ---- one candidate for each silo ---- */
 
 /* build is NULL if the silo belongs to no service. */
-struct placement_candidate silo_candidate(const struct registry_silo *silo, const struct version_entry *version,
+struct placement_candidate silo_candidate(const struct mirror_silo *silo, const struct version_entry *version,
                                           const struct placement_build *build)
 {
     return (struct placement_candidate){
@@ -35,18 +35,18 @@ struct placement_candidate silo_candidate(const struct registry_silo *silo, cons
     };
 }
 
-uint32_t registry_candidate_count(const struct registry *registry, qvt_slice actor_type)
+uint32_t mirror_candidate_count(const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     if (type == NULL) {
         return 0;
     }
     return actor_type_members(type);
 }
 
-bool registry_next_type(const struct registry *registry, size_t *cursor, qvt_slice *actor_type)
+bool mirror_next_type(const struct mirror *mirror, size_t *cursor, qvt_slice *actor_type)
 {
-    const struct actor_type *type = table_next(&registry->index.types, cursor);
+    const struct actor_type *type = table_next(&mirror->index.types, cursor);
     if (type == NULL) {
         return false;
     }
@@ -55,10 +55,10 @@ bool registry_next_type(const struct registry *registry, size_t *cursor, qvt_sli
     return true;
 }
 
-void registry_candidates(const struct registry *registry, qvt_slice actor_type, struct placement_candidate *candidates,
-                         struct registry_host *hosts)
+void mirror_candidates(const struct mirror *mirror, qvt_slice actor_type, struct placement_candidate *candidates,
+                       struct mirror_host *hosts)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     if (type == NULL) {
         return;
     }
@@ -66,25 +66,25 @@ void registry_candidates(const struct registry *registry, qvt_slice actor_type, 
     for (uint32_t i = 0; i < type->set_count; i++) {
         const struct version_set *set = type->sets[i].set;
         const struct version_entry *version = type->sets[i].version;
-        const struct placement_build *build = set_build(registry, set);
+        const struct placement_build *build = set_build(mirror, set);
 
         for (uint32_t k = 0; k < set->member_count; k++) {
-            const struct registry_silo *silo = &set->members[k]->view;
+            const struct mirror_silo *silo = &set->members[k]->view;
             *candidates++ = silo_candidate(silo, version, build);
-            *hosts++ = (struct registry_host){silo, &version->shown};
+            *hosts++ = (struct mirror_host){silo, &version->shown};
         }
     }
 }
 
-const struct registry_version *registry_candidate(const struct registry *registry, const struct registry_silo *silo,
-                                                  qvt_slice actor_type, struct placement_candidate *out)
+const struct mirror_version *mirror_candidate(const struct mirror *mirror, const struct mirror_silo *silo,
+                                              qvt_slice actor_type, struct placement_candidate *out)
 {
-    const struct version_entry *version = silo_version(registry, silo, actor_type);
+    const struct version_entry *version = silo_version(mirror, silo, actor_type);
     if (version == NULL) {
         return NULL;
     }
 
-    *out = silo_candidate(silo, version, set_build(registry, silo_entry(silo)->set));
+    *out = silo_candidate(silo, version, set_build(mirror, silo_entry(silo)->set));
     return &version->shown;
 }
 
@@ -96,9 +96,9 @@ static uint32_t count_groups(const struct version_set *set)
     return set->groups.is_kept ? set->groups.count : set->member_count;
 }
 
-uint32_t registry_group_count(const struct registry *registry, qvt_slice actor_type)
+uint32_t mirror_group_count(const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     if (type == NULL) {
         return 0;
     }
@@ -110,10 +110,10 @@ uint32_t registry_group_count(const struct registry *registry, qvt_slice actor_t
     return count;
 }
 
-void registry_groups(const struct registry *registry, qvt_slice actor_type, struct placement_candidate *candidates,
-                     struct registry_group *groups)
+void mirror_groups(const struct mirror *mirror, qvt_slice actor_type, struct placement_candidate *candidates,
+                   struct mirror_group *groups)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     if (type == NULL) {
         return;
     }
@@ -121,11 +121,11 @@ void registry_groups(const struct registry *registry, qvt_slice actor_type, stru
     for (uint32_t i = 0; i < type->set_count; i++) {
         const struct version_set *set = type->sets[i].set;
         const struct version_entry *version = type->sets[i].version;
-        const struct placement_build *build = set_build(registry, set);
+        const struct placement_build *build = set_build(mirror, set);
         uint32_t count = count_groups(set);
 
         for (uint32_t k = 0; k < count; k++) {
-            struct registry_group group = {.version = &version->shown, .count = 1};
+            struct mirror_group group = {.version = &version->shown, .count = 1};
             if (set->groups.is_kept) {
                 group.ordered = &set->groups.list[k];
                 group.count = group.ordered->silos.count;
@@ -134,15 +134,15 @@ void registry_groups(const struct registry *registry, qvt_slice actor_type, stru
             }
 
             /* The first silo stands for the whole group. */
-            const struct registry_silo *first = NULL;
-            (void)registry_group_silos(&group, 1, &first);
+            const struct mirror_silo *first = NULL;
+            (void)mirror_group_silos(&group, 1, &first);
             *candidates++ = silo_candidate(first, version, build);
             *groups++ = group;
         }
     }
 }
 
-uint32_t registry_group_silos(const struct registry_group *group, uint32_t count, const struct registry_silo **out)
+uint32_t mirror_group_silos(const struct mirror_group *group, uint32_t count, const struct mirror_silo **out)
 {
     if (group->ordered != NULL) {
         return silo_order_copy(&group->ordered->silos, count, out);

@@ -10,22 +10,22 @@
 /* With fewer silos, their order is not kept: the chain of records has it too. A power of two. */
 #define EVERYONE_MIN 1024u
 
-struct registry_read_view {
+struct mirror_read_view {
     struct list link;
-    struct registry *registry;
+    struct mirror *mirror;
     uint64_t revision;
 };
 
 /* ---- read views ---- */
 
-static void free_retired(struct registry *registry)
+static void free_retired(struct mirror *mirror)
 {
     uint64_t oldest = UINT64_MAX;
-    if (!list_is_empty(&registry->read_views)) {
-        oldest = LIST_ENTRY(registry->read_views.next, struct registry_read_view, link)->revision;
+    if (!list_is_empty(&mirror->read_views)) {
+        oldest = LIST_ENTRY(mirror->read_views.next, struct mirror_read_view, link)->revision;
     }
 
-    for (struct list *node = registry->retired.next, *next = NULL; node != &registry->retired; node = next) {
+    for (struct list *node = mirror->retired.next, *next = NULL; node != &mirror->retired; node = next) {
         struct silo *silo = LIST_ENTRY(node, struct silo, dead_link);
         next = node->next;
         if (silo->retired_at > oldest) {
@@ -37,64 +37,64 @@ static void free_retired(struct registry *registry)
     }
 }
 
-void read_views_retire_silo(struct registry *registry, struct silo *silo)
+void read_views_retire_silo(struct mirror *mirror, struct silo *silo)
 {
-    if (list_is_empty(&registry->read_views)) {
+    if (list_is_empty(&mirror->read_views)) {
         free(silo);
         return;
     }
 
     silo->set = NULL;
     (void)image_ref(silo->view.image);
-    silo->retired_at = registry->head.revision + 1;
-    list_push_back(&registry->retired, &silo->dead_link);
+    silo->retired_at = mirror->head.revision + 1;
+    list_push_back(&mirror->retired, &silo->dead_link);
 }
 
-qvt_status registry_read_view_new(struct registry_read_view **out, struct registry *registry)
+qvt_status mirror_read_view_new(struct mirror_read_view **out, struct mirror *mirror)
 {
-    struct registry_read_view *view = malloc(sizeof(*view));
+    struct mirror_read_view *view = malloc(sizeof(*view));
     if (view == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    view->registry = registry;
-    view->revision = registry->head.revision;
-    list_push_back(&registry->read_views, &view->link);
+    view->mirror = mirror;
+    view->revision = mirror->head.revision;
+    list_push_back(&mirror->read_views, &view->link);
     *out = view;
     return QVT_OK;
 }
 
-void registry_read_view_free(struct registry_read_view *view)
+void mirror_read_view_free(struct mirror_read_view *view)
 {
     if (view == NULL) {
         return;
     }
 
-    struct registry *registry = view->registry;
+    struct mirror *mirror = view->mirror;
     list_remove(&view->link);
-    free_retired(registry);
+    free_retired(mirror);
     free(view);
 
-    if (registry->is_over && list_is_empty(&registry->read_views)) {
-        registry_free(registry);
+    if (mirror->is_over && list_is_empty(&mirror->read_views)) {
+        mirror_free(mirror);
     }
 }
 
-bool registry_has_read_view(const struct registry *registry)
+bool mirror_has_read_view(const struct mirror *mirror)
 {
-    return !list_is_empty(&registry->read_views);
+    return !list_is_empty(&mirror->read_views);
 }
 
-bool registry_silo_is_current(const struct registry_silo *silo)
+bool mirror_silo_is_current(const struct mirror_silo *silo)
 {
     return silo_entry(silo)->retired_at == 0;
 }
 
-bool registry_silo_read_version(const struct registry *registry, const struct registry_silo *silo, qvt_slice actor_type,
-                                struct semver *out)
+bool mirror_silo_read_version(const struct mirror *mirror, const struct mirror_silo *silo, qvt_slice actor_type,
+                              struct semver *out)
 {
-    if (registry_silo_is_current(silo)) {
-        const struct semver *version = registry_silo_semver(registry, silo, actor_type);
+    if (mirror_silo_is_current(silo)) {
+        const struct semver *version = mirror_silo_semver(mirror, silo, actor_type);
         if (version != NULL) {
             *out = *version;
         }
@@ -113,59 +113,59 @@ bool registry_silo_read_version(const struct registry *registry, const struct re
 
 /* ---- all silos in order ---- */
 
-static qvt_status order_all_silos(struct registry *registry)
+static qvt_status order_all_silos(struct mirror *mirror)
 {
-    for (const struct record *record = registry->chain[0]; record != NULL; record = record->next[0]) {
+    for (const struct record *record = mirror->chain[0]; record != NULL; record = record->next[0]) {
         if (record->silo != NULL) {
-            QVT_TRY(silo_order_add(&registry->everyone, record->silo, NULL));
+            QVT_TRY(silo_order_add(&mirror->everyone, record->silo, NULL));
         }
     }
     return QVT_OK;
 }
 
 /* If memory runs out, the order is dropped. It is built again when the number of silos has doubled. */
-void everyone_join(struct registry *registry, struct silo *silo)
+void everyone_join(struct mirror *mirror, struct silo *silo)
 {
-    uint32_t count = registry->counts.silos;
+    uint32_t count = mirror->counts.silos;
     const struct record *next = silo->record->next[0];
     qvt_status status = QVT_OK;
-    if (registry->everyone.count > 0) {
-        status = silo_order_add(&registry->everyone, silo, next == NULL ? NULL : next->silo);
+    if (mirror->everyone.count > 0) {
+        status = silo_order_add(&mirror->everyone, silo, next == NULL ? NULL : next->silo);
     } else if (count >= EVERYONE_MIN && (count & (count - 1)) == 0) {
-        status = order_all_silos(registry);
+        status = order_all_silos(mirror);
     }
 
     if (status != QVT_OK) {
-        silo_order_deinit(&registry->everyone);
+        silo_order_deinit(&mirror->everyone);
     }
 }
 
-void everyone_leave(struct registry *registry, const struct silo *silo)
+void everyone_leave(struct mirror *mirror, const struct silo *silo)
 {
-    if (registry->everyone.count > 0) {
-        silo_order_remove(&registry->everyone, silo);
+    if (mirror->everyone.count > 0) {
+        silo_order_remove(&mirror->everyone, silo);
     }
 }
 
-void everyone_renew(struct registry *registry, const struct silo *old, struct silo *silo)
+void everyone_renew(struct mirror *mirror, const struct silo *old, struct silo *silo)
 {
-    if (registry->everyone.count > 0) {
-        silo_order_replace(&registry->everyone, old, silo);
+    if (mirror->everyone.count > 0) {
+        silo_order_replace(&mirror->everyone, old, silo);
     }
 }
 
-static uint32_t copy_chain(const struct registry *registry, const struct registry_silo **out)
+static uint32_t copy_chain(const struct mirror *mirror, const struct mirror_silo **out)
 {
     uint32_t count = 0;
-    const struct registry_silo *silo = registry_silo_after(registry, qvt_slice_make(NULL, 0));
-    for (; silo != NULL; silo = registry_silo_next(silo)) {
+    const struct mirror_silo *silo = mirror_silo_after(mirror, qvt_slice_make(NULL, 0));
+    for (; silo != NULL; silo = mirror_silo_next(silo)) {
         out[count++] = silo;
     }
     return count;
 }
 
 /* How many of the silos do not come after the id. */
-static size_t count_until(const struct registry_silo *const *silos, size_t count, qvt_slice id)
+static size_t count_until(const struct mirror_silo *const *silos, size_t count, qvt_slice id)
 {
     size_t low = 0;
     size_t high = count;
@@ -180,20 +180,20 @@ static size_t count_until(const struct registry_silo *const *silos, size_t count
     return low;
 }
 
-qvt_status registry_all_silos(const struct registry *registry, qvt_slice after, const struct registry_silo ***out,
-                              size_t *count)
+qvt_status mirror_all_silos(const struct mirror *mirror, qvt_slice after, const struct mirror_silo ***out,
+                            size_t *count)
 {
-    uint32_t all = registry->counts.silos;
-    const struct registry_silo **silos = malloc((all + (size_t)1) * sizeof(*silos));
+    uint32_t all = mirror->counts.silos;
+    const struct mirror_silo **silos = malloc((all + (size_t)1) * sizeof(*silos));
     if (silos == NULL) {
         return QVT_NO_MEMORY;
     }
 
     uint32_t copied;
-    if (registry->everyone.count > 0) {
-        copied = silo_order_copy(&registry->everyone, all, silos);
+    if (mirror->everyone.count > 0) {
+        copied = silo_order_copy(&mirror->everyone, all, silos);
     } else {
-        copied = copy_chain(registry, silos);
+        copied = copy_chain(mirror, silos);
     }
     QVT_ASSERT(copied == all);
 

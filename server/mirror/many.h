@@ -3,33 +3,33 @@
 #ifndef QVT_SERVER_MIRROR_MANY_H
 #define QVT_SERVER_MIRROR_MANY_H
 
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 
 /* ---- read views ---- */
 
-/* While a read view is open, the silos of that moment stay in memory as they were, whatever changes. The registry
- * itself stays too, even if registry_free is called. */
-struct registry_read_view;
+/* While a read view is open, the silos of that moment stay in memory as they were, whatever changes. The mirror
+ * itself stays too, even if mirror_free is called. */
+struct mirror_read_view;
 
 /* NO_MEMORY. */
-QVT_MUST_CHECK qvt_status registry_read_view_new(struct registry_read_view **out, struct registry *registry);
-void registry_read_view_free(struct registry_read_view *view); /* NULL is fine */
+QVT_MUST_CHECK qvt_status mirror_read_view_new(struct mirror_read_view **out, struct mirror *mirror);
+void mirror_read_view_free(struct mirror_read_view *view); /* NULL is fine */
 
 /* Whether a read view is open. */
-bool registry_has_read_view(const struct registry *registry);
+bool mirror_has_read_view(const struct mirror *mirror);
 
 /* Whether the silo's record has not changed since the read view was opened. If it has, use only the members of the
- * registry_silo and its image. */
-bool registry_silo_is_current(const struct registry_silo *silo);
+ * mirror_silo and its image. */
+bool mirror_silo_is_current(const struct mirror_silo *silo);
 
 /* Reads the version of a type on the silo, current or not; false: it does not have the type. Borrows from the silo. */
-bool registry_silo_read_version(const struct registry *registry, const struct registry_silo *silo, qvt_slice actor_type,
-                                struct semver *out);
+bool mirror_silo_read_version(const struct mirror *mirror, const struct mirror_silo *silo, qvt_slice actor_type,
+                              struct semver *out);
 
 /* Copies all silos whose id is greater than `after`, in order of ids, into memory that the caller frees. They are valid
  * until the next apply, or while a read view is open. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status registry_all_silos(const struct registry *registry, qvt_slice after,
-                                             const struct registry_silo ***out, size_t *count);
+QVT_MUST_CHECK qvt_status mirror_all_silos(const struct mirror *mirror, qvt_slice after,
+                                           const struct mirror_silo ***out, size_t *count);
 
 /* ---- groups ---- */
 
@@ -37,26 +37,26 @@ struct silo;
 struct silo_group;
 
 /* Silos that have an actor type and that a find can tell apart only by their ids. Borrowed until the next apply. */
-struct registry_group {
-    const struct registry_version *version;
+struct mirror_group {
+    const struct mirror_version *version;
     uint32_t count;                   /* the number of silos, at least 1 */
     const struct silo *only;          /* private: the silo, if it is alone */
     const struct silo_group *ordered; /* private: the silos, if `only` is NULL */
 };
 
 /* How many groups have the type. Silos of small deployments are each alone. */
-uint32_t registry_group_count(const struct registry *registry, qvt_slice actor_type);
+uint32_t mirror_group_count(const struct mirror *mirror, qvt_slice actor_type);
 
-/* Fills both arrays, each with room for registry_group_count entries: candidates[i] describes the first silo of
+/* Fills both arrays, each with room for mirror_group_count entries: candidates[i] describes the first silo of
  * groups[i]. In no particular order. */
-void registry_groups(const struct registry *registry, qvt_slice actor_type, struct placement_candidate *candidates,
-                     struct registry_group *groups);
+void mirror_groups(const struct mirror *mirror, qvt_slice actor_type, struct placement_candidate *candidates,
+                   struct mirror_group *groups);
 
 /* Copies the first `count` silos of the group in order of ids, or all if there are fewer. Returns how many. */
-uint32_t registry_group_silos(const struct registry_group *group, uint32_t count, const struct registry_silo **out);
+uint32_t mirror_group_silos(const struct mirror_group *group, uint32_t count, const struct mirror_silo **out);
 
 /* The silo as a candidate for the type; NULL: it does not have the type. */
-const struct registry_version *registry_candidate(const struct registry *registry, const struct registry_silo *silo,
-                                                  qvt_slice actor_type, struct placement_candidate *out);
+const struct mirror_version *mirror_candidate(const struct mirror *mirror, const struct mirror_silo *silo,
+                                              qvt_slice actor_type, struct placement_candidate *out);
 
 #endif

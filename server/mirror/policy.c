@@ -4,10 +4,10 @@
 #include "quark/version/v1/change.pb-c.h"
 #include "server/mirror/state.h"
 
-struct registry_policy policy_view(struct image *image)
+struct mirror_policy policy_view(struct image *image)
 {
     if (image == NULL) {
-        return (struct registry_policy){.image = NULL};
+        return (struct mirror_policy){.image = NULL};
     }
 
     const Quark__Version__V1__Policy *policy = image_message(image);
@@ -25,7 +25,7 @@ struct registry_policy policy_view(struct image *image)
         .no_older = has_no_older && policy->no_older,
     };
 
-    return (struct registry_policy){
+    return (struct mirror_policy){
         .image = image,
         .actor_type = image_key(image),
         .etag = qvt_slice_text(policy->etag),
@@ -51,41 +51,41 @@ uint64_t setting_number(const struct image *image)
     return ((const Quark__Version__V1__Setting *)image_message(image))->number;
 }
 
-const struct registry_policy *registry_policy(const struct registry *registry, qvt_slice actor_type)
+const struct mirror_policy *mirror_policy(const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct record *record = records_find(registry, RECORD_KIND_POLICY, actor_type);
+    const struct record *record = records_find(mirror, RECORD_KIND_POLICY, actor_type);
     return record == NULL ? NULL : &record->policy->view;
 }
 
-const struct registry_policy *registry_policy_for(const struct registry *registry, qvt_slice actor_type,
-                                                  struct placement_rules *rules)
+const struct mirror_policy *mirror_policy_for(const struct mirror *mirror, qvt_slice actor_type,
+                                              struct placement_rules *rules)
 {
-    const struct registry_policy *own = registry_policy(registry, actor_type);
-    const struct registry_policy *general = registry_policy(registry, qvt_slice_make(NULL, 0));
+    const struct mirror_policy *own = mirror_policy(mirror, actor_type);
+    const struct mirror_policy *general = mirror_policy(mirror, qvt_slice_make(NULL, 0));
     *rules = placement_rules_in_force(own == NULL ? NULL : &own->rules, general == NULL ? NULL : &general->rules);
     return own != NULL ? own : general;
 }
 
-int registry_balance(const struct registry *registry, qvt_slice actor_type)
+int mirror_balance(const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct registry_policy *policy = registry_policy(registry, actor_type);
+    const struct mirror_policy *policy = mirror_policy(mirror, actor_type);
     if (policy == NULL || policy->balance == BALANCE_UNSPECIFIED) {
-        policy = registry_policy(registry, qvt_slice_make(NULL, 0));
+        policy = mirror_policy(mirror, qvt_slice_make(NULL, 0));
     }
     return policy != NULL && policy->balance == BALANCE_COUNT ? BALANCE_COUNT : BALANCE_LOAD;
 }
 
-static const struct registry_policy *as_policy(const struct record *record)
+static const struct mirror_policy *as_policy(const struct record *record)
 {
     return record == NULL || record->policy == NULL ? NULL : &record->policy->view;
 }
 
-const struct registry_policy *registry_policy_after(const struct registry *registry, qvt_slice after)
+const struct mirror_policy *mirror_policy_after(const struct mirror *mirror, qvt_slice after)
 {
-    return as_policy(records_after(registry, RECORD_KIND_POLICY, after));
+    return as_policy(records_after(mirror, RECORD_KIND_POLICY, after));
 }
 
-const struct registry_policy *registry_policy_next(const struct registry_policy *policy)
+const struct mirror_policy *mirror_policy_next(const struct mirror_policy *policy)
 {
     const struct policy *inner = (const struct policy *)(const void *)policy;
     return as_policy(inner->record->next[0]);

@@ -1,4 +1,4 @@
-/* The records of a registry, and three ways to reach them.
+/* The records of a mirror, and three ways to reach them.
  *
  * A hash table finds a record by its kind and key. A skip list, the chain, has the records in the order of kinds and
  * keys. A second list has them in the order of their last change, and a watcher walks along it. While a walk is
@@ -9,7 +9,7 @@
 
 #include "base/arena.h"
 #include "base/check.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/mirror/state.h"
 
 static bool has_name(const void *item, const void *key)
@@ -19,10 +19,10 @@ static bool has_name(const void *item, const void *key)
     return record->kind == name->kind && qvt_slice_equal(image_key(record->image), name->key);
 }
 
-struct record *records_find(const struct registry *registry, uint32_t kind, qvt_slice key)
+struct record *records_find(const struct mirror *mirror, uint32_t kind, qvt_slice key)
 {
     struct change_key name = {kind, key};
-    return table_find(&registry->table, table_hash(key, kind), has_name, &name);
+    return table_find(&mirror->table, table_hash(key, kind), has_name, &name);
 }
 
 /* Returns in how many levels of the skip list a record stands. A quarter of the records of a level are also in the next
@@ -37,10 +37,9 @@ static uint8_t pick_levels(uint64_t hash)
     return levels;
 }
 
-qvt_status records_new(struct registry *registry, uint32_t kind, qvt_slice key, struct image *image,
-                       struct record **out)
+qvt_status records_new(struct mirror *mirror, uint32_t kind, qvt_slice key, struct image *image, struct record **out)
 {
-    QVT_TRY(table_reserve_apart(&registry->table, 1, TABLE_OF_RECORDS));
+    QVT_TRY(table_reserve_apart(&mirror->table, 1, TABLE_OF_RECORDS));
     uint64_t hash = table_hash(key, kind);
     uint8_t levels = pick_levels(hash >> 20);
     struct record *record = calloc(1, sizeof *record + levels * sizeof(struct record *));
@@ -55,14 +54,14 @@ qvt_status records_new(struct registry *registry, uint32_t kind, qvt_slice key, 
     record->order.kind = ORDER_RECORD;
     list_init(&record->order.link);
 
-    table_add(&registry->table, hash, record);
+    table_add(&mirror->table, hash, record);
     *out = record;
     return QVT_OK;
 }
 
-void records_discard(struct registry *registry, struct record *record)
+void records_discard(struct mirror *mirror, struct record *record)
 {
-    table_remove(&registry->table, record->hash, record);
+    table_remove(&mirror->table, record->hash, record);
     image_unref(record->image);
     free(record);
 }
@@ -76,9 +75,9 @@ static bool is_before(const struct record *record, uint32_t kind, qvt_slice key)
 }
 
 /* Finds in each level the link that follows the last record before (kind, key). */
-static void find_links(struct registry *registry, uint32_t kind, qvt_slice key, struct record **links[CHAIN_LEVELS])
+static void find_links(struct mirror *mirror, uint32_t kind, qvt_slice key, struct record **links[CHAIN_LEVELS])
 {
-    struct record **next = registry->chain;
+    struct record **next = mirror->chain;
     for (unsigned level = CHAIN_LEVELS; level-- > 0;) {
         while (next[level] != NULL && is_before(next[level], kind, key)) {
             next = next[level]->next;
@@ -87,60 +86,60 @@ static void find_links(struct registry *registry, uint32_t kind, qvt_slice key, 
     }
 }
 
-void records_renew(struct registry *registry, struct record *record)
+void records_renew(struct mirror *mirror, struct record *record)
 {
     if (record->kind != RECORD_KIND_AUDIT) {
         list_remove(&record->order.link);
-        list_push_back(&registry->order, &record->order.link);
+        list_push_back(&mirror->order, &record->order.link);
     }
 }
 
-static uint64_t *bytes_of_kind(struct registry *registry, const struct image *image)
+static uint64_t *bytes_of_kind(struct mirror *mirror, const struct image *image)
 {
-    return &registry->bytes_by_kind[image_kind(image) < RECORD_KIND_ARRAY_SIZE ? image_kind(image) : 0];
+    return &mirror->bytes_by_kind[image_kind(image) < RECORD_KIND_ARRAY_SIZE ? image_kind(image) : 0];
 }
 
-void records_replace(struct registry *registry, struct record *record, struct image *image)
+void records_replace(struct mirror *mirror, struct record *record, struct image *image)
 {
     struct image *old = record->image;
-    *bytes_of_kind(registry, image) += image_memory_bytes(image);
-    *bytes_of_kind(registry, old) -= image_memory_bytes(old);
+    *bytes_of_kind(mirror, image) += image_memory_bytes(image);
+    *bytes_of_kind(mirror, old) -= image_memory_bytes(old);
     record->image = image_ref(image);
     image_unref(old);
-    records_renew(registry, record);
+    records_renew(mirror, record);
 }
 
-void records_link(struct registry *registry, struct record *record)
+void records_link(struct mirror *mirror, struct record *record)
 {
     struct record **links[CHAIN_LEVELS];
-    find_links(registry, record->kind, image_key(record->image), links);
+    find_links(mirror, record->kind, image_key(record->image), links);
     for (unsigned level = 0; level < record->levels; level++) {
         record->next[level] = *links[level];
         *links[level] = record;
     }
 
-    *bytes_of_kind(registry, record->image) += image_memory_bytes(record->image);
-    records_renew(registry, record);
+    *bytes_of_kind(mirror, record->image) += image_memory_bytes(record->image);
+    records_renew(mirror, record);
 }
 
-void records_delete(struct registry *registry, struct record *record)
+void records_delete(struct mirror *mirror, struct record *record)
 {
     struct record **links[CHAIN_LEVELS];
-    find_links(registry, record->kind, image_key(record->image), links);
+    find_links(mirror, record->kind, image_key(record->image), links);
     for (unsigned level = 0; level < record->levels; level++) {
         QVT_ASSERT(*links[level] == record);
         *links[level] = record->next[level];
     }
 
-    *bytes_of_kind(registry, record->image) -= image_memory_bytes(record->image);
+    *bytes_of_kind(mirror, record->image) -= image_memory_bytes(record->image);
     list_remove(&record->order.link);
-    records_discard(registry, record);
+    records_discard(mirror, record);
 }
 
 /* The first record that is not before (kind, key). */
-static struct record *find_from(const struct registry *registry, uint32_t kind, qvt_slice key)
+static struct record *find_from(const struct mirror *mirror, uint32_t kind, qvt_slice key)
 {
-    struct record *const *next = registry->chain;
+    struct record *const *next = mirror->chain;
     for (unsigned level = CHAIN_LEVELS; level-- > 0;) {
         while (next[level] != NULL && is_before(next[level], kind, key)) {
             next = next[level]->next;
@@ -149,23 +148,23 @@ static struct record *find_from(const struct registry *registry, uint32_t kind, 
     return next[0];
 }
 
-struct record *records_first(const struct registry *registry, uint32_t kind)
+struct record *records_first(const struct mirror *mirror, uint32_t kind)
 {
-    struct record *found = find_from(registry, kind, qvt_slice_make(NULL, 0));
+    struct record *found = find_from(mirror, kind, qvt_slice_make(NULL, 0));
     return found != NULL && found->kind == kind ? found : NULL;
 }
 
-struct record *records_after(const struct registry *registry, uint32_t kind, qvt_slice key)
+struct record *records_after(const struct mirror *mirror, uint32_t kind, qvt_slice key)
 {
-    struct record *found = find_from(registry, kind, key);
+    struct record *found = find_from(mirror, kind, key);
     bool same = found != NULL && found->kind == kind && qvt_slice_equal(image_key(found->image), key);
     return same ? found->next[0] : found;
 }
 
-struct record *records_before(const struct registry *registry, uint32_t kind, qvt_slice key)
+struct record *records_before(const struct mirror *mirror, uint32_t kind, qvt_slice key)
 {
     struct record *found = NULL;
-    struct record *const *next = registry->chain;
+    struct record *const *next = mirror->chain;
     for (unsigned level = CHAIN_LEVELS; level-- > 0;) {
         while (next[level] != NULL && is_before(next[level], kind, key)) {
             found = next[level];
@@ -176,27 +175,27 @@ struct record *records_before(const struct registry *registry, uint32_t kind, qv
 }
 
 /* Most callers go from one record to the next. The table finds their record sooner than the chain does. */
-struct image *registry_record_after(const struct registry *registry, uint32_t kind, qvt_slice key)
+struct image *mirror_record_after(const struct mirror *mirror, uint32_t kind, qvt_slice key)
 {
-    const struct record *last = records_find(registry, kind, key);
+    const struct record *last = records_find(mirror, kind, key);
     const struct record *record;
     if (last != NULL) {
         record = last->next[0];
     } else {
-        record = records_after(registry, kind, key);
+        record = records_after(mirror, kind, key);
     }
     return record == NULL ? NULL : record->image;
 }
 
-struct image *registry_first_of_kind(const struct registry *registry, uint32_t kind)
+struct image *mirror_first_of_kind(const struct mirror *mirror, uint32_t kind)
 {
-    const struct record *first = records_first(registry, kind);
+    const struct record *first = records_first(mirror, kind);
     return first == NULL ? NULL : first->image;
 }
 
-struct image *registry_next_of_kind(const struct registry *registry, const struct image *image)
+struct image *mirror_next_of_kind(const struct mirror *mirror, const struct image *image)
 {
-    struct image *next = registry_record_after(registry, image_kind(image), image_key(image));
+    struct image *next = mirror_record_after(mirror, image_kind(image), image_key(image));
     return next != NULL && image_kind(next) == image_kind(image) ? next : NULL;
 }
 
@@ -204,10 +203,10 @@ struct image *registry_next_of_kind(const struct registry *registry, const struc
 
 /* A node in the list of records by mod_revision. The walk has visited the records before it. A record that changes
  * moves to the end of the list, so the walk visits it again. */
-struct registry_walk {
+struct mirror_walk {
     struct order_node order;
-    struct list link; /* in registry->walks */
-    struct registry *registry;
+    struct list link; /* in mirror->walks */
+    struct mirror *mirror;
     struct position began;
 };
 
@@ -219,7 +218,7 @@ qvt_status tombstone_new(struct tombstone **out, uint32_t kind, qvt_slice key, u
     }
 
     list_init(&tombstone->order.link);
-    list_init(&tombstone->in_registry);
+    list_init(&tombstone->in_mirror);
     tombstone->order.kind = ORDER_TOMBSTONE;
     tombstone->revision = revision;
     tombstone->kind = kind;
@@ -232,40 +231,40 @@ qvt_status tombstone_new(struct tombstone **out, uint32_t kind, qvt_slice key, u
     return QVT_OK;
 }
 
-qvt_status registry_walk_begin(struct registry *registry, struct registry_walk **out)
+qvt_status mirror_walk_begin(struct mirror *mirror, struct mirror_walk **out)
 {
-    struct registry_walk *walk = malloc(sizeof *walk);
+    struct mirror_walk *walk = malloc(sizeof *walk);
     if (walk == NULL) {
         return QVT_NO_MEMORY;
     }
 
     walk->order.kind = ORDER_WALK;
-    walk->registry = registry;
-    walk->began = registry->head;
-    list_push_front(&registry->order, &walk->order.link);
-    list_push_back(&registry->walks, &walk->link);
+    walk->mirror = mirror;
+    walk->began = mirror->head;
+    list_push_front(&mirror->order, &walk->order.link);
+    list_push_back(&mirror->walks, &walk->link);
     *out = walk;
     return QVT_OK;
 }
 
-const struct position *registry_walk_position(const struct registry_walk *walk)
+const struct position *mirror_walk_position(const struct mirror_walk *walk)
 {
     return &walk->began;
 }
 
 /* Fills the step from the node. False: the walk skips this node. */
-static bool read_node(const struct registry_walk *walk, struct list *node, struct registry_step *step)
+static bool read_node(const struct mirror_walk *walk, struct list *node, struct mirror_step *step)
 {
     struct order_node *order = LIST_ENTRY(node, struct order_node, link);
     if (order->kind == ORDER_RECORD) {
         struct record *record = LIST_ENTRY(node, struct record, order.link);
-        *step = (struct registry_step){.image = record->image};
+        *step = (struct mirror_step){.image = record->image};
         return true;
     }
 
     if (order->kind == ORDER_TOMBSTONE) {
         struct tombstone *tombstone = LIST_ENTRY(node, struct tombstone, order.link);
-        *step = (struct registry_step){
+        *step = (struct mirror_step){
             .removed_kind = tombstone->kind,
             .removed_key = qvt_slice_make(tombstone->key, tombstone->key_len),
         };
@@ -274,9 +273,9 @@ static bool read_node(const struct registry_walk *walk, struct list *node, struc
     return false;
 }
 
-bool registry_walk_next(struct registry_walk *walk, struct registry_step *step)
+bool mirror_walk_next(struct mirror_walk *walk, struct mirror_step *step)
 {
-    struct list *end = &walk->registry->order;
+    struct list *end = &walk->mirror->order;
     while (walk->order.link.next != end) {
         struct list *passed = walk->order.link.next;
         list_remove(&walk->order.link);
@@ -289,60 +288,60 @@ bool registry_walk_next(struct registry_walk *walk, struct registry_step *step)
 }
 
 /* Walks are in order of their beginning, so the first one still open is the oldest. */
-static uint64_t oldest_walk(const struct registry *registry)
+static uint64_t oldest_walk(const struct mirror *mirror)
 {
-    if (list_is_empty(&registry->walks)) {
+    if (list_is_empty(&mirror->walks)) {
         return UINT64_MAX;
     }
-    return LIST_ENTRY(registry->walks.next, struct registry_walk, link)->began.revision;
+    return LIST_ENTRY(mirror->walks.next, struct mirror_walk, link)->began.revision;
 }
 
-static void free_tombstones(struct registry *registry)
+static void free_tombstones(struct mirror *mirror)
 {
-    uint64_t oldest = oldest_walk(registry);
-    while (!list_is_empty(&registry->tombstones)) {
-        struct tombstone *tombstone = LIST_ENTRY(registry->tombstones.next, struct tombstone, in_registry);
+    uint64_t oldest = oldest_walk(mirror);
+    while (!list_is_empty(&mirror->tombstones)) {
+        struct tombstone *tombstone = LIST_ENTRY(mirror->tombstones.next, struct tombstone, in_mirror);
         if (tombstone->revision > oldest) {
             return;
         }
-        list_remove(&tombstone->in_registry);
+        list_remove(&tombstone->in_mirror);
         list_remove(&tombstone->order.link);
         free(tombstone);
     }
 }
 
-void registry_walk_end(struct registry_walk *walk)
+void mirror_walk_end(struct mirror_walk *walk)
 {
     if (walk == NULL) {
         return;
     }
 
-    struct registry *registry = walk->registry;
+    struct mirror *mirror = walk->mirror;
     list_remove(&walk->order.link);
     list_remove(&walk->link);
     free(walk);
-    free_tombstones(registry);
+    free_tombstones(mirror);
 }
 
 /* ---- the keys of all records ---- */
 
 struct key_list {
-    uint64_t revision;       /* the registry's revision when the list was begun */
+    uint64_t revision;       /* the mirror's revision when the list was begun */
     struct change_key *keys; /* has room for all; NULL: they were taken */
     size_t count;
     const struct record *next; /* NULL: the list is complete */
     struct arena texts;        /* copies that lie together, because reading 100,000 scattered keys takes long */
 };
 
-static struct key_list begin_list(const struct registry *registry)
+static struct key_list begin_list(const struct mirror *mirror)
 {
-    struct change_key *keys = malloc((registry->table.count + 1) * sizeof *keys);
-    return (struct key_list){.revision = registry->head.revision, .keys = keys, .next = registry->chain[0]};
+    struct change_key *keys = malloc((mirror->table.count + 1) * sizeof *keys);
+    return (struct key_list){.revision = mirror->head.revision, .keys = keys, .next = mirror->chain[0]};
 }
 
-static bool is_current(const struct key_list *list, const struct registry *registry)
+static bool is_current(const struct key_list *list, const struct mirror *mirror)
 {
-    return list != NULL && list->keys != NULL && list->revision == registry->head.revision;
+    return list != NULL && list->keys != NULL && list->revision == mirror->head.revision;
 }
 
 static struct change_key *add_next(struct key_list *list)
@@ -353,22 +352,22 @@ static struct change_key *add_next(struct key_list *list)
     return &list->keys[list->count++];
 }
 
-bool registry_list_some_keys(struct registry *registry, size_t count)
+bool mirror_list_some_keys(struct mirror *mirror, size_t count)
 {
-    struct key_list *list = registry->key_list;
-    if (list == NULL && registry->table.count > count) {
+    struct key_list *list = mirror->key_list;
+    if (list == NULL && mirror->table.count > count) {
         list = malloc(sizeof *list);
         if (list == NULL) {
             return false;
         }
-        *list = begin_list(registry);
+        *list = begin_list(mirror);
         arena_init(&list->texts, SIZE_MAX / 2);
-        registry->key_list = list;
+        mirror->key_list = list;
     }
 
-    if (!is_current(list, registry)) {
+    if (!is_current(list, mirror)) {
         key_list_free(list);
-        registry->key_list = NULL;
+        mirror->key_list = NULL;
         return false;
     }
 
@@ -383,14 +382,14 @@ bool registry_list_some_keys(struct registry *registry, size_t count)
     return has_more;
 }
 
-struct change_key *registry_take_keys(const struct registry *registry)
+struct change_key *mirror_take_keys(const struct mirror *mirror)
 {
     struct key_list list;
-    if (is_current(registry->key_list, registry)) {
-        list = *registry->key_list;
-        registry->key_list->keys = NULL;
+    if (is_current(mirror->key_list, mirror)) {
+        list = *mirror->key_list;
+        mirror->key_list->keys = NULL;
     } else {
-        list = begin_list(registry);
+        list = begin_list(mirror);
     }
 
     while (list.keys != NULL && list.next != NULL) {

@@ -104,7 +104,7 @@ static void date_loaded_requests(struct requests *requests, int64_t now_us)
     requests->undated = false;
 }
 
-void requests_trim(struct requests *requests, const struct registry_limits *limits, int64_t now_us)
+void requests_trim(struct requests *requests, const struct cluster_limits *limits, int64_t now_us)
 {
     if (requests->undated) {
         date_loaded_requests(requests, now_us);
@@ -127,9 +127,9 @@ struct change *requests_find(const struct requests *requests, qvt_slice request_
     return request == NULL ? NULL : request->change;
 }
 
-bool requests_has(const struct registry *registry, qvt_slice request_id)
+bool requests_has(const struct mirror *mirror, qvt_slice request_id)
 {
-    return request_id.len > 0 && requests_find(&registry->requests, request_id) != NULL;
+    return request_id.len > 0 && requests_find(&mirror->requests, request_id) != NULL;
 }
 
 static bool touches_silo(const struct change *change)

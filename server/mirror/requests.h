@@ -16,7 +16,7 @@
 /* The time of a change that was loaded from a store. Its age counts from the next requests_trim. */
 #define REQUESTS_UNDATED INT64_MIN
 
-struct registry;
+struct mirror;
 struct request;
 
 /* Start from requests_init. */
@@ -42,13 +42,13 @@ QVT_MUST_CHECK qvt_status requests_reserve(struct requests *requests);
 void requests_add(struct requests *requests, struct change *change, int64_t heard_us);
 
 /* Forgets the oldest requests if they are too old at the monotonic time now_us, or if all take too many bytes. */
-void requests_trim(struct requests *requests, const struct registry_limits *limits, int64_t now_us);
+void requests_trim(struct requests *requests, const struct cluster_limits *limits, int64_t now_us);
 
 /* The change that was made for the request id (not empty), or NULL. Borrowed. */
 struct change *requests_find(const struct requests *requests, qvt_slice request_id);
 
-/* Whether the registry remembers a change with this request id, which may be empty. */
-bool requests_has(const struct registry *registry, qvt_slice request_id);
+/* Whether the mirror remembers a change with this request id, which may be empty. */
+bool requests_has(const struct mirror *mirror, qvt_slice request_id);
 
 /* Copies the requests of `before` up to the revision. If without_silos is set, it skips those that touched a silo. The
  * copies count as older than the requests that are already here. NO_MEMORY. */

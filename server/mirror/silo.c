@@ -1,4 +1,4 @@
-/* The silos of a registry: their entries in the indexes, and the functions that read them.
+/* The silos of a mirror: their entries in the indexes, and the functions that read them.
  *
  * Each new record of a silo gets a new entry. silo_prepare allocates it and reserves room in the set of its
  * versions. silo_install puts it in the place of the old entry in every index, and updates the counts. The old entry
@@ -17,7 +17,7 @@
 /* ---- entries ---- */
 
 /* Reserves room in the silo's set. The silo stays in its old set, unless its versions or its build change. */
-static qvt_status prepare_set(struct registry *registry, struct silo *silo, const struct silo *old)
+static qvt_status prepare_set(struct mirror *mirror, struct silo *silo, const struct silo *old)
 {
     silo->keeps_set = old != NULL && qvt_slice_equal(silo->view.versions, old->view.versions) &&
                       silo_builds_equal(silo_view_build(&silo->view), silo_view_build(&old->view));
@@ -25,10 +25,10 @@ static qvt_status prepare_set(struct registry *registry, struct silo *silo, cons
         silo->set = old->set;
         return QVT_OK;
     }
-    return version_set_reserve(&registry->index, &silo->view, &silo->set);
+    return version_set_reserve(&mirror->index, &silo->view, &silo->set);
 }
 
-qvt_status silo_prepare(struct registry *registry, struct image *image, const struct silo *old, struct silo **out)
+qvt_status silo_prepare(struct mirror *mirror, struct image *image, const struct silo *old, struct silo **out)
 {
     struct silo *silo = malloc(sizeof *silo);
     if (silo == NULL) {
@@ -44,7 +44,7 @@ qvt_status silo_prepare(struct registry *registry, struct image *image, const st
     silo->runs[SILO_ORDER_ALL] = silo->runs[SILO_ORDER_GROUP] = NULL;
     silo->view = *image_silo(image);
 
-    qvt_status status = prepare_set(registry, silo, old);
+    qvt_status status = prepare_set(mirror, silo, old);
     if (status != QVT_OK) {
         free(silo);
         return status;
@@ -54,21 +54,21 @@ qvt_status silo_prepare(struct registry *registry, struct image *image, const st
     return QVT_OK;
 }
 
-void silo_abandon(struct registry *registry, struct silo *silo)
+void silo_abandon(struct mirror *mirror, struct silo *silo)
 {
     if (!silo->keeps_set) {
-        version_set_release(&registry->index, silo->set);
+        version_set_release(&mirror->index, silo->set);
     }
     free(silo);
 }
 
-static void count_silo(struct registry *registry, const struct silo *silo, bool add)
+static void count_silo(struct mirror *mirror, const struct silo *silo, bool add)
 {
-    struct registry_counts *counts = &registry->counts;
+    struct mirror_counts *counts = &mirror->counts;
     uint32_t one = add ? 1u : UINT32_MAX; /* unsigned minus one */
     counts->silos += one;
     counts->silos_by_status[silo->view.status] += one;
-    counts->actor_types = (uint32_t)registry->index.types.count;
+    counts->actor_types = (uint32_t)mirror->index.types.count;
 
     if (silo->view.status != SILO_STATUS_DEAD) {
         counts->living_by_team[silo->view.team] += one;
@@ -81,13 +81,13 @@ static void count_silo(struct registry *registry, const struct silo *silo, bool 
     } else if (silo->view.operator_scheduling != 0) {
         counts->dead_cordoned += one;
     } else if (add) {
-        registry->dead_bytes += image_size_bytes(silo->view.image);
+        mirror->dead_bytes += image_size_bytes(silo->view.image);
     } else {
-        registry->dead_bytes -= image_size_bytes(silo->view.image);
+        mirror->dead_bytes -= image_size_bytes(silo->view.image);
     }
 }
 
-void silo_count_in(struct build_silos *silos, const struct registry_silo *silo, bool add)
+void silo_count_in(struct build_silos *silos, const struct mirror_silo *silo, bool add)
 {
     uint32_t one = add ? 1u : UINT32_MAX; /* unsigned minus one */
     if (silo->status != SILO_STATUS_DEAD) {
@@ -127,25 +127,25 @@ static void count_in_set(const struct silo *silo, bool add)
 
 /* Takes the silo out of its set. The set stays if another silo, or the silo's next record, is a member or has reserved
  * room. */
-static void leave_set(struct registry *registry, const struct silo *silo)
+static void leave_set(struct mirror *mirror, const struct silo *silo)
 {
     if (silo->set == NULL) {
         return;
     }
 
-    struct silo *moved = version_set_leave(&registry->index, silo->set, silo->position);
+    struct silo *moved = version_set_leave(&mirror->index, silo->set, silo->position);
     if (moved != NULL) {
         moved->position = silo->position;
     }
 }
 
 /* Searches from the end, because a silo that dies now belongs there. Records are loaded in any order, and
- * registry_load_end sorts them: until then each silo goes to the end. */
-void silo_link_dead(struct registry *registry, struct silo *silo)
+ * mirror_load_end sorts them: until then each silo goes to the end. */
+void silo_link_dead(struct mirror *mirror, struct silo *silo)
 {
-    struct list *dead = silo->view.operator_scheduling != 0 ? &registry->dead_cordoned : &registry->dead;
+    struct list *dead = silo->view.operator_scheduling != 0 ? &mirror->dead_cordoned : &mirror->dead;
     struct list *before = dead->prev;
-    bool loading = registry->head.revision == 0;
+    bool loading = mirror->head.revision == 0;
     while (!loading && before != dead &&
            LIST_ENTRY(before, struct silo, dead_link)->view.dead_since_us > silo->view.dead_since_us) {
         before = before->prev;
@@ -158,34 +158,34 @@ static bool is_another(const void *item, const void *silo_id)
     return !qvt_slice_equal(image_key(((const struct record *)item)->image), *(const qvt_slice *)silo_id);
 }
 
-bool silo_another_has(const struct registry *registry, uint64_t incarnation, qvt_slice silo_id)
+bool silo_another_has(const struct mirror *mirror, uint64_t incarnation, qvt_slice silo_id)
 {
-    return table_find(&registry->incarnations, table_hash_number(incarnation), is_another, &silo_id) != NULL;
+    return table_find(&mirror->incarnations, table_hash_number(incarnation), is_another, &silo_id) != NULL;
 }
 
 /* Moves the record in the table of incarnations from the number `before` to `now`. 0 means none. */
-static void index_incarnation(struct registry *registry, struct record *record, uint64_t before, uint64_t now)
+static void index_incarnation(struct mirror *mirror, struct record *record, uint64_t before, uint64_t now)
 {
     if (before == now) {
         return;
     }
 
     if (before != 0) {
-        table_remove(&registry->incarnations, table_hash_number(before), record);
+        table_remove(&mirror->incarnations, table_hash_number(before), record);
     }
     if (now != 0) {
-        table_add(&registry->incarnations, table_hash_number(now), record);
+        table_add(&mirror->incarnations, table_hash_number(now), record);
     }
-    registry->last_incarnation = max_u64(registry->last_incarnation, now);
+    mirror->last_incarnation = max_u64(mirror->last_incarnation, now);
 }
 
 /* Takes the silo, which has left its address and its set, out of the other lists and frees it. */
-static void drop_silo(struct registry *registry, struct silo *silo)
+static void drop_silo(struct mirror *mirror, struct silo *silo)
 {
     list_remove(&silo->dead_link);
-    count_silo(registry, silo, false);
+    count_silo(mirror, silo, false);
     image_unref(silo->rival);
-    read_views_retire_silo(registry, silo);
+    read_views_retire_silo(mirror, silo);
 }
 
 static void join_group(struct silo *silo)
@@ -195,18 +195,18 @@ static void join_group(struct silo *silo)
     }
 }
 
-void silo_install(struct registry *registry, struct record *record, struct silo *silo)
+void silo_install(struct mirror *mirror, struct record *record, struct silo *silo)
 {
     struct silo *old = record->silo;
     silo->record = record;
-    index_incarnation(registry, record, old == NULL ? 0 : old->view.incarnation, silo->view.incarnation);
+    index_incarnation(mirror, record, old == NULL ? 0 : old->view.incarnation, silo->view.incarnation);
 
     /* The new entry takes the old one's place in its set, or joins another set. */
     if (old != NULL) {
         count_in_set(old, false);
     }
     if (old != NULL && !silo->keeps_set) {
-        leave_set(registry, old);
+        leave_set(mirror, old);
     }
     if (silo->keeps_set && silo->set != NULL) {
         silo->position = old->position;
@@ -217,19 +217,19 @@ void silo_install(struct registry *registry, struct record *record, struct silo 
 
     if (old != NULL) {
         conflict_detect(silo, old);
-        everyone_renew(registry, old, silo);
-        addresses_renew(registry, old, silo);
-        drop_silo(registry, old);
+        everyone_renew(mirror, old, silo);
+        addresses_renew(mirror, old, silo);
+        drop_silo(mirror, old);
     } else {
-        addresses_join(registry, silo);
+        addresses_join(mirror, silo);
     }
     if (silo->view.status == SILO_STATUS_DEAD) {
-        silo_link_dead(registry, silo);
+        silo_link_dead(mirror, silo);
     }
 
     record->silo = silo;
     count_in_set(silo, true);
-    count_silo(registry, silo, true);
+    count_silo(mirror, silo, true);
 
     /* A new silo joins its group in silo_linked, once its record is in the chain. */
     if (old != NULL && !silo->keeps_set) {
@@ -237,36 +237,36 @@ void silo_install(struct registry *registry, struct record *record, struct silo 
     }
 }
 
-void silo_linked(struct registry *registry, struct silo *silo)
+void silo_linked(struct mirror *mirror, struct silo *silo)
 {
     join_group(silo);
-    everyone_join(registry, silo);
+    everyone_join(mirror, silo);
 }
 
-void silo_remove(struct registry *registry, struct silo *silo)
+void silo_remove(struct mirror *mirror, struct silo *silo)
 {
-    index_incarnation(registry, silo->record, silo->view.incarnation, 0);
-    addresses_leave(registry, silo);
-    everyone_leave(registry, silo);
+    index_incarnation(mirror, silo->record, silo->view.incarnation, 0);
+    addresses_leave(mirror, silo);
+    everyone_leave(mirror, silo);
     count_in_set(silo, false);
-    leave_set(registry, silo);
-    drop_silo(registry, silo);
+    leave_set(mirror, silo);
+    drop_silo(mirror, silo);
 }
 
 /* ---- reading ---- */
 
-const struct registry_silo *registry_silo(const struct registry *registry, qvt_slice silo_id)
+const struct mirror_silo *mirror_silo(const struct mirror *mirror, qvt_slice silo_id)
 {
-    const struct record *record = records_find(registry, RECORD_KIND_SILO, silo_id);
+    const struct record *record = records_find(mirror, RECORD_KIND_SILO, silo_id);
     return record == NULL ? NULL : &record->silo->view;
 }
 
-static const struct registry_silo *as_silo(const struct record *record)
+static const struct mirror_silo *as_silo(const struct record *record)
 {
     return record == NULL || record->silo == NULL ? NULL : &record->silo->view;
 }
 
-struct incarnation registry_incarnation(const struct registry_silo *silo)
+struct incarnation mirror_incarnation(const struct mirror_silo *silo)
 {
     if (silo == NULL) {
         return (struct incarnation){.number = 0};
@@ -284,58 +284,58 @@ struct incarnation registry_incarnation(const struct registry_silo *silo)
     };
 }
 
-const struct registry_silo *registry_silo_after(const struct registry *registry, qvt_slice after)
+const struct mirror_silo *mirror_silo_after(const struct mirror *mirror, qvt_slice after)
 {
-    return as_silo(records_after(registry, RECORD_KIND_SILO, after));
+    return as_silo(records_after(mirror, RECORD_KIND_SILO, after));
 }
 
-const struct registry_silo *registry_silo_next(const struct registry_silo *silo)
+const struct mirror_silo *mirror_silo_next(const struct mirror_silo *silo)
 {
     const struct silo *inner = silo_entry(silo);
     return as_silo(inner->record->next[0]);
 }
 
-static const struct registry_silo *skip_incapable(const struct registry_silo *silo)
+static const struct mirror_silo *skip_incapable(const struct mirror_silo *silo)
 {
     while (silo != NULL && !capabilities_are_listed(silo->status, silo->type_count)) {
-        silo = registry_silo_next(silo);
+        silo = mirror_silo_next(silo);
     }
     return silo;
 }
 
-const struct registry_silo *registry_capable_after(const struct registry *registry, qvt_slice after)
+const struct mirror_silo *mirror_capable_after(const struct mirror *mirror, qvt_slice after)
 {
-    return skip_incapable(registry_silo_after(registry, after));
+    return skip_incapable(mirror_silo_after(mirror, after));
 }
 
-const struct registry_silo *registry_capable_next(const struct registry_silo *silo)
+const struct mirror_silo *mirror_capable_next(const struct mirror_silo *silo)
 {
-    return skip_incapable(registry_silo_next(silo));
+    return skip_incapable(mirror_silo_next(silo));
 }
 
-bool silo_is_forgotten(const struct registry *registry, const struct registry_silo *silo, uint32_t count,
-                       uint64_t bytes, int64_t now_us)
+bool silo_is_forgotten(const struct mirror *mirror, const struct mirror_silo *silo, uint32_t count, uint64_t bytes,
+                       int64_t now_us)
 {
-    return bytes > limits_dead_bytes(&registry->limits) ||
-           limits_forget_dead(&registry->limits, silo->operator_scheduling != 0, count, silo->dead_since_us, now_us);
+    return bytes > limits_dead_bytes(&mirror->limits) ||
+           limits_forget_dead(&mirror->limits, silo->operator_scheduling != 0, count, silo->dead_since_us, now_us);
 }
 
-static bool has_silo_to_purge(const struct registry *registry, const struct list *dead, uint32_t count, uint64_t bytes,
+static bool has_silo_to_purge(const struct mirror *mirror, const struct list *dead, uint32_t count, uint64_t bytes,
                               int64_t now_us)
 {
     return !list_is_empty(dead) &&
-           silo_is_forgotten(registry, &LIST_ENTRY(dead->next, struct silo, dead_link)->view, count, bytes, now_us);
+           silo_is_forgotten(mirror, &LIST_ENTRY(dead->next, struct silo, dead_link)->view, count, bytes, now_us);
 }
 
-bool registry_must_purge(const struct registry *registry, int64_t now_us)
+bool mirror_must_purge(const struct mirror *mirror, int64_t now_us)
 {
-    uint32_t held_back = registry->counts.dead_cordoned;
-    uint32_t dead = registry->counts.silos_by_status[SILO_STATUS_DEAD] - held_back;
-    return has_silo_to_purge(registry, &registry->dead, dead, registry->dead_bytes, now_us) ||
-           has_silo_to_purge(registry, &registry->dead_cordoned, held_back, 0, now_us);
+    uint32_t held_back = mirror->counts.dead_cordoned;
+    uint32_t dead = mirror->counts.silos_by_status[SILO_STATUS_DEAD] - held_back;
+    return has_silo_to_purge(mirror, &mirror->dead, dead, mirror->dead_bytes, now_us) ||
+           has_silo_to_purge(mirror, &mirror->dead_cordoned, held_back, 0, now_us);
 }
 
-bool registry_silo_label(const struct registry_silo *silo, qvt_slice key, qvt_slice *value)
+bool mirror_silo_label(const struct mirror_silo *silo, qvt_slice key, qvt_slice *value)
 {
     qvt_slice rest = image_value(silo->image);
     struct wire_field field;
@@ -351,7 +351,7 @@ bool registry_silo_label(const struct registry_silo *silo, qvt_slice key, qvt_sl
     return false;
 }
 
-bool registry_silo_has_label(const struct registry_silo *silo, qvt_slice label)
+bool mirror_silo_has_label(const struct mirror_silo *silo, qvt_slice label)
 {
     const uint8_t *equals = NULL;
     if (label.len > 0) {
@@ -360,15 +360,15 @@ bool registry_silo_has_label(const struct registry_silo *silo, qvt_slice label)
 
     qvt_slice value;
     if (equals == NULL) {
-        return registry_silo_label(silo, label, &value);
+        return mirror_silo_label(silo, label, &value);
     }
 
     qvt_slice key = qvt_slice_make(label.data, (size_t)(equals - label.data));
     qvt_slice wanted = qvt_slice_make(equals + 1, label.len - key.len - 1);
-    return registry_silo_label(silo, key, &value) && qvt_slice_equal(value, wanted);
+    return mirror_silo_label(silo, key, &value) && qvt_slice_equal(value, wanted);
 }
 
-bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_type, qvt_slice *info)
+bool mirror_silo_version(const struct mirror_silo *silo, qvt_slice actor_type, qvt_slice *info)
 {
     qvt_slice rest = silo->versions;
     struct wire_field field;
@@ -382,19 +382,19 @@ bool registry_silo_version(const struct registry_silo *silo, qvt_slice actor_typ
     return false;
 }
 
-struct version_set *silo_find_set(const struct registry *registry, const struct registry_silo *silo)
+struct version_set *silo_find_set(const struct mirror *mirror, const struct mirror_silo *silo)
 {
-    const struct registry_silo *known = registry_silo(registry, silo->id);
+    const struct mirror_silo *known = mirror_silo(mirror, silo->id);
     if (known != NULL && known->image == silo->image) {
         return silo_entry(known)->set;
     }
-    return version_set_find(&registry->index, silo);
+    return version_set_find(&mirror->index, silo);
 }
 
-const struct version_entry *set_version(const struct registry *registry, const struct version_set *set,
+const struct version_entry *set_version(const struct mirror *mirror, const struct version_set *set,
                                         qvt_slice actor_type)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     /* The set lists the type if the type lists the set. So the search ends with the shorter list. */
     for (uint32_t i = 0; type != NULL && set != NULL && i < set->type_count && i < type->set_count; i++) {
         if (set->types[i].type == type) {
@@ -407,20 +407,20 @@ const struct version_entry *set_version(const struct registry *registry, const s
     return NULL;
 }
 
-const struct version_entry *silo_version(const struct registry *registry, const struct registry_silo *silo,
+const struct version_entry *silo_version(const struct mirror *mirror, const struct mirror_silo *silo,
                                          qvt_slice actor_type)
 {
-    return set_version(registry, silo_entry(silo)->set, actor_type);
+    return set_version(mirror, silo_entry(silo)->set, actor_type);
 }
 
-const struct semver *registry_silo_semver(const struct registry *registry, const struct registry_silo *silo,
-                                          qvt_slice actor_type)
+const struct semver *mirror_silo_semver(const struct mirror *mirror, const struct mirror_silo *silo,
+                                        qvt_slice actor_type)
 {
-    const struct version_entry *version = silo_version(registry, silo, actor_type);
+    const struct version_entry *version = silo_version(mirror, silo, actor_type);
     return version == NULL ? NULL : &version->semver;
 }
 
-qvt_status registry_silo_append_versions(const struct registry_silo *silo, uint32_t field, struct buf *out)
+qvt_status mirror_silo_append_versions(const struct mirror_silo *silo, uint32_t field, struct buf *out)
 {
     qvt_slice rest = image_value(silo->image);
     struct wire_field entry;

@@ -216,7 +216,7 @@ void silo_order_replace(struct silo_order *order, const struct silo *old, struct
     silo->indexes[order->kind] = index;
 }
 
-uint32_t silo_order_copy(const struct silo_order *order, uint32_t count, const struct registry_silo **out)
+uint32_t silo_order_copy(const struct silo_order *order, uint32_t count, const struct mirror_silo **out)
 {
     uint32_t copied = 0;
     for (uint32_t i = 0; i < order->run_count; i++) {

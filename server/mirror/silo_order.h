@@ -7,7 +7,7 @@
 
 #include "qvt/status.h"
 
-struct registry_silo;
+struct mirror_silo;
 struct silo;
 struct silo_run;
 
@@ -32,6 +32,6 @@ void silo_order_remove(struct silo_order *order, const struct silo *silo);
 void silo_order_replace(struct silo_order *order, const struct silo *old, struct silo *silo);
 
 /* Copies the first `count` silos, or all if there are fewer. Returns how many. */
-uint32_t silo_order_copy(const struct silo_order *order, uint32_t count, const struct registry_silo **out);
+uint32_t silo_order_copy(const struct silo_order *order, uint32_t count, const struct mirror_silo **out);
 
 #endif

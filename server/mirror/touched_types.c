@@ -32,34 +32,34 @@ static void add_family(struct touched_types *touched, const struct version_set *
     }
 }
 
-static void add_service(struct touched_types *touched, const struct registry *registry, qvt_slice name)
+static void add_service(struct touched_types *touched, const struct mirror *mirror, qvt_slice name)
 {
-    const struct registry_service *service = registry_service(registry, name);
-    add_family(touched, version_family_first(&registry->index, name, 0));
+    const struct mirror_service *service = mirror_service(mirror, name);
+    add_family(touched, version_family_first(&mirror->index, name, 0));
     if (service == NULL) {
         touched->has_all = true;
     } else if (service->unnamed != NULL) {
-        add_family(touched, version_family_first(&registry->index, qvt_slice_make(NULL, 0), service->unnamed->key));
+        add_family(touched, version_family_first(&mirror->index, qvt_slice_make(NULL, 0), service->unnamed->key));
     }
 }
 
 /* The types of a deleted silo are in the change's previous_types. */
-static void add_silo(struct touched_types *touched, const struct registry *registry, qvt_slice silo_id)
+static void add_silo(struct touched_types *touched, const struct mirror *mirror, qvt_slice silo_id)
 {
-    const struct registry_silo *silo = registry_silo(registry, silo_id);
+    const struct mirror_silo *silo = mirror_silo(mirror, silo_id);
     if (silo != NULL) {
         add_set(touched, silo_entry(silo)->set);
     }
 }
 
-static void add_record(struct touched_types *touched, const struct registry *registry, uint32_t kind, qvt_slice key)
+static void add_record(struct touched_types *touched, const struct mirror *mirror, uint32_t kind, qvt_slice key)
 {
     qvt_slice actor_type = key;
     uint32_t block;
 
     switch (kind) {
-    case RECORD_KIND_SILO: add_silo(touched, registry, key); break;
-    case RECORD_KIND_SERVICE: add_service(touched, registry, key); break;
+    case RECORD_KIND_SILO: add_silo(touched, mirror, key); break;
+    case RECORD_KIND_SERVICE: add_service(touched, mirror, key); break;
     case RECORD_KIND_POLICY:
     case RECORD_KIND_ACTOR_TYPE:
         touched->has_all |= key.len == 0;
@@ -76,7 +76,7 @@ static void add_record(struct touched_types *touched, const struct registry *reg
     }
 }
 
-void touched_types_read(struct touched_types *out, const struct registry *registry, const struct change *change)
+void touched_types_read(struct touched_types *out, const struct mirror *mirror, const struct change *change)
 {
     *out = (struct touched_types){.has_all = change == NULL || change->event == CHANGE_EVENT_CLUSTER_DELETED};
     if (out->has_all) {
@@ -84,10 +84,10 @@ void touched_types_read(struct touched_types *out, const struct registry *regist
     }
 
     for (size_t i = 0; i < change->put_count; i++) {
-        add_record(out, registry, image_kind(change->puts[i]), image_key(change->puts[i]));
+        add_record(out, mirror, image_kind(change->puts[i]), image_key(change->puts[i]));
     }
     for (size_t i = 0; i < change->delete_count; i++) {
-        add_record(out, registry, change->deletes[i].kind, change->deletes[i].key);
+        add_record(out, mirror, change->deletes[i].kind, change->deletes[i].key);
     }
     for (size_t i = 0; i < change->previous_type_count; i++) {
         add_hash(out, hash_name(change->previous_types[i]));

@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_MIRROR_TOUCHED_TYPES_H
 #define QVT_SERVER_MIRROR_TOUCHED_TYPES_H
 
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 
 enum { TOUCHED_TYPES_BITS = 1 << 16 };
 
@@ -12,9 +12,9 @@ struct touched_types {
     uint8_t bits[TOUCHED_TYPES_BITS / 8];
 };
 
-/* Fills `out` with the types that the change touches. Call it after the registry has applied the change. If `change` is
+/* Fills `out` with the types that the change touches. Call it after the mirror has applied the change. If `change` is
  * NULL, all types count as touched. */
-void touched_types_read(struct touched_types *out, const struct registry *registry, const struct change *change);
+void touched_types_read(struct touched_types *out, const struct mirror *mirror, const struct change *change);
 
 bool touched_types_have(const struct touched_types *touched, qvt_slice actor_type);
 

@@ -26,13 +26,13 @@ static void silo_groups_deinit(struct silo_groups *groups)
     *groups = (struct silo_groups){NULL, 0, false};
 }
 
-static bool belongs_to_group(const struct silo_group *group, const struct registry_silo *silo)
+static bool belongs_to_group(const struct silo_group *group, const struct mirror_silo *silo)
 {
     return group->status == silo->status && group->scheduling == silo->scheduling && group->suspect == silo->suspect &&
            group->unhealthy == silo->unhealthy;
 }
 
-static struct silo_group *find_group(const struct silo_groups *groups, const struct registry_silo *silo)
+static struct silo_group *find_group(const struct silo_groups *groups, const struct mirror_silo *silo)
 {
     for (uint32_t i = 0; i < groups->count; i++) {
         if (belongs_to_group(&groups->list[i], silo)) {
@@ -262,7 +262,7 @@ static void free_type_if_unused(struct version_index *index, struct actor_type *
 }
 
 /* A build id matters only with a service. */
-static uint64_t hash_build(const struct registry_silo *silo)
+static uint64_t hash_build(const struct mirror_silo *silo)
 {
     if (!silo->has_service) {
         return 0;
@@ -272,7 +272,7 @@ static uint64_t hash_build(const struct registry_silo *silo)
     return table_hash(build.build_id, table_hash(build.service, 0));
 }
 
-static uint64_t hash_encoded(const struct registry_silo *silo)
+static uint64_t hash_encoded(const struct mirror_silo *silo)
 {
     return table_hash(silo->versions, hash_build(silo));
 }
@@ -280,13 +280,13 @@ static uint64_t hash_encoded(const struct registry_silo *silo)
 static bool has_same_bytes(const void *item, const void *key)
 {
     const struct version_set *set = item;
-    const struct registry_silo *silo = key;
+    const struct mirror_silo *silo = key;
     return set->member_count > 0 && qvt_slice_equal(set->members[0]->view.versions, silo->versions) &&
            silo_builds_equal(set->build, silo_view_build(silo));
 }
 
 /* Hashes types, versions and fingerprints. same_set also compares the state schemas. */
-static uint64_t hash_versions(const struct registry_silo *silo)
+static uint64_t hash_versions(const struct mirror_silo *silo)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version version;
@@ -300,7 +300,7 @@ static uint64_t hash_versions(const struct registry_silo *silo)
 static bool same_set(const void *item, const void *key)
 {
     const struct version_set *set = item;
-    const struct registry_silo *silo = key;
+    const struct mirror_silo *silo = key;
     if (set->type_count != silo->type_count || !silo_builds_equal(set->build, silo_view_build(silo))) {
         return false;
     }
@@ -447,7 +447,7 @@ static void free_set(struct version_index *index, struct version_set *set)
     free(set);
 }
 
-static qvt_status new_set(struct version_index *index, const struct registry_silo *silo, struct version_set **out)
+static qvt_status new_set(struct version_index *index, const struct mirror_silo *silo, struct version_set **out)
 {
     QVT_TRY(table_reserve(&index->sets, 1));
     QVT_TRY(table_reserve(&index->encoded_sets, 1));
@@ -513,7 +513,7 @@ static qvt_status reserve_member(struct version_set *set)
 
 /* Silos of one build nearly always have the same bytes, so their versions need not be decoded. The bytes differ if the
  * silos differ in something that a set ignores, such as the name of an assembly. */
-struct version_set *version_set_find(const struct version_index *index, const struct registry_silo *silo)
+struct version_set *version_set_find(const struct version_index *index, const struct mirror_silo *silo)
 {
     struct version_set *set = table_find(&index->encoded_sets, hash_encoded(silo), has_same_bytes, silo);
     if (set != NULL) {
@@ -522,7 +522,7 @@ struct version_set *version_set_find(const struct version_index *index, const st
     return table_find(&index->sets, hash_versions(silo), same_set, silo);
 }
 
-qvt_status version_set_reserve(struct version_index *index, const struct registry_silo *silo, struct version_set **out)
+qvt_status version_set_reserve(struct version_index *index, const struct mirror_silo *silo, struct version_set **out)
 {
     *out = NULL;
     if (silo->type_count == 0) {

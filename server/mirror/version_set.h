@@ -8,7 +8,7 @@
 #include "rules/placement.h"
 #include "rules/rollouts/builds.h"
 #include "rules/semver.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/mirror/silo_order.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
@@ -49,7 +49,7 @@ struct version_entry {
     uint8_t homed; /* enum proto_homed (homes.h) */
     uint32_t refs;
     struct semver semver; /* borrows from text */
-    struct registry_version shown;
+    struct mirror_version shown;
     size_t text_len;
     char text[]; /* as the silos wrote it, then shown.plain if that is another text */
 };
@@ -114,11 +114,11 @@ void version_index_deinit(struct version_index *index);
 
 /* The set of the silos with the same versions and the same build as this one, with room reserved for one more member;
  * NULL if it has no versions. NO_MEMORY; DATA_LOSS: a version cannot be read. */
-QVT_MUST_CHECK qvt_status version_set_reserve(struct version_index *index, const struct registry_silo *silo,
+QVT_MUST_CHECK qvt_status version_set_reserve(struct version_index *index, const struct mirror_silo *silo,
                                               struct version_set **out);
 
 /* Finds the same set as version_set_reserve, but reserves nothing. NULL: there is none. */
-struct version_set *version_set_find(const struct version_index *index, const struct registry_silo *silo);
+struct version_set *version_set_find(const struct version_index *index, const struct mirror_silo *silo);
 
 /* Undoes version_set_reserve; NULL is fine. */
 void version_set_release(struct version_index *index, struct version_set *set);

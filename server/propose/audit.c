@@ -35,8 +35,7 @@ static uint64_t next_number(const struct draft *draft)
         }
     }
 
-    const struct record *record =
-        records_before(draft->batch->registry, RECORD_KIND_AUDIT + 1, qvt_slice_make(NULL, 0));
+    const struct record *record = records_before(draft->batch->mirror, RECORD_KIND_AUDIT + 1, qvt_slice_make(NULL, 0));
     if (record != NULL && image_kind(record->image) == RECORD_KIND_AUDIT) {
         last = max_u64(last, audit_number(record->image));
     }
@@ -47,7 +46,7 @@ static uint64_t next_number(const struct draft *draft)
  * often. */
 static void encode_silo(struct encoder *encoder, struct image *image, enum audit_scope scope)
 {
-    const struct registry_silo *silo = image_silo(image);
+    const struct mirror_silo *silo = image_silo(image);
     if (silo == NULL) {
         encode_record_status(encoder, QVT_DATA_LOSS);
         return;
@@ -136,10 +135,10 @@ static bool is_deleted(const struct draft *draft, qvt_slice key)
     return false;
 }
 
-/* The bytes of the registry's entries and of those that the draft puts. */
+/* The bytes of the mirror's entries and of those that the draft puts. */
 static uint64_t count_bytes(const struct draft *draft)
 {
-    uint64_t bytes = draft->batch->registry->bytes_by_kind[RECORD_KIND_AUDIT];
+    uint64_t bytes = draft->batch->mirror->bytes_by_kind[RECORD_KIND_AUDIT];
     for (size_t i = 0; i < draft->change.put_count; i++) {
         const struct image *image = draft->change.puts[i];
         if (image_kind(image) == RECORD_KIND_AUDIT) {
@@ -153,8 +152,8 @@ static uint64_t count_bytes(const struct draft *draft)
  * deletes more, because one large entry takes the room of many small ones. */
 static qvt_status delete_old_entries(struct draft *draft, size_t most)
 {
-    const struct registry_limits *limits = &draft->batch->registry->limits;
-    const struct record *record = records_after(draft->batch->registry, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
+    const struct cluster_limits *limits = &draft->batch->mirror->limits;
+    const struct record *record = records_after(draft->batch->mirror, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
     uint64_t newest = next_number(draft) - 1, bytes = count_bytes(draft);
     size_t deleted = 0;
 

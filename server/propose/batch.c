@@ -1,8 +1,8 @@
 /* A batch holds the changes that are proposed, but not yet stored.
  *
- * Each command must see what the commands before it did, while readers of the registry must not. So the batch keeps
+ * Each command must see what the commands before it did, while readers of the mirror must not. So the batch keeps
  * an overlay for each record that its changes put or delete. A look-up tries the overlays first, and then the
- * registry.
+ * mirror.
  *
  * Only batch_new and batch_add can fail, with NO_MEMORY. batch_add then leaves the batch as it was. */
 #include "server/propose/batch.h"
@@ -32,7 +32,7 @@ static struct overlay *find_overlay(const struct batch *batch, uint32_t kind, qv
     return table_find(&batch->overlays, table_hash(key, kind), has_name, &name);
 }
 
-qvt_status batch_new(struct batch **out, const struct registry *registry)
+qvt_status batch_new(struct batch **out, const struct mirror *mirror)
 {
     struct batch *batch = calloc(1, sizeof *batch);
     if (batch == NULL) {
@@ -41,15 +41,15 @@ qvt_status batch_new(struct batch **out, const struct registry *registry)
 
     arena_init(&batch->memory, SIZE_MAX);
     quark__version__v1__actor_type_state__init(&batch->no_state);
-    batch->registry = registry;
+    batch->mirror = mirror;
     batch->format = RECORD_FORMAT_NEWEST;
 
-    batch->head = registry->head;
-    batch->offers_revision = registry->offers_revision;
-    batch->last_incarnation = registry->last_incarnation;
-    batch->has_drains = registry->has_drains;
-    batch->has_homes = registry->home_blocks > 0;
-    batch->living_silos = registry->counts.silos - registry->counts.silos_by_status[SILO_STATUS_DEAD];
+    batch->head = mirror->head;
+    batch->offers_revision = mirror->offers_revision;
+    batch->last_incarnation = mirror->last_incarnation;
+    batch->has_drains = mirror->has_drains;
+    batch->has_homes = mirror->home_blocks > 0;
+    batch->living_silos = mirror->counts.silos - mirror->counts.silos_by_status[SILO_STATUS_DEAD];
 
     *out = batch;
     return QVT_OK;
@@ -115,17 +115,17 @@ struct image *batch_image(const struct batch *batch, uint32_t kind, qvt_slice ke
         return overlay->image;
     }
 
-    const struct record *record = records_find(batch->registry, kind, key);
+    const struct record *record = records_find(batch->mirror, kind, key);
     return record == NULL ? NULL : record->image;
 }
 
-const struct registry_silo *batch_silo(const struct batch *batch, qvt_slice silo_id)
+const struct mirror_silo *batch_silo(const struct batch *batch, qvt_slice silo_id)
 {
     const struct overlay *overlay = find_overlay(batch, RECORD_KIND_SILO, silo_id);
     if (overlay != NULL) {
         return overlay_silo(overlay);
     }
-    return registry_silo(batch->registry, silo_id);
+    return mirror_silo(batch->mirror, silo_id);
 }
 
 bool batch_has_overlay(const struct batch *batch, uint32_t kind, qvt_slice key)
@@ -138,13 +138,13 @@ bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slic
     size_t cursor = 0;
     const struct overlay *overlay;
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        const struct registry_silo *silo = overlay_silo(overlay);
+        const struct mirror_silo *silo = overlay_silo(overlay);
         if (silo != NULL && silo->incarnation == incarnation && !qvt_slice_equal(silo->id, silo_id)) {
             return true;
         }
     }
 
-    return silo_another_has(batch->registry, incarnation, silo_id);
+    return silo_another_has(batch->mirror, incarnation, silo_id);
 }
 
 static bool may_have_address(const struct batch *batch, uint64_t address_hash)
@@ -152,16 +152,16 @@ static bool may_have_address(const struct batch *batch, uint64_t address_hash)
     return address_hash != 0 && (batch->address_filter[address_hash >> 6 & 63] >> (address_hash & 63) & 1) != 0;
 }
 
-static bool is_other_of_caller(const struct registry_silo *silo, const struct registry_silo *at,
+static bool is_other_of_caller(const struct mirror_silo *silo, const struct mirror_silo *at,
                                const struct caller *caller)
 {
     return !qvt_slice_equal(silo->id, at->id) && caller_matches_silo(caller, ROLE_SILO, silo->id);
 }
 
-size_t batch_neighbours(const struct batch *batch, const struct caller *caller, const struct registry_silo *at,
-                        const struct registry_silo **first)
+size_t batch_neighbours(const struct batch *batch, const struct caller *caller, const struct mirror_silo *at,
+                        const struct mirror_silo **first)
 {
-    const struct silo *begin = addresses_first(batch->registry, at);
+    const struct silo *begin = addresses_first(batch->mirror, at);
     const struct overlay *overlay;
     size_t count = 0, cursor = 0;
     *first = NULL;
@@ -177,7 +177,7 @@ size_t batch_neighbours(const struct batch *batch, const struct caller *caller, 
 
     while (count < 2 && may_have_address(batch, at->address_hash) &&
            (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        const struct registry_silo *silo = overlay_silo(overlay);
+        const struct mirror_silo *silo = overlay_silo(overlay);
         if (silo != NULL && silo_is_open(silo) && silos_share_address(silo, at) &&
             is_other_of_caller(silo, at, caller)) {
             if (count == 0) {
@@ -189,14 +189,14 @@ size_t batch_neighbours(const struct batch *batch, const struct caller *caller, 
     return count;
 }
 
-const struct registry_silo *batch_expired_neighbour(const struct batch *batch, const struct caller *caller,
-                                                    const struct registry_silo *at)
+const struct mirror_silo *batch_expired_neighbour(const struct batch *batch, const struct caller *caller,
+                                                  const struct mirror_silo *at)
 {
     enum { LOOKS_MAX = 1024 };
-    const struct list *dead = &batch->registry->dead;
+    const struct list *dead = &batch->mirror->dead;
     struct list *node = dead->prev;
     for (int looks = 0; node != dead && looks < LOOKS_MAX; node = node->prev, looks++) {
-        const struct registry_silo *silo = &LIST_ENTRY(node, struct silo, dead_link)->view;
+        const struct mirror_silo *silo = &LIST_ENTRY(node, struct silo, dead_link)->view;
         if (silo->suspect && address_is_open(SILO_STATUS_ACTIVE, silo->scheduling) && silos_share_address(silo, at) &&
             silo->homed == HOMED_NOT && is_other_of_caller(silo, at, caller) &&
             !batch_has_overlay(batch, RECORD_KIND_SILO, silo->id)) {
@@ -209,12 +209,12 @@ const struct registry_silo *batch_expired_neighbour(const struct batch *batch, c
 /* Updates the batch's counts for a silo's new overlay. `before` is its overlay until now, or NULL. */
 static void count_silo(struct batch *batch, const struct overlay *overlay, const struct overlay *before)
 {
-    const struct registry_silo *now = overlay_silo(overlay);
-    const struct registry_silo *old;
+    const struct mirror_silo *now = overlay_silo(overlay);
+    const struct mirror_silo *old;
     if (before != NULL) {
         old = overlay_silo(before);
     } else {
-        old = registry_silo(batch->registry, overlay->name.key);
+        old = mirror_silo(batch->mirror, overlay->name.key);
     }
 
     if (silo_lives(old)) {
@@ -294,7 +294,7 @@ struct change *batch_request(const struct batch *batch, qvt_slice request_id)
             return batch->changes[i];
         }
     }
-    return requests_find(&batch->registry->requests, request_id);
+    return requests_find(&batch->mirror->requests, request_id);
 }
 
 struct change *const *batch_changes(const struct batch *batch, size_t *count)

@@ -1,4 +1,4 @@
-/* The inside of a batch: the registry as the proposed changes would leave it. Private to server/propose. */
+/* The inside of a batch: the mirror as the proposed changes would leave it. Private to server/propose. */
 #ifndef QVT_SERVER_PROPOSE_BATCH_H
 #define QVT_SERVER_PROPOSE_BATCH_H
 
@@ -9,7 +9,7 @@
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
 
-/* A record as the batch leaves it. It hides the registry's record of the same name. The name and the image are
+/* A record as the batch leaves it. It hides the mirror's record of the same name. The name and the image are
  * borrowed from the draft, and later from the draft's change. */
 struct overlay {
     struct overlay *next;
@@ -19,13 +19,13 @@ struct overlay {
 };
 
 /* Returns NULL if the record is deleted, or is not that of a silo. */
-static inline const struct registry_silo *overlay_silo(const struct overlay *overlay)
+static inline const struct mirror_silo *overlay_silo(const struct overlay *overlay)
 {
     return overlay->image == NULL ? NULL : image_silo(overlay->image);
 }
 
 struct batch {
-    const struct registry *registry;
+    const struct mirror *mirror;
     struct table overlays; /* the newest overlay of each record */
     struct overlay *all;   /* all overlays, even those that later ones hide */
     struct change **changes;
@@ -35,7 +35,7 @@ struct batch {
     /* The state of the cluster after the changes. */
     struct position head;
     uint64_t last_incarnation;
-    uint64_t offers_revision;    /* as registry_offers_revision */
+    uint64_t offers_revision;    /* as mirror_offers_revision */
     uint32_t living_silos;       /* the silos that are not DEAD */
     uint64_t address_filter[64]; /* a Bloom filter of the addresses of the silos that the batch puts */
     uint64_t last_audit;         /* the highest number of an audit entry that the batch puts; 0: it puts none */
@@ -57,10 +57,10 @@ struct batch {
     Quark__Version__V1__ActorTypeState no_state; /* stands for the state of a type that has none */
 
     /* For drains. */
-    bool has_drains; /* the registry or the batch has put a record of a drain */
+    bool has_drains; /* the mirror or the batch has put a record of a drain */
 
     /* For homes. */
-    bool has_homes;              /* the registry or the batch has put a record of homes */
+    bool has_homes;              /* the mirror or the batch has put a record of homes */
     bool had_holders;            /* holders of slots that the store has lost may still have leases */
     struct buf home_key;         /* the key of a record of homes while it is encoded */
     struct home_edit *home_edit; /* allocated from `memory`; NULL until it is needed */
@@ -70,19 +70,19 @@ struct batch {
 struct image *batch_image(const struct batch *batch, uint32_t kind, qvt_slice key);
 bool batch_has_overlay(const struct batch *batch, uint32_t kind, qvt_slice key);
 
-/* Whether another silo than this one has the incarnation, in the registry or by a change of the batch. Looks through
+/* Whether another silo than this one has the incarnation, in the mirror or by a change of the batch. Looks through
  * the whole batch. */
 bool batch_another_has(const struct batch *batch, uint64_t incarnation, qvt_slice silo_id);
 
 /* Counts the other silos that are open at the address and port of `at` (rules/address.h), and stops at 2. *first is one
  * of them. `at` needs its id, address, port and address_hash. A silo counts only if the caller may act for it. */
-size_t batch_neighbours(const struct batch *batch, const struct caller *caller, const struct registry_silo *at,
-                        const struct registry_silo **first);
+size_t batch_neighbours(const struct batch *batch, const struct caller *caller, const struct mirror_silo *at,
+                        const struct mirror_silo **first);
 
 /* Returns another silo at the address of `at` whose lease has expired and that proxies still try, or NULL. Looks only
  * at the 1,024 silos that died last. The arguments are those of batch_neighbours. */
-const struct registry_silo *batch_expired_neighbour(const struct batch *batch, const struct caller *caller,
-                                                    const struct registry_silo *at);
+const struct mirror_silo *batch_expired_neighbour(const struct batch *batch, const struct caller *caller,
+                                                  const struct mirror_silo *at);
 
 /* Appends the change, takes a reference to it, and makes it the batch's head. Takes over the overlays: one for each
  * put and each deletion, newest first. NO_MEMORY: the batch is as before. */

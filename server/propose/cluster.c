@@ -47,16 +47,16 @@ static qvt_status refuse_in_use(const struct draft *draft, const char *name)
 /* Lists all actor types of the cluster in the change, so that their watchers are notified. */
 static qvt_status list_all_types(struct draft *draft)
 {
-    const struct registry *registry = draft->batch->registry;
+    const struct mirror *mirror = draft->batch->mirror;
     struct change *change = &draft->change;
-    change->previous_types = malloc((registry->index.types.count + 1) * sizeof *change->previous_types);
+    change->previous_types = malloc((mirror->index.types.count + 1) * sizeof *change->previous_types);
     if (change->previous_types == NULL) {
         return QVT_NO_MEMORY;
     }
 
     size_t cursor = 0;
     qvt_slice type;
-    while (registry_next_type(registry, &cursor, &type)) {
+    while (mirror_next_type(mirror, &cursor, &type)) {
         change->previous_types[change->previous_type_count++] = type;
     }
     return QVT_OK;
@@ -66,15 +66,15 @@ static qvt_status list_all_types(struct draft *draft)
  * follows in this batch. */
 static qvt_status delete_all(struct draft *draft)
 {
-    const struct registry *registry = draft->batch->registry;
+    const struct mirror *mirror = draft->batch->mirror;
     struct change *change = &draft->change;
     QVT_ASSERT(draft->batch->change_count == 0);
 
-    change->deletes = registry_take_keys(registry);
+    change->deletes = mirror_take_keys(mirror);
     if (change->deletes == NULL) {
         return QVT_NO_MEMORY;
     }
-    change->delete_count = registry->table.count;
+    change->delete_count = mirror->table.count;
     return list_all_types(draft);
 }
 
@@ -83,7 +83,7 @@ static qvt_status describe_cluster(struct draft *draft, const char *name, struct
 {
     const struct cluster_info info = {.name = name, .now_us = draft->now_us};
     struct buf *value = draft_value(draft);
-    QVT_TRY(cluster_info_encode(draft->batch->registry, &info, value));
+    QVT_TRY(cluster_info_encode(draft->batch->mirror, &info, value));
     return image_new(out, 0, 0, qvt_slice_text(name), buf_slice(value), (struct image_origin){0, 0});
 }
 

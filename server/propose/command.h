@@ -47,7 +47,7 @@ enum command_kind {
     COMMAND_DRAIN_STEPS, /* moves drains to their next phases */
     COMMAND_SET_STATE_FLOOR,
     COMMAND_PLAN_HOMES, /* only plans of other actor types come before it in its batch */
-    COMMAND_END_HOLD,   /* ends the hold that registry_homes_are_on_hold reports */
+    COMMAND_END_HOLD,   /* ends the hold that mirror_homes_are_on_hold reports */
     COMMAND_END_MOVES,
     COMMAND_MOVE_ACTOR
 };
@@ -100,7 +100,7 @@ struct drain_command {
     const Quark__Version__V1__DrainSiloRequest *request;
     bool forced;              /* the check said BLOCKED, and the request overrides that */
     qvt_slice checked;        /* the result of the check, as fields of the answer */
-    uint64_t offers_revision; /* registry_offers_revision at the time of the check */
+    uint64_t offers_revision; /* mirror_offers_revision at the time of the check */
 };
 
 /* Whether a release may have sent the request, without --force. The `qvtctl` of 0.4.0 says so only in `why`. */
@@ -128,7 +128,7 @@ struct drain_steps {
 struct planned_homes {
     qvt_slice actor_type;
     const struct home_slot *slots; /* all slots; NULL: no silo on record asks for homes, so the records are deleted */
-    const bool *is_outdated;       /* the registry has changed since, so the command is skipped */
+    const bool *is_outdated;       /* the mirror has changed since, so the command is skipped */
     bool reports_overdue;
 };
 

@@ -6,7 +6,7 @@
  * draft_begin records who asks and why. If it knows the request id, it answers with the earlier change. Otherwise the
  * command's function puts and deletes records. draft_commit then lets the audit log and the features add their records,
  * and appends the change to the batch. server/replica/commit.c writes the batch to the store, applies it to the
- * registry, and answers the callers.
+ * mirror, and answers the callers.
  *
  * The batch does not change before the commit. So after a refusal or NO_MEMORY, it is enough to free the draft. */
 #include "server/propose/draft.h"
@@ -432,7 +432,7 @@ qvt_status draft_rewrite(struct draft *draft, const struct image *image)
     return draft_put(draft, image_kind(image), image_field(image), image_key(image), NULL);
 }
 
-qvt_status draft_patch_silo(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch)
+qvt_status draft_patch_silo(struct draft *draft, const struct mirror_silo *silo, const struct silo_patch *patch)
 {
     struct silo_patch full = *patch;
     full.operator_scheduling = silo->operator_scheduling;
@@ -497,7 +497,7 @@ qvt_status draft_delete(struct draft *draft, uint32_t kind, qvt_slice key)
     return add_overlay(draft, NULL);
 }
 
-qvt_status draft_add_previous_types(struct draft *draft, const struct registry_silo *silo)
+qvt_status draft_add_previous_types(struct draft *draft, const struct mirror_silo *silo)
 {
     struct change *change = &draft->change;
     qvt_slice versions = silo->versions;

@@ -18,13 +18,13 @@
 /* Whether the bulk change has room for one more silo that adds so many bytes; at least one always fits. */
 static bool has_room(const struct draft *draft, size_t bytes)
 {
-    const struct registry_limits *limits = &draft->batch->registry->limits;
+    const struct cluster_limits *limits = &draft->batch->mirror->limits;
     size_t count = draft->change.put_count + draft->change.delete_count;
     return count < limits->bulk_silos && (count == 0 || draft->bytes + bytes <= limits->bulk_bytes);
 }
 
 /* Whether the condition changes the record. It does not if its incarnation was superseded or is DEAD. */
-static bool changes_record(const struct registry_silo *silo, const struct silo_condition *condition, unsigned field)
+static bool changes_record(const struct mirror_silo *silo, const struct silo_condition *condition, unsigned field)
 {
     if (silo == NULL || silo->incarnation != condition->incarnation || silo->status == SILO_STATUS_DEAD) {
         return false;
@@ -38,7 +38,7 @@ static qvt_status set_conditions(struct draft *draft, const struct silo_conditio
 {
     for (size_t i = 0; i < conditions->count; i++) {
         const struct silo_condition *condition = &conditions->silos[i];
-        const struct registry_silo *silo = batch_silo(draft->batch, condition->silo_id);
+        const struct mirror_silo *silo = batch_silo(draft->batch, condition->silo_id);
         if (!changes_record(silo, condition, field)) {
             continue;
         }
@@ -87,7 +87,7 @@ qvt_status propose_offer_again(struct draft *draft, const struct command *comman
     draft->change.why = qvt_slice_text("it sent a heartbeat after another silo had registered at its address");
 
     for (size_t i = 0; i < conditions->count; i++) {
-        const struct registry_silo *silo = batch_silo(draft->batch, conditions->silos[i].silo_id);
+        const struct mirror_silo *silo = batch_silo(draft->batch, conditions->silos[i].silo_id);
         if (silo != NULL && silo->incarnation == conditions->silos[i].incarnation &&
             address_is_displaced(silo->scheduling, silo->displaced_by)) {
             const struct silo_patch patch = {
@@ -102,12 +102,12 @@ qvt_status propose_offer_again(struct draft *draft, const struct command *comman
 }
 
 /* Deletes the silos of the list that are too old, too many or too large. count, bytes: as for silo_is_forgotten. Silos
- * that the batch has touched are left for the next purge, because the registry's list does not know their new state. */
+ * that the batch has touched are left for the next purge, because the mirror's list does not know their new state. */
 static qvt_status purge_list(struct draft *draft, const struct list *dead, uint32_t count, uint64_t bytes)
 {
     for (struct list *node = dead->next; node != dead && has_room(draft, 0); node = node->next) {
         const struct silo *silo = LIST_ENTRY(node, struct silo, dead_link);
-        if (!silo_is_forgotten(draft->batch->registry, &silo->view, count, bytes, draft->now_us)) {
+        if (!silo_is_forgotten(draft->batch->mirror, &silo->view, count, bytes, draft->now_us)) {
             break;
         }
 
@@ -126,11 +126,11 @@ static qvt_status purge_list(struct draft *draft, const struct list *dead, uint3
 qvt_status propose_purge(struct draft *draft, const struct command *command, struct proposal *out)
 {
     (void)command;
-    const struct registry *registry = draft->batch->registry;
-    uint32_t held_back = registry->counts.dead_cordoned;
-    uint32_t dead = registry->counts.silos_by_status[SILO_STATUS_DEAD] - held_back;
-    QVT_TRY(purge_list(draft, &registry->dead, dead, registry->dead_bytes));
-    QVT_TRY(purge_list(draft, &registry->dead_cordoned, held_back, 0));
+    const struct mirror *mirror = draft->batch->mirror;
+    uint32_t held_back = mirror->counts.dead_cordoned;
+    uint32_t dead = mirror->counts.silos_by_status[SILO_STATUS_DEAD] - held_back;
+    QVT_TRY(purge_list(draft, &mirror->dead, dead, mirror->dead_bytes));
+    QVT_TRY(purge_list(draft, &mirror->dead_cordoned, held_back, 0));
 
     /* The floor keeps the incarnations of deleted records from being given again. */
     if (draft->change.delete_count > 0) {
@@ -149,7 +149,7 @@ qvt_status propose_pause(struct draft *draft, const struct command *command, str
 
     char why[160];
     (void)snprintf(why, sizeof why, "%zu silos fell silent at once; until enough are back, for at most %" PRId64 " s",
-                   conditions->count, draft->batch->registry->limits.preserve_max_us / 1000000);
+                   conditions->count, draft->batch->mirror->limits.preserve_max_us / 1000000);
     draft->change.why = qvt_slice_text(why);
 
     QVT_TRY(draft_put_setting(draft, SETTING_EXPIRY_PAUSED, (uint64_t)draft->now_us, ""));

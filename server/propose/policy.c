@@ -181,11 +181,11 @@ qvt_status policy_put(struct draft *draft, const policy_message *asked, char *ac
 
 /* The cluster's default before and after the change. */
 struct inheritance {
-    struct registry_policy before;
-    struct registry_policy after;
+    struct mirror_policy before;
+    struct mirror_policy after;
 };
 
-static bool lacks_range(const struct registry_policy *own, const struct registry_policy *general)
+static bool lacks_range(const struct mirror_policy *own, const struct mirror_policy *general)
 {
     struct placement_rules rules = placement_rules_in_force(&own->rules, &general->rules);
     return rules.mode == COMPATIBILITY_MODE_RANGE && rules.range.len == 0;
@@ -193,7 +193,7 @@ static bool lacks_range(const struct registry_policy *own, const struct registry
 
 qvt_status policy_check_range(struct image *policy, struct image *general, qvt_error *error)
 {
-    struct registry_policy own = policy_view(policy), inherited = policy_view(general);
+    struct mirror_policy own = policy_view(policy), inherited = policy_view(general);
     if (lacks_range(&own, &inherited)) {
         return qvt_error_field(error, "policy.range", "missing: the mode RANGE needs a range");
     }
@@ -202,7 +202,7 @@ qvt_status policy_check_range(struct image *policy, struct image *general, qvt_e
 
 /* Refuses if the new default would leave this policy without a range. If it lacked one before too, the change may
  * pass. */
-static qvt_status check_heir(const struct inheritance *step, const struct registry_policy *heir, qvt_error *error)
+static qvt_status check_heir(const struct inheritance *step, const struct mirror_policy *heir, qvt_error *error)
 {
     if (!lacks_range(heir, &step->after) || lacks_range(heir, &step->before)) {
         return QVT_OK;
@@ -226,8 +226,8 @@ static bool is_in(const struct images *set, qvt_slice actor_type)
 static qvt_status check_heirs(const struct batch *batch, const struct inheritance *step, const struct images *set,
                               qvt_error *error)
 {
-    const struct registry_policy *policy = registry_policy_after(batch->registry, qvt_slice_make(NULL, 0));
-    for (; policy != NULL; policy = registry_policy_next(policy)) {
+    const struct mirror_policy *policy = mirror_policy_after(batch->mirror, qvt_slice_make(NULL, 0));
+    for (; policy != NULL; policy = mirror_policy_next(policy)) {
         if (!batch_has_overlay(batch, RECORD_KIND_POLICY, policy->actor_type) && !is_in(set, policy->actor_type)) {
             QVT_TRY(check_heir(step, policy, error));
         }
@@ -238,7 +238,7 @@ static qvt_status check_heirs(const struct batch *batch, const struct inheritanc
     while ((overlay = table_next(&batch->overlays, &cursor)) != NULL) {
         if (overlay->name.kind == RECORD_KIND_POLICY && overlay->name.key.len > 0 && overlay->image != NULL &&
             !is_in(set, overlay->name.key)) {
-            struct registry_policy heir = policy_view(overlay->image);
+            struct mirror_policy heir = policy_view(overlay->image);
             QVT_TRY(check_heir(step, &heir, error));
         }
     }
@@ -266,7 +266,7 @@ static qvt_status check_inheritance(const struct batch *batch, qvt_slice actor_t
 
 qvt_status policy_check_set(const struct batch *batch, const struct images *set, qvt_error *error)
 {
-    static const struct registry_policy nothing;
+    static const struct mirror_policy nothing;
     struct inheritance step;
     struct image *image = images_find(set, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0));
     step.before = policy_view(batch_image(batch, RECORD_KIND_POLICY, qvt_slice_make(NULL, 0)));
@@ -281,7 +281,7 @@ qvt_status policy_check_set(const struct batch *batch, const struct images *set,
         if (image_kind(image) != RECORD_KIND_POLICY) {
             continue;
         }
-        struct registry_policy own = policy_view(image);
+        struct mirror_policy own = policy_view(image);
         if (lacks_range(own.actor_type.len == 0 ? &nothing : &own, &step.after)) {
             return qvt_error_field(error, "snapshot", "the policy of actor type \"%s\" has the mode RANGE and no range",
                                    UTF8_SHORT(own.actor_type));

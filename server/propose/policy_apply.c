@@ -88,7 +88,7 @@ static qvt_status apply_policy(struct apply *apply, const Quark__Version__V1__Po
     return report_policy(apply, key, before == NULL ? APPLY_OUTCOME_CREATED : APPLY_OUTCOME_CHANGED, before, after);
 }
 
-static qvt_status prune_policy(struct apply *apply, const struct registry_policy *policy)
+static qvt_status prune_policy(struct apply *apply, const struct mirror_policy *policy)
 {
     if (policy == NULL || images_find(&apply->listed, RECORD_KIND_POLICY, policy->actor_type) != NULL) {
         return QVT_OK;
@@ -97,14 +97,14 @@ static qvt_status prune_policy(struct apply *apply, const struct registry_policy
     return report_policy(apply, policy->actor_type, APPLY_OUTCOME_DELETED, policy->image, NULL);
 }
 
-/* Deletes the policies that the request does not list. The command is the first of its batch, so the registry has all
+/* Deletes the policies that the request does not list. The command is the first of its batch, so the mirror has all
  * of them. */
 static qvt_status prune_policies(struct apply *apply)
 {
-    const struct registry *registry = apply->draft->batch->registry;
-    QVT_TRY(prune_policy(apply, registry_policy(registry, DEFAULT_KEY)));
-    const struct registry_policy *policy = registry_policy_after(registry, DEFAULT_KEY);
-    for (; policy != NULL; policy = registry_policy_next(policy)) {
+    const struct mirror *mirror = apply->draft->batch->mirror;
+    QVT_TRY(prune_policy(apply, mirror_policy(mirror, DEFAULT_KEY)));
+    const struct mirror_policy *policy = mirror_policy_after(mirror, DEFAULT_KEY);
+    for (; policy != NULL; policy = mirror_policy_next(policy)) {
         QVT_TRY(prune_policy(apply, policy));
     }
     return QVT_OK;
@@ -134,7 +134,7 @@ static qvt_status check_ranges(const struct apply *apply)
 static qvt_status check_size(const struct apply *apply)
 {
     const struct draft *draft = apply->draft;
-    uint32_t most = draft->batch->registry->limits.bulk_bytes;
+    uint32_t most = draft->batch->mirror->limits.bulk_bytes;
     if (draft->bytes + apply->old_bytes <= most) {
         return QVT_OK;
     }

@@ -1,17 +1,17 @@
-/* Commands become changes, by the rules of docs/reference/silos.md. Each command of a batch sees the registry as the
- * commands before it would leave it. Readers of the registry do not see the changes of a batch. */
+/* Commands become changes, by the rules of docs/reference/silos.md. Each command of a batch sees the mirror as the
+ * commands before it would leave it. Readers of the mirror do not see the changes of a batch. */
 #ifndef QVT_SERVER_PROPOSE_PROPOSE_H
 #define QVT_SERVER_PROPOSE_PROPOSE_H
 
 #include "base/entropy.h"
 #include "qvt/error.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/propose/command.h"
 
 struct batch;
 
-/* An empty batch on the registry's head. The registry must not change until the batch is freed. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status batch_new(struct batch **out, const struct registry *registry);
+/* An empty batch on the mirror's head. The mirror must not change until the batch is freed. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status batch_new(struct batch **out, const struct mirror *mirror);
 void batch_free(struct batch *batch); /* NULL is fine */
 
 /* Call it with store_format. The batch then puts no records of a newer format. Commands that need one are refused with
@@ -28,7 +28,7 @@ void batch_await_silos(struct batch *batch);
 /* Says when the tracker first loaded the cluster, by the wall clock. It has heard no silo before that time. */
 void batch_set_loaded_at(struct batch *batch, int64_t loaded_at_us);
 
-/* Call it while holders that the registry has lost may still have leases. CreateCluster then ends no hold. */
+/* Call it while holders that the mirror has lost may still have leases. CreateCluster then ends no hold. */
 void batch_set_had_holders(struct batch *batch);
 
 /* The result of a command. The caller owns the references, and releases them with proposal_deinit. */
@@ -50,7 +50,7 @@ void proposal_deinit(struct proposal *proposal);
 struct change *const *batch_changes(const struct batch *batch, size_t *count);
 
 /* The silo as the batch leaves it, or NULL. */
-const struct registry_silo *batch_silo(const struct batch *batch, qvt_slice silo_id);
+const struct mirror_silo *batch_silo(const struct batch *batch, qvt_slice silo_id);
 
 /* The sum of change_size_bytes over the batch's changes. */
 size_t batch_size_bytes(const struct batch *batch);

@@ -24,12 +24,12 @@
 struct silo_edit {
     struct draft *draft;
     const struct lost_silo *lost;
-    const struct registry_silo *known;  /* as the tracker last saw it; NULL: only its drain is known */
-    const struct registry_silo *stored; /* NULL: the store has no record */
-    bool drains;                        /* the silo is DRAINING after this change */
+    const struct mirror_silo *known;  /* as the tracker last saw it; NULL: only its drain is known */
+    const struct mirror_silo *stored; /* NULL: the store has no record */
+    bool drains;                      /* the silo is DRAINING after this change */
 };
 
-static qvt_status cancel_drain(struct silo_edit *edit, const struct registry_drain *known, struct registry_drain stored)
+static qvt_status cancel_drain(struct silo_edit *edit, const struct mirror_drain *known, struct mirror_drain stored)
 {
     if (stored.image == NULL || stored.started_at_us > known->started_at_us ||
         (!drain_is_open(stored.phase) && !edit->drains)) {
@@ -42,7 +42,7 @@ static qvt_status cancel_drain(struct silo_edit *edit, const struct registry_dra
 }
 
 /* The instance that was to drain. */
-static qvt_slice instance_of(const struct silo_edit *edit, const struct registry_drain *drain)
+static qvt_slice instance_of(const struct silo_edit *edit, const struct mirror_drain *drain)
 {
     bool is_known = edit->known != NULL && edit->known->incarnation == drain->incarnation;
     return is_known ? edit->known->instance_id : drain->instance_id;
@@ -50,15 +50,15 @@ static qvt_slice instance_of(const struct silo_edit *edit, const struct registry
 
 /* Whether the silo has registered since the drain's incarnation began. Without an instance id, a silo goes on with
  * whichever incarnation the store has. */
-static bool has_registered(const struct silo_edit *edit, const struct registry_drain *drain)
+static bool has_registered(const struct silo_edit *edit, const struct mirror_drain *drain)
 {
     return silo_lives(edit->stored) &&
            (edit->stored->incarnation >= drain->incarnation || instance_of(edit, drain).len == 0);
 }
 
 /* Whether the store's record of a drain says as much as the tracker knows, or more. */
-static bool is_drain_settled(const struct silo_edit *edit, const struct registry_drain *known,
-                             const struct registry_drain *stored)
+static bool is_drain_settled(const struct silo_edit *edit, const struct mirror_drain *known,
+                             const struct mirror_drain *stored)
 {
     /* The store may still have an earlier process of the silo, with a drain of its own. */
     const bool drains = edit->drains && has_registered(edit, known);
@@ -80,11 +80,11 @@ static bool is_drain_settled(const struct silo_edit *edit, const struct registry
 
 /* Puts the drain back. One that had begun is announced again, because callers may have been sent to the silo since the
  * loss. */
-static qvt_status renew_drain(struct silo_edit *edit, struct registry_drain drain)
+static qvt_status renew_drain(struct silo_edit *edit, struct mirror_drain drain)
 {
     struct draft *draft = edit->draft;
-    const struct registry_silo *known = edit->known;
-    const struct registry_silo *stored = edit->stored;
+    const struct mirror_silo *known = edit->known;
+    const struct mirror_silo *stored = edit->stored;
     bool is_of_known = known != NULL && known->incarnation == drain.incarnation;
     bool is_there = has_registered(edit, &drain);
     if (!is_there && is_of_known && !silo_lives(known)) {
@@ -103,7 +103,7 @@ static qvt_status renew_drain(struct silo_edit *edit, struct registry_drain drai
         drain.incarnation = stored->incarnation;
         edit->drains = drain.phase != DRAIN_PHASE_QUEUED;
     } else {
-        uint32_t lease_ms = is_of_known ? known->lease_ttl_ms : draft->batch->registry->limits.lease_default_ms;
+        uint32_t lease_ms = is_of_known ? known->lease_ttl_ms : draft->batch->mirror->limits.lease_default_ms;
         drain.awaited_until_us = draft->now_us + (int64_t)lease_ms * 1000;
     }
     return draft_put_drain(draft, &drain);
@@ -111,14 +111,14 @@ static qvt_status renew_drain(struct silo_edit *edit, struct registry_drain drai
 
 static qvt_status put_drain(struct silo_edit *edit)
 {
-    const struct registry_drain known = drain_view(edit->lost->drain);
-    const struct registry_drain stored = drain_view(batch_image(edit->draft->batch, RECORD_KIND_DRAIN, known.silo_id));
+    const struct mirror_drain known = drain_view(edit->lost->drain);
+    const struct mirror_drain stored = drain_view(batch_image(edit->draft->batch, RECORD_KIND_DRAIN, known.silo_id));
     if (known.phase == DRAIN_PHASE_CANCELLED) {
         return cancel_drain(edit, &known, stored);
     }
 
     /* A drain that ended with its silo matters only while the store shows that process as alive. */
-    bool has_ended = !drain_is_open(known.phase) && !registry_silo_drains(edit->known);
+    bool has_ended = !drain_is_open(known.phase) && !mirror_silo_drains(edit->known);
     if (has_ended && !(silo_lives(edit->stored) && edit->stored->incarnation == known.incarnation)) {
         return QVT_OK;
     }
@@ -129,7 +129,7 @@ static qvt_status put_drain(struct silo_edit *edit)
 }
 
 /* Puts a DEAD record with the scheduling that operators set. The silo gets it when it registers again. */
-static qvt_status put_dead_silo(struct draft *draft, const struct registry_silo *known)
+static qvt_status put_dead_silo(struct draft *draft, const struct mirror_silo *known)
 {
     const struct silo_patch patch = {.fields = SILO_PATCH_STATUS, .status = SILO_STATUS_DEAD};
     if (known->operator_scheduling == SCHEDULING_UNSPECIFIED) {
@@ -141,14 +141,14 @@ static qvt_status put_dead_silo(struct draft *draft, const struct registry_silo 
 static qvt_status patch_silo(const struct silo_edit *edit)
 {
     const struct lost_silo *lost = edit->lost;
-    struct registry_silo silo = *edit->stored;
+    struct mirror_silo silo = *edit->stored;
     if (lost->has_scheduling) {
         silo.operator_scheduling = edit->known->operator_scheduling;
     }
 
     const enum proto_scheduling without_drain = address_scheduling_after(silo.operator_scheduling);
     struct silo_patch patch = {.fields = 0, .was_ready = true};
-    if (edit->drains != registry_silo_drains(&silo)) {
+    if (edit->drains != mirror_silo_drains(&silo)) {
         patch.fields = SILO_PATCH_SCHEDULING;
         patch.scheduling = edit->drains ? SCHEDULING_DRAINING : without_drain;
         silo_end_displacement(&silo, &patch, false);
@@ -178,7 +178,7 @@ static qvt_status put_silo(struct draft *draft, const struct lost_silo *lost)
         return QVT_DATA_LOSS;
     }
 
-    edit.drains = registry_silo_drains(edit.stored);
+    edit.drains = mirror_silo_drains(edit.stored);
     if (lost->has_drain && draft_may_put_upgrades(draft)) {
         QVT_TRY(put_drain(&edit));
     }
@@ -201,12 +201,12 @@ struct rollout_numbers {
 };
 
 /* The store's record of the same rollout, or NULL. Raises the numbers to those of the store. */
-static const struct image *find_stored_rollout(const struct registry *registry, uint64_t identity,
+static const struct image *find_stored_rollout(const struct mirror *mirror, uint64_t identity,
                                                struct rollout_numbers *numbers)
 {
     const struct image *found = NULL;
-    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         uint64_t number = ((const rollout_message *)image_message(image))->number;
         if (audit_rollout_identity(image_value(image)) == identity) {
             found = image;
@@ -371,7 +371,7 @@ static qvt_status put_rollout(struct draft *draft, const struct lost_rollout *lo
 {
     char key[ROLLOUT_KEY_MAX];
     enum proto_rollout_state phase = rollout_state_of(lost->image);
-    const struct image *stored = find_stored_rollout(draft->batch->registry, lost->identity, numbers);
+    const struct image *stored = find_stored_rollout(draft->batch->mirror, lost->identity, numbers);
     if ((stored != NULL && is_rollout_settled(lost->image, stored)) || !draft_may_put(draft, lost->image)) {
         return QVT_OK;
     }
@@ -423,7 +423,7 @@ static qvt_status put_entries(struct draft *draft, const struct decisions *decis
     }
 
     struct table index = {NULL, 0, 0};
-    qvt_status status = audit_index_new(&index, draft->batch->registry);
+    qvt_status status = audit_index_new(&index, draft->batch->mirror);
     for (size_t i = 0; status == QVT_OK && i < decisions->entry_count; i++) {
         status = put_entry(draft, decisions->entries[i], &index);
     }
@@ -433,7 +433,7 @@ static qvt_status put_entries(struct draft *draft, const struct decisions *decis
 
 static bool has_room(const struct draft *draft)
 {
-    return draft->bytes < draft->batch->registry->limits.bulk_bytes;
+    return draft->bytes < draft->batch->mirror->limits.bulk_bytes;
 }
 
 /* Puts the policies, settings and states that fit into the change. Clears *is_whole if some do not fit. */

@@ -27,11 +27,11 @@ typedef Quark__Version__V1__RegisterSiloRequest request_message;
 struct registration {
     const request_message *request;
     qvt_slice silo_id;
-    qvt_slice instance_id;              /* random bytes that name the silo's process; may be empty */
-    uint64_t held;                      /* the incarnation that the process got earlier; 0: it has none */
-    const struct registry_silo *before; /* the silo's record until now; NULL: it has none */
-    struct new_silo next;               /* what the new record will say */
-    struct homes_registration homes;    /* only the homes_ functions look inside */
+    qvt_slice instance_id;            /* random bytes that name the silo's process; may be empty */
+    uint64_t held;                    /* the incarnation that the process got earlier; 0: it has none */
+    const struct mirror_silo *before; /* the silo's record until now; NULL: it has none */
+    struct new_silo next;             /* what the new record will say */
+    struct homes_registration homes;  /* only the homes_ functions look inside */
 };
 
 /* ---- 1. validate ---- */
@@ -71,7 +71,7 @@ static qvt_status validate_instance(const struct registration *registration, qvt
 }
 
 /* Validates the silo's address, status, scheduling, lease and labels. Sets next->lease_ttl_ms. */
-static qvt_status validate_silo_fields(struct new_silo *next, const struct registry_limits *limits, qvt_error *error)
+static qvt_status validate_silo_fields(struct new_silo *next, const struct cluster_limits *limits, qvt_error *error)
 {
     const Quark__Version__V1__SiloInfo *asked = next->asked;
     QVT_TRY(validate_address(qvt_slice_text(asked->address), "silo.address", error));
@@ -91,7 +91,7 @@ static qvt_status validate_request(struct registration *registration, struct dra
                                    const struct command *command)
 {
     struct new_silo *next = &registration->next;
-    const struct registry_limits *limits = &draft->batch->registry->limits;
+    const struct cluster_limits *limits = &draft->batch->mirror->limits;
     qvt_error *error = draft->error;
 
     QVT_TRY(validate_silo_id(registration->silo_id, "silo.silo_id", error));
@@ -118,9 +118,9 @@ static qvt_status validate_request(struct registration *registration, struct dra
 
 /* Returns the incarnation in the silo's record, without a displacement. A silo is displaced if another one has
  * registered at its address. Its own registration ends that, as a heartbeat does. `silo` may be NULL. */
-static struct incarnation recorded_incarnation(const struct registry_silo *silo)
+static struct incarnation recorded_incarnation(const struct mirror_silo *silo)
 {
-    struct incarnation recorded = registry_incarnation(silo);
+    struct incarnation recorded = mirror_incarnation(silo);
     if (silo != NULL && address_is_displaced(silo->scheduling, silo->displaced_by)) {
         recorded.scheduling = address_scheduling_after(silo->operator_scheduling);
         recorded.suspect = false;
@@ -133,7 +133,7 @@ static struct incarnation recorded_incarnation(const struct registry_silo *silo)
 static qvt_status choose_incarnation(struct registration *registration, const struct draft *draft)
 {
     const struct batch *batch = draft->batch;
-    const struct registry_silo *before = registration->before;
+    const struct mirror_silo *before = registration->before;
     const Quark__Version__V1__HeldIncarnation *held = registration->request->held;
 
     /* Most silos hold the number of their own record, so the search for another silo with that number is rare. */
@@ -169,7 +169,7 @@ static bool keeps_incarnation(const struct registration *registration)
 /* ---- 3. encode ---- */
 
 /* A container keeps its instance id when it restarts. Its agent unregisters the silo in between. */
-static bool was_ended_by_agent(const struct registry_silo *silo)
+static bool was_ended_by_agent(const struct mirror_silo *silo)
 {
     return silo->status == SILO_STATUS_DEAD && !silo->suspect && silo_view_has_label(silo, AGENT_LABEL);
 }
@@ -177,7 +177,7 @@ static bool was_ended_by_agent(const struct registry_silo *silo)
 /* Returns when the process first registered, or 0 if that was with this incarnation. */
 static int64_t find_start_us(const struct registration *registration)
 {
-    const struct registry_silo *before = registration->before;
+    const struct mirror_silo *before = registration->before;
     const int64_t registered_at_us = registration->next.incarnation.registered_at_us;
     bool is_same_process =
         before != NULL && !was_ended_by_agent(before) &&
@@ -197,7 +197,7 @@ static int64_t find_start_us(const struct registration *registration)
 /* Fills in the fields that the tracker decides, and makes the encoded SiloInfo the draft's first put. */
 static qvt_status encode_record(struct registration *registration, struct draft *draft)
 {
-    const struct registry_silo *before = registration->before;
+    const struct mirror_silo *before = registration->before;
     struct new_silo *next = &registration->next;
 
     next->started_at_us = find_start_us(registration);
@@ -230,8 +230,8 @@ static bool changes_nothing(const struct registration *registration, const struc
 static qvt_status check_room_of_team(const struct draft *draft, const char *team)
 {
     const struct batch *batch = draft->batch;
-    const struct registry_counts *counts = &batch->registry->counts;
-    uint32_t free_places = batch->registry->limits.silos - batch->living_silos;
+    const struct mirror_counts *counts = &batch->mirror->counts;
+    uint32_t free_places = batch->mirror->limits.silos - batch->living_silos;
     uint32_t living = counts->silos - counts->silos_by_status[SILO_STATUS_DEAD];
     uint32_t of_others = living - counts->living_by_team[silo_view_team(qvt_slice_text(team))];
     /* The new silos of the batch count as the team's. */
@@ -249,7 +249,7 @@ static qvt_status check_room_of_team(const struct draft *draft, const char *team
 /* Refuses a record that is too large, and a new silo for which the cluster has no room. */
 static qvt_status check_limits(const struct registration *registration, const struct draft *draft)
 {
-    const struct registry_limits *limits = &draft->batch->registry->limits;
+    const struct cluster_limits *limits = &draft->batch->mirror->limits;
     struct image *record = draft->change.puts[0];
 
     /* Services exempt the bytes that a silo sends back to repair a loss of data. */
@@ -270,7 +270,7 @@ static qvt_status check_limits(const struct registration *registration, const st
 }
 
 /* Whether the silo comes to its address with this registration. */
-static bool arrives_at_address(const struct registry_silo *before, const struct registry_silo *now)
+static bool arrives_at_address(const struct mirror_silo *before, const struct mirror_silo *now)
 {
     return before == NULL || before->incarnation != now->incarnation || before->address_hash != now->address_hash;
 }
@@ -290,13 +290,13 @@ static bool needs_audit_entry(const struct registration *registration, const str
 static qvt_status commit_registration(const struct registration *registration, struct draft *draft,
                                       struct proposal *out)
 {
-    const struct registry_silo *before = registration->before;
+    const struct mirror_silo *before = registration->before;
     QVT_TRY(check_limits(registration, draft));
 
     /* A policy may refuse or cordon the silo, if another silo has the same version with another contract. */
     char why[CONTENTS_WHY_MAX];
     QVT_TRY(contents_check(draft, before, why, sizeof why));
-    const struct registry_silo *now = image_silo(draft->change.puts[0]); /* a cordon replaces the put */
+    const struct mirror_silo *now = image_silo(draft->change.puts[0]); /* a cordon replaces the put */
 
     /* Homes may put or delete their own records, or refuse the silo if an actor could get two owners. */
     QVT_TRY(homes_on_register(&registration->homes, draft, before));
@@ -332,7 +332,7 @@ static qvt_status register_silo(struct registration *registration, struct draft 
     if (draft->repeats) {
         return QVT_OK;
     }
-    const struct registry_silo *before = batch_silo(draft->batch, registration->silo_id);
+    const struct mirror_silo *before = batch_silo(draft->batch, registration->silo_id);
     registration->before = before;
     if (is_first_registration(registration)) {
         QVT_TRY(draft_check_names(draft, request->silo, before));

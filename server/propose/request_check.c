@@ -25,7 +25,7 @@ qvt_status validate_scheduling(int value, bool optional, const char *field, qvt_
     return qvt_error_field(error, field, "%d: scheduling is SCHEDULABLE, STAGED, CORDONED or DRAINING", value);
 }
 
-qvt_status validate_labels(const struct map *labels, const struct registry_limits *limits, const char *field,
+qvt_status validate_labels(const struct map *labels, const struct cluster_limits *limits, const char *field,
                            qvt_error *error)
 {
     QVT_TRY(validate_label_count(labels->count, limits, field, error));
@@ -35,7 +35,7 @@ qvt_status validate_labels(const struct map *labels, const struct registry_limit
     return QVT_OK;
 }
 
-qvt_status validate_versions(const struct map *versions, const struct registry_limits *limits, const char *field,
+qvt_status validate_versions(const struct map *versions, const struct cluster_limits *limits, const char *field,
                              qvt_error *error)
 {
     QVT_TRY(validate_type_count(versions->count, limits, field, error));
@@ -47,7 +47,7 @@ qvt_status validate_versions(const struct map *versions, const struct registry_l
     return QVT_OK;
 }
 
-qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct registry_limits *limits,
+qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct cluster_limits *limits,
                           const char *field, uint32_t *lease_ms, qvt_error *error)
 {
     if (asked == NULL) {
@@ -71,7 +71,7 @@ qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct 
  * refused. */
 
 /* Whether the silo's record has this text in the field. */
-static bool is_recorded(const struct registry_silo *silo, uint32_t number, qvt_slice text)
+static bool is_recorded(const struct mirror_silo *silo, uint32_t number, qvt_slice text)
 {
     qvt_slice rest = silo == NULL ? qvt_slice_make(NULL, 0) : image_value(silo->image);
     struct wire_field field;
@@ -83,7 +83,7 @@ static bool is_recorded(const struct registry_silo *silo, uint32_t number, qvt_s
     return false;
 }
 
-static qvt_status check_name(const struct draft *draft, const struct registry_silo *silo, uint32_t number,
+static qvt_status check_name(const struct draft *draft, const struct mirror_silo *silo, uint32_t number,
                              const char *name, const char *field)
 {
     qvt_slice text = qvt_slice_text(name);
@@ -96,7 +96,7 @@ static qvt_status check_name(const struct draft *draft, const struct registry_si
 }
 
 qvt_status draft_check_names(const struct draft *draft, const Quark__Version__V1__SiloInfo *asked,
-                             const struct registry_silo *silo)
+                             const struct mirror_silo *silo)
 {
     QVT_TRY(check_name(draft, silo, SILO_INFO_FIELD_SILO_ID, asked->silo_id, "silo.silo_id"));
     QVT_TRY(check_name(draft, silo, SILO_INFO_FIELD_REGION_ID, asked->region_id, "silo.region_id"));
@@ -105,9 +105,9 @@ qvt_status draft_check_names(const struct draft *draft, const Quark__Version__V1
 
 qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, const char *field)
 {
-    const struct registry *registry = draft->batch->registry;
-    qvt_status status = validate_new_type(actor_type, registry->limits.type_bytes, field, draft->error);
-    if (status != QVT_OK && (version_index_type(&registry->index, actor_type) != NULL ||
+    const struct mirror *mirror = draft->batch->mirror;
+    qvt_status status = validate_new_type(actor_type, mirror->limits.type_bytes, field, draft->error);
+    if (status != QVT_OK && (version_index_type(&mirror->index, actor_type) != NULL ||
                              batch_image(draft->batch, RECORD_KIND_POLICY, actor_type) != NULL)) {
         qvt_error_clear(draft->error);
         return QVT_OK;

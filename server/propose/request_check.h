@@ -20,16 +20,16 @@ QVT_MUST_CHECK qvt_status validate_status(int value, bool optional, const char *
 QVT_MUST_CHECK qvt_status validate_scheduling(int value, bool optional, const char *field, qvt_error *error);
 
 /* Checks the number and the sizes of the labels, and that no key is empty. */
-QVT_MUST_CHECK qvt_status validate_labels(const struct map *labels, const struct registry_limits *limits,
+QVT_MUST_CHECK qvt_status validate_labels(const struct map *labels, const struct cluster_limits *limits,
                                           const char *field, qvt_error *error);
 
 /* Checks the number of types, and that every version parses. draft_check_types checks the names of the types. */
-QVT_MUST_CHECK qvt_status validate_versions(const struct map *versions, const struct registry_limits *limits,
+QVT_MUST_CHECK qvt_status validate_versions(const struct map *versions, const struct cluster_limits *limits,
                                             const char *field, qvt_error *error);
 
 /* Sets *lease_ms to the lease that a silo gets. If the silo asks for none or for 0, it gets the default. Other values
  * are clamped to the limits, and a negative one is refused. */
-QVT_MUST_CHECK qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct registry_limits *limits,
+QVT_MUST_CHECK qvt_status validate_lease(const Google__Protobuf__Duration *asked, const struct cluster_limits *limits,
                                          const char *field, uint32_t *lease_ms, qvt_error *error);
 
 /* Checks all fields of a policy except its actor type. */
@@ -38,11 +38,11 @@ QVT_MUST_CHECK qvt_status policy_check(const Quark__Version__V1__Policy *policy,
 /* ---- new names. A name that the cluster has already stays valid ---- */
 
 struct draft;
-struct registry_silo;
+struct mirror_silo;
 
 /* Whether the silo may register with its id, region and zone. silo: its record; NULL: it has none. */
 QVT_MUST_CHECK qvt_status draft_check_names(const struct draft *draft, const Quark__Version__V1__SiloInfo *asked,
-                                            const struct registry_silo *silo);
+                                            const struct mirror_silo *silo);
 
 /* As validate_new_type, if no silo and no policy has the actor type. */
 QVT_MUST_CHECK qvt_status draft_check_type(const struct draft *draft, qvt_slice actor_type, const char *field);

@@ -30,9 +30,9 @@ typedef Quark__Version__V1__RegisterSiloVersionsRequest versions_request;
 
 /* ---- a silo comes to an address ---- */
 
-qvt_status draft_displace(struct draft *draft, const struct registry_silo *arrival)
+qvt_status draft_displace(struct draft *draft, const struct mirror_silo *arrival)
 {
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     size_t open = batch_neighbours(draft->batch, draft->caller, arrival, &silo);
 
     /* Proxies still try an expired silo while it is suspect. They must stop when another silo has its address. */
@@ -55,7 +55,7 @@ qvt_status draft_displace(struct draft *draft, const struct registry_silo *arriv
     return draft_patch_silo(draft, silo, &patch);
 }
 
-void silo_end_displacement(const struct registry_silo *silo, struct silo_patch *patch, bool is_moved)
+void silo_end_displacement(const struct mirror_silo *silo, struct silo_patch *patch, bool is_moved)
 {
     bool is_scheduled = (patch->fields & SILO_PATCH_SCHEDULING) != 0;
     if (!address_is_displaced(silo->scheduling, silo->displaced_by) || (!is_scheduled && !is_moved)) {
@@ -87,7 +87,7 @@ static int action_for(const struct batch *batch, qvt_slice actor_type)
     return read_action(batch, qvt_slice_make(NULL, 0));
 }
 
-static bool silo_differs(const struct registry_silo *silo, qvt_slice actor_type, const struct version_contents *own)
+static bool silo_differs(const struct mirror_silo *silo, qvt_slice actor_type, const struct version_contents *own)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version version;
@@ -106,19 +106,19 @@ struct contents_search {
     qvt_slice silo_id; /* the silo that registers */
 };
 
-static bool is_other_and_unchanged(const void *data, const struct registry_silo *silo)
+static bool is_other_and_unchanged(const void *data, const struct mirror_silo *silo)
 {
     const struct contents_search *search = data;
     return !qvt_slice_equal(silo->id, search->silo_id) && !batch_has_overlay(search->batch, RECORD_KIND_SILO, silo->id);
 }
 
-/* Another living silo whose contents differ, in the registry or in the batch; NULL: none. */
-static const struct registry_silo *find_other_contents(const struct batch *batch, qvt_slice actor_type,
-                                                       const struct version_contents *own, qvt_slice silo_id)
+/* Another living silo whose contents differ, in the mirror or in the batch; NULL: none. */
+static const struct mirror_silo *find_other_contents(const struct batch *batch, qvt_slice actor_type,
+                                                     const struct version_contents *own, qvt_slice silo_id)
 {
     const struct contents_search search = {batch, silo_id};
-    const struct actor_type *type = version_index_type(&batch->registry->index, actor_type);
-    const struct registry_silo *other = NULL;
+    const struct actor_type *type = version_index_type(&batch->mirror->index, actor_type);
+    const struct mirror_silo *other = NULL;
     if (type != NULL) {
         other = contents_find_other(type, own, type->set_count, is_other_and_unchanged, &search);
     }
@@ -126,7 +126,7 @@ static const struct registry_silo *find_other_contents(const struct batch *batch
     size_t cursor = 0;
     const struct overlay *overlay;
     while (other == NULL && (overlay = table_next(&batch->overlays, &cursor)) != NULL) {
-        const struct registry_silo *silo = overlay_silo(overlay);
+        const struct mirror_silo *silo = overlay_silo(overlay);
         if (silo_lives(silo) && !qvt_slice_equal(silo->id, silo_id) && silo_differs(silo, actor_type, own)) {
             other = silo;
         }
@@ -136,8 +136,8 @@ static const struct registry_silo *find_other_contents(const struct batch *batch
 
 /* Returns the strictest action above WARN that the policies ask for because of this silo's versions, or UNSPECIFIED.
  * *out describes the conflict behind it. */
-static int find_strictest_action(const struct batch *batch, const struct registry_silo *silo,
-                                 struct registry_other_contents *out)
+static int find_strictest_action(const struct batch *batch, const struct mirror_silo *silo,
+                                 struct mirror_other_contents *out)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version version;
@@ -153,10 +153,10 @@ static int find_strictest_action(const struct batch *batch, const struct registr
         }
 
         const struct version_contents own = {&semver, version.fingerprint, true};
-        const struct registry_silo *other = find_other_contents(batch, version.actor_type, &own, silo->id);
+        const struct mirror_silo *other = find_other_contents(batch, version.actor_type, &own, silo->id);
         if (other != NULL) {
             worst = action;
-            *out = (struct registry_other_contents){version.actor_type, version.text, other->id};
+            *out = (struct mirror_other_contents){version.actor_type, version.text, other->id};
         }
     }
     return worst;
@@ -165,10 +165,10 @@ static int find_strictest_action(const struct batch *batch, const struct registr
 /* Whether a policy may ask for more than a warning. */
 static bool may_be_strict(const struct batch *batch)
 {
-    return batch->registry->strict_policies > 0 || batch->sets_policy;
+    return batch->mirror->strict_policies > 0 || batch->sets_policy;
 }
 
-qvt_status contents_check(struct draft *draft, const struct registry_silo *silo, char *why, size_t size)
+qvt_status contents_check(struct draft *draft, const struct mirror_silo *silo, char *why, size_t size)
 {
     struct batch *batch = draft->batch;
     if (!may_be_strict(batch)) {
@@ -176,7 +176,7 @@ qvt_status contents_check(struct draft *draft, const struct registry_silo *silo,
     }
 
     struct image *image = draft->change.puts[draft->change.put_count - 1];
-    const struct registry_silo now = *image_silo(image);
+    const struct mirror_silo now = *image_silo(image);
     bool is_known =
         silo != NULL && silo->incarnation == now.incarnation && qvt_slice_equal(silo->versions, now.versions);
     /* The builds of a service are told apart by their names, so they may keep their versions. */
@@ -184,7 +184,7 @@ qvt_status contents_check(struct draft *draft, const struct registry_silo *silo,
         return QVT_OK;
     }
 
-    struct registry_other_contents other;
+    struct mirror_other_contents other;
     int action = find_strictest_action(batch, &now, &other);
     if (action == ACTION(UNSPECIFIED)) {
         return QVT_OK;
@@ -202,7 +202,7 @@ qvt_status contents_check(struct draft *draft, const struct registry_silo *silo,
         return QVT_OK;
     }
     const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = SCHEDULING_CORDONED};
-    struct registry_silo cordoned = now;
+    struct mirror_silo cordoned = now;
     cordoned.operator_scheduling = SCHEDULING_CORDONED;
     QVT_TRY(draft_patch_silo(draft, &cordoned, &patch));
     draft_remove_put(draft, draft->change.put_count - 2);
@@ -295,7 +295,7 @@ static qvt_status validate_values(const struct silo_patch *patch, const struct d
         QVT_TRY(validate_port(patch->port, "silo.port", draft->error));
     }
     if ((patch->fields & SILO_PATCH_LABELS) != 0) {
-        QVT_TRY(validate_labels(&patch->labels, &draft->batch->registry->limits, "silo.labels", draft->error));
+        QVT_TRY(validate_labels(&patch->labels, &draft->batch->mirror->limits, "silo.labels", draft->error));
     }
     return QVT_OK;
 }
@@ -318,7 +318,7 @@ static qvt_status check_bytes(const struct draft *draft, const struct silo_patch
     bool may_grow = (patch->fields & (SILO_PATCH_ADDRESS | SILO_PATCH_LABELS | SILO_PATCH_VERSIONS)) != 0;
     struct image *record = draft->change.puts[0];
     size_t bytes = image_value(record).len - services_exempt_bytes(image_silo(record));
-    uint32_t most = draft->batch->registry->limits.registration_bytes;
+    uint32_t most = draft->batch->mirror->limits.registration_bytes;
     const char *field = (patch->fields & SILO_PATCH_VERSIONS) != 0 ? "actor_type_versions" : "silo";
 
     if (!may_grow || bytes <= most) {
@@ -334,8 +334,8 @@ static bool asks_for_drain(const struct silo_patch *patch)
 
 /* Patches the silo and commits the draft, unless nothing changes. arrival: the silo at its new address; NULL: it
  * stays. */
-static qvt_status commit_patch(struct draft *draft, const struct registry_silo *silo, const struct silo_patch *patch,
-                               const struct registry_silo *arrival, uint32_t event, struct proposal *out)
+static qvt_status commit_patch(struct draft *draft, const struct mirror_silo *silo, const struct silo_patch *patch,
+                               const struct mirror_silo *arrival, uint32_t event, struct proposal *out)
 {
     QVT_TRY(draft_patch_silo(draft, silo, patch));
     const bool is_same = draft_is_unchanged(draft, silo->image);
@@ -364,8 +364,7 @@ static qvt_status commit_patch(struct draft *draft, const struct registry_silo *
 }
 
 /* Whether the patch moves the silo to another address; `arrival` is the silo there. */
-static bool moves_address(const struct registry_silo *silo, const struct silo_patch *patch,
-                          struct registry_silo *arrival)
+static bool moves_address(const struct mirror_silo *silo, const struct silo_patch *patch, struct mirror_silo *arrival)
 {
     *arrival = *silo;
     arrival->address = (patch->fields & SILO_PATCH_ADDRESS) != 0 ? patch->address : silo->address;
@@ -420,7 +419,7 @@ static qvt_status find_changed(qvt_slice record, const Quark__Version__V1__SiloI
     return status;
 }
 
-static bool has_versions(const struct registry_silo *silo, const struct map *asked)
+static bool has_versions(const struct mirror_silo *silo, const struct map *asked)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version version;
@@ -442,7 +441,7 @@ static bool has_versions(const struct registry_silo *silo, const struct map *ask
 
 /* Finds a field that only a registration sets, and that has another value in the request than in the record. *number
  * is 0 if there is none. Equal values are fine, because people send a whole record back with some fields changed. */
-static qvt_status find_fixed(const struct registry_silo *silo, const Quark__Version__V1__SiloInfo *asked,
+static qvt_status find_fixed(const struct mirror_silo *silo, const Quark__Version__V1__SiloInfo *asked,
                              uint32_t *number)
 {
     const Google__Protobuf__Duration *lease = asked->lease_ttl;
@@ -464,8 +463,7 @@ static qvt_status find_fixed(const struct registry_silo *silo, const Quark__Vers
 
 /* Refuses an update that would change a field which only a registration sets. With a mask, other fields do not count
  * (google.aip.dev/134). */
-static qvt_status check_fixed(const struct draft *draft, const update_request *request,
-                              const struct registry_silo *silo)
+static qvt_status check_fixed(const struct draft *draft, const update_request *request, const struct mirror_silo *silo)
 {
     uint32_t number;
     if (request->update_mask != NULL && request->update_mask->n_paths > 0) {
@@ -500,20 +498,20 @@ static qvt_status apply_update(struct draft *draft, const update_request *reques
         return QVT_OK;
     }
 
-    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
-    QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, needs_living_silo(patch),
+    const struct mirror_silo *silo = batch_silo(draft->batch, silo_id);
+    QVT_TRY(incarnation_check(mirror_incarnation(silo), silo_id, request->incarnation, needs_living_silo(patch),
                               draft->error));
     QVT_TRY(draft_check_etag(draft, silo->etag));
     QVT_TRY(check_fixed(draft, request, silo));
     if ((patch->fields & SILO_PATCH_STATUS) != 0) {
-        QVT_TRY(incarnation_check_status(registry_incarnation(silo), silo_id, patch->status, draft->error));
+        QVT_TRY(incarnation_check_status(mirror_incarnation(silo), silo_id, patch->status, draft->error));
     }
 
     bool leaves = (patch->fields & SILO_PATCH_STATUS) != 0 && patch->status == SILO_STATUS_DEAD;
     bool is_decision = leaves || (patch->fields & SILO_PATCH_SCHEDULING) != 0;
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, is_decision);
 
-    struct registry_silo arrival;
+    struct mirror_silo arrival;
     bool is_moved = moves_address(silo, patch, &arrival);
     silo_end_displacement(silo, patch, is_moved);
     return commit_patch(draft, silo, patch, is_moved && !leaves ? &arrival : NULL,
@@ -551,12 +549,12 @@ qvt_status propose_unregister(struct draft *draft, const struct command *command
         return QVT_OK;
     }
 
-    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
+    const struct mirror_silo *silo = batch_silo(draft->batch, silo_id);
     if (silo == NULL) {
         draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
-    QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, false, draft->error));
+    QVT_TRY(incarnation_check(mirror_incarnation(silo), silo_id, request->incarnation, false, draft->error));
 
     struct silo_patch patch = {.fields = SILO_PATCH_SUSPECT, .status = SILO_STATUS_DEAD};
     /* Homes may mark the lease as over, so that other silos get the actors without waiting for it. */
@@ -584,12 +582,12 @@ static qvt_status replace_versions(struct draft *draft, const versions_request *
         return qvt_error_field(draft->error, "actor_type_versions", "missing: at least one actor type");
     }
 
-    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
+    const struct mirror_silo *silo = batch_silo(draft->batch, silo_id);
     if (silo != NULL && silo->has_service) {
         /* Services set the versions that the silo leaves out to 0. */
         QVT_TRY(services_fill_in_versions(draft, versions));
     }
-    QVT_TRY(validate_versions(versions, &draft->batch->registry->limits, "actor_type_versions", draft->error));
+    QVT_TRY(validate_versions(versions, &draft->batch->mirror->limits, "actor_type_versions", draft->error));
     QVT_TRY(draft_check_types(draft, versions, "actor_type_versions"));
 
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SILO, silo_id, out));
@@ -597,7 +595,7 @@ static qvt_status replace_versions(struct draft *draft, const versions_request *
         return QVT_OK;
     }
 
-    QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
+    QVT_TRY(incarnation_check(mirror_incarnation(silo), silo_id, request->incarnation, true, draft->error));
     QVT_TRY(draft_check_etag(draft, silo->etag));
     /* Homes may refuse types that ask for homes, above all if the silo has registered without such a type. */
     QVT_TRY(homes_validate_versions(draft, silo, versions));

@@ -174,10 +174,10 @@ static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum pr
 
 /* Restores what operators set for a registered silo. In another history, its record counts as newer only if operators
  * set something else, because a registration alone decides nothing. */
-static qvt_status put_known(struct restore *restore, const struct registry_silo *silo,
-                            enum proto_scheduling by_operator, bool drains, enum proto_restore_outcome *out)
+static qvt_status put_known(struct restore *restore, const struct mirror_silo *silo, enum proto_scheduling by_operator,
+                            bool drains, enum proto_restore_outcome *out)
 {
-    struct registry_silo restored = *silo;
+    struct mirror_silo restored = *silo;
     if (by_operator != SCHEDULING_UNSPECIFIED) {
         restored.operator_scheduling = by_operator;
     }
@@ -204,7 +204,7 @@ static qvt_status restore_silo(struct restore *restore, const record_message *re
 
     enum proto_scheduling by_operator = incarnation_operator_scheduling(
         (enum proto_scheduling)asked->scheduling, (enum proto_scheduling)asked->scheduling_after_drain);
-    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
+    const struct mirror_silo *silo = batch_silo(draft->batch, silo_id);
     bool drained = asked->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
     bool drains = drained && silo_lives(silo) && silo->incarnation == asked->incarnation;
 
@@ -304,7 +304,7 @@ static qvt_status refuse_newer(const struct restore *restore)
 static qvt_status check_restore(const struct restore *restore)
 {
     const struct draft *draft = restore->draft;
-    uint32_t most = draft->batch->registry->limits.bulk_bytes;
+    uint32_t most = draft->batch->mirror->limits.bulk_bytes;
     if (draft->bytes > most) {
         return qvt_error_set(draft->error, QVT_RESOURCE_EXHAUSTED, "SNAPSHOT_TOO_LARGE",
                              "the restore would be one change of %zu bytes; --bulk-bytes allows %u", draft->bytes,

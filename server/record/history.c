@@ -79,7 +79,7 @@ void history_push(struct history *history, struct change *change, int64_t receiv
     }
 }
 
-static bool exceeds_limits(const struct history *history, const struct registry_limits *limits, int64_t now_us)
+static bool exceeds_limits(const struct history *history, const struct cluster_limits *limits, int64_t now_us)
 {
     return history->count > limits->history_changes || history->bytes > limits->history_bytes ||
            slot_at(history, 0)->received_us < now_us - limits->history_us;
@@ -96,7 +96,7 @@ static void date_undated_changes(struct history *history, int64_t now_us)
     history->undated = false;
 }
 
-void history_trim(struct history *history, const struct registry_limits *limits, int64_t now_us)
+void history_trim(struct history *history, const struct cluster_limits *limits, int64_t now_us)
 {
     if (history->undated) {
         date_undated_changes(history, now_us);

@@ -34,7 +34,7 @@ QVT_MUST_CHECK qvt_status history_reserve(struct history *history, size_t extra)
 void history_push(struct history *history, struct change *change, int64_t received_us);
 
 /* Drops the oldest changes that the limits do not allow at the monotonic time now_us; the newest stays. */
-void history_trim(struct history *history, const struct registry_limits *limits, int64_t now_us);
+void history_trim(struct history *history, const struct cluster_limits *limits, int64_t now_us);
 
 /* Drops the changes below the revision; the newest stays. */
 void history_drop_below(struct history *history, uint64_t revision);

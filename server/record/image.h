@@ -37,7 +37,7 @@ static inline bool record_is_for_upgrades(uint32_t kind)
 /* Users on one thread share an image by reference count. The value of a silo, policy or setting holds its mod_revision
  * and etag. */
 struct image;
-struct registry_silo;
+struct mirror_silo;
 
 /* The revision and the time of the change that put an image. The time comes from the store's wall clock. */
 struct image_origin {
@@ -69,12 +69,12 @@ qvt_slice image_key(const struct image *image);
 qvt_slice image_value(const struct image *image);
 
 /* Returns the value of a policy, setting, rollout, drain, actor type or service as a message, which is valid while a
- * reference is held. Returns NULL if the record has another kind, or is damaged. A registry refuses damaged records,
+ * reference is held. Returns NULL if the record has another kind, or is damaged. A mirror refuses damaged records,
  * so its records of these kinds always have a message. */
 const void *image_message(const struct image *image);
 
 /* Like image_message, for the record of a silo (silo_view.h). */
-const struct registry_silo *image_silo(const struct image *image);
+const struct mirror_silo *image_silo(const struct image *image);
 
 /* Fills in the slots of a record of homes. If image is NULL, no slot ever had a holder. */
 void image_homes(const struct image *image, struct home_slot slots[HOME_BLOCK_SLOTS]);

@@ -64,7 +64,7 @@ bool silo_view_next_version(qvt_slice *rest, struct silo_view_version *out)
     return true;
 }
 
-bool silo_view_same_versions(const struct registry_silo *a, const struct registry_silo *b)
+bool silo_view_same_versions(const struct mirror_silo *a, const struct mirror_silo *b)
 {
     if (a->type_count != b->type_count || !silo_builds_equal(silo_view_build(a), silo_view_build(b))) {
         return false;
@@ -85,7 +85,7 @@ bool silo_view_same_versions(const struct registry_silo *a, const struct registr
 }
 
 /* A record has its types in byte order. */
-bool silo_view_share_type(const struct registry_silo *a, const struct registry_silo *b)
+bool silo_view_share_type(const struct mirror_silo *a, const struct mirror_silo *b)
 {
     qvt_slice rest_a = a->versions, rest_b = b->versions;
     qvt_slice type_a, type_b;
@@ -120,7 +120,7 @@ static enum proto_homed find_homed(qvt_slice versions)
     return homed;
 }
 
-qvt_status silo_view_parse(struct registry_silo *out, struct image *image)
+qvt_status silo_view_parse(struct mirror_silo *out, struct image *image)
 {
     struct silo_info_fields info;
     if (!silo_info_read(&info, image_value(image)) || info.status < SILO_STATUS_JOINING ||
@@ -128,7 +128,7 @@ qvt_status silo_view_parse(struct registry_silo *out, struct image *image)
         return QVT_DATA_LOSS;
     }
 
-    *out = (struct registry_silo){
+    *out = (struct mirror_silo){
         .image = image,
         .id = image_key(image),
         .instance_id = info.instance_id,
@@ -184,14 +184,14 @@ bool silo_view_next_predecessor(qvt_slice *rest, struct silo_predecessor *out)
     return true;
 }
 
-qvt_slice silo_view_team_name(const struct registry_silo *silo)
+qvt_slice silo_view_team_name(const struct mirror_silo *silo)
 {
     struct silo_info_fields info;
     (void)silo_info_read(&info, image_value(silo->image));
     return info.team;
 }
 
-bool silo_view_has_label(const struct registry_silo *silo, const char *name)
+bool silo_view_has_label(const struct mirror_silo *silo, const char *name)
 {
     qvt_slice rest = image_value(silo->image), key, value;
     while (silo_info_next_labels(&rest, &key, &value)) {
@@ -202,7 +202,7 @@ bool silo_view_has_label(const struct registry_silo *silo, const char *name)
     return false;
 }
 
-struct silo_build silo_view_build(const struct registry_silo *silo)
+struct silo_build silo_view_build(const struct mirror_silo *silo)
 {
     if (!silo->has_service) {
         return (struct silo_build){{NULL, 0}, {NULL, 0}};
@@ -213,7 +213,7 @@ struct silo_build silo_view_build(const struct registry_silo *silo)
     return (struct silo_build){.service = info.service, .build_id = info.build_id};
 }
 
-uint64_t silo_view_key(const struct registry_silo *silo, struct silo_build name)
+uint64_t silo_view_key(const struct mirror_silo *silo, struct silo_build name)
 {
     struct build_key key = build_key_begin(name.service, name.build_id);
     qvt_slice versions = silo->versions;

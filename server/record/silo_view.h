@@ -19,7 +19,7 @@ enum { SILO_TEAMS = 256 };
 uint8_t silo_view_team(qvt_slice name);
 
 /* What a silo's record says. Slices borrow from `image`. */
-struct registry_silo {
+struct mirror_silo {
     struct image *image; /* value: SiloInfo, ready to be copied into an answer */
     qvt_slice id;
     qvt_slice instance_id;
@@ -57,7 +57,7 @@ struct registry_silo {
 };
 
 /* Returns false for NULL. */
-static inline bool silo_lives(const struct registry_silo *silo)
+static inline bool silo_lives(const struct mirror_silo *silo)
 {
     return silo != NULL && silo->status != SILO_STATUS_DEAD;
 }
@@ -82,12 +82,12 @@ struct silo_predecessor {
 };
 
 /* Reads the image, which the view then borrows from. DATA_LOSS: its value is malformed, or has no known status. */
-QVT_MUST_CHECK qvt_status silo_view_parse(struct registry_silo *out, struct image *image);
+QVT_MUST_CHECK qvt_status silo_view_parse(struct mirror_silo *out, struct image *image);
 
-/* registry_silo.address_hash of a silo at this address and port. */
+/* mirror_silo.address_hash of a silo at this address and port. */
 uint64_t silo_address_hash(qvt_slice address, uint32_t port);
 
-/* Cuts the next version off *rest, which begins as registry_silo.versions or as a whole SiloInfo. False: no more.
+/* Cuts the next version off *rest, which begins as mirror_silo.versions or as a whole SiloInfo. False: no more.
  * The versions are not kept parsed, because that would take more memory than the record itself. */
 bool silo_view_next_version(qvt_slice *rest, struct silo_view_version *out);
 
@@ -98,9 +98,9 @@ bool silo_view_next_type(qvt_slice *rest, qvt_slice *actor_type);
 bool silo_view_next_predecessor(qvt_slice *rest, struct silo_predecessor *out);
 
 /* SiloInfo.team. */
-qvt_slice silo_view_team_name(const struct registry_silo *silo);
+qvt_slice silo_view_team_name(const struct mirror_silo *silo);
 
-bool silo_view_has_label(const struct registry_silo *silo, const char *name);
+bool silo_view_has_label(const struct mirror_silo *silo, const char *name);
 
 /* The name that a silo gives its build. Both members are empty if the silo names no service. */
 struct silo_build {
@@ -108,7 +108,7 @@ struct silo_build {
     qvt_slice build_id;
 };
 
-struct silo_build silo_view_build(const struct registry_silo *silo);
+struct silo_build silo_view_build(const struct mirror_silo *silo);
 
 static inline bool silo_builds_equal(struct silo_build a, struct silo_build b)
 {
@@ -116,18 +116,18 @@ static inline bool silo_builds_equal(struct silo_build a, struct silo_build b)
 }
 
 /* The key (rules/rollouts/build_key.h) of the silo's versions under this name. */
-uint64_t silo_view_key(const struct registry_silo *silo, struct silo_build name);
+uint64_t silo_view_key(const struct mirror_silo *silo, struct silo_build name);
 
 /* The key that the silo would have without a service. All silos with the same actor types have the same one. */
-static inline uint64_t silo_view_unnamed_key(const struct registry_silo *silo)
+static inline uint64_t silo_view_unnamed_key(const struct mirror_silo *silo)
 {
     return silo_view_key(silo, (struct silo_build){{NULL, 0}, {NULL, 0}});
 }
 
 /* Whether both silos have the same actor types at the same versions, and give their builds the same name. */
-bool silo_view_same_versions(const struct registry_silo *a, const struct registry_silo *b);
+bool silo_view_same_versions(const struct mirror_silo *a, const struct mirror_silo *b);
 
 /* Whether some actor type is on both silos. */
-bool silo_view_share_type(const struct registry_silo *a, const struct registry_silo *b);
+bool silo_view_share_type(const struct mirror_silo *a, const struct mirror_silo *b);
 
 #endif

@@ -2,7 +2,7 @@
  *
  * A command asks for a write. Proposing it (server/propose) gives a change, a refusal, or nothing to do. A change lists
  * the records to put and to delete. The store keeps the changes in a log, whose last position is its head. The mirror
- * (server/mirror/registry.h) has the resulting records in memory, and shows only what the store has committed.
+ * (server/mirror/mirror.h) has the resulting records in memory, and shows only what the store has committed.
  *
  * Begin to read at the end of the file:
  * 1. replica_submit queues the command, and asks for a turn: a call of replica_turn when the event loop has read its
@@ -25,7 +25,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
 #include "server/replica/deletion.h"
@@ -73,7 +73,7 @@ static void answer_pending(struct replica *replica, struct pending *pending, con
     struct replica_outcome outcome = {
         .status = error == NULL ? QVT_OK : error->status,
         .error = error,
-        .position = *registry_head(replica->registry),
+        .position = *mirror_head(replica->mirror),
         .image = NULL,
     };
     if (error == NULL) {
@@ -106,12 +106,12 @@ static void renew_unchanged(struct replica *replica, const struct pending *pendi
         return;
     }
 
-    const struct registry_silo *asked = image_silo(pending->proposal.image);
+    const struct mirror_silo *asked = image_silo(pending->proposal.image);
     if (asked == NULL) {
         return;
     }
 
-    const struct registry_silo *silo = registry_silo(replica->registry, asked->id);
+    const struct mirror_silo *silo = mirror_silo(replica->mirror, asked->id);
     if (silo != NULL && silo->incarnation == asked->incarnation && silo->status != SILO_STATUS_DEAD) {
         replica_renew_registered(replica, silo);
     }
@@ -194,10 +194,10 @@ void replica_refuse_closing(struct replica *replica)
 
 /* A silo that registers gets a full lease with the commit, and the lease of its previous incarnation ends. `last` is
  * the silo's record at the end of the batch, or NULL. */
-static void add_leases_of_registration(struct replica *replica, const struct registry_silo *silo,
-                                       const struct registry_silo *last)
+static void add_leases_of_registration(struct replica *replica, const struct mirror_silo *silo,
+                                       const struct mirror_silo *last)
 {
-    const struct registry_silo *old = registry_silo(replica->registry, silo->id);
+    const struct mirror_silo *old = mirror_silo(replica->mirror, silo->id);
     if (old != NULL && old->status != SILO_STATUS_DEAD && old->incarnation != silo->incarnation) {
         replica->ends[replica->append.end_count++] = old->incarnation;
     }
@@ -212,7 +212,7 @@ static void add_leases_of_registration(struct replica *replica, const struct reg
  * over. */
 static void add_leases_of_put(struct replica *replica, const struct change *change, struct image *image)
 {
-    const struct registry_silo *silo = image_silo(image);
+    const struct mirror_silo *silo = image_silo(image);
     if (silo == NULL) { /* a record of another kind */
         return;
     }
@@ -232,7 +232,7 @@ static void add_leases_of_put(struct replica *replica, const struct change *chan
 /* Ends the lease of a living silo whose cluster is deleted. If the store is not shared, replica_end_lease does that. */
 static void add_lease_of_deleted(struct replica *replica, qvt_slice silo_id)
 {
-    const struct registry_silo *silo = registry_silo(replica->registry, silo_id);
+    const struct mirror_silo *silo = mirror_silo(replica->mirror, silo_id);
     if (silo != NULL && silo->status != SILO_STATUS_DEAD) {
         replica->ends[replica->append.end_count++] = silo->incarnation;
     }
@@ -261,7 +261,7 @@ static qvt_status prepare_append(struct replica *replica)
         return QVT_NO_MEMORY;
     }
 
-    replica->expected = *registry_head(replica->registry);
+    replica->expected = *mirror_head(replica->mirror);
     replica->append = (struct store_append){
         .expected = &replica->expected,
         .changes = changes,
@@ -305,7 +305,7 @@ static qvt_status apply_to_mirror(struct replica *replica, struct change *change
     if (replica_is_emptied_by(replica, change)) {
         return replica_empty(replica, change, now_us);
     }
-    return registry_apply(replica->registry, change, now_us);
+    return mirror_apply(replica->mirror, change, now_us);
 }
 
 bool replica_apply_change(struct replica *replica, struct change *change)
@@ -439,7 +439,7 @@ static void on_conflict(struct replica *replica, struct change *const *missed, s
 {
     bool is_in_step = count > 0;
     for (size_t i = 0; is_in_step && i < count; i++) {
-        if (missed[i]->position.revision > registry_head(replica->registry)->revision) {
+        if (missed[i]->position.revision > mirror_head(replica->mirror)->revision) {
             is_in_step = replica_apply_change(replica, missed[i]);
         }
     }
@@ -472,7 +472,7 @@ static void on_unmet(struct replica *replica)
     while (!list_is_empty(&expiries)) {
         struct pending *pending = take_first_pending(&expiries);
         proposal_deinit(&pending->proposal);
-        pending->proposal.position = *registry_head(replica->registry);
+        pending->proposal.position = *mirror_head(replica->mirror);
         answer_pending(replica, pending, NULL);
     }
 }
@@ -576,7 +576,7 @@ static void answer_unchanged(struct replica *replica)
         return;
     }
 
-    replica->expected = *registry_head(replica->registry);
+    replica->expected = *mirror_head(replica->mirror);
     replica->confirming = true;
     replica->asked++;
     store_head(replica->log, on_head, replica);
@@ -586,7 +586,7 @@ static void answer_unchanged(struct replica *replica)
 
 bool replica_is_behind(struct replica *replica)
 {
-    if (replica->behind.revision <= registry_head(replica->registry)->revision) {
+    if (replica->behind.revision <= mirror_head(replica->mirror)->revision) {
         replica->behind.revision = 0;
         return false;
     }
@@ -620,7 +620,7 @@ static bool prepares_deletion(struct replica *replica)
     if (next->kind != COMMAND_DELETE_CLUSTER || !next->delete_cluster->force) {
         return false;
     }
-    if (!registry_list_some_keys(replica->registry, KEYS_A_TURN)) {
+    if (!mirror_list_some_keys(replica->mirror, KEYS_A_TURN)) {
         return false;
     }
 
@@ -632,7 +632,7 @@ static bool prepares_deletion(struct replica *replica)
 /* Makes an empty batch on top of the mirror. NO_MEMORY. */
 static qvt_status begin_batch(struct replica *replica)
 {
-    QVT_TRY(batch_new(&replica->batch, replica->registry));
+    QVT_TRY(batch_new(&replica->batch, replica->mirror));
 
     /* Older trackers may share the store, so the batch writes only records that the store's format allows. */
     replica->batch_format = store_format(replica->log);
@@ -716,7 +716,7 @@ static void refuse_at_once(const struct replica *replica, const qvt_error *error
                            void *data)
 {
     const struct replica_outcome outcome = {
-        .status = error->status, .error = error, .position = *registry_head(replica->registry)};
+        .status = error->status, .error = error, .position = *mirror_head(replica->mirror)};
     on_outcome(data, &outcome);
 }
 

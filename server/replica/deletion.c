@@ -15,17 +15,17 @@ enum { SILOS_A_TURN = 1000 };
 
 bool replica_is_emptied_by(const struct replica *replica, const struct change *change)
 {
-    return replica->deleted.registry == NULL && registry_is_emptied_by(replica->registry, change);
+    return replica->deleted.mirror == NULL && mirror_is_emptied_by(replica->mirror, change);
 }
 
 qvt_status replica_empty(struct replica *replica, struct change *change, int64_t now_us)
 {
-    struct registry *next;
-    QVT_TRY(registry_replace_with_empty(&next, replica->registry, change, now_us));
+    struct mirror *next;
+    QVT_TRY(mirror_replace_with_empty(&next, replica->mirror, change, now_us));
 
-    replica->deleted = (struct deleted_cluster){.registry = replica->registry,
-                                                .live_silos = live_silos_take_all(&replica->live_silos)};
-    replica->registry = next;
+    replica->deleted =
+        (struct deleted_cluster){.mirror = replica->mirror, .live_silos = live_silos_take_all(&replica->live_silos)};
+    replica->mirror = next;
     replica_wake(replica);
     return QVT_OK;
 }
@@ -52,33 +52,33 @@ void replica_free_some_deleted(struct replica *replica)
         return;
     }
 
-    if (registry_has_read_view(deleted->registry)) {
+    if (mirror_has_read_view(deleted->mirror)) {
         deleted->next_us = replica_now_us(replica) + RECHECK_US;
     } else if (free_live_silos(replica, SILOS_A_TURN) && store_free_some(replica->log, SILOS_A_TURN) &&
-               registry_free_some(deleted->registry, SILOS_A_TURN)) {
+               mirror_free_some(deleted->mirror, SILOS_A_TURN)) {
         table_deinit(&deleted->live_silos);
-        deleted->registry = NULL;
+        deleted->mirror = NULL;
     }
     replica_wake(replica);
 }
 
 bool replica_is_freeing_silos(const struct replica *replica)
 {
-    return replica->deleted.registry != NULL;
+    return replica->deleted.mirror != NULL;
 }
 
 int64_t replica_next_free_us(const struct replica *replica)
 {
-    return replica->deleted.registry == NULL ? INT64_MAX : replica->deleted.next_us;
+    return replica->deleted.mirror == NULL ? INT64_MAX : replica->deleted.next_us;
 }
 
 void replica_free_deleted(struct replica *replica)
 {
-    if (replica->deleted.registry != NULL) {
+    if (replica->deleted.mirror != NULL) {
         (void)free_live_silos(replica, SIZE_MAX);
         table_deinit(&replica->deleted.live_silos);
-        registry_free(replica->deleted.registry);
-        replica->deleted.registry = NULL;
+        mirror_free(replica->deleted.mirror);
+        replica->deleted.mirror = NULL;
     }
 }
 
@@ -99,7 +99,7 @@ int64_t replica_next_forget_us(const struct replica *replica)
 
 void replica_check_deleted(struct replica *replica)
 {
-    bool is_deleted = registry_is_deleted(replica->registry);
+    bool is_deleted = mirror_is_deleted(replica->mirror);
     if (!is_deleted) {
         replica->deleted_us = 0;
     } else if (replica->deleted_us == 0) {
@@ -108,6 +108,6 @@ void replica_check_deleted(struct replica *replica)
 
     if (replica_next_forget_us(replica) <= replica_now_us(replica) && !replica->repairing) {
         replica_begin_repair(replica);
-        store_forget(replica->log, registry_head(replica->registry), replica_end_repair, replica);
+        store_forget(replica->log, mirror_head(replica->mirror), replica_end_repair, replica);
     }
 }

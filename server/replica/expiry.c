@@ -68,7 +68,7 @@ static size_t drop_strays(struct replica *replica, const uint64_t *incarnations,
     for (size_t i = 0; i < count; i++) {
         if (is_stray(replica, incarnations[i])) {
             strays->incarnations[found++] = incarnations[i];
-            if (incarnations[i] <= registry_last_incarnation(replica->registry)) {
+            if (incarnations[i] <= mirror_last_incarnation(replica->mirror)) {
                 likely++;
             }
         }
@@ -88,7 +88,7 @@ static size_t drop_strays(struct replica *replica, const uint64_t *incarnations,
 /* Whether the living silo outlasts its lease, because its agent may only be away. */
 static bool awaits_agent(const struct replica *replica, const struct live_silo *live)
 {
-    const struct registry_silo *silo = replica_find_silo(replica, live);
+    const struct mirror_silo *silo = replica_find_silo(replica, live);
     return silo != NULL && silo_view_has_label(silo, AGENT_LABEL) &&
            replica_now_us(replica) - live_silo_end_us(live) < AGENT_AWAITED_US;
 }
@@ -124,7 +124,7 @@ static void doubt_recent_leases(const struct replica *replica, struct bulk_comma
 {
     int64_t connected_for_us = replica_now_us(replica) - store_connected_us(replica->log);
     for (size_t i = 0; store_is_shared(replica->store) && i < bulk->count; i++) {
-        const struct registry_silo *silo = registry_silo(replica->registry, bulk->conditions[i].silo_id);
+        const struct mirror_silo *silo = mirror_silo(replica->mirror, bulk->conditions[i].silo_id);
         bulk->conditions[i].value = connected_for_us > (int64_t)silo->lease_ttl_ms * 1000;
     }
 }
@@ -154,17 +154,17 @@ static void act_on_verdict(struct replica *replica, enum lapse_verdict verdict, 
  * that caused it. */
 static bool cannot_wait(const struct replica *replica, const struct live_silo *live)
 {
-    const struct registry *registry = replica->registry;
-    const struct registry_silo *silo = replica_find_silo(replica, live);
+    const struct mirror *mirror = replica->mirror;
+    const struct mirror_silo *silo = replica_find_silo(replica, live);
     uint8_t silent_team = replica->expiry_delay.silent_team;
-    return registry_silo_homed(silo) == HOMED_STOP || (silent_team != 0 && live->team != silent_team) ||
-           (silo != NULL && registry_counts(registry)->expiry_paused && registry_target_is_to_blame(registry, silo));
+    return mirror_silo_homed(silo) == HOMED_STOP || (silent_team != 0 && live->team != silent_team) ||
+           (silo != NULL && mirror_counts(mirror)->expiry_paused && mirror_target_is_to_blame(mirror, silo));
 }
 
 static bool may_have_urgent(const struct replica *replica)
 {
-    return registry_has_homes(replica->registry) || registry_has_type_states(replica->registry) ||
-           registry_has_services(replica->registry) || replica->expiry_delay.silent_team != 0;
+    return mirror_has_homes(replica->mirror) || mirror_has_type_states(replica->mirror) ||
+           mirror_has_services(replica->mirror) || replica->expiry_delay.silent_team != 0;
 }
 
 /* Expires the lapsed silos that cannot wait for the end of a pause. */
@@ -193,7 +193,7 @@ static void retry_expiry_later(struct replica *replica)
 
 static void judge_lapsed(struct replica *replica, qvt_status status, const uint64_t *incarnations, size_t count)
 {
-    bool paused = registry_counts(replica->registry)->expiry_paused;
+    bool paused = mirror_counts(replica->mirror)->expiry_paused;
     if (replica->phase != REPLICA_READY || (status == QVT_OK && count == 0 && !paused)) {
         replica->expiry_delay.waiting_us = INT64_MAX;
         return;
@@ -264,12 +264,12 @@ int64_t replica_next_expiry_us(const struct replica *replica)
  * show whether too many have lapsed. A replica that has just loaded has no other way to know. */
 static size_t lapsed_most(const struct replica *replica)
 {
-    const struct registry_limits *limits = &replica->limits;
+    const struct cluster_limits *limits = &replica->limits;
     size_t judged = replica_count_judged(replica);
     if (judged > 0) {
         return min_size(judged, limits->bulk_silos);
     }
-    if (registry_counts(replica->registry)->expiry_paused && may_have_urgent(replica)) {
+    if (mirror_counts(replica->mirror)->expiry_paused && may_have_urgent(replica)) {
         return replica->live_silos.table.count + limits->bulk_silos; /* expire_urgent needs all */
     }
 
@@ -300,11 +300,11 @@ void replica_recheck_at(struct replica *replica, int64_t when_us)
 
 void replica_arm_purge(struct replica *replica)
 {
-    if (registry_counts(replica->registry)->silos_by_status[SILO_STATUS_DEAD] == 0) {
+    if (mirror_counts(replica->mirror)->silos_by_status[SILO_STATUS_DEAD] == 0) {
         return;
     }
 
-    if (registry_must_purge(replica->registry, store_wall_us(replica->store))) {
+    if (mirror_must_purge(replica->mirror, store_wall_us(replica->store))) {
         replica->purge_us = replica_now_us(replica);
     } else if (replica->purge_us == INT64_MAX) {
         replica->purge_us = replica_now_us(replica) + PURGE_EVERY_US;
@@ -318,10 +318,10 @@ void replica_check_purge(struct replica *replica)
     }
 
     replica->purge_us = INT64_MAX;
-    if (registry_counts(replica->registry)->silos_by_status[SILO_STATUS_DEAD] > 0) {
+    if (mirror_counts(replica->mirror)->silos_by_status[SILO_STATUS_DEAD] > 0) {
         replica->purge_us = replica_now_us(replica) + PURGE_EVERY_US;
     }
-    if (!registry_must_purge(replica->registry, store_wall_us(replica->store))) {
+    if (!mirror_must_purge(replica->mirror, store_wall_us(replica->store))) {
         return;
     }
 

@@ -18,17 +18,17 @@
 
 /* ---- the rule ---- */
 
-static int64_t window_us(const struct registry_limits *limits)
+static int64_t window_us(const struct cluster_limits *limits)
 {
     return 2 * (int64_t)limits->lease_default_ms * 1000;
 }
 
-static bool is_too_many(const struct registry_limits *limits, uint32_t lapsed, uint32_t expected)
+static bool is_too_many(const struct cluster_limits *limits, uint32_t lapsed, uint32_t expected)
 {
     return lapsed >= limits->preserve_silos && (uint64_t)lapsed * 100 > (uint64_t)expected * limits->preserve_percent;
 }
 
-enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *counts)
+enum lapse_verdict expiry_delay_decide(const struct cluster_limits *limits, const struct lapse_counts *counts)
 {
     /* A silo that is only late here may have lapsed at the replica that began the pause. */
     bool may_be_too_many = is_too_many(limits, counts->lapsed + counts->late, counts->expected);
@@ -172,7 +172,7 @@ void replica_begin_pause(struct replica *replica)
     struct expiry_delay *delay = &replica->expiry_delay;
     int64_t now_us = replica_now_us(replica);
     replica_forget_old_lapses(replica);
-    delay->paused_wall_us = registry_counts(replica->registry)->expiry_paused_since_us;
+    delay->paused_wall_us = mirror_counts(replica->mirror)->expiry_paused_since_us;
     delay->paused_us = now_us;
     delay->members = (uint32_t)list_count(&delay->lapses, UINT32_MAX);
 
@@ -196,7 +196,7 @@ void replica_begin_pause(struct replica *replica)
 void replica_load_pause(struct replica *replica)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
-    int64_t since_us = registry_counts(replica->registry)->expiry_paused_since_us;
+    int64_t since_us = mirror_counts(replica->mirror)->expiry_paused_since_us;
     if (since_us != delay->paused_wall_us) {
         int64_t ago_us = store_wall_us(replica->store) - since_us;
         delay->paused_wall_us = since_us;
@@ -236,7 +236,7 @@ struct team_counts {
 };
 
 /* Returns the team that alone makes the silent silos too many; 0: there is none. */
-static uint8_t find_silent_team(const struct registry_limits *limits, const struct team_counts teams[SILO_TEAMS])
+static uint8_t find_silent_team(const struct cluster_limits *limits, const struct team_counts teams[SILO_TEAMS])
 {
     struct team_counts all = teams[0];
     unsigned most = 1;
@@ -336,7 +336,7 @@ size_t replica_count_judged(const struct replica *replica)
 {
     const struct expiry_delay *delay = &replica->expiry_delay;
     bool holds = delay->judged > 0 && replica_now_us(replica) - delay->judged_us < JUDGED_US &&
-                 !registry_counts(replica->registry)->expiry_paused;
+                 !mirror_counts(replica->mirror)->expiry_paused;
     return holds ? delay->judged : 0;
 }
 
@@ -344,7 +344,7 @@ enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t 
                                         size_t strays)
 {
     struct expiry_delay *delay = &replica->expiry_delay;
-    bool paused = registry_counts(replica->registry)->expiry_paused;
+    bool paused = mirror_counts(replica->mirror)->expiry_paused;
     if (count > 0 && count <= replica_count_judged(replica)) {
         delay->judged -= count;
         return LAPSE_EXPIRE;
@@ -393,7 +393,7 @@ struct replica_expiry_delay replica_expiry_delay(const struct replica *replica)
     if (replica_is_degraded(replica)) {
         return (struct replica_expiry_delay){EXPIRY_DELAY_STORE_SILENT, 0};
     }
-    if (registry_counts(replica->registry)->expiry_paused) {
+    if (mirror_counts(replica->mirror)->expiry_paused) {
         int64_t left_us = replica->expiry_delay.paused_us + replica->limits.preserve_max_us - replica_now_us(replica);
         return (struct replica_expiry_delay){EXPIRY_DELAY_SILENT_SILOS, longer_of(left_us, 0)};
     }

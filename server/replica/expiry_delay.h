@@ -37,7 +37,7 @@ struct lapse_counts {
 };
 
 /* Applies the rule above. It has no side effects. */
-enum lapse_verdict expiry_delay_decide(const struct registry_limits *limits, const struct lapse_counts *counts);
+enum lapse_verdict expiry_delay_decide(const struct cluster_limits *limits, const struct lapse_counts *counts);
 
 /* What a replica remembers for the rule. Times are monotonic, unless their name says `wall`. */
 struct expiry_delay {

@@ -113,8 +113,8 @@ static bool has_reached(struct replica *replica, const struct position *target)
     if (replica->phase != REPLICA_READY) {
         return false;
     }
-    bool created = registry_head(replica->registry)->revision > 0 || target->revision == 0;
-    return created && registry_resume(replica->registry, target) != RESUME_AHEAD;
+    bool created = mirror_head(replica->mirror)->revision > 0 || target->revision == 0;
+    return created && mirror_resume(replica->mirror, target) != RESUME_AHEAD;
 }
 
 /* The mirror and the target are in different histories, and either one may be the newer. A load that began before the
@@ -123,7 +123,7 @@ static bool must_ask_again(const struct replica *replica, const struct sync_wait
 {
     return wait->wants_head && wait->state == WAIT_KNOWN && wait->target.revision > 0 &&
            replica->phase == REPLICA_READY &&
-           strcmp(registry_head(replica->registry)->store_id, wait->target.store_id) != 0;
+           strcmp(mirror_head(replica->mirror)->store_id, wait->target.store_id) != 0;
 }
 
 void replica_sync_settle(struct replica *replica)
@@ -174,7 +174,7 @@ static void set_wait_targets(struct replica *replica, const struct position *hea
 
         if (wait->state == WAIT_ASKED) {
             /* An emptied store has no head to catch up with. It is asked again until a replica has refilled it. */
-            bool emptied = head->revision == 0 && registry_head(replica->registry)->revision > 0;
+            bool emptied = head->revision == 0 && mirror_head(replica->mirror)->revision > 0;
             wait->target = *head;
             wait->state = emptied ? WAIT_EMPTIED : WAIT_KNOWN;
         }
@@ -352,12 +352,12 @@ void replica_disown(struct replica *replica, const struct position *seen)
 
 void replica_judge_head(struct replica *replica, const struct position *asked, const struct position *head)
 {
-    const struct position *mine = registry_head(replica->registry);
+    const struct position *mine = mirror_head(replica->mirror);
     if (position_equal(asked, head) || position_equal(mine, head)) {
         return;
     }
 
-    if (head->revision == 0 && registry_is_deleted(replica->registry)) {
+    if (head->revision == 0 && mirror_is_deleted(replica->mirror)) {
         replica_reload(replica);
     } else if (head->revision == 0) {
         /* The store has lost everything. */
@@ -384,7 +384,7 @@ static void reload_if_format_raised(struct replica *replica)
     size_t cursor = 0;
     if (replica->had_older_format && store_format(replica->log) >= RECORD_FORMAT_SERVICES) {
         replica->had_older_format = false;
-        if (registry_next_unrecorded(replica->registry, &cursor) != NULL) {
+        if (mirror_next_unrecorded(replica->mirror, &cursor) != NULL) {
             replica_reload(replica);
         }
     }
@@ -415,7 +415,7 @@ static void check_head(struct replica *replica)
     replica->checking_head = true;
     replica->asked++;
     replica->head_check_us = replica_now_us(replica) + HEAD_CHECK_EVERY_US;
-    replica->checked_from = *registry_head(replica->registry);
+    replica->checked_from = *mirror_head(replica->mirror);
     mark_waits_asked(replica);
     store_head(replica->log, on_head_checked, replica);
 }

@@ -40,12 +40,12 @@ struct beat {
 
 /* silo is NULL if there is an error. */
 static void answer_beat(struct replica *replica, const struct beat *beat, const qvt_error *error, uint32_t remaining_ms,
-                        const struct registry_silo *silo)
+                        const struct mirror_silo *silo)
 {
     struct replica_heartbeat answer = {
         .status = error == NULL ? QVT_OK : error->status,
         .error = error,
-        .position = *registry_head(replica->registry),
+        .position = *mirror_head(replica->mirror),
         .incarnation = beat->incarnation,
         .lease_remaining_ms = remaining_ms,
         .silo = silo,
@@ -54,7 +54,7 @@ static void answer_beat(struct replica *replica, const struct beat *beat, const 
 }
 
 /* Checks the silo again after the renewal, because it may have left or been superseded meanwhile. */
-static qvt_status check_renewed(const struct beat *beat, const struct registry_silo *silo, qvt_status status,
+static qvt_status check_renewed(const struct beat *beat, const struct mirror_silo *silo, qvt_status status,
                                 uint32_t remaining_ms, qvt_error *error)
 {
     if (status != QVT_OK) {
@@ -66,7 +66,7 @@ static qvt_status check_renewed(const struct beat *beat, const struct registry_s
     }
 
     qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
-    QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, beat->incarnation, true, error));
+    QVT_TRY(incarnation_check(mirror_incarnation(silo), silo_id, beat->incarnation, true, error));
     if (remaining_ms == 0) {
         return qvt_error_set(error, QVT_NOT_FOUND, "LEASE_EXPIRED",
                              "the lease of silo \"%.*s\" is over: register again", (int)beat->id_len, beat->silo_id);
@@ -75,7 +75,7 @@ static qvt_status check_renewed(const struct beat *beat, const struct registry_s
     return hold_check_renewal(beat->replica, silo, error);
 }
 
-static void end_beat(struct beat *beat, const qvt_error *error, uint32_t remaining_ms, const struct registry_silo *silo)
+static void end_beat(struct beat *beat, const qvt_error *error, uint32_t remaining_ms, const struct mirror_silo *silo)
 {
     answer_beat(beat->replica, beat, error, remaining_ms, silo);
     beat->replica->asked--;
@@ -88,12 +88,12 @@ static void on_offered(void *data, const struct replica_outcome *outcome)
     struct beat *beat = data;
     (void)outcome;
     qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
-    end_beat(beat, NULL, beat->remaining_ms, registry_silo(beat->replica->registry, silo_id));
+    end_beat(beat, NULL, beat->remaining_ms, mirror_silo(beat->replica->mirror, silo_id));
 }
 
 /* A displaced silo is offered to callers again before its heartbeat is answered. That is skipped while the replica
  * loads or closes, because the command would have to wait. */
-static void end_renewed(struct beat *beat, const struct registry_silo *silo, uint32_t remaining_ms)
+static void end_renewed(struct beat *beat, const struct mirror_silo *silo, uint32_t remaining_ms)
 {
     if (beat->replica->phase != REPLICA_READY || !address_is_displaced(silo->scheduling, silo->displaced_by)) {
         end_beat(beat, NULL, remaining_ms, silo);
@@ -139,7 +139,7 @@ static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
 {
     struct beat *beat = data;
     struct replica *replica = beat->replica;
-    const struct registry_silo *silo = registry_silo(replica->registry, qvt_slice_make(beat->silo_id, beat->id_len));
+    const struct mirror_silo *silo = mirror_silo(replica->mirror, qvt_slice_make(beat->silo_id, beat->id_len));
     qvt_error error;
 
     replica_enter(replica);
@@ -160,9 +160,9 @@ static void renew_lease(struct beat *beat)
 {
     struct replica *replica = beat->replica;
     qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
-    const struct registry_silo *silo = registry_silo(replica->registry, silo_id);
+    const struct mirror_silo *silo = mirror_silo(replica->mirror, silo_id);
     qvt_error error;
-    if (incarnation_check(registry_incarnation(silo), silo_id, beat->asked_incarnation, true, &error) != QVT_OK) {
+    if (incarnation_check(mirror_incarnation(silo), silo_id, beat->asked_incarnation, true, &error) != QVT_OK) {
         refuse_or_retry(beat, &error);
         return;
     }
@@ -231,7 +231,7 @@ void replica_heartbeat(struct replica *replica, const Quark__Version__V1__Heartb
 /* ---- what answers show of heartbeats ---- */
 
 /* What is left of the lease. If the store is not shared, the live silo knows that, and is quicker to ask. */
-static uint32_t left_ms(const struct replica *replica, const struct registry_silo *silo, const struct live_silo *live)
+static uint32_t left_ms(const struct replica *replica, const struct mirror_silo *silo, const struct live_silo *live)
 {
     if (store_is_shared(replica->store)) {
         return store_lease_remaining_ms(replica->log, silo->incarnation);
@@ -260,7 +260,7 @@ static qvt_status put_message(struct buf *out, uint32_t number, const ProtobufCM
     return QVT_OK;
 }
 
-static qvt_status append_fields(const struct replica *replica, const struct registry_silo *silo,
+static qvt_status append_fields(const struct replica *replica, const struct mirror_silo *silo,
                                 const struct live_silo *live, struct buf *out)
 {
     uint32_t remaining_ms = left_ms(replica, silo, live);
@@ -287,7 +287,7 @@ static qvt_status append_fields(const struct replica *replica, const struct regi
     return wire_put_varint(out, SILO_INFO_FIELD_LEASE_REMAINING_MS, remaining_ms);
 }
 
-qvt_status replica_append_heartbeat_fields(const struct replica *replica, const struct registry_silo *silo,
+qvt_status replica_append_heartbeat_fields(const struct replica *replica, const struct mirror_silo *silo,
                                            struct buf *out)
 {
     const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
@@ -303,7 +303,7 @@ qvt_status replica_append_heartbeat_fields(const struct replica *replica, const 
     return status;
 }
 
-uint32_t replica_actors(const struct replica *replica, const struct registry_silo *silo)
+uint32_t replica_actors(const struct replica *replica, const struct mirror_silo *silo)
 {
     const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
     return live == NULL ? 0 : live->report.activity.actors;

@@ -6,7 +6,7 @@
 #include "server/replica/replica.h"
 
 /* Gets the result of home_plan, and may begin more moves in it. After an error, the plan is dropped. */
-typedef qvt_status (*replica_home_rule)(void *data, qvt_slice actor_type, struct registry_homes *homes);
+typedef qvt_status (*replica_home_rule)(void *data, qvt_slice actor_type, struct mirror_homes *homes);
 
 /* False during the hold, while the store does not answer, and while the mirror may lack a change of this replica. */
 bool replica_may_plan_homes(const struct replica *replica);

@@ -219,9 +219,9 @@ struct live_silo *live_silos_take_late(struct live_silos *live_silos, int64_t no
 
 /* ---- live silos and their records ---- */
 
-const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live)
+const struct mirror_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live)
 {
-    const struct registry_silo *silo = registry_silo(replica->registry, live_silo_id(live));
+    const struct mirror_silo *silo = mirror_silo(replica->mirror, live_silo_id(live));
     return silo != NULL && silo->incarnation == live->incarnation && silo->status != SILO_STATUS_DEAD ? silo : NULL;
 }
 
@@ -246,14 +246,14 @@ void replica_refresh(struct replica *replica, struct live_silo *live)
 
 /* ---- following changes ---- */
 
-static void want_as_recorded(struct live_silo *live, const struct registry_silo *silo)
+static void want_as_recorded(struct live_silo *live, const struct mirror_silo *silo)
 {
     live->conditions[CONDITION_SUSPECT].wanted = silo->suspect;
     live->conditions[CONDITION_UNHEALTHY].wanted = silo->unhealthy;
 }
 
 /* Finds the silo's entry, or adds it. NULL: out of memory. */
-static struct live_silo *ensure_live_silo(struct replica *replica, const struct registry_silo *silo, int64_t now_us)
+static struct live_silo *ensure_live_silo(struct replica *replica, const struct mirror_silo *silo, int64_t now_us)
 {
     struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
     if (live == NULL) {
@@ -268,14 +268,14 @@ static struct live_silo *ensure_live_silo(struct replica *replica, const struct 
     return live;
 }
 
-static bool lives(const struct registry_silo *silo)
+static bool lives(const struct mirror_silo *silo)
 {
     return silo != NULL && silo->status != SILO_STATUS_DEAD;
 }
 
 /* The live silo for the record `now`, which replaces `before`. NULL: out of memory. */
-static struct live_silo *update_live_silo(struct replica *replica, const struct registry_silo *before,
-                                          const struct registry_silo *now, int64_t now_us)
+static struct live_silo *update_live_silo(struct replica *replica, const struct mirror_silo *before,
+                                          const struct mirror_silo *now, int64_t now_us)
 {
     struct live_silo *live = NULL;
     if (lives(before) && before->incarnation != now->incarnation) {
@@ -298,7 +298,7 @@ void replica_end_lease(struct replica *replica, const struct live_silo *live)
     }
 }
 
-static void end_live_silo(struct replica *replica, const struct change *change, const struct registry_silo *before)
+static void end_live_silo(struct replica *replica, const struct change *change, const struct mirror_silo *before)
 {
     if (!lives(before)) {
         return;
@@ -316,8 +316,8 @@ static void end_live_silo(struct replica *replica, const struct change *change, 
     live_silos_remove(&replica->live_silos, live);
 }
 
-void replica_on_silo(void *data, const struct change *change, const struct registry_silo *before,
-                     const struct registry_silo *now)
+void replica_on_silo(void *data, const struct change *change, const struct mirror_silo *before,
+                     const struct mirror_silo *now)
 {
     struct replica *replica = data;
     int64_t now_us = replica_now_us(replica);
@@ -345,7 +345,7 @@ void replica_on_silo(void *data, const struct change *change, const struct regis
 
 void replica_before_apply(struct replica *replica, const struct change *change)
 {
-    if (change->event == CHANGE_EVENT_SILO_EXPIRED && !registry_counts(replica->registry)->expiry_paused) {
+    if (change->event == CHANGE_EVENT_SILO_EXPIRED && !mirror_counts(replica->mirror)->expiry_paused) {
         /* Done here too, because a replica that is always slower than another one never judges lapsed leases. */
         replica_forget_old_lapses(replica);
     } else if (change->event == CHANGE_EVENT_CLUSTER_DELETED) {
@@ -367,7 +367,7 @@ void replica_after_apply(struct replica *replica, const struct change *change)
 }
 
 /* When the silo registered, by its record. INT64_MIN: unknown, because the wall clock was set back. */
-static int64_t begun_us(const struct replica *replica, const struct registry_silo *silo)
+static int64_t begun_us(const struct replica *replica, const struct mirror_silo *silo)
 {
     int64_t age_us = store_wall_us(replica->store) - silo->registered_at_us;
     if (age_us < 0) {
@@ -381,8 +381,8 @@ qvt_status replica_load_live_silos(struct replica *replica)
     live_silos_deinit(&replica->live_silos);
     replica->expiry_delay.members = 0;
 
-    const struct registry_silo *silo = registry_silo_after(replica->registry, qvt_slice_make(NULL, 0));
-    for (; silo != NULL; silo = registry_silo_next(silo)) {
+    const struct mirror_silo *silo = mirror_silo_after(replica->mirror, qvt_slice_make(NULL, 0));
+    for (; silo != NULL; silo = mirror_silo_next(silo)) {
         if (silo->status == SILO_STATUS_DEAD) {
             continue;
         }
@@ -405,7 +405,7 @@ qvt_status replica_load_live_silos(struct replica *replica)
 
 /* ---- heartbeats ---- */
 
-void replica_record_heartbeat(struct replica *replica, const struct registry_silo *silo, const struct report *report)
+void replica_record_heartbeat(struct replica *replica, const struct mirror_silo *silo, const struct report *report)
 {
     int64_t now_us = replica_now_us(replica);
     struct live_silo *live = ensure_live_silo(replica, silo, now_us);
@@ -441,7 +441,7 @@ static void on_renewed_again(void *data, qvt_status status, uint32_t remaining_m
     (void)remaining_ms;
 }
 
-void replica_renew_registered(struct replica *replica, const struct registry_silo *silo)
+void replica_renew_registered(struct replica *replica, const struct mirror_silo *silo)
 {
     static const struct report nothing = {.health = {.known = false}};
     struct store_lease lease = {silo->incarnation, silo->lease_ttl_ms};

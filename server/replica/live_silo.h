@@ -46,7 +46,7 @@ struct live_silo {
     struct report report;
     uint32_t in_time; /* how many heartbeats in a row came in time */
     uint32_t fit;     /* how many of those had a good score */
-    uint8_t team;     /* as registry_silo.team */
+    uint8_t team;     /* as mirror_silo.team */
     bool leaving;     /* SHUTTING_DOWN: no longer expected */
     bool member;      /* one of the silos that the pause of expiry waits for */
     bool given_up;    /* it was silent when a pause ended: no longer expected, until it is heard */
@@ -108,16 +108,16 @@ static inline qvt_slice live_silo_id(const struct live_silo *live)
 /* ---- the live silos of a replica ---- */
 
 struct change;
-struct registry_silo;
+struct mirror_silo;
 struct replica;
 
 /* These two keep expiry, purge and homes up to date. Call them before and after the change is applied to the mirror. */
 void replica_before_apply(struct replica *replica, const struct change *change);
 void replica_after_apply(struct replica *replica, const struct change *change);
 
-/* The mirror's registry_on_silo: adds and removes live silos. */
-void replica_on_silo(void *data, const struct change *change, const struct registry_silo *before,
-                     const struct registry_silo *now);
+/* The mirror's mirror_on_silo: adds and removes live silos. */
+void replica_on_silo(void *data, const struct change *change, const struct mirror_silo *before,
+                     const struct mirror_silo *now);
 
 /* Makes the live silos of a mirror that was just loaded. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
@@ -126,16 +126,16 @@ QVT_MUST_CHECK qvt_status replica_load_live_silos(struct replica *replica);
 void replica_end_lease(struct replica *replica, const struct live_silo *live);
 
 /* Renews the lease of a silo that has registered again without a change, as a heartbeat does. */
-void replica_renew_registered(struct replica *replica, const struct registry_silo *silo);
+void replica_renew_registered(struct replica *replica, const struct mirror_silo *silo);
 
 /* Records a heartbeat of the silo, and what it reported. */
-void replica_record_heartbeat(struct replica *replica, const struct registry_silo *silo, const struct report *report);
+void replica_record_heartbeat(struct replica *replica, const struct mirror_silo *silo, const struct report *report);
 
 /* No heartbeat could succeed while the store was silent. Gives each silo the time of a lease to send one. */
 void replica_assume_heard(struct replica *replica);
 
 /* The record of the silo's incarnation; NULL: superseded, gone, or DEAD. */
-const struct registry_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live);
+const struct mirror_silo *replica_find_silo(const struct replica *replica, const struct live_silo *live);
 
 /* The live silo of an incarnation that has such a record, or NULL. */
 struct live_silo *replica_find_living(const struct replica *replica, uint64_t incarnation);

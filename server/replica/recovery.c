@@ -134,7 +134,7 @@ static bool begins_unbroken(const struct change *first)
 static bool refills_mirror(const struct replica *replica, const struct change *first)
 {
     return first->position.revision > 1 &&
-           qvt_slice_equal(first->request_id, qvt_slice_text(registry_head(replica->registry)->store_id));
+           qvt_slice_equal(first->request_id, qvt_slice_text(mirror_head(replica->mirror)->store_id));
 }
 
 static size_t count_changes(const struct store_snapshot *snapshot)
@@ -165,7 +165,7 @@ static const struct change *find_first_change(const struct store_snapshot *snaps
 const struct change *replica_first_change_after_loss(const struct replica *replica,
                                                      const struct store_snapshot *snapshot)
 {
-    const struct position *mine = registry_head(replica->registry);
+    const struct position *mine = mirror_head(replica->mirror);
     const struct change *first = find_first_change(snapshot);
     if (!store_is_shared(replica->store) || mine->revision == 0 || first == NULL || is_reset(first)) {
         return NULL;
@@ -232,7 +232,7 @@ uint64_t replica_keep_from(const struct replica *replica)
     if (began_within(replica, BEGINNING_KEPT_US)) {
         return 0;
     }
-    return registry_history_first(replica->registry);
+    return mirror_history_first(replica->mirror);
 }
 
 /* A replica that has started since the loss has no view. It learns of the loss from the changes. */
@@ -268,7 +268,7 @@ static void update_found_empty(struct replica *replica, const struct store_snaps
 void replica_check_silo_history(struct replica *replica, const Quark__Version__V1__RegisterSiloRequest *request)
 {
     const char *held = request->held == NULL ? "" : request->held->store_id;
-    if (!replica->found_empty || held[0] == '\0' || strcmp(held, registry_head(replica->registry)->store_id) == 0 ||
+    if (!replica->found_empty || held[0] == '\0' || strcmp(held, mirror_head(replica->mirror)->store_id) == 0 ||
         replica_has_lost_history(replica, held)) {
         return;
     }
@@ -286,12 +286,12 @@ struct span {
     int64_t newest_us;
 };
 
-/* When the oldest and the newest of the registry's records were written. */
-static struct span span_of(const struct registry *registry)
+/* When the oldest and the newest of the mirror's records were written. */
+static struct span span_of(const struct mirror *mirror)
 {
     struct span span = {INT64_MAX, INT64_MIN};
-    const struct image *image = registry_record_after(registry, 0, qvt_slice_make(NULL, 0));
-    for (; image != NULL; image = registry_record_after(registry, image_kind(image), image_key(image))) {
+    const struct image *image = mirror_record_after(mirror, 0, qvt_slice_make(NULL, 0));
+    for (; image != NULL; image = mirror_record_after(mirror, image_kind(image), image_key(image))) {
         int64_t time_us = image_origin(image).time_us;
         span.oldest_us = earlier_of(span.oldest_us, time_us);
         span.newest_us = later_of(span.newest_us, time_us);
@@ -321,16 +321,16 @@ static bool would_show_reset(const struct replica *replica, const struct store_s
 
 /* Whether an operator has reset or deleted the cluster since the mirror got its records. */
 static bool was_emptied_on_purpose(const struct replica *replica, const struct store_snapshot *snapshot,
-                                   const struct registry *next, const struct change *after_loss)
+                                   const struct mirror *next, const struct change *after_loss)
 {
     const char *store_id = snapshot->head.store_id;
-    bool is_known = strcmp(store_id, registry_head(replica->registry)->store_id) == 0 ||
-                    replica_has_lost_history(replica, store_id);
+    bool is_known =
+        strcmp(store_id, mirror_head(replica->mirror)->store_id) == 0 || replica_has_lost_history(replica, store_id);
     if (snapshot->head.revision == 0 || (!is_known && snapshot->history_count > 0 && is_reset(snapshot->history[0]))) {
         return true;
     }
 
-    const struct span mine = span_of(replica->registry);
+    const struct span mine = span_of(replica->mirror);
     if (has_reset_or_deletion(snapshot, mine.oldest_us)) {
         return true;
     }
@@ -346,9 +346,9 @@ static bool was_emptied_on_purpose(const struct replica *replica, const struct s
 /* ---- keeping what the store has lost ---- */
 
 /* A drain that was put back waits for its silo to register. Sets the time when the first such wait ends. */
-static void time_awaited_drains(struct replica *replica, const struct registry *registry)
+static void time_awaited_drains(struct replica *replica, const struct mirror *mirror)
 {
-    int64_t until_us = registry_awaited_until_us(registry);
+    int64_t until_us = mirror_awaited_until_us(mirror);
     if (until_us == 0) {
         replica->put_back.awaited_us = 0;
         return;
@@ -359,7 +359,7 @@ static void time_awaited_drains(struct replica *replica, const struct registry *
 }
 
 /* Keeps the records of the mirror that `next` lacks. NO_MEMORY. */
-static qvt_status keep_lost(struct replica *replica, const struct store_snapshot *snapshot, const struct registry *next,
+static qvt_status keep_lost(struct replica *replica, const struct store_snapshot *snapshot, const struct mirror *next,
                             const struct change *after_loss)
 {
     struct replica_put_back *put_back = &replica->put_back;
@@ -373,12 +373,12 @@ static qvt_status keep_lost(struct replica *replica, const struct store_snapshot
     if (after_loss != NULL && refills_mirror(replica, after_loss)) {
         loss.refill_revision = after_loss->position.revision;
     }
-    QVT_TRY(decisions_compare(&put_back->decisions, replica->registry, next, loss));
+    QVT_TRY(decisions_compare(&put_back->decisions, replica->mirror, next, loss));
     for (size_t i = 0; i < count_changes(snapshot); i++) {
         decisions_drop_rewritten(&put_back->decisions, change_at(snapshot, i));
     }
 
-    const struct position *mine = registry_head(replica->registry);
+    const struct position *mine = mirror_head(replica->mirror);
     if (strcmp(mine->store_id, snapshot->head.store_id) != 0) {
         memcpy(put_back->store_id_before, mine->store_id, sizeof put_back->store_id_before);
         put_back->lost_us = replica_now_us(replica);
@@ -388,10 +388,10 @@ static qvt_status keep_lost(struct replica *replica, const struct store_snapshot
 }
 
 qvt_status replica_keep_lost_records(struct replica *replica, const struct store_snapshot *snapshot,
-                                     const struct registry *next, const struct change *after_loss)
+                                     const struct mirror *next, const struct change *after_loss)
 {
     time_awaited_drains(replica, next);
-    if (store_is_shared(replica->store) && registry_head(replica->registry)->revision > 0) {
+    if (store_is_shared(replica->store) && mirror_head(replica->mirror)->revision > 0) {
         QVT_TRY(keep_lost(replica, snapshot, next, after_loss));
     }
 
@@ -406,7 +406,7 @@ void replica_update_lost_decisions(struct replica *replica, const struct change 
 {
     decisions_on_change(&replica->put_back.decisions, change);
     if (change->event == CHANGE_EVENT_DECISIONS_PUT_BACK) {
-        time_awaited_drains(replica, replica->registry);
+        time_awaited_drains(replica, replica->mirror);
     }
 }
 
@@ -442,7 +442,7 @@ static void on_drains_ended(void *data, const struct replica_outcome *outcome)
     (void)outcome;
     replica->put_back.is_running = false;
 
-    time_awaited_drains(replica, replica->registry);
+    time_awaited_drains(replica, replica->mirror);
     if (replica->put_back.awaited_us != 0 && replica->put_back.awaited_us < replica_now_us(replica) + RECHECK_US) {
         replica->put_back.awaited_us = replica_now_us(replica) + RECHECK_US;
     }
@@ -512,7 +512,7 @@ static void on_refilled(void *data, enum store_append_outcome outcome, struct ch
  * revisions. Its request id is the lost store id, and tells other replicas which history the records come from. */
 static qvt_status make_refill(struct replica *replica, const struct images *kept, struct change **out)
 {
-    const struct position *lost = registry_head(replica->registry);
+    const struct position *lost = mirror_head(replica->mirror);
     struct image **puts = malloc((kept->table.count + 1) * sizeof(struct image *));
     if (puts == NULL) {
         return QVT_NO_MEMORY;
@@ -536,11 +536,11 @@ static qvt_status make_refill(struct replica *replica, const struct images *kept
     return status;
 }
 
-static qvt_status list_refilled(const struct registry *registry, struct images *out)
+static qvt_status list_refilled(const struct mirror *mirror, struct images *out)
 {
-    struct image *image = registry_record_after(registry, 0, qvt_slice_make(NULL, 0));
-    for (; image != NULL; image = registry_record_after(registry, image_kind(image), image_key(image))) {
-        if (record_outlasts_silos(registry, image)) {
+    struct image *image = mirror_record_after(mirror, 0, qvt_slice_make(NULL, 0));
+    for (; image != NULL; image = mirror_record_after(mirror, image_kind(image), image_key(image))) {
+        if (record_outlasts_silos(mirror, image)) {
             QVT_TRY(images_put(out, image));
         }
     }
@@ -550,7 +550,7 @@ static qvt_status list_refilled(const struct registry *registry, struct images *
 static qvt_status prepare_refill(struct replica *replica)
 {
     struct images kept = {.table = {NULL, 0, 0}};
-    qvt_status status = list_refilled(replica->registry, &kept);
+    qvt_status status = list_refilled(replica->mirror, &kept);
     if (status == QVT_OK) {
         status = make_refill(replica, &kept, &replica->refill);
     }

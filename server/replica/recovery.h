@@ -26,7 +26,7 @@ const struct change *replica_first_change_after_loss(const struct replica *repli
 /* Keeps the records of the mirror that `next` lacks. `next` was made from the snapshot, and is about to replace the
  * mirror. after_loss is the result of replica_first_change_after_loss. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status replica_keep_lost_records(struct replica *replica, const struct store_snapshot *snapshot,
-                                                    const struct registry *next, const struct change *after_loss);
+                                                    const struct mirror *next, const struct change *after_loss);
 
 /* Call it after a registration has succeeded. Notifies the observer if the silo comes from a history that no tracker
  * knows. */

@@ -54,7 +54,7 @@ static void on_changes(void *data, struct change *const *changes, size_t count)
     replica_answered(replica);
 
     for (size_t i = 0; replica->phase == REPLICA_READY && i < count; i++) {
-        if (changes[i]->position.revision > registry_head(replica->registry)->revision) {
+        if (changes[i]->position.revision > mirror_head(replica->mirror)->revision) {
             (void)replica_apply_change(replica, changes[i]);
         }
     }
@@ -76,8 +76,8 @@ static void free_replica(struct replica *replica)
     decisions_deinit(&replica->put_back.decisions);
     planner_deinit(&replica->planner);
     buf_deinit(&replica->last_leases.seen);
-    registry_free(replica->view);
-    registry_free(replica->registry);
+    mirror_free(replica->view);
+    mirror_free(replica->mirror);
     free(replica);
 
     if (on_closed != NULL) {
@@ -119,12 +119,12 @@ qvt_status replica_new(struct replica **out, const struct replica_options *optio
     expiry_delay_init(&replica->expiry_delay);
     live_silos_init(&replica->live_silos, options->limits.suspect_missed, store_is_shared(options->store));
 
-    qvt_status status = registry_new(&replica->registry, &replica->limits);
+    qvt_status status = mirror_new(&replica->mirror, &replica->limits);
     if (status == QVT_OK) {
         status = store_open_log(replica->store, replica->cluster, on_changes, replica, &replica->log);
     }
     if (status != QVT_OK) {
-        registry_free(replica->registry);
+        mirror_free(replica->mirror);
         free(replica);
         return status;
     }
@@ -149,36 +149,36 @@ void replica_close(struct replica *replica, void (*on_closed)(void *data), void 
 
 /* ---- loading ---- */
 
-static qvt_status fill_registry(struct registry *registry, const struct store_snapshot *snapshot)
+static qvt_status fill_mirror(struct mirror *mirror, const struct store_snapshot *snapshot)
 {
     for (size_t i = 0; i < snapshot->record_count; i++) {
-        QVT_TRY(registry_load_record(registry, snapshot->records[i]));
+        QVT_TRY(mirror_load_record(mirror, snapshot->records[i]));
     }
     for (size_t i = 0; i < snapshot->closed_count; i++) {
-        QVT_TRY(registry_load_request(registry, snapshot->closed[i]));
+        QVT_TRY(mirror_load_request(mirror, snapshot->closed[i]));
     }
     for (size_t i = 0; i < snapshot->history_count; i++) {
-        QVT_TRY(registry_load_change(registry, snapshot->history[i]));
+        QVT_TRY(mirror_load_change(mirror, snapshot->history[i]));
     }
-    return registry_load_end(registry, &snapshot->head);
+    return mirror_load_end(mirror, &snapshot->head);
 }
 
 /* Makes a new mirror from the snapshot, and replaces the old one with it. */
 static qvt_status install_snapshot(struct replica *replica, const struct store_snapshot *snapshot)
 {
     const struct change *after_loss = replica_first_change_after_loss(replica, snapshot);
-    struct registry *registry;
-    QVT_TRY(registry_new(&registry, &replica->limits));
-    qvt_status status = fill_registry(registry, snapshot);
+    struct mirror *mirror;
+    QVT_TRY(mirror_new(&mirror, &replica->limits));
+    qvt_status status = fill_mirror(mirror, snapshot);
     if (status == QVT_OK) {
-        status = registry_inherit_requests(registry, replica->registry, after_loss != NULL);
-        registry_inherit_incarnations(registry, replica->registry);
+        status = mirror_inherit_requests(mirror, replica->mirror, after_loss != NULL);
+        mirror_inherit_incarnations(mirror, replica->mirror);
     }
     if (status == QVT_OK) {
-        status = replica_keep_lost_records(replica, snapshot, registry, after_loss);
+        status = replica_keep_lost_records(replica, snapshot, mirror, after_loss);
     }
     if (status != QVT_OK) {
-        registry_free(registry);
+        mirror_free(mirror);
         return status;
     }
 
@@ -186,16 +186,15 @@ static qvt_status install_snapshot(struct replica *replica, const struct store_s
     if (replica->observer.on_unload != NULL) {
         replica->observer.on_unload(replica->observer.data);
     }
-    if (snapshot->head.revision > 0 &&
-        strcmp(registry_head(replica->registry)->store_id, snapshot->head.store_id) != 0) {
+    if (snapshot->head.revision > 0 && strcmp(mirror_head(replica->mirror)->store_id, snapshot->head.store_id) != 0) {
         replica_hold_steps(replica);
     }
     hold_before_unload(replica, true);
     replica_keep_view(replica, after_loss);
 
-    registry_free(replica->registry);
-    replica->registry = registry;
-    registry_listen(registry, replica_on_silo, replica);
+    mirror_free(replica->mirror);
+    replica->mirror = mirror;
+    mirror_listen(mirror, replica_on_silo, replica);
 
     replica_renew_view(replica);
     planner_begin(replica);
@@ -207,7 +206,7 @@ static qvt_status install_snapshot(struct replica *replica, const struct store_s
  * snapshot's history counts as present. */
 static bool was_lost(const struct replica *replica, const struct store_snapshot *snapshot)
 {
-    const struct position *mine = registry_head(replica->registry);
+    const struct position *mine = mirror_head(replica->mirror);
     if (mine->revision == 0 || strcmp(mine->store_id, snapshot->head.store_id) != 0) {
         return false;
     }
@@ -242,8 +241,8 @@ static bool repair_if_lost(struct replica *replica, const struct store_snapshot 
         return false;
     }
 
-    if (snapshot->head.revision == 0 && registry_head(replica->registry)->revision > 0) {
-        if (registry_is_deleted(replica->registry)) {
+    if (snapshot->head.revision == 0 && mirror_head(replica->mirror)->revision > 0) {
+        if (mirror_is_deleted(replica->mirror)) {
             return false;
         }
         replica_refill(replica);
@@ -355,14 +354,14 @@ enum record_format replica_format(const struct replica *replica)
     return store_format(replica->log);
 }
 
-struct registry *replica_registry(struct replica *replica)
+struct mirror *replica_mirror(struct replica *replica)
 {
-    return replica->registry;
+    return replica->mirror;
 }
 
-struct registry *replica_view(struct replica *replica)
+struct mirror *replica_view(struct replica *replica)
 {
-    return replica->view != NULL ? replica->view : replica->registry;
+    return replica->view != NULL ? replica->view : replica->mirror;
 }
 
 /* ---- turns ---- */

@@ -21,7 +21,7 @@ struct replica_observer {
     /* The mirror was (re)loaded: ready for reads and writes. Watchers start from a reset. */
     void (*on_ready)(void *data);
     void *data;
-    /* The mirror is about to be replaced: end all walks, forget what was borrowed from the registry. */
+    /* The mirror is about to be replaced: end all walks, forget what was borrowed from the mirror. */
     void (*on_unload)(void *data);
     /* The contents of replica_view have changed, although the mirror has not. */
     void (*on_view)(void *data);
@@ -33,7 +33,7 @@ struct replica_options {
     struct store *store;
     const char *cluster;           /* copied */
     const struct entropy *entropy; /* must outlive the replica */
-    struct registry_limits limits;
+    struct cluster_limits limits;
     struct replica_observer observer;
 };
 
@@ -55,14 +55,14 @@ bool replica_load_failed(const struct replica *replica);
 
 /* The mirror, borrowed for reads. It is at revision 0 until the replica is ready. It is not const, because walks link
  * themselves into it. */
-struct registry *replica_registry(struct replica *replica);
+struct mirror *replica_mirror(struct replica *replica);
 
 /* As store_format. */
 enum record_format replica_format(const struct replica *replica);
 
-/* The registry that answers finds and lists. That is the mirror, or for a while after a loss the mirror from before
+/* The mirror that answers finds and lists. That is the newest one, or for a while after a loss the one from before
  * it (view.c). Borrowed. */
-struct registry *replica_view(struct replica *replica);
+struct mirror *replica_view(struct replica *replica);
 
 /* Whether the mirror has just lost decisions that this replica is about to put back. Watchers should not see the mirror
  * yet. The replica calls the observer's on_view when this ends. */
@@ -141,7 +141,7 @@ bool replica_has_resting_slots(const struct replica *replica, qvt_slice actor_ty
 /* Whether the silo is new, and waits for the slots of the next one that leaves (rules/homes/home_joins.h). */
 bool replica_is_silo_waiting(const struct replica *replica, qvt_slice actor_type, uint64_t incarnation);
 
-/* The time until this replica ends the hold. Valid while registry_homes_are_on_hold is true. */
+/* The time until this replica ends the hold. Valid while mirror_homes_are_on_hold is true. */
 int64_t replica_hold_left_us(const struct replica *replica);
 
 /* Whether the history may be younger than a lease of a silo with homes. Leases of an earlier history may then still
@@ -183,8 +183,8 @@ struct replica_heartbeat {
     const qvt_error *error; /* NOT_FOUND SILO_NOT_FOUND or LEASE_EXPIRED, ABORTED SUPERSEDED, UNAVAILABLE, … */
     struct position position;
     uint64_t incarnation;
-    uint32_t lease_remaining_ms;      /* as the store confirmed it */
-    const struct registry_silo *silo; /* borrowed; NULL: refused */
+    uint32_t lease_remaining_ms;    /* as the store confirmed it */
+    const struct mirror_silo *silo; /* borrowed; NULL: refused */
 };
 
 typedef void (*replica_on_heartbeat)(void *data, const struct replica_heartbeat *answer);
@@ -197,11 +197,11 @@ void replica_heartbeat(struct replica *replica, const Quark__Version__V1__Heartb
 /* Appends the fields of SiloInfo that change with heartbeats: last_heartbeat, health, activity and
  * lease_remaining_ms. GetSilo and ListSilos answer with the record, followed by these bytes. A registration counts
  * as a heartbeat. Heartbeats from before this process started are unknown. NO_MEMORY leaves `out` as it was. */
-QVT_MUST_CHECK qvt_status replica_append_heartbeat_fields(const struct replica *replica,
-                                                          const struct registry_silo *silo, struct buf *out);
+QVT_MUST_CHECK qvt_status replica_append_heartbeat_fields(const struct replica *replica, const struct mirror_silo *silo,
+                                                          struct buf *out);
 
 /* How many actors the silo had at its last heartbeat to this tracker; 0: it did not say. */
-uint32_t replica_actors(const struct replica *replica, const struct registry_silo *silo);
+uint32_t replica_actors(const struct replica *replica, const struct mirror_silo *silo);
 
 /* ---- what replicas tell each other, beside the log: store_publish and store_collect ---- */
 

@@ -22,7 +22,7 @@ enum replica_phase { REPLICA_LOADING, REPLICA_READY, REPLICA_CLOSING };
 
 /* The memory of a deleted cluster that is not freed yet. */
 struct deleted_cluster {
-    struct registry *registry; /* NULL: nothing is left */
+    struct mirror *mirror; /* NULL: nothing is left */
     struct table live_silos;
     size_t cursor;   /* in live_silos */
     int64_t next_us; /* nothing is freed before this time */
@@ -54,14 +54,14 @@ struct replica {
     struct store *store;
     struct store_log *log;
     const struct entropy *entropy;
-    struct registry_limits limits;
+    struct cluster_limits limits;
     struct replica_observer observer;
     const struct rollout_witness *witness; /* NULL: there is none */
     enum replica_phase phase;
-    struct registry *registry; /* the mirror */
-    qvt_error load_error;      /* status OK: the last load did not fail */
-    int64_t reload_us;         /* when to load again; INT64_MAX: never */
-    int64_t loaded_us;         /* when the first load ended */
+    struct mirror *mirror; /* the mirror */
+    qvt_error load_error;  /* status OK: the last load did not fail */
+    int64_t reload_us;     /* when to load again; INT64_MAX: never */
+    int64_t loaded_us;     /* when the first load ended */
     bool loading;
     bool loaded; /* there is a mirror; until then, reads are refused */
     bool wake_asked;
@@ -93,7 +93,7 @@ struct replica {
     struct list waits;      /* struct sync_wait */
 
     /* view.c */
-    struct registry *view; /* the mirror from before a loss; NULL: none */
+    struct mirror *view; /* the mirror from before a loss; NULL: none */
     int64_t view_began_us;
     int64_t view_until_us;
 

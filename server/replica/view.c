@@ -28,15 +28,15 @@ void replica_keep_view(struct replica *replica, const struct change *after_loss)
         return;
     }
 
-    replica->view = replica->registry;
-    replica->registry = NULL;
+    replica->view = replica->mirror;
+    replica->mirror = NULL;
     replica->view_began_us = replica->answered_us;
     replica->view_until_us = replica_now_us(replica) + lease_us - since_us;
 }
 
 static void end_view(struct replica *replica)
 {
-    registry_free(replica->view);
+    mirror_free(replica->view);
     replica->view = NULL;
 }
 
@@ -69,12 +69,12 @@ static bool is_copied_kind(uint32_t kind)
            kind == RECORD_KIND_ACTOR_TYPE || kind == RECORD_KIND_SERVICE || kind == RECORD_KIND_AUDIT;
 }
 
-static bool is_in_open_rollout(const struct registry *mirror, const struct registry_silo *silo)
+static bool is_in_open_rollout(const struct mirror *mirror, const struct mirror_silo *silo)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version version;
     while (silo_view_next_version(&versions, &version)) {
-        if (registry_rollout_place(mirror, silo, version.actor_type).side != ROLLOUT_SIDE_NONE) {
+        if (mirror_rollout_place(mirror, silo, version.actor_type).side != ROLLOUT_SIDE_NONE) {
             return true;
         }
     }
@@ -83,34 +83,34 @@ static bool is_in_open_rollout(const struct registry *mirror, const struct regis
 
 /* Whether the view needs this record of a living silo, because its scheduling has changed or a rollout sends actors to
  * it. With homes, a silo keeps the incarnation that the view's slots name. */
-static bool is_copied_silo(const struct replica *replica, const struct registry_silo *silo)
+static bool is_copied_silo(const struct replica *replica, const struct mirror_silo *silo)
 {
-    const struct registry_silo *shown = registry_silo(replica->view, silo->id);
+    const struct mirror_silo *shown = mirror_silo(replica->view, silo->id);
     if (silo->status == SILO_STATUS_DEAD ||
-        (shown != NULL && shown->incarnation != silo->incarnation && registry_has_homes(replica->view))) {
+        (shown != NULL && shown->incarnation != silo->incarnation && mirror_has_homes(replica->view))) {
         return false;
     }
-    return (shown != NULL && shown->scheduling != silo->scheduling) || is_in_open_rollout(replica->registry, silo);
+    return (shown != NULL && shown->scheduling != silo->scheduling) || is_in_open_rollout(replica->mirror, silo);
 }
 
 static qvt_status copy_record(struct replica *replica, struct image *image)
 {
-    const struct registry_silo *silo = image_silo(image);
+    const struct mirror_silo *silo = image_silo(image);
     if (silo != NULL && !is_copied_silo(replica, silo)) {
         return QVT_OK;
     }
     if (silo == NULL && !is_copied_kind(image_kind(image))) {
         return QVT_OK;
     }
-    return registry_put_record(replica->view, image);
+    return mirror_put_record(replica->view, image);
 }
 
-static struct image *next_record(const struct registry *registry, const struct image *last)
+static struct image *next_record(const struct mirror *mirror, const struct image *last)
 {
     if (last == NULL) {
-        return registry_record_after(registry, 0, qvt_slice_make(NULL, 0));
+        return mirror_record_after(mirror, 0, qvt_slice_make(NULL, 0));
     }
-    return registry_record_after(registry, image_kind(last), image_key(last));
+    return mirror_record_after(mirror, image_kind(last), image_key(last));
 }
 
 /* A policy that still waits to be put back stays in the view. */
@@ -121,15 +121,15 @@ static qvt_status copy_mirror(struct replica *replica)
     for (struct image *image = next_record(replica->view, NULL); image != NULL; image = next) {
         next = next_record(replica->view, image);
         if (is_copied_kind(image_kind(image)) && images_find(lost, image_kind(image), image_key(image)) == NULL) {
-            registry_drop_record(replica->view, image_kind(image), image_key(image));
+            mirror_drop_record(replica->view, image_kind(image), image_key(image));
         }
     }
 
-    const struct registry *mirror = replica->registry;
+    const struct mirror *mirror = replica->mirror;
     for (struct image *image = next_record(mirror, NULL); image != NULL; image = next_record(mirror, image)) {
         QVT_TRY(copy_record(replica, image));
     }
-    registry_index_rollouts(replica->view);
+    mirror_index_rollouts(replica->view);
     return QVT_OK;
 }
 
@@ -145,12 +145,12 @@ static qvt_status copy_change(struct replica *replica, const struct change *chan
     }
     for (size_t i = 0; i < change->delete_count; i++) {
         if (is_copied_kind(change->deletes[i].kind)) {
-            registry_drop_record(replica->view, change->deletes[i].kind, change->deletes[i].key);
+            mirror_drop_record(replica->view, change->deletes[i].kind, change->deletes[i].key);
         }
     }
 
     if (change->event != CHANGE_EVENT_SILO_REGISTERED || change->put_count > 1) {
-        registry_index_rollouts(replica->view);
+        mirror_index_rollouts(replica->view);
     }
     return QVT_OK;
 }

@@ -4,7 +4,7 @@
 
 #include "server/replica/replica.h"
 
-/* Call it before the mirror is replaced. If the mirror becomes the view, replica->registry is NULL afterwards.
+/* Call it before the mirror is replaced. If the mirror becomes the view, replica->mirror is NULL afterwards.
  * after_loss is the result of replica_first_change_after_loss. */
 void replica_keep_view(struct replica *replica, const struct change *after_loss);
 

@@ -66,8 +66,8 @@ qvt_mutant(stale_refusal server/replica/commit.c
     "if (!store_is_shared(replica->store)) {"
     "if (store_is_shared(replica->store)) {")
 qvt_mutant(retry_applied_twice server/propose/batch.c
-    "return requests_find(&batch->registry->requests, request_id)"
-    "return request_id.len == 0 ? requests_find(&batch->registry->requests, request_id) : NULL")
+    "return requests_find(&batch->mirror->requests, request_id)"
+    "return request_id.len == 0 ? requests_find(&batch->mirror->requests, request_id) : NULL")
 qvt_mutant(actor_goes_back common/rules/rollouts/rollout.c
     "return rollout_rank(number, slot)"
     "return rollout_rank(number + basis_points, slot)")

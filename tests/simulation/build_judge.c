@@ -33,7 +33,7 @@ static void check_start(struct build_judge *judge, const rollout_message *rollou
     }
 }
 
-static void note_process(struct build_judge *judge, const struct registry_silo *silo)
+static void note_process(struct build_judge *judge, const struct mirror_silo *silo)
 {
     const struct image *stored = server_record(&judge->world->server, RECORD_KIND_SILO, silo->id);
     qvt_slice versions = silo->versions;
@@ -68,7 +68,7 @@ static uint32_t count_living(const struct build_judge *judge, const char *versio
     const struct truth *truth = &judge->world->server.primary;
     uint32_t count = 0;
     for (size_t i = 0; i < truth->record_count; i++) {
-        const struct registry_silo *silo = image_silo(truth->records[i]);
+        const struct mirror_silo *silo = image_silo(truth->records[i]);
         qvt_slice versions = silo_lives(silo) ? silo->versions : qvt_slice_make(NULL, 0);
         struct silo_view_version offer;
         count += silo_view_next_version(&versions, &offer) && qvt_slice_equal(offer.text, qvt_slice_text(version));

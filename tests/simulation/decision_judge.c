@@ -74,7 +74,7 @@ static void follow_rollout(struct decision_judge *judge, const struct change *ch
 /* Silos in pods send no updates, so each one is the operator's. */
 static void follow_silo(struct decision_judge *judge, const struct change *change, struct image *image)
 {
-    struct registry_silo silo;
+    struct mirror_silo silo;
     bool is_by_operator = change->event == CHANGE_EVENT_SILO_UPDATED && change->request_id.len > 0;
     if (image_kind(image) == RECORD_KIND_SILO && is_by_operator && silo_view_parse(&silo, image) == QVT_OK) {
         (silo.operator_scheduling == SCHEDULING_CORDONED ? decide : lift)(judge, DECISION_CORDON, silo.id);
@@ -131,7 +131,7 @@ static bool is_stored(const struct decision_judge *judge, const struct decision 
 {
     const struct server *server = &judge->world->server;
     const qvt_slice subject = qvt_slice_text(decision->subject);
-    struct registry_silo silo;
+    struct mirror_silo silo;
     if (decision->kind == DECISION_REJECTION) {
         const struct image *image = server_record(server, RECORD_KIND_SERVICE, qvt_slice_text(decision->subject + 2));
         return image != NULL &&

@@ -142,7 +142,7 @@ static void check_condition(struct judge *judge, const struct change *change)
 }
 
 /* Rule: no incarnation expires whose renewal was confirmed, within its lease. */
-static void check_expired(struct judge *judge, const struct registry_silo *silo)
+static void check_expired(struct judge *judge, const struct mirror_silo *silo)
 {
     int64_t now_us = judge->world->timeline.now_us;
     judge->expired++;
@@ -158,8 +158,8 @@ static void check_expired(struct judge *judge, const struct registry_silo *silo)
 /* Rules: an incarnation's status only moves forward and DEAD is final; a higher incarnation supersedes for ever. */
 static void check_silo(struct judge *judge, const struct change *change, struct image *image)
 {
-    struct registry_silo silo;
-    struct registry_silo old;
+    struct mirror_silo silo;
+    struct mirror_silo old;
     struct image *before = server_record(&judge->world->server, RECORD_KIND_SILO, image_key(image));
     qvt_status status = silo_view_parse(&silo, image);
     QVT_ASSERT(status == QVT_OK);
@@ -300,7 +300,7 @@ static bool is_untouched(const struct judge *judge, const struct witness *witnes
 
 /* Rule: a refusal is an answer about a head of the time of the call. */
 static void check_silo_refusal(struct judge *judge, const struct ask *ask, const struct reply *reply,
-                               const struct registry_silo *silo)
+                               const struct mirror_silo *silo)
 {
     bool dead = silo->status == SILO_STATUS_DEAD;
     bool same_instance = qvt_slice_equal(silo->instance_id, qvt_slice_make(ask->instance, sizeof ask->instance));
@@ -330,7 +330,7 @@ static void check_refusal(struct judge *judge, const struct ask *ask, const stru
     if (strcmp(reply->reason, "ETAG_MISMATCH") == 0 && strcmp(etag, ask->if_match) == 0) {
         BROKEN(judge, "if_match %s of %s is refused, and was right all the time", ask->if_match, ask->key);
     }
-    struct registry_silo silo;
+    struct mirror_silo silo;
     if (witness->record != NULL && image_kind(witness->record) == RECORD_KIND_SILO &&
         silo_view_parse(&silo, witness->record) == QVT_OK && (ask_is_write(ask) || ask->kind == ASK_HEARTBEAT)) {
         check_silo_refusal(judge, ask, reply, &silo);
@@ -504,7 +504,7 @@ static void check_policies(struct judge *judge)
 
 static bool is_living(const struct truth *truth, uint64_t incarnation)
 {
-    struct registry_silo silo;
+    struct mirror_silo silo;
     size_t i = 0;
     while (i < truth->record_count &&
            (image_kind(truth->records[i]) != RECORD_KIND_SILO || silo_view_parse(&silo, truth->records[i]) != QVT_OK ||

@@ -117,19 +117,19 @@ static bool is_known(const struct need_judge *judge, struct need_case *known)
 /* ---- which silos they can get ---- */
 
 /* NULL: the store has none. */
-static const struct registry_silo *record_of(const struct need_judge *judge, const struct pod *pod)
+static const struct mirror_silo *record_of(const struct need_judge *judge, const struct pod *pod)
 {
     const struct image *image = server_record(&judge->world->server, RECORD_KIND_SILO, qvt_slice_text(pod->silo.id));
     return image == NULL ? NULL : image_silo(image);
 }
 
-static struct registry_drain drain_of(const struct need_judge *judge, const struct registry_silo *silo)
+static struct mirror_drain drain_of(const struct need_judge *judge, const struct mirror_silo *silo)
 {
     return drain_view(server_record(&judge->world->server, RECORD_KIND_DRAIN, silo->id));
 }
 
 static void count_silo(const struct need_judge *judge, struct need_stock *stock, unsigned build,
-                       const struct registry_silo *silo)
+                       const struct mirror_silo *silo)
 {
     if (silo->scheduling == SCHEDULING_SCHEDULABLE) {
         stock->open[build]++;
@@ -213,7 +213,7 @@ static bool keeps_calling(const struct need_judge *judge, const struct pod *pod)
     const struct team *front = &judge->world->teams[TEAM_FRONT];
     const service_message *service = team_service(front);
     const build_message *build = team_find_build(service, pod->silo.minor);
-    const struct registry_silo *silo = record_of(judge, pod);
+    const struct mirror_silo *silo = record_of(judge, pod);
     if (!pod_runs(pod) || !silo_lives(silo) || build == NULL) {
         return false;
     }
@@ -295,7 +295,7 @@ static void check_drain(struct need_judge *judge, const struct image *silo, int6
     }
 }
 
-static void follow_drain(struct need_judge *judge, const struct change *change, const struct registry_drain *drain)
+static void follow_drain(struct need_judge *judge, const struct change *change, const struct mirror_drain *drain)
 {
     const struct image *silo = server_record(&judge->world->server, RECORD_KIND_SILO, drain->silo_id);
     const uint64_t request = world_request_number(change->request_id);
@@ -313,7 +313,7 @@ static void follow_drain(struct need_judge *judge, const struct change *change, 
 static bool has_vacancy(const struct need_judge *judge, const struct deployment *deployment)
 {
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
-        const struct registry_silo *silo = pod->exists ? record_of(judge, pod) : NULL;
+        const struct mirror_silo *silo = pod->exists ? record_of(judge, pod) : NULL;
         if (silo != NULL && pod->silo.minor == deployment->minor && (pod->has_been_ready || silo->was_ready) &&
             (!silo_lives(silo) || silo->scheduling == SCHEDULING_DRAINING)) {
             return true;
@@ -361,7 +361,7 @@ void need_judge_append(struct need_judge *judge, const struct change *change)
             trace_service(judge, image_message(change->puts[i]));
         }
         if (image_kind(change->puts[i]) == RECORD_KIND_DRAIN) {
-            const struct registry_drain drain = drain_view(change->puts[i]);
+            const struct mirror_drain drain = drain_view(change->puts[i]);
             follow_drain(judge, change, &drain);
         }
     }

@@ -52,7 +52,7 @@ static void on_drain(void *data, const struct ask *ask, const struct reply *repl
 }
 
 /* Returns whether the silo is empty. Its process then goes on until the release stops it. */
-static bool drain_silo(struct pipeline *pipeline, const struct registry_silo *silo)
+static bool drain_silo(struct pipeline *pipeline, const struct mirror_silo *silo)
 {
     struct world *world = world_of(pipeline);
     if (silo->scheduling == SCHEDULING_DRAINING) {

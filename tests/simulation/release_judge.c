@@ -60,7 +60,7 @@ static void check_finding(struct release_judge *judge, const rollout_message *ro
 
 /* If faults of the trackers make a running pod lose its lease, that harms the pod too, because each expiry is a crash.
  * A pod that was killed or stopped is counted already. */
-static void note_expiry(struct release_judge *judge, const struct registry_silo *expired)
+static void note_expiry(struct release_judge *judge, const struct mirror_silo *expired)
 {
     const struct deployment *deployment = &judge->world->release.deployment;
     const int64_t leased_us = judge->world->timeline.now_us - (int64_t)deployment->ttl_ms * 1000;
@@ -96,7 +96,7 @@ void release_judge_append(struct release_judge *judge, const struct change *chan
 static bool has_suspects(const struct truth *truth)
 {
     for (size_t i = 0; i < truth->record_count; i++) {
-        const struct registry_silo *silo = image_silo(truth->records[i]);
+        const struct mirror_silo *silo = image_silo(truth->records[i]);
         if (silo_lives(silo) && silo->suspect) {
             return true;
         }

@@ -75,7 +75,7 @@ static void act_on_pod(struct releaser *releaser)
 static void uncordon_one(struct releaser *releaser)
 {
     const struct deployment *deployment = &releaser->world->release.deployment;
-    struct registry_silo silo;
+    struct mirror_silo silo;
     for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
         struct image *image =
             pod_runs(pod) ? server_record(&releaser->world->server, RECORD_KIND_SILO, qvt_slice_text(pod->silo.id))

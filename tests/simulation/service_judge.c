@@ -306,7 +306,7 @@ static const struct roster *roster_of(struct service_judge *judge, const struct 
     *roster = (struct roster){.position = truth->head};
     for (size_t i = 0; i < truth->record_count; i++) {
         const unsigned build = team_build_of(team, truth->records[i]);
-        const struct registry_silo *silo = image_silo(truth->records[i]);
+        const struct mirror_silo *silo = image_silo(truth->records[i]);
         if (build == TEAM_BUILDS) {
             continue;
         }

@@ -69,7 +69,7 @@ enum proto_standing team_standing(const service_message *service, unsigned build
 
 unsigned team_build_of(const struct team *team, const struct image *image)
 {
-    const struct registry_silo *silo = image_kind(image) == RECORD_KIND_SILO ? image_silo(image) : NULL;
+    const struct mirror_silo *silo = image_kind(image) == RECORD_KIND_SILO ? image_silo(image) : NULL;
     if (!silo_lives(silo)) {
         return TEAM_BUILDS;
     }

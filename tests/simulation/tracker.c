@@ -164,7 +164,7 @@ void tracker_look(struct tracker *tracker)
         return;
     }
     struct replica *replica = tracker->api->clusters[0]->replica;
-    const struct position *head = registry_head(replica_registry(replica));
+    const struct position *head = mirror_head(replica_mirror(replica));
     if (!position_equal(head, &tracker->head) && replica_ready(replica, NULL) == QVT_OK) {
         judge_mirror(&tracker->world->judge, tracker, &tracker->head, head);
         if (strcmp(head->store_id, tracker->head.store_id) != 0) {

@@ -178,7 +178,7 @@ uint32_t upgrade_judge_eligible(const struct upgrade_judge *judge, const char *a
     const struct truth *truth = &judge->world->server.primary;
     uint32_t count = 0;
     for (size_t i = 0; i < truth->record_count; i++) {
-        const struct registry_silo *silo = image_silo(truth->records[i]);
+        const struct mirror_silo *silo = image_silo(truth->records[i]);
         bool is_eligible = silo != NULL && silo->status == SILO_STATUS_ACTIVE &&
                            silo->scheduling == SCHEDULING_SCHEDULABLE && !silo->suspect;
         qvt_slice rest = is_eligible ? silo->versions : qvt_slice_make(NULL, 0);
@@ -308,7 +308,7 @@ void upgrade_judge_found(struct upgrade_judge *judge, const struct ask *ask, uns
 /* ---- drains ---- */
 
 /* Whether callers with this question get the silo. */
-static bool serves(const struct registry_silo *silo, size_t type, size_t minor)
+static bool serves(const struct mirror_silo *silo, size_t type, size_t minor)
 {
     qvt_slice rest = silo->versions;
     struct silo_view_version version;
@@ -340,7 +340,7 @@ static void check_question(struct upgrade_judge *judge, qvt_slice silo_id, size_
     const struct truth *truth = &judge->world->server.primary;
     bool had_it = false;
     size_t others = 0;
-    struct registry_silo silo;
+    struct mirror_silo silo;
     for (size_t i = 0; i < truth->record_count; i++) {
         if (image_kind(truth->records[i]) == RECORD_KIND_SILO && silo_view_parse(&silo, truth->records[i]) == QVT_OK &&
             serves(&silo, type, minor)) {
@@ -361,7 +361,7 @@ static void check_question(struct upgrade_judge *judge, qvt_slice silo_id, size_
 
 /* Rule: a drain that was to be careful begins only if every question that has a silo keeps one. A question
  * that is first asked while the request is under way may come after the stop check. */
-static void check_begin(struct upgrade_judge *judge, const struct change *change, const struct registry_drain *drain)
+static void check_begin(struct upgrade_judge *judge, const struct change *change, const struct mirror_drain *drain)
 {
     const int64_t sent_us =
         change->request_id.len == 0 ? now(judge) : judge->careful_us[world_request_number(change->request_id)];
@@ -376,8 +376,8 @@ static void check_begin(struct upgrade_judge *judge, const struct change *change
 
 /* Rule: each phase of a drain is entered once, in order. A drain that was put back begins again when its silo registers.
  * One that has timed out may still become EMPTY. An operator may take over that of a release in any phase. */
-static void check_phase(struct upgrade_judge *judge, const struct registry_drain *before,
-                        const struct registry_drain *after)
+static void check_phase(struct upgrade_judge *judge, const struct mirror_drain *before,
+                        const struct mirror_drain *after)
 {
     if (before->incarnation == after->incarnation && before->phase == DRAIN_PHASE_TIMED_OUT &&
         after->phase == DRAIN_PHASE_EMPTY) {
@@ -400,9 +400,9 @@ static void check_phase(struct upgrade_judge *judge, const struct registry_drain
 
 static void check_drain(struct upgrade_judge *judge, const struct change *change, struct image *image)
 {
-    const struct registry_drain before =
+    const struct mirror_drain before =
         drain_view(server_record(&judge->world->server, RECORD_KIND_DRAIN, image_key(image)));
-    const struct registry_drain after = drain_view(image);
+    const struct mirror_drain after = drain_view(image);
     world_trace(judge->world, "  drain of %.*s: %s", (int)after.silo_id.len, (const char *)after.silo_id.data,
                 drain_phase_name(after.phase));
     if (before.awaited_until_us == 0) {

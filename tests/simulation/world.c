@@ -186,7 +186,7 @@ static void on_reset(void *data)
 
 static void set_limits(struct world *world)
 {
-    world->limits = (struct registry_limits)REGISTRY_LIMITS_DEFAULT;
+    world->limits = (struct cluster_limits)CLUSTER_LIMITS_DEFAULT;
     world->limits.history_changes = dice_mille(&world->dice, 500) ? 300 : 1000;
     world->limits.dead_silos = 1 + dice_roll(&world->dice, 4);
     world->limits.bulk_silos = dice_mille(&world->dice, 500) ? 1000 : 1 + dice_roll(&world->dice, 3);

@@ -45,7 +45,7 @@ struct world {
     struct build_judge builds;
     struct service_judge services;
     struct need_judge needs;
-    struct registry_limits limits;
+    struct cluster_limits limits;
     unsigned tracker_count;
     unsigned silo_count;
     unsigned follower_count;

@@ -12,9 +12,9 @@ from pathlib import Path
 # Folder → the folders it may include besides itself. The longest matching folder wins.
 CORE = ["common/base", "common/rules"]
 RPC = ["common/rpc/include", "common/rpc/wire", "common/rpc/http2", "common/rpc/net", "common/rpc/call", "common/rpc/codec"]
-REGISTRY = ["server/record", "server/mirror", "server/propose"]
+PURE_SERVER = ["server/record", "server/mirror", "server/propose"]
 MESSAGES = CORE + ["common/rpc/include", "generated"]
-BELOW_API = CORE + RPC + REGISTRY + ["common/credentials", "generated", "server/identity", "server/store", "server/replica"]
+BELOW_API = CORE + RPC + PURE_SERVER + ["common/credentials", "generated", "server/identity", "server/store", "server/replica"]
 BELOW_CLIENT = CORE + RPC + ["generated", "client/include"]
 THIN_CLIENT = BELOW_CLIENT + ["client/lib/codec", "client/lib/cache", "client/lib/core"]
 BELOW_CLI = BELOW_CLIENT + ["common/json", "common/credentials"]
@@ -42,10 +42,10 @@ MAY_INCLUDE = {
     "server/mirror": CORE + ["generated", "server/record"],
     "server/propose": CORE + ["common/credentials", "generated", "server/record", "server/mirror"],
     # The store speaks TLS to Redis, with the sessions and credentials of the gRPC runtime.
-    "server/store": CORE + REGISTRY + ["generated", "common/rpc/include", "common/rpc/net"],
-    "server/identity": CORE + RPC + REGISTRY + ["common/credentials", "generated"],
-    "server/replica": MESSAGES + REGISTRY + ["server/store"],
-    "server/control": MESSAGES + REGISTRY + ["server/store", "server/replica"],
+    "server/store": CORE + PURE_SERVER + ["generated", "common/rpc/include", "common/rpc/net"],
+    "server/identity": CORE + RPC + PURE_SERVER + ["common/credentials", "generated"],
+    "server/replica": MESSAGES + PURE_SERVER + ["server/store"],
+    "server/control": MESSAGES + PURE_SERVER + ["server/store", "server/replica"],
     "server/api": BELOW_API + ["server/control"],
     "server/gateway": BELOW_API + ["common/json", "server/api"],
     "server/app": BELOW_API + ["common/json", "server"],
@@ -126,10 +126,10 @@ PURE_HEADERS = {
     "common/rpc/include": ["protobuf-c/protobuf-c.h"],
     "common/rpc/wire": ["zlib.h"],
     "common/rpc/http2": ["nghttp2/nghttp2.h", "zlib.h"],
-    **{layer: ["xxhash.h", "protobuf-c/protobuf-c.h"] for layer in REGISTRY},
+    **{layer: ["xxhash.h", "protobuf-c/protobuf-c.h"] for layer in PURE_SERVER},
 }
 # These layers have no clock, no log, no thread and no I/O, so they must not include the headers below.
-WITHOUT_EFFECTS = {"common/rules", "common/rules/rollouts/rollout_settings.c", *REGISTRY}
+WITHOUT_EFFECTS = {"common/rules", "common/rules/rollouts/rollout_settings.c", *PURE_SERVER}
 EFFECT_HEADERS = {"time.h", "sys/time.h", "sys/timerfd.h", "uv.h", "pthread.h", "threads.h", "unistd.h", "fcntl.h"}
 EFFECT_HEADERS |= {"common/base/clock.h", "common/base/log.h", "common/base/environment.h", "common/base/secret_file.h"}
 
@@ -197,7 +197,7 @@ def check_quoted(root, path, layer, name):
     # Field numbers and enums of the contract depend on nothing.
     if inside(target, "generated") and target.endswith(".fields.h"):
         return None
-    if layer in REGISTRY and inside(target, "generated") and not target.endswith((".pb-c.h", ".encode.h", ".read.h")):
+    if layer in PURE_SERVER and inside(target, "generated") and not target.endswith((".pb-c.h", ".encode.h", ".read.h")):
         return f"layer {layer} must not include {target}: only messages"
     if layer_of(target) == layer:
         return None

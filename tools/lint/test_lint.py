@@ -95,13 +95,13 @@ class Layers(Scratch):
     def test_rpc_does_not_include_the_server(self):
         self.expect_fault("common/rpc/call/a.c", '"server/app/app.h"', "layer common/rpc/call must not include server/app")
 
-    def test_registry_has_no_time(self):
+    def test_mirror_has_no_time(self):
         self.expect_fault("server/mirror/a.c", "<time.h>", "server/mirror must not include time.h")
 
-    def test_registry_has_no_clock(self):
+    def test_mirror_has_no_clock(self):
         self.expect_fault("server/mirror/a.c", '"base/clock.h"', "server/mirror must not include common/base/clock.h")
 
-    def test_registry_has_no_log(self):
+    def test_mirror_has_no_log(self):
         self.expect_fault("server/mirror/a.c", '"base/log.h"', "server/mirror must not include common/base/log.h")
 
     def test_rules_have_no_thread(self):
@@ -110,10 +110,10 @@ class Layers(Scratch):
     def test_angle_brackets_do_not_hide_a_layer(self):
         self.expect_fault("client/lib/core/a.c", "<server/mirror/state.h>", "must not include server/mirror")
 
-    def test_registry_sees_messages_only(self):
+    def test_mirror_sees_messages_only(self):
         self.expect_fault("server/mirror/a.c", '"generated/silo_server.h"', "only messages")
 
-    def test_registry_does_not_include_the_store(self):
+    def test_mirror_does_not_include_the_store(self):
         self.expect_fault("server/mirror/a.c", '"server/store/store.h"', "must not include server/store")
 
     def test_store_does_not_include_the_service(self):

@@ -20,7 +20,7 @@
 #include "client/lib/codec/field_tables.h"
 #include "client/lib/core/fork_count.h"
 
-const struct registry_limits local_limits = REGISTRY_LIMITS_DEFAULT;
+const struct cluster_limits local_limits = CLUSTER_LIMITS_DEFAULT;
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct list clusters = {&clusters, &clusters};

@@ -28,7 +28,7 @@
 #define LOCAL_HISTORY_BYTES ((size_t)16 << 20)
 
 /* The defaults of the tracker's flags. */
-extern const struct registry_limits local_limits;
+extern const struct cluster_limits local_limits;
 
 /* A silo as one change left it. It is immutable, so the history and watches may keep it. The lock guards refs. */
 struct local_silo {

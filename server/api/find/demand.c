@@ -43,7 +43,7 @@ static void count_question(const struct cluster *cluster, uint64_t caller, const
     who->is_verified = may_register(cluster, caller, demand_silo_id(who));
 
     struct demand *demand = controller_demand(cluster->controller);
-    demand_record(demand, replica_registry(cluster->replica), question, report, demand_now_us(demand));
+    demand_record(demand, replica_mirror(cluster->replica), question, report, demand_now_us(demand));
 }
 
 void finds_count(struct cluster *cluster, uint64_t caller,

@@ -5,7 +5,7 @@
  * 2. Otherwise it decodes the request and admits the caller. For JSON, the gateway does both, and calls
  *    handle_find_compatible_silos.
  * 3. read_serve (server/api/read.c) looks up the cluster, and calls answer_find with its mirror.
- * 4. registry_candidates (server/mirror/find.c) lists the silos that have the type. placement_answer
+ * 4. mirror_candidates (server/mirror/find.c) lists the silos that have the type. placement_answer
  *    (common/rules/placement.c) drops those that cannot serve the caller, and orders the others.
  * 5. response.c encodes the silos. The answer is cached, and demand.c counts the find.
  *
@@ -46,8 +46,8 @@ struct choice {
     enum proto_empty_reason empty;
     bool other_version;
     struct placement_candidate *candidates;
-    struct registry_host *hosts;
-    const struct registry_host **dropped; /* room for encode_dropped */
+    struct mirror_host *hosts;
+    const struct mirror_host **dropped; /* room for encode_dropped */
     uint32_t *order;
     enum proto_drop_reason *drops;
 };
@@ -88,8 +88,8 @@ qvt_status find_read_question(const struct read *read, const find_request *reque
         .no_older = request->no_older,
     };
 
-    const struct registry_type_state *state = registry_type_state(read->registry, question.actor_type);
-    (void)registry_policy_for(read->registry, question.actor_type, &rules);
+    const struct mirror_type_state *state = mirror_type_state(read->mirror, question.actor_type);
+    (void)mirror_policy_for(read->mirror, question.actor_type, &rules);
     return placement_request_read(out, &question, &rules, state == NULL ? NULL : &state->placement, error);
 }
 
@@ -101,7 +101,7 @@ static qvt_status choose_silos(const struct read *read, const struct placement_q
         return QVT_NO_MEMORY;
     }
 
-    registry_candidates(read->registry, qvt_slice_text(request->actor_type), out->candidates, out->hosts);
+    mirror_candidates(read->mirror, qvt_slice_text(request->actor_type), out->candidates, out->hosts);
     if (request->pick) {
         out->other_version =
             routes_pick(question, out->candidates, out->count, out->order, out->drops, &out->chosen, &out->empty);
@@ -117,8 +117,8 @@ static qvt_status choose_silos(const struct read *read, const struct placement_q
 
 static int compare_hosts(const void *a, const void *b)
 {
-    const struct registry_host *const *left = a;
-    const struct registry_host *const *right = b;
+    const struct mirror_host *const *left = a;
+    const struct mirror_host *const *right = b;
     return qvt_slice_compare((*left)->silo->id, (*right)->silo->id);
 }
 
@@ -134,7 +134,7 @@ static void encode_dropped(struct encoder *encoder, const struct choice *choice)
 
     qsort(choice->dropped, count, sizeof(*choice->dropped), compare_hosts);
     for (size_t i = 0; i < count; i++) {
-        const struct registry_host *host = choice->dropped[i];
+        const struct mirror_host *host = choice->dropped[i];
         find_encode_dropped(encoder, host->silo, host->version, choice->drops[host - choice->hosts]);
     }
 }
@@ -142,7 +142,7 @@ static void encode_dropped(struct encoder *encoder, const struct choice *choice)
 static void encode_choice(struct encoder *encoder, const struct choice *choice, bool explain)
 {
     for (uint32_t i = 0; i < choice->chosen; i++) {
-        const struct registry_host *host = &choice->hosts[choice->order[i]];
+        const struct mirror_host *host = &choice->hosts[choice->order[i]];
         find_encode_chosen(encoder, host->silo, host->version);
     }
     encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, choice->empty);
@@ -180,7 +180,7 @@ static bool answer_from_cache(struct api *api, qvt_rpc_unary *unary, qvt_slice w
 static void cache_answer(struct read *read)
 {
     const struct read_plan *plan = read->plan;
-    if (read->registry == read->api->empty || read->age_ms > 0 || plan->min_position != NULL || plan->linearizable ||
+    if (read->mirror == read->api->empty || read->age_ms > 0 || plan->min_position != NULL || plan->linearizable ||
         read->encoder.status != QVT_OK) {
         return;
     }
@@ -193,7 +193,7 @@ static qvt_status find_silos(struct read *read, const find_request *request, con
                              qvt_error *error)
 {
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    struct choice choice = {.count = registry_candidate_count(read->registry, actor_type)};
+    struct choice choice = {.count = mirror_candidate_count(read->mirror, actor_type)};
     if (choice.count > read->api->silos_a_turn) {
         return find_many(read, request, question, error);
     }

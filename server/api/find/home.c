@@ -8,26 +8,26 @@
 qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
                      const struct placement_question *question, qvt_error *error)
 {
-    if (!question->has_slot || !registry_has_homes(read->registry)) {
+    if (!question->has_slot || !mirror_has_homes(read->mirror)) {
         return QVT_NOT_FOUND;
     }
 
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     const uint32_t index = question->slot;
     struct home_slot slot;
-    qvt_status status = registry_home(read->registry, actor_type, index, &slot);
+    qvt_status status = mirror_home(read->mirror, actor_type, index, &slot);
     if (status == QVT_NOT_FOUND) {
         return status;
     }
     if (status != QVT_OK) {
-        return registry_homes_error(status, request->actor_type, error);
+        return mirror_homes_error(status, request->actor_type, error);
     }
 
     struct placement_candidate candidate;
-    const struct registry_silo *silo = registry_silo_with(read->registry, slot.holder);
-    const struct registry_version *version = NULL;
+    const struct mirror_silo *silo = mirror_silo_with(read->mirror, slot.holder);
+    const struct mirror_version *version = NULL;
     if (silo != NULL) {
-        version = registry_candidate(read->registry, silo, actor_type, &candidate);
+        version = mirror_candidate(read->mirror, silo, actor_type, &candidate);
     }
     bool is_known = version != NULL;
     enum proto_empty_reason empty = home_judge(question, is_known ? &candidate : NULL);
@@ -41,7 +41,7 @@ qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatible
     }
 
     if (request->actor_id[0] != '\0') {
-        find_encode_home(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_HOME, read->registry, index, &slot);
+        find_encode_home(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_HOME, read->mirror, index, &slot);
     }
     return QVT_OK;
 }

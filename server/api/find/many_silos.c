@@ -17,15 +17,15 @@
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/routes.h"
 #include "server/mirror/many.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/api/find/response.h"
 
 /* ---- merging sorted lists of silos ---- */
 
 /* The silos of one group, in order of their ids. */
 struct silo_list {
-    const struct registry_silo *const *at;
-    const struct registry_silo *const *end;
+    const struct mirror_silo *const *at;
+    const struct mirror_silo *const *end;
     size_t group_index;
 };
 
@@ -82,14 +82,14 @@ static void sink_first(struct silo_merge *merge)
 }
 
 /* The silo with the lowest id, and the group that it is from. NULL: none is left. */
-static const struct registry_silo *silo_merge_next(struct silo_merge *merge, size_t *group_index)
+static const struct mirror_silo *silo_merge_next(struct silo_merge *merge, size_t *group_index)
 {
     if (merge->count == 0) {
         return NULL;
     }
 
     struct silo_list *first = &merge->lists[0];
-    const struct registry_silo *silo = *first->at++;
+    const struct mirror_silo *silo = *first->at++;
     *group_index = first->group_index;
 
     if (first->at == first->end) {
@@ -101,16 +101,16 @@ static const struct registry_silo *silo_merge_next(struct silo_merge *merge, siz
 
 /* ---- groups ---- */
 
-/* The silos of a registry_group, and what was decided for all of them. */
+/* The silos of a mirror_group, and what was decided for all of them. */
 struct group {
     struct silo_list silos;
-    struct registry_version version;
+    struct mirror_version version;
     enum proto_drop_reason drop;
     uint32_t rank; /* set if the silos may be chosen; groups that placement ranks equally have the same rank */
 };
 
 struct grouped_silo {
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     size_t group_index;
 };
 
@@ -138,7 +138,7 @@ struct judged {
     uint32_t count;
     uint32_t chosen;
     struct placement_candidate *candidates;
-    struct registry_group *groups;
+    struct mirror_group *groups;
     uint32_t *order;
     enum proto_drop_reason *drops;
 };
@@ -149,7 +149,7 @@ static qvt_status judge_groups(struct many *many, const struct read *read, const
                                qvt_slice actor_type, struct judged *out)
 {
     struct placement_question unlimited = *question;
-    size_t count = registry_group_count(read->registry, actor_type);
+    size_t count = mirror_group_count(read->mirror, actor_type);
     unlimited.limit = 0;
 
     out->count = (uint32_t)count;
@@ -161,7 +161,7 @@ static qvt_status judge_groups(struct many *many, const struct read *read, const
         return QVT_NO_MEMORY;
     }
 
-    registry_groups(read->registry, actor_type, out->candidates, out->groups);
+    mirror_groups(read->mirror, actor_type, out->candidates, out->groups);
     placement_answer(&unlimited, out->candidates, out->count, out->order, out->drops, &out->chosen, &many->empty);
     many->other_version = placement_is_other_version(&unlimited, out->candidates, out->order, out->chosen);
     return QVT_OK;
@@ -175,8 +175,8 @@ static qvt_slice copy_text(struct many *many, qvt_slice text)
     return qvt_slice_make(copied, copied == NULL ? 0 : text.len);
 }
 
-/* The registry may forget the version before the answer is complete. */
-static qvt_status copy_version(struct many *many, const struct registry_version *version, struct registry_version *out)
+/* The mirror may forget the version before the answer is complete. */
+static qvt_status copy_version(struct many *many, const struct mirror_version *version, struct mirror_version *out)
 {
     out->plain = copy_text(many, version->plain);
     out->text = out->plain;
@@ -188,15 +188,15 @@ static qvt_status copy_version(struct many *many, const struct registry_version 
 
 static qvt_status add_group(struct many *many, const struct judged *judged, uint32_t index, uint32_t most)
 {
-    const struct registry_group *from = &judged->groups[index];
+    const struct mirror_group *from = &judged->groups[index];
     struct group *group = &many->groups[many->group_count];
     uint32_t count = min_u32(from->count, most);
-    const struct registry_silo **silos = arena_alloc(&many->memory, (count + (size_t)1) * sizeof(*silos));
+    const struct mirror_silo **silos = arena_alloc(&many->memory, (count + (size_t)1) * sizeof(*silos));
     if (silos == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    count = registry_group_silos(from, count, silos);
+    count = mirror_group_silos(from, count, silos);
     *group = (struct group){.silos = {silos, silos + count, many->group_count}, .drop = judged->drops[index]};
     many->group_count++;
     return copy_version(many, from->version, &group->version);
@@ -260,7 +260,7 @@ static void load_rank(struct many *many)
     }
 }
 
-static const struct registry_silo *next_chosen(struct many *many, size_t *group_index)
+static const struct mirror_silo *next_chosen(struct many *many, size_t *group_index)
 {
     if (many->route_next < many->route_count) {
         *group_index = many->route[many->route_next].group_index;
@@ -305,7 +305,7 @@ static qvt_status choose_route(struct many *many, const struct judged *judged,
     return QVT_OK;
 }
 
-static bool is_in_route(const struct many *many, const struct registry_silo *silo)
+static bool is_in_route(const struct many *many, const struct mirror_silo *silo)
 {
     for (uint32_t i = 0; i < many->route_count; i++) {
         if (many->route[i].silo == silo) {
@@ -333,7 +333,7 @@ static bool encode_silo(struct many *many, struct encoder *encoder)
 {
     size_t group_index = 0;
     if (!many->is_explaining) {
-        const struct registry_silo *chosen = next_chosen(many, &group_index);
+        const struct mirror_silo *chosen = next_chosen(many, &group_index);
         if (chosen != NULL) {
             find_encode_chosen(encoder, chosen, &many->groups[group_index].version);
             return true;
@@ -343,7 +343,7 @@ static bool encode_silo(struct many *many, struct encoder *encoder)
     }
 
     if (many->explain) {
-        const struct registry_silo *dropped = silo_merge_next(&many->merge, &group_index);
+        const struct mirror_silo *dropped = silo_merge_next(&many->merge, &group_index);
         if (dropped != NULL) {
             const struct group *group = &many->groups[group_index];
             if (!is_in_route(many, dropped)) {

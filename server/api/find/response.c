@@ -6,15 +6,14 @@
 #include "server/mirror/many.h"
 
 /* Adds the version as the silo wrote it, if older programs need it in another form. */
-static void encode_typed(struct encoder *encoder, uint32_t number, const struct registry_version *version)
+static void encode_typed(struct encoder *encoder, uint32_t number, const struct mirror_version *version)
 {
     if (version->text.data != version->plain.data) {
         encode_bytes(encoder, number, version->text);
     }
 }
 
-void find_encode_chosen(struct encoder *encoder, const struct registry_silo *silo,
-                        const struct registry_version *version)
+void find_encode_chosen(struct encoder *encoder, const struct mirror_silo *silo, const struct mirror_version *version)
 {
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, COMPATIBLE_SILO_FIELD_SILO_ID, silo->id);
@@ -28,8 +27,8 @@ void find_encode_chosen(struct encoder *encoder, const struct registry_silo *sil
     encode_end(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_SILOS, offset);
 }
 
-void find_encode_dropped(struct encoder *encoder, const struct registry_silo *silo,
-                         const struct registry_version *version, enum proto_drop_reason drop)
+void find_encode_dropped(struct encoder *encoder, const struct mirror_silo *silo, const struct mirror_version *version,
+                         enum proto_drop_reason drop)
 {
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, DROPPED_SILO_FIELD_SILO_ID, silo->id);
@@ -39,21 +38,21 @@ void find_encode_dropped(struct encoder *encoder, const struct registry_silo *si
     encode_end(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_DROPPED, offset);
 }
 
-void find_encode_silo_id(struct encoder *encoder, uint32_t field, const struct registry *registry, uint64_t incarnation)
+void find_encode_silo_id(struct encoder *encoder, uint32_t field, const struct mirror *mirror, uint64_t incarnation)
 {
-    const struct registry_silo *silo = registry_silo_with(registry, incarnation);
+    const struct mirror_silo *silo = mirror_silo_with(mirror, incarnation);
     if (silo != NULL) {
         encode_bytes(encoder, field, silo->id);
     }
 }
 
-void find_encode_home(struct encoder *encoder, uint32_t field, const struct registry *registry, uint32_t index,
+void find_encode_home(struct encoder *encoder, uint32_t field, const struct mirror *mirror, uint32_t index,
                       const struct home_slot *slot)
 {
     size_t offset = encode_begin(encoder);
     encode_uint(encoder, HOME_FIELD_SLOT, index);
     encode_uint(encoder, HOME_FIELD_TERM, slot->term);
     encode_uint(encoder, HOME_FIELD_MOVING, slot->target != 0);
-    find_encode_silo_id(encoder, HOME_FIELD_TARGET_SILO_ID, registry, slot->target);
+    find_encode_silo_id(encoder, HOME_FIELD_TARGET_SILO_ID, mirror, slot->target);
     encode_end(encoder, field, offset);
 }

@@ -52,7 +52,7 @@ struct routes_call {
 struct hosts {
     uint32_t count;
     struct placement_candidate *candidates;
-    struct registry_host *hosts;
+    struct mirror_host *hosts;
 };
 
 static qvt_status reserve_hosts(struct hosts *hosts, struct buf *memory, size_t count)
@@ -65,8 +65,7 @@ static qvt_status reserve_hosts(struct hosts *hosts, struct buf *memory, size_t 
 
 /* Returns the index of the silo with this incarnation, and adds the silo if it is new. UINT32_MAX: no such silo has the
  * type. */
-static uint32_t add_holder(struct hosts *hosts, const struct registry *registry, qvt_slice actor_type,
-                           uint64_t incarnation)
+static uint32_t add_holder(struct hosts *hosts, const struct mirror *mirror, qvt_slice actor_type, uint64_t incarnation)
 {
     for (uint32_t i = 0; i < hosts->count; i++) {
         if (hosts->hosts[i].silo->incarnation == incarnation) {
@@ -74,17 +73,16 @@ static uint32_t add_holder(struct hosts *hosts, const struct registry *registry,
         }
     }
 
-    const struct registry_silo *silo = registry_silo_with(registry, incarnation);
+    const struct mirror_silo *silo = mirror_silo_with(mirror, incarnation);
     if (silo == NULL) {
         return UINT32_MAX;
     }
-    const struct registry_version *version =
-        registry_candidate(registry, silo, actor_type, &hosts->candidates[hosts->count]);
+    const struct mirror_version *version = mirror_candidate(mirror, silo, actor_type, &hosts->candidates[hosts->count]);
     if (version == NULL) {
         return UINT32_MAX;
     }
 
-    hosts->hosts[hosts->count] = (struct registry_host){silo, version};
+    hosts->hosts[hosts->count] = (struct mirror_host){silo, version};
     return hosts->count++;
 }
 
@@ -93,15 +91,15 @@ static qvt_status route_to_holders(struct routes **out, struct hosts *hosts, con
                                    qvt_slice actor_type, const struct placement_question *question)
 {
     struct route_home homes[HOME_SLOTS];
-    struct registry_homes *held;
+    struct mirror_homes *held;
     QVT_TRY(reserve_hosts(hosts, &read->api->candidates, HOME_SLOTS));
-    QVT_TRY(registry_homes_new(&held, read->registry, actor_type));
+    QVT_TRY(mirror_homes_new(&held, read->mirror, actor_type));
 
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        homes[i].holder = add_holder(hosts, read->registry, actor_type, held->slots[i].holder);
+        homes[i].holder = add_holder(hosts, read->mirror, actor_type, held->slots[i].holder);
         homes[i].is_moving = held->slots[i].target != 0;
     }
-    registry_homes_free(held);
+    mirror_homes_free(held);
 
     return routes_new(out, question, hosts->candidates, hosts->count, homes);
 }
@@ -109,9 +107,9 @@ static qvt_status route_to_holders(struct routes **out, struct hosts *hosts, con
 static qvt_status route_to_all(struct routes **out, struct hosts *hosts, const struct read *read, qvt_slice actor_type,
                                const struct placement_question *question)
 {
-    hosts->count = registry_candidate_count(read->registry, actor_type);
+    hosts->count = mirror_candidate_count(read->mirror, actor_type);
     QVT_TRY(reserve_hosts(hosts, &read->api->candidates, hosts->count));
-    registry_candidates(read->registry, actor_type, hosts->candidates, hosts->hosts);
+    mirror_candidates(read->mirror, actor_type, hosts->candidates, hosts->hosts);
     return routes_new(out, question, hosts->candidates, hosts->count, NULL);
 }
 
@@ -136,7 +134,7 @@ static bool encode_routes(struct encoder *encoder, const struct routes *routes, 
     const size_t start = encoder->out->len;
     char digest[17];
     for (uint32_t i = 0; i < routes->silo_count; i++) {
-        const struct registry_host *host = &hosts->hosts[routes->silos[i]];
+        const struct mirror_host *host = &hosts->hosts[routes->silos[i]];
         find_encode_chosen(encoder, host->silo, host->version);
     }
     for (uint32_t i = 0; i < ROLLOUT_SLOTS; i++) {
@@ -180,7 +178,7 @@ static qvt_status read_routes(struct read *read, const void *request, qvt_error 
         status = route_to_all(&routes, &hosts, read, actor_type, &asked.question);
     }
     if (status != QVT_OK) {
-        return registry_homes_error(status, find.actor_type, error);
+        return mirror_homes_error(status, find.actor_type, error);
     }
 
     call->is_known = encode_routes(&read->encoder, routes, &hosts, call->request->known_digest);
@@ -335,7 +333,7 @@ void route_waits_on_change(struct route_waits *waits, const struct cluster *clus
         return;
     }
 
-    touched_types_read(&touched, replica_registry(cluster->replica), change);
+    touched_types_read(&touched, replica_mirror(cluster->replica), change);
     for (struct list *node = waits->resting.next, *next; node != &waits->resting; node = next) {
         struct routes_call *call = call_at(node);
         next = node->next;

@@ -131,22 +131,22 @@ static bool is_wanted(qvt_slice type, qvt_slice first, qvt_slice only)
 static qvt_status sort_types(const struct versions *versions, qvt_slice first, qvt_slice only, qvt_slice **out,
                              size_t *count)
 {
-    const struct registry *registry = versions->registry;
+    const struct mirror *mirror = versions->mirror;
     const struct demand_type *asked;
     qvt_slice type;
     *count = 0;
-    *out = malloc((registry_counts(registry)->actor_types + versions->demand->types.count + 1) * sizeof(**out));
+    *out = malloc((mirror_counts(mirror)->actor_types + versions->demand->types.count + 1) * sizeof(**out));
     if (*out == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    for (size_t cursor = 0; registry_next_type(registry, &cursor, &type);) {
+    for (size_t cursor = 0; mirror_next_type(mirror, &cursor, &type);) {
         if (is_wanted(type, first, only)) {
             (*out)[(*count)++] = type;
         }
     }
     for (size_t cursor = 0; (asked = demand_next(versions->demand, &cursor)) != NULL;) {
-        if (is_wanted(asked->name, first, only) && registry_candidate_count(registry, asked->name) == 0) {
+        if (is_wanted(asked->name, first, only) && mirror_candidate_count(mirror, asked->name) == 0) {
             (*out)[(*count)++] = asked->name;
         }
     }
@@ -174,8 +174,7 @@ static qvt_status list_types(struct listing *listing, qvt_slice only)
 static qvt_status answer_list(struct read *read, struct listing *listing, qvt_slice only, qvt_error *error)
 {
     struct demand *demand = finds_demand(read->cluster);
-    listing->versions =
-        (struct versions){.registry = read->registry, .demand = demand, .wall_us = demand_now_us(demand)};
+    listing->versions = (struct versions){.mirror = read->mirror, .demand = demand, .wall_us = demand_now_us(demand)};
     qvt_status status = list_types(listing, only);
     versions_deinit(&listing->versions);
     buf_deinit(&listing->keys[0]);
@@ -219,7 +218,7 @@ static qvt_status get_state(struct read *read, const void *message, qvt_error *e
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
 
-    const struct registry_type_state *state = registry_type_state(read->registry, actor_type);
+    const struct mirror_type_state *state = mirror_type_state(read->mirror, actor_type);
     if (state != NULL) {
         encode_message(&read->encoder, ANSWER_BODY, image_value(state->image));
     }

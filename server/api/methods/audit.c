@@ -133,17 +133,17 @@ static qvt_status index_entry(struct filter *filter, const struct audit_cursor *
 
 /* Fills the filter's tables. The entry of a step may list only some types of its rollout. The entry of the start has
  * them all, and so has the rollout's record. NO_MEMORY. */
-static qvt_status index_rollouts(struct filter *filter, const struct registry *registry)
+static qvt_status index_rollouts(struct filter *filter, const struct mirror *mirror)
 {
     const qvt_slice start = qvt_slice_make(NULL, 0);
-    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         if (has_name(image_value(image), filter->actor_type)) {
             QVT_TRY(set_add(&filter->rollouts, audit_rollout_identity(image_value(image))));
         }
     }
 
-    for (struct audit_cursor at = audit_cursor_after(registry, start); at.entry != NULL; audit_cursor_advance(&at)) {
+    for (struct audit_cursor at = audit_cursor_after(mirror, start); at.entry != NULL; audit_cursor_advance(&at)) {
         if (at.summary.rollout != 0) {
             QVT_TRY(index_entry(filter, &at));
         }
@@ -192,9 +192,9 @@ static bool passes_filter(const struct filter *filter, const struct audit_cursor
 
 static qvt_status fill_page(struct page *page, struct read *read, struct filter *filter)
 {
-    struct audit_cursor at = audit_cursor_after(read->registry, page->after);
+    struct audit_cursor at = audit_cursor_after(read->mirror, page->after);
     if (at.entry != NULL && filter->actor_type.len > 0) {
-        QVT_TRY(index_rollouts(filter, read->registry));
+        QVT_TRY(index_rollouts(filter, read->mirror));
     }
 
     for (; at.entry != NULL; audit_cursor_advance(&at)) {
@@ -260,7 +260,7 @@ void audit_encode_timeline(struct read *read, uint32_t field, const struct image
     uint64_t identity = audit_rollout_identity(image_value(rollout));
     const struct image *newest[TIMELINE_MAX];
     size_t count = 0;
-    struct audit_cursor at = audit_cursor_after(read->registry, qvt_slice_make(NULL, 0));
+    struct audit_cursor at = audit_cursor_after(read->mirror, qvt_slice_make(NULL, 0));
     for (; at.entry != NULL; audit_cursor_advance(&at)) {
         if (at.summary.rollout == identity) {
             newest[count++ % TIMELINE_MAX] = at.entry;

@@ -6,29 +6,29 @@
 #include "server/api/page.h"
 #include "server/api/write.h"
 
-static void encode_capabilities(struct encoder *encoder, const struct registry_silo *silo)
+static void encode_capabilities(struct encoder *encoder, const struct mirror_silo *silo)
 {
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, SILO_CAPABILITIES_FIELD_SILO_ID, silo->id);
     encode_uint(encoder, SILO_CAPABILITIES_FIELD_INCARNATION, silo->incarnation);
-    encode_record_status(
-        encoder, registry_silo_append_versions(silo, SILO_CAPABILITIES_FIELD_ACTOR_TYPE_VERSIONS, encoder->out));
+    encode_record_status(encoder,
+                         mirror_silo_append_versions(silo, SILO_CAPABILITIES_FIELD_ACTOR_TYPE_VERSIONS, encoder->out));
     encode_end(encoder, ANSWER_BODY, offset);
 }
 
 /* Finds the silo. Fails unless it has versions. */
-static qvt_status find_silo(const struct read *read, const char *silo_id, const struct registry_silo **out,
+static qvt_status find_silo(const struct read *read, const char *silo_id, const struct mirror_silo **out,
                             qvt_error *error)
 {
     QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", error));
-    *out = registry_silo(read->registry, qvt_slice_text(silo_id));
+    *out = mirror_silo(read->mirror, qvt_slice_text(silo_id));
     return capabilities_check(qvt_slice_text(silo_id), *out != NULL, *out == NULL ? 0 : (*out)->type_count, error);
 }
 
 static qvt_status get_capabilities(struct read *read, const void *message, qvt_error *error)
 {
     const Quark__Version__V1__GetSiloCapabilitiesRequest *request = message;
-    const struct registry_silo *silo = NULL;
+    const struct mirror_silo *silo = NULL;
     QVT_TRY(find_silo(read, request->silo_id, &silo, error));
     encode_capabilities(&read->encoder, silo);
     return QVT_OK;
@@ -41,8 +41,8 @@ static qvt_status list_capabilities(struct read *read, const void *message, qvt_
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_CAPABILITIES),
                        error));
 
-    const struct registry_silo *silo = registry_capable_after(read->registry, page.after);
-    for (; silo != NULL; silo = registry_capable_next(silo)) {
+    const struct mirror_silo *silo = mirror_capable_after(read->mirror, page.after);
+    for (; silo != NULL; silo = mirror_capable_next(silo)) {
         size_t offset = encode_begin(&read->encoder);
         encode_capabilities(&read->encoder, silo);
         if (!page_keep_entry(&page, offset, silo->id)) {
@@ -55,13 +55,13 @@ static qvt_status list_capabilities(struct read *read, const void *message, qvt_
 static qvt_status get_version(struct read *read, const void *message, qvt_error *error)
 {
     const Quark__Version__V1__GetActorTypeVersionRequest *request = message;
-    const struct registry_silo *silo = NULL;
+    const struct mirror_silo *silo = NULL;
     qvt_slice info = {NULL, 0};
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
     QVT_TRY(find_silo(read, request->silo_id, &silo, error));
 
-    if (!registry_silo_version(silo, actor_type, &info)) {
+    if (!mirror_silo_version(silo, actor_type, &info)) {
         return qvt_error_set(error, QVT_NOT_FOUND, "ACTOR_TYPE_NOT_FOUND", "silo \"%s\" has no actor type \"%s\"",
                              request->silo_id, request->actor_type);
     }

@@ -25,17 +25,17 @@ static bool may_read(const struct api *api, uint64_t caller, const char *cluster
 /* A cluster that cannot be read is shown with its name only, if the store has it. */
 static bool is_shown(const struct cluster *cluster)
 {
-    const struct registry *registry = replica_registry(cluster->replica);
+    const struct mirror *mirror = replica_mirror(cluster->replica);
     if (replica_ready(cluster->replica, NULL) != QVT_OK) {
         return cluster->listed;
     }
-    return registry_head(registry)->revision > 0 && !registry_is_deleted(registry);
+    return mirror_head(mirror)->revision > 0 && !mirror_is_deleted(mirror);
 }
 
 static void encode_cluster(struct encoder *encoder, const struct cluster *cluster)
 {
     bool ready = replica_ready(cluster->replica, NULL) == QVT_OK;
-    const struct registry *registry = ready ? replica_registry(cluster->replica) : NULL;
+    const struct mirror *mirror = ready ? replica_mirror(cluster->replica) : NULL;
     const struct cluster_info info = {
         .name = cluster->name,
         .now_us = store_wall_us(cluster->api->options.store),
@@ -43,7 +43,7 @@ static void encode_cluster(struct encoder *encoder, const struct cluster *cluste
     };
 
     size_t offset = encode_begin(encoder);
-    encode_record_status(encoder, cluster_info_encode(registry, &info, encoder->out));
+    encode_record_status(encoder, cluster_info_encode(mirror, &info, encoder->out));
     encode_end(encoder, LIST_CLUSTERS_RESPONSE_FIELD_CLUSTERS, offset);
 }
 
@@ -167,7 +167,7 @@ static void encode_expiry_pause(struct read *read)
 static qvt_status get_status(struct read *read, const void *message, qvt_error *error)
 {
     struct encoder *encoder = &read->encoder;
-    const struct registry_counts *counts = registry_counts(read->registry);
+    const struct mirror_counts *counts = mirror_counts(read->mirror);
     (void)message;
     (void)error;
 
@@ -188,7 +188,7 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     if (read->cluster == NULL) {
         return QVT_OK;
     }
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     for (size_t cursor = 0; (silo = conflicts_next_contested(read->cluster, &cursor)) != NULL;) {
         encode_bytes(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_CONTESTED_SILO_IDS, silo->id);
     }

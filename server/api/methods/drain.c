@@ -30,7 +30,7 @@ static qvt_status judge_stop(struct stop_check *out, const struct cluster *clust
                              qvt_error *error)
 {
     struct stop_plan plan = {
-        .registry = replica_registry(cluster->replica), .silo_ids = silo_id, .silo_count = 1, .looks_for_need = true};
+        .mirror = replica_mirror(cluster->replica), .silo_ids = silo_id, .silo_count = 1, .looks_for_need = true};
     return stop_judge(out, cluster, &plan, error);
 }
 
@@ -96,7 +96,7 @@ static void describe_blocked(const struct stop_check *check, char out[OPEN_DRAIN
 
 /* Whether a caller that the tracker no longer knows may still need the silo. This matters only for the last silo of
  * a version, because any other silo of that version could serve the caller. */
-static bool may_have_lost_caller(const struct cluster *cluster, const struct registry_drain *drain,
+static bool may_have_lost_caller(const struct cluster *cluster, const struct mirror_drain *drain,
                                  const struct stop_check *check)
 {
     struct demand *demand = controller_demand(cluster->controller);
@@ -152,13 +152,13 @@ static void encode_drain(struct encoder *encoder, const struct cluster *cluster,
     size_t offset = encode_begin(encoder);
     encode_record_status(encoder, buf_append_slice(encoder->out, image_value(image)));
 
-    const struct registry_silo *silo = registry_silo(replica_registry(cluster->replica), image_key(image));
+    const struct mirror_silo *silo = mirror_silo(replica_mirror(cluster->replica), image_key(image));
     struct drains_place queue = drains_place(controller_drains(cluster->controller), image_key(image));
-    if (registry_drain_pins(replica_registry(cluster->replica), silo) == DRAIN_PINS_AWAITED) {
+    if (mirror_drain_pins(replica_mirror(cluster->replica), silo) == DRAIN_PINS_AWAITED) {
         queue.why = "pinned users";
     }
     encode_queue(encoder, &queue);
-    if (registry_silo_drains(silo)) {
+    if (mirror_silo_drains(silo)) {
         encode_uint(encoder, DRAIN_FIELD_ACTORS, replica_actors(cluster->replica, silo));
     }
     encode_end(encoder, ANSWER_BODY, offset);
@@ -170,12 +170,12 @@ static qvt_status get_drain(struct read *read, const void *message, qvt_error *e
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     QVT_TRY(validate_silo_id(silo_id, "silo_id", error));
 
-    struct registry_drain drain = registry_drain(read->registry, silo_id);
+    struct mirror_drain drain = mirror_drain(read->mirror, silo_id);
     if (drain.image != NULL) {
         encode_drain(&read->encoder, read->cluster, drain.image);
         return QVT_OK;
     }
-    if (registry_silo(read->registry, silo_id) == NULL) {
+    if (mirror_silo(read->mirror, silo_id) == NULL) {
         return incarnation_refuse_unknown(silo_id, error);
     }
     return QVT_OK;
@@ -199,15 +199,15 @@ static int compare_listed(const void *a, const void *b)
 }
 
 /* Fills in the open and stuck drains that follow `after`, unless `out` is NULL. Returns how many there are. */
-static size_t collect_drains(const struct registry *registry, qvt_slice after, struct listed *out)
+static size_t collect_drains(const struct mirror *mirror, qvt_slice after, struct listed *out)
 {
     size_t count = 0;
-    struct image *image = registry_record_after(registry, RECORD_KIND_DRAIN, qvt_slice_text(""));
+    struct image *image = mirror_record_after(mirror, RECORD_KIND_DRAIN, qvt_slice_text(""));
     for (; image != NULL && image_kind(image) == RECORD_KIND_DRAIN;
-         image = registry_record_after(registry, RECORD_KIND_DRAIN, image_key(image))) {
-        const struct registry_drain drain = drain_view(image);
+         image = mirror_record_after(mirror, RECORD_KIND_DRAIN, image_key(image))) {
+        const struct mirror_drain drain = drain_view(image);
         struct listed listed = {.image = image};
-        if (!drain_is_open(drain.phase) && !drain_is_stuck(&drain, registry_silo(registry, drain.silo_id))) {
+        if (!drain_is_open(drain.phase) && !drain_is_stuck(&drain, mirror_silo(mirror, drain.silo_id))) {
             continue;
         }
 
@@ -231,12 +231,12 @@ static qvt_status list_drains(struct read *read, const void *message, qvt_error 
     QVT_TRY(
         page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_DRAINS), error));
 
-    size_t count = collect_drains(read->registry, page.after, NULL);
+    size_t count = collect_drains(read->mirror, page.after, NULL);
     struct listed *drains = calloc(count + 1, sizeof *drains);
     if (drains == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");
     }
-    (void)collect_drains(read->registry, page.after, drains);
+    (void)collect_drains(read->mirror, page.after, drains);
     qsort(drains, count, sizeof *drains, compare_listed);
 
     for (size_t i = 0; i < count; i++) {
@@ -288,10 +288,10 @@ static qvt_status keep_check(struct api *api, qvt_rpc_unary *unary, const struct
 }
 
 /* Whether the request begins a drain, or forces one that waits. Else there is nothing to check. */
-static bool is_to_check(const struct registry_silo *silo, const struct registry_drain *last)
+static bool is_to_check(const struct mirror_silo *silo, const struct mirror_drain *last)
 {
     bool is_running = silo != NULL && drain_runs(last->phase) && last->incarnation == silo->incarnation;
-    return silo != NULL && !is_running && !registry_silo_drains(silo);
+    return silo != NULL && !is_running && !mirror_silo_drains(silo);
 }
 
 /* Runs the stop check. FAILED_PRECONDITION, reason BLOCKED: the check says BLOCKED, and the request is careful and
@@ -309,11 +309,11 @@ static qvt_status check_stop(struct api *api, qvt_rpc_unary *unary, struct drain
         return QVT_OK;
     }
 
-    const struct registry *registry = replica_registry(cluster->replica);
-    const struct registry_drain last = registry_drain(registry, silo_id);
+    const struct mirror *mirror = replica_mirror(cluster->replica);
+    const struct mirror_drain last = mirror_drain(mirror, silo_id);
     /* Without this revision, a careful drain waits in the queue. */
-    command->offers_revision = replica_may_step(cluster->replica) ? registry_offers_revision(registry) : 0;
-    if (!is_to_check(registry_silo(registry, silo_id), &last)) {
+    command->offers_revision = replica_may_step(cluster->replica) ? mirror_offers_revision(mirror) : 0;
+    if (!is_to_check(mirror_silo(mirror, silo_id), &last)) {
         return QVT_OK;
     }
 

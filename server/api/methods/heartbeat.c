@@ -37,7 +37,7 @@ struct beat {
 /* A silo of a service may leave the versions of its calls out. */
 static bool has_service(const struct api *api, const heartbeat_request *request)
 {
-    const struct registry_silo *silo = cluster_peek_silo(api, request->cluster, request->silo_id);
+    const struct mirror_silo *silo = cluster_peek_silo(api, request->cluster, request->silo_id);
     return silo != NULL && silo->has_service;
 }
 
@@ -80,7 +80,7 @@ static qvt_status find_cluster(struct api *api, const heartbeat_request *request
 
 /* Counts the heartbeat, and passes its reports on. Returns whether the guard wants the silo's votes. Call it only for a
  * heartbeat that is answered, because the silo sends the calls of the others again. silo may be NULL. */
-static bool record_heartbeat(const struct beat *beat, const struct registry_silo *silo)
+static bool record_heartbeat(const struct beat *beat, const struct mirror_silo *silo)
 {
     beat->cluster->api->metrics.heartbeats++;
     if (silo == NULL) {
@@ -96,7 +96,7 @@ static bool record_heartbeat(const struct beat *beat, const struct registry_silo
 }
 
 /* If the silo drains, reports to its drain whether it is empty, and encodes the drain's phase. silo may be NULL. */
-static void answer_drain(struct encoder *encoder, const struct beat *beat, const struct registry_silo *silo)
+static void answer_drain(struct encoder *encoder, const struct beat *beat, const struct mirror_silo *silo)
 {
     if (silo == NULL || silo->scheduling != SCHEDULING_DRAINING) {
         return;
@@ -126,8 +126,8 @@ static struct encoder encode_answer(const struct beat *beat, const struct replic
 
     /* A tracker that cannot reach its store sends no claim, because it may know less than the silo. */
     if (age_ms == 0) {
-        registry_encode_claim(replica_registry(beat->cluster->replica), heartbeat->silo, &encoder,
-                              HEARTBEAT_RESPONSE_FIELD_CLAIM);
+        mirror_encode_claim(replica_mirror(beat->cluster->replica), heartbeat->silo, &encoder,
+                            HEARTBEAT_RESPONSE_FIELD_CLAIM);
     }
     return encoder;
 }
@@ -198,7 +198,7 @@ static qvt_rpc_unary *end_stream(struct stream *stream)
     return stream->beat.unary;
 }
 
-static void subscribe_to_claims(struct stream *stream, const struct registry_silo *silo)
+static void subscribe_to_claims(struct stream *stream, const struct mirror_silo *silo)
 {
     list_remove(&stream->in_cluster);
     if (silo != NULL && silo->keeps_claim) {
@@ -215,19 +215,19 @@ void heartbeat_send_claims(struct cluster *cluster, const struct change *change)
         return;
     }
 
-    const struct registry *registry = replica_registry(cluster->replica);
+    const struct mirror *mirror = replica_mirror(cluster->replica);
     struct buf message = BUF_INIT;
     for (struct list *node = cluster->claim_streams.next; node != &cluster->claim_streams; node = node->next) {
         const struct stream *stream = LIST_ENTRY(node, struct stream, in_cluster);
-        const struct registry_silo *silo = registry_silo(registry, qvt_slice_text(stream->silo_id));
+        const struct mirror_silo *silo = mirror_silo(mirror, qvt_slice_text(stream->silo_id));
         if (silo == NULL || silo->incarnation != stream->incarnation ||
-            !registry_claim_is_changed_by(registry, silo, change)) {
+            !mirror_claim_is_changed_by(mirror, silo, change)) {
             continue;
         }
 
         struct encoder encoder = {.out = &message};
         buf_clear(&message);
-        registry_encode_claim(registry, silo, &encoder, HEARTBEAT_RESPONSE_FIELD_CLAIM);
+        mirror_encode_claim(mirror, silo, &encoder, HEARTBEAT_RESPONSE_FIELD_CLAIM);
         if (message.len > 0 && encoder.status == QVT_OK && qvt_rpc_server_call_queued(stream->call) < QUEUED_MAX) {
             const qvt_slice part = buf_slice(&message);
             (void)!qvt_rpc_server_call_send(stream->call, &part, 1);

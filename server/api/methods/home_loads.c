@@ -41,7 +41,7 @@ static void encode_hottest(struct read *read, const struct shown_loads *shown, c
     for (const struct hot *hot = slots.list; hot < slots.list + slots.count; hot++) {
         const size_t offset = encode_begin(encoder);
         encode_uint(encoder, HOT_SLOT_FIELD_SLOT, hot->slot);
-        find_encode_silo_id(encoder, HOT_SLOT_FIELD_SILO_ID, read->registry, homes[hot->slot].holder);
+        find_encode_silo_id(encoder, HOT_SLOT_FIELD_SILO_ID, read->mirror, homes[hot->slot].holder);
         encode_double(encoder, HOT_SLOT_FIELD_LOAD, hot->load / HOME_LOAD_THREAD);
         encode_end(encoder, GET_HOMES_RESPONSE_FIELD_HOT_SLOTS, offset);
     }
@@ -50,7 +50,7 @@ static void encode_hottest(struct read *read, const struct shown_loads *shown, c
         const size_t offset = encode_begin(encoder);
         encode_bytes(encoder, HOT_ACTOR_FIELD_ACTOR_ID, hot->actor_id);
         encode_uint(encoder, HOT_ACTOR_FIELD_SLOT, hot->slot);
-        find_encode_silo_id(encoder, HOT_ACTOR_FIELD_SILO_ID, read->registry, homes[hot->slot].holder);
+        find_encode_silo_id(encoder, HOT_ACTOR_FIELD_SILO_ID, read->mirror, homes[hot->slot].holder);
         encode_double(encoder, HOT_ACTOR_FIELD_LOAD, hot->load / HOME_LOAD_THREAD);
         encode_end(encoder, GET_HOMES_RESPONSE_FIELD_HOT_ACTORS, offset);
     }
@@ -73,7 +73,7 @@ static void encode_last_moves(struct read *read, qvt_slice actor_type)
     }
 }
 
-void home_loads_encode(struct read *read, qvt_slice actor_type, const struct registry_homes *homes,
+void home_loads_encode(struct read *read, qvt_slice actor_type, const struct mirror_homes *homes,
                        struct shown_loads *shown)
 {
     const struct loads *loads = controller_loads(read->cluster->controller);

@@ -6,13 +6,13 @@
 #include "server/api/read.h"
 
 struct shown_loads {
-    const struct registry_homes *homes;
+    const struct mirror_homes *homes;
     uint32_t slots[HOME_SLOTS];
     double mean; /* load by weight of the type's silos; 0: none has load */
 };
 
 /* Appends the fields of GetHomesResponse, and fills *shown. */
-void home_loads_encode(struct read *read, qvt_slice actor_type, const struct registry_homes *homes,
+void home_loads_encode(struct read *read, qvt_slice actor_type, const struct mirror_homes *homes,
                        struct shown_loads *shown);
 
 /* Appends the fields of SiloSlots. */

@@ -19,7 +19,7 @@ struct share {
     uint32_t held, leaving, arriving, pinned, unsaved;
 };
 
-static struct share share_of(const struct registry_homes *homes, uint64_t incarnation)
+static struct share share_of(const struct mirror_homes *homes, uint64_t incarnation)
 {
     struct share share = {.held = 0};
     for (const struct home_slot *slot = homes->slots; slot < homes->slots + HOME_SLOTS; slot++) {
@@ -36,16 +36,16 @@ static struct share share_of(const struct registry_homes *homes, uint64_t incarn
 static void encode_silo(struct read *read, qvt_slice actor_type, const struct home_silo *planned,
                         const struct share *share, const struct shown_loads *loads)
 {
-    const struct registry_silo *silo = registry_silo_with(read->registry, planned->incarnation);
+    const struct mirror_silo *silo = mirror_silo_with(read->mirror, planned->incarnation);
     struct encoder *encoder = &read->encoder;
     struct placement_candidate candidate;
     size_t offset = encode_begin(encoder);
-    find_encode_silo_id(encoder, SILO_SLOTS_FIELD_SILO_ID, read->registry, planned->incarnation);
+    find_encode_silo_id(encoder, SILO_SLOTS_FIELD_SILO_ID, read->mirror, planned->incarnation);
     encode_uint(encoder, SILO_SLOTS_FIELD_INCARNATION, planned->incarnation);
 
-    const struct registry_version *version = NULL;
+    const struct mirror_version *version = NULL;
     if (silo != NULL) {
-        version = registry_candidate(read->registry, silo, actor_type, &candidate);
+        version = mirror_candidate(read->mirror, silo, actor_type, &candidate);
     }
     if (version != NULL) {
         encode_bytes(encoder, SILO_SLOTS_FIELD_VERSION, version->text);
@@ -72,8 +72,8 @@ static void encode_move(struct read *read, uint32_t index, const struct home_slo
     struct encoder *encoder = &read->encoder;
     size_t offset = encode_begin(encoder);
     encode_uint(encoder, SLOT_MOVE_FIELD_SLOT, index);
-    find_encode_silo_id(encoder, SLOT_MOVE_FIELD_FROM_SILO_ID, read->registry, slot->holder);
-    find_encode_silo_id(encoder, SLOT_MOVE_FIELD_TO_SILO_ID, read->registry, slot->target);
+    find_encode_silo_id(encoder, SLOT_MOVE_FIELD_FROM_SILO_ID, read->mirror, slot->holder);
+    find_encode_silo_id(encoder, SLOT_MOVE_FIELD_TO_SILO_ID, read->mirror, slot->target);
     encode_uint(encoder, SLOT_MOVE_FIELD_TARGET_TERM, slot->target_term);
     encode_uint(encoder, SLOT_MOVE_FIELD_OVERDUE, slot->is_overdue);
     encode_uint(encoder, SLOT_MOVE_FIELD_CANCELLED, slot->is_cancelled);
@@ -89,9 +89,9 @@ static void encode_blocked_links(struct read *read, const struct home_links *lin
             continue;
         }
 
-        const struct registry_silo *target = registry_silo_with(read->registry, link->target);
+        const struct mirror_silo *target = mirror_silo_with(read->mirror, link->target);
         size_t offset = encode_begin(encoder);
-        find_encode_silo_id(encoder, BLOCKED_LINK_FIELD_FROM_SILO_ID, read->registry, link->holder);
+        find_encode_silo_id(encoder, BLOCKED_LINK_FIELD_FROM_SILO_ID, read->mirror, link->holder);
         encode_bytes(encoder, BLOCKED_LINK_FIELD_TO_SILO_ID, target->id);
         encode_bytes(encoder, BLOCKED_LINK_FIELD_ADDRESS, target->address);
         encode_uint(encoder, BLOCKED_LINK_FIELD_PEER_PORT, target->peer_port);
@@ -102,7 +102,7 @@ static void encode_blocked_links(struct read *read, const struct home_links *lin
 
 /* Describes the first new silo that waits without any slot. Returns "" if there is none. */
 static const char *describe_new_silo(char out[WAIT_TEXT_MAX], const struct read *read, qvt_slice actor_type,
-                                     const struct registry_homes *homes)
+                                     const struct mirror_homes *homes)
 {
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
         const uint64_t incarnation = homes->scene.silos[i].incarnation;
@@ -112,14 +112,14 @@ static const char *describe_new_silo(char out[WAIT_TEXT_MAX], const struct read 
             utf8_format(out, WAIT_TEXT_MAX,
                         "the end of --replace-wait: \"%s\" joined soon after another silo left, so it first waits for "
                         "the slots of the next one that leaves",
-                        UTF8_SHORT(registry_silo_with(read->registry, incarnation)->id));
+                        UTF8_SHORT(mirror_silo_with(read->mirror, incarnation)->id));
             return out;
         }
     }
     return "";
 }
 
-static void encode_homes(struct read *read, qvt_slice actor_type, const struct registry_homes *homes)
+static void encode_homes(struct read *read, qvt_slice actor_type, const struct mirror_homes *homes)
 {
     static const char *const NO_TAKER = "a silo that can take the slots: it must be ACTIVE, SCHEDULABLE, not suspect, "
                                         "and able to read the saved states";
@@ -157,7 +157,7 @@ static void encode_homes(struct read *read, qvt_slice actor_type, const struct r
     encode_blocked_links(read, &homes->scene.links);
     encode_uint(&read->encoder, GET_HOMES_RESPONSE_FIELD_UNHELD_SLOTS, unheld);
 
-    if (registry_homes_are_on_hold(replica_registry(read->cluster->replica))) {
+    if (mirror_homes_are_on_hold(replica_mirror(read->cluster->replica))) {
         encode_time_us(&read->encoder, GET_HOMES_RESPONSE_FIELD_HOLD_LEFT,
                        replica_hold_left_us(read->cluster->replica));
         waits_for = "the end of the hold: the cluster is new or its store lost data, so unknown silos may hold slots";
@@ -174,16 +174,16 @@ static qvt_status get_homes(struct read *read, const void *message, qvt_error *e
 {
     const Quark__Version__V1__GetHomesRequest *request = message;
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    struct registry_homes *homes;
+    struct mirror_homes *homes;
     QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
 
-    qvt_status status = registry_homes_new(&homes, read->registry, actor_type);
+    qvt_status status = mirror_homes_new(&homes, read->mirror, actor_type);
     if (status != QVT_OK) {
-        return registry_homes_error(status, request->actor_type, error);
+        return mirror_homes_error(status, request->actor_type, error);
     }
 
     encode_homes(read, actor_type, homes);
-    registry_homes_free(homes);
+    mirror_homes_free(homes);
     return QVT_OK;
 }
 
@@ -205,16 +205,16 @@ API_HANDLER(handle_end_moves, EndMoves)
     write_serve(self, unary, &plan);
 }
 
-static uint32_t count_from_storage(const struct registry *registry, const char *actor_type)
+static uint32_t count_from_storage(const struct mirror *mirror, const char *actor_type)
 {
-    struct registry_homes *homes = NULL;
+    struct mirror_homes *homes = NULL;
     uint32_t count = 0;
-    if (registry_homes_new(&homes, registry, qvt_slice_text(actor_type)) == QVT_OK) {
+    if (mirror_homes_new(&homes, mirror, qvt_slice_text(actor_type)) == QVT_OK) {
         for (uint32_t i = 0; i < HOME_SLOTS; i++) {
             count += homes->slots[i].is_from_storage;
         }
     }
-    registry_homes_free(homes);
+    mirror_homes_free(homes);
     return count;
 }
 
@@ -222,18 +222,18 @@ static uint32_t count_from_storage(const struct registry *registry, const char *
 static void answer_move(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
                         const struct image *block)
 {
-    const struct registry *registry = replica_registry(cluster->replica);
+    const struct mirror *mirror = replica_mirror(cluster->replica);
     uint32_t index = command_moved_slot(command->move_actor);
     struct home_slot slots[HOME_BLOCK_SLOTS];
 
     if (command->move_actor->from_storage) {
         encode_uint(encoder, MOVE_ACTOR_RESPONSE_FIELD_FROM_STORAGE_SLOTS,
-                    count_from_storage(registry, command->move_actor->actor_type));
+                    count_from_storage(mirror, command->move_actor->actor_type));
     } else if (block != NULL) {
         image_homes(block, slots);
         const struct home_slot *slot = &slots[index % HOME_BLOCK_SLOTS];
-        find_encode_home(encoder, MOVE_ACTOR_RESPONSE_FIELD_HOME, registry, index, slot);
-        find_encode_silo_id(encoder, MOVE_ACTOR_RESPONSE_FIELD_SILO_ID, registry, slot->holder);
+        find_encode_home(encoder, MOVE_ACTOR_RESPONSE_FIELD_HOME, mirror, index, slot);
+        find_encode_silo_id(encoder, MOVE_ACTOR_RESPONSE_FIELD_SILO_ID, mirror, slot->holder);
         encode_uint(encoder, MOVE_ACTOR_RESPONSE_FIELD_PINNED, slot->is_pinned);
         encode_uint(encoder, MOVE_ACTOR_RESPONSE_FIELD_CANCELLED, slot->is_cancelled);
     }

@@ -40,9 +40,9 @@ static void encode_inherited(struct encoder *encoder, const struct placement_rul
 }
 
 /* The other_contents of a policy that does not set it. */
-static int inherited_contents(const struct registry *registry)
+static int inherited_contents(const struct mirror *mirror)
 {
-    const struct registry_policy *policy = registry_policy(registry, qvt_slice_text(""));
+    const struct mirror_policy *policy = mirror_policy(mirror, qvt_slice_text(""));
     if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
         return OTHER_CONTENTS_WARN;
     }
@@ -50,7 +50,7 @@ static int inherited_contents(const struct registry *registry)
 }
 
 /* Encodes a policy with the values that its `rollout` inherits. `general` may be NULL. */
-static qvt_status encode_policy(struct buf *out, policy_message policy, const struct registry_policy *general)
+static qvt_status encode_policy(struct buf *out, policy_message policy, const struct mirror_policy *general)
 {
     struct rollout_settings settings, inherited;
     rollout_settings_resolve(&settings, NULL, &policy, general == NULL ? NULL : image_message(general->image), NULL);
@@ -77,10 +77,10 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
         QVT_TRY(validate_actor_type(actor_type, "actor_type", error));
     }
 
-    const struct registry_policy *policy = registry_policy_for(read->registry, actor_type, &rules);
+    const struct mirror_policy *policy = mirror_policy_for(read->mirror, actor_type, &rules);
     size_t offset = encode_begin(encoder);
     if (policy != NULL) {
-        const struct registry_policy *general = registry_policy(read->registry, qvt_slice_text(""));
+        const struct mirror_policy *general = mirror_policy(read->mirror, qvt_slice_text(""));
         policy_message own = *(const policy_message *)image_message(policy->image);
         /* A name without a policy inherits the whole `rollout`. */
         if (policy == general && actor_type.len > 0) {
@@ -91,23 +91,23 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
 
     encode_inherited(encoder, policy == NULL ? &nothing : &policy->rules, &rules);
     if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
-        encode_uint(encoder, POLICY_FIELD_OTHER_CONTENTS, (uint64_t)inherited_contents(read->registry));
+        encode_uint(encoder, POLICY_FIELD_OTHER_CONTENTS, (uint64_t)inherited_contents(read->mirror));
     }
     if (policy == NULL || policy->balance == BALANCE_UNSPECIFIED) {
-        encode_uint(encoder, POLICY_FIELD_BALANCE, (uint64_t)registry_balance(read->registry, actor_type));
+        encode_uint(encoder, POLICY_FIELD_BALANCE, (uint64_t)mirror_balance(read->mirror, actor_type));
     }
     encode_end(encoder, ANSWER_BODY, offset);
     return QVT_OK;
 }
 
 /* The cluster's default comes first: its key is the empty one. */
-static const struct registry_policy *first_policy(const struct registry *registry)
+static const struct mirror_policy *first_policy(const struct mirror *mirror)
 {
-    const struct registry_policy *policy = registry_policy(registry, qvt_slice_text(""));
+    const struct mirror_policy *policy = mirror_policy(mirror, qvt_slice_text(""));
     if (policy != NULL) {
         return policy;
     }
-    return registry_policy_after(registry, qvt_slice_text(""));
+    return mirror_policy_after(mirror, qvt_slice_text(""));
 }
 
 static qvt_status list_policies(struct read *read, const void *message, qvt_error *error)
@@ -117,13 +117,13 @@ static qvt_status list_policies(struct read *read, const void *message, qvt_erro
     QVT_TRY(
         page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_POLICIES), error));
 
-    const struct registry_policy *policy;
+    const struct mirror_policy *policy;
     if (request->page_token[0] == '\0') {
-        policy = first_policy(read->registry);
+        policy = first_policy(read->mirror);
     } else {
-        policy = registry_policy_after(read->registry, page.after);
+        policy = mirror_policy_after(read->mirror, page.after);
     }
-    for (; policy != NULL; policy = registry_policy_next(policy)) {
+    for (; policy != NULL; policy = mirror_policy_next(policy)) {
         size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, ANSWER_BODY, image_value(policy->image));
         if (!page_keep_entry(&page, offset, policy->actor_type)) {

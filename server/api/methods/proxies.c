@@ -24,7 +24,7 @@ static struct proxies *proxies_of(const struct read *read)
     return read->cluster == NULL ? NULL : controller_proxies(read->cluster->controller);
 }
 
-static void encode_use(struct read *read, const char *actor_type, const struct registry_silo *silo)
+static void encode_use(struct read *read, const char *actor_type, const struct mirror_silo *silo)
 {
     const proxy_report *report;
     bool is_routed = false, is_busy = false, is_taken_out = false;
@@ -75,7 +75,7 @@ static uint32_t highest_check_bytes(const struct proxies *proxies, const char *a
 }
 
 /* The last report of a proxy that leaves may be the only one that mentions a pin. */
-static void encode_pinned_users(struct read *read, const char *actor_type, const struct registry_silo *silo)
+static void encode_pinned_users(struct read *read, const char *actor_type, const struct mirror_silo *silo)
 {
     struct encoder *encoder = &read->encoder;
     const struct proxies *proxies = controller_proxies(read->cluster->controller);
@@ -113,7 +113,7 @@ static void encode_pinned_users(struct read *read, const char *actor_type, const
     encode_time_us(encoder, PINNED_USERS_FIELD_REPORT_AGE, oldest_us);
     encode_uint(encoder, PINNED_USERS_FIELD_PROXIES_DIGEST, digest);
     encode_uint(encoder, PINNED_USERS_FIELD_LACKS_REPORTS, lacks_reports(proxies, actor_type));
-    encode_uint(encoder, PINNED_USERS_FIELD_DRAIN, registry_drain_pins(read->registry, silo));
+    encode_uint(encoder, PINNED_USERS_FIELD_DRAIN, mirror_drain_pins(read->mirror, silo));
     if (left_us >= 0) {
         encode_time_us(encoder, PINNED_USERS_FIELD_DRAIN_LEFT, left_us);
     }
@@ -124,10 +124,10 @@ static void encode_pinned_users(struct read *read, const char *actor_type, const
 
 /* A proxy that may not report asks with GetProxies. If no proxy of the type has ever reported, the silo knows of no
  * pins, and would not wait until they end. */
-static bool keeps_pins(const struct read *read, const struct registry_silo *silo, const char *actor_type)
+static bool keeps_pins(const struct read *read, const struct mirror_silo *silo, const char *actor_type)
 {
     const struct attendance *attendance = &controller_proxies(read->cluster->controller)->attendance;
-    const enum proto_drain_pins pins = registry_drain_pins(read->registry, silo);
+    const enum proto_drain_pins pins = mirror_drain_pins(read->mirror, silo);
     for (size_t i = 0; pins == DRAIN_PINS_KEPT && i < attendance->count; i++) {
         if (strcmp(attendance->list[i].actor_type, actor_type) == 0) {
             return true;
@@ -136,11 +136,11 @@ static bool keeps_pins(const struct read *read, const struct registry_silo *silo
     return pins == DRAIN_PINS_AWAITED;
 }
 
-static bool is_rolled_back(const struct registry *registry, const struct registry_silo *silo, qvt_slice actor_type)
+static bool is_rolled_back(const struct mirror *mirror, const struct mirror_silo *silo, qvt_slice actor_type)
 {
-    const struct placement_build *build = registry_silo_build(registry, silo);
-    const struct registry_type_state *state = registry_type_state(registry, actor_type);
-    const struct semver *version = registry_silo_semver(registry, silo, actor_type);
+    const struct placement_build *build = mirror_silo_build(mirror, silo);
+    const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
+    const struct semver *version = mirror_silo_semver(mirror, silo, actor_type);
     if (build != NULL) {
         return build->standing == STANDING_REJECTED;
     }
@@ -151,19 +151,19 @@ static bool is_rolled_back(const struct registry *registry, const struct registr
 static void encode_silo(struct read *read, uint64_t incarnation, const char *actor_type, bool shows_use)
 {
     struct encoder *encoder = &read->encoder;
-    const struct registry_silo *silo = registry_silo_with(read->registry, incarnation);
+    const struct mirror_silo *silo = mirror_silo_with(read->mirror, incarnation);
     if (silo == NULL) {
         return;
     }
 
     const size_t offset = encode_begin(encoder);
     encode_uint(encoder, PROXIED_SILO_FIELD_INCARNATION, incarnation);
-    encode_uint(encoder, PROXIED_SILO_FIELD_DRAINING, registry_silo_drains(silo));
+    encode_uint(encoder, PROXIED_SILO_FIELD_DRAINING, mirror_silo_drains(silo));
     encode_uint(encoder, PROXIED_SILO_FIELD_ROLLED_BACK,
-                is_rolled_back(read->registry, silo, qvt_slice_text(actor_type)));
+                is_rolled_back(read->mirror, silo, qvt_slice_text(actor_type)));
 
-    const bool holds_moves = registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_MOVES));
-    const bool holds_drain = registry_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_DRAIN));
+    const bool holds_moves = mirror_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_MOVES));
+    const bool holds_drain = mirror_silo_has_label(silo, qvt_slice_text(HOME_LABEL_HOLD_DRAIN));
     encode_uint(encoder, PROXIED_SILO_FIELD_HOLDS_MOVES, holds_moves);
     encode_uint(encoder, PROXIED_SILO_FIELD_HOLDS_DRAIN, holds_drain);
     struct wire_field info[SILO_INFO_FIELD_PEER_CERTIFICATE + 1];
@@ -176,7 +176,7 @@ static void encode_silo(struct read *read, uint64_t incarnation, const char *act
         encode_use(read, actor_type, silo);
     }
     encode_uint(encoder, PROXIED_SILO_FIELD_KEEPS_PINS, keeps_pins(read, silo, actor_type));
-    encode_uint(encoder, PROXIED_SILO_FIELD_PINS_ENDED, registry_rollout_ends_pins(read->registry, silo));
+    encode_uint(encoder, PROXIED_SILO_FIELD_PINS_ENDED, mirror_rollout_ends_pins(read->mirror, silo));
     if (shows_use && silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
         encode_pinned_users(read, actor_type, silo);
     }

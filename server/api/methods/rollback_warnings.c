@@ -9,7 +9,7 @@
 #include "server/api/find/demand.h"
 
 struct rollback {
-    const struct registry *registry;
+    const struct mirror *mirror;
     int64_t now_us;
     const build_message *rejected;
     const build_message *earlier;    /* the build that gets the actors */
@@ -44,8 +44,8 @@ static void find_moved_on(const struct rollback *rollback, const struct demand_a
     }
 
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
-        if (demand_may_ask(caller, rollback->now_us) && !question_caller_has_died(rollback->registry, caller) &&
-            question_caller_build(rollback->registry, caller) != rollback->rejected->key) {
+        if (demand_may_ask(caller, rollback->now_us) && !question_caller_has_died(rollback->mirror, caller) &&
+            question_caller_build(rollback->mirror, caller) != rollback->rejected->key) {
             needing_callers_add(found, caller);
         }
     }
@@ -60,7 +60,7 @@ static void search_own_type(struct rollback *rollback, const struct demand_type 
         return;
     }
 
-    type_offers_add_stopped(&rollback->offers, rollback->registry, type->name, rollback->earlier->key);
+    type_offers_add_stopped(&rollback->offers, rollback->mirror, type->name, rollback->earlier->key);
     for (size_t i = 0; i < type->count; i++) {
         find_moved_on(rollback, type->list[i], has_homes ? &rollback->homeless : &rollback->moved_on);
     }
@@ -75,13 +75,13 @@ static void find_stranded(struct rollback *rollback, const struct demand_asked *
 
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         if (demand_may_ask(caller, rollback->now_us) &&
-            question_caller_build(rollback->registry, caller) == rollback->earlier->key) {
+            question_caller_build(rollback->mirror, caller) == rollback->earlier->key) {
             needing_callers_add(&rollback->stranded, caller);
         }
     }
 }
 
-static bool is_of_service(const struct type_offers *offers, const struct registry_service *service)
+static bool is_of_service(const struct type_offers *offers, const struct mirror_service *service)
 {
     for (uint32_t i = 0; i < offers->count; i++) {
         const struct placement_build *build = offers->list[i].candidate.build;
@@ -93,16 +93,16 @@ static bool is_of_service(const struct type_offers *offers, const struct registr
 }
 
 /* The earlier build serves its own calls of the service's types. */
-static qvt_status search_type(struct rollback *rollback, const struct registry_service *service,
+static qvt_status search_type(struct rollback *rollback, const struct mirror_service *service,
                               const struct demand_type *type)
 {
-    QVT_TRY(type_offers_read(&rollback->offers, rollback->registry, type->name));
+    QVT_TRY(type_offers_read(&rollback->offers, rollback->mirror, type->name));
     if (is_of_service(&rollback->offers, service)) {
         search_own_type(rollback, type);
         return QVT_OK;
     }
 
-    QVT_TRY(type_offers_read_serving(&rollback->offers, rollback->registry, type->name));
+    QVT_TRY(type_offers_read_serving(&rollback->offers, rollback->mirror, type->name));
     for (size_t i = 0; i < type->count; i++) {
         find_stranded(rollback, type->list[i]);
     }
@@ -111,7 +111,7 @@ static qvt_status search_type(struct rollback *rollback, const struct registry_s
 
 /* After a rollback, the problems of the service name these callers. */
 static void warn_of_need(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
-                         const struct registry_service *service, const struct rollback *rollback)
+                         const struct mirror_service *service, const struct rollback *rollback)
 {
     const struct build_need need =
         needs_of_build(finds_needs(cluster), service, rollback->earlier->key, rollback->rejected->key);
@@ -121,23 +121,23 @@ static void warn_of_need(struct encoder *encoder, uint32_t field, const struct c
     }
 }
 
-static bool has_silos(const struct registry *registry, const struct registry_service *service, uint64_t key)
+static bool has_silos(const struct mirror *mirror, const struct mirror_service *service, uint64_t key)
 {
     struct lineup lineup;
-    registry_read_lineup(&lineup, registry, service->image);
+    mirror_read_lineup(&lineup, mirror, service->image);
     const struct build *build = lineup_find(&lineup, key);
     return build != NULL && build->silos.running > 0;
 }
 
 static void warn_of_callers(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
-                            const struct registry_service *service, struct rollback *rollback, bool is_preview)
+                            const struct mirror_service *service, struct rollback *rollback, bool is_preview)
 {
     char who[NEED_WHY_MAX];
     const struct demand_type *type;
     struct demand *demand = finds_demand(cluster);
-    rollback->registry = replica_registry(cluster->replica);
+    rollback->mirror = replica_mirror(cluster->replica);
     rollback->now_us = demand_now_us(demand);
-    rollback->earlier_runs = has_silos(rollback->registry, service, rollback->earlier->key);
+    rollback->earlier_runs = has_silos(rollback->mirror, service, rollback->earlier->key);
     if (is_preview) {
         warn_of_need(encoder, field, cluster, service, rollback);
     }
@@ -168,8 +168,8 @@ static void warn_of_callers(struct encoder *encoder, uint32_t field, const struc
 void rollback_warn(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
                    const rollout_message *rollout, bool is_preview)
 {
-    const struct registry_service *service =
-        registry_service(replica_registry(cluster->replica), qvt_slice_text(rollout->service));
+    const struct mirror_service *service =
+        mirror_service(replica_mirror(cluster->replica), qvt_slice_text(rollout->service));
     if (service == NULL) {
         return;
     }
@@ -185,10 +185,10 @@ void rollback_warn(struct encoder *encoder, uint32_t field, const struct cluster
 }
 
 void rollback_warn_of_rejection(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
-                                const struct registry_service *service, qvt_slice build)
+                                const struct mirror_service *service, qvt_slice build)
 {
     struct lineup lineup;
-    registry_read_lineup(&lineup, replica_registry(cluster->replica), service->image);
+    mirror_read_lineup(&lineup, replica_mirror(cluster->replica), service->image);
     const struct build *rejected = service_find_called(&lineup, build);
     if (rejected == NULL || rejected->record == NULL || rejected->standing != STANDING_REJECTED) {
         return;

@@ -14,6 +14,6 @@ void rollback_warn(struct encoder *encoder, uint32_t field, const struct cluster
 
 /* The same after the build with this name was rejected. */
 void rollback_warn_of_rejection(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
-                                const struct registry_service *service, qvt_slice build);
+                                const struct mirror_service *service, qvt_slice build);
 
 #endif

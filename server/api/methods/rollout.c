@@ -98,7 +98,7 @@ static void encode_testers(struct read *read, const rollout_message *rollout)
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const char *actor_type = rollout->actor_types[i]->actor_type;
         is_shown |= proxies_next(controller_proxies(read->cluster->controller), actor_type, &(size_t){0}) != NULL;
-        has_only_homes &= registry_type_has_homes(read->registry, qvt_slice_text(actor_type));
+        has_only_homes &= mirror_type_has_homes(read->mirror, qvt_slice_text(actor_type));
     }
     if (!is_shown || rollout->tester_token[0] == '\0') {
         return;
@@ -203,7 +203,7 @@ static qvt_status refuse_missing(const get_request *request, struct owner owner,
 }
 
 /* The newest rollout that matches everything that the request names. */
-static qvt_status find_rollout(const struct registry *registry, const get_request *request, struct image **out,
+static qvt_status find_rollout(const struct mirror *mirror, const get_request *request, struct image **out,
                                qvt_error *error)
 {
     struct owner owner = owner_type(qvt_slice_text(request->actor_type));
@@ -211,15 +211,15 @@ static qvt_status find_rollout(const struct registry *registry, const get_reques
         QVT_TRY(validate_actor_type(qvt_slice_text(request->actor_type), "actor_type", error));
     }
 
-    const struct image *numbered = registry_rollout(registry, request->number);
+    const struct image *numbered = mirror_rollout(mirror, request->number);
     if (request->number == 0) {
-        QVT_TRY(registry_resolve_owner(registry, owner.name, &owner, error));
+        QVT_TRY(mirror_resolve_owner(mirror, owner.name, &owner, error));
     }
     QVT_TRY(owner_check_build_name(numbered != NULL ? rollout_owner(image_message(numbered), 0) : owner,
                                    request->version, "version", error));
 
-    struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         if (is_asked_for(image_message(image), request, owner)) {
             *out = image;
         }
@@ -234,7 +234,7 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
 {
     const get_request *request = message;
     struct image *image = NULL;
-    QVT_TRY(find_rollout(read->registry, request, &image, error));
+    QVT_TRY(find_rollout(read->mirror, request, &image, error));
 
     encode_message(&read->encoder, ANSWER_BODY, image_value(image));
     const struct loads_fields fields = {GET_ROLLOUT_RESPONSE_FIELD_LOADS, GET_ROLLOUT_RESPONSE_FIELD_EFFECT};
@@ -245,10 +245,10 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
     problems_of_held(&problems, image_message(image), true);
     if (rollout_is_open(rollout_state_of(image))) {
         encode_record_status(&read->encoder, add_progress(read, image_message(image)));
-        rollout_warn_of_interfaces(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry,
+        rollout_warn_of_interfaces(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->mirror,
                                    image_message(image));
     }
-    rollout_warn_of_note(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->registry, image_message(image));
+    rollout_warn_of_note(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->mirror, image_message(image));
 
     if (request->timeline) {
         audit_encode_timeline(read, GET_ROLLOUT_RESPONSE_FIELD_TIMELINE, image);
@@ -263,9 +263,9 @@ static qvt_status list_rollouts(struct read *read, const void *message, qvt_erro
     uint64_t fingerprint = page_fingerprint(read, request->open_only ? PAGE_OPEN_ROLLOUTS : PAGE_ROLLOUTS);
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint, error));
 
-    struct image *image = registry_record_after(read->registry, RECORD_KIND_ROLLOUT, page.after);
+    struct image *image = mirror_record_after(read->mirror, RECORD_KIND_ROLLOUT, page.after);
     for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
-         image = registry_record_after(read->registry, RECORD_KIND_ROLLOUT, image_key(image))) {
+         image = mirror_record_after(read->mirror, RECORD_KIND_ROLLOUT, image_key(image))) {
         if (request->open_only && !rollout_is_open(rollout_state_of(image))) {
             continue;
         }
@@ -297,7 +297,7 @@ static void answer_start(struct encoder *encoder, const struct cluster *cluster,
     if (rollout != NULL) {
         encode_message(encoder, ANSWER_BODY, image_value(rollout));
     }
-    rollout_warn_of_start(encoder, START_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
+    rollout_warn_of_start(encoder, START_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_mirror(cluster->replica),
                           finds_demand(cluster), command->start_rollout->rollout,
                           rollout == NULL ? NULL : image_message(rollout));
 }
@@ -370,8 +370,8 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
     }
 
     encode_message(encoder, ANSWER_BODY, image_value(image));
-    rollout_warn_of_control(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_registry(cluster->replica),
-                            &after, action, command->control_notes->ends_freeze);
+    rollout_warn_of_control(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, replica_mirror(cluster->replica), &after,
+                            action, command->control_notes->ends_freeze);
     if ((int)after.state == ROLLOUT_STATE_ROLLED_BACK) {
         rollback_warn(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, cluster, rollout, is_preview);
     }

@@ -10,7 +10,7 @@
 #include "rules/guard/start.h"
 #include "rules/guard/tally.h"
 #include "server/api/advice.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 
 /* Returns the first type that has the flag, or NULL. */
 static const rollout_type_message *find_flagged(const rollout_message *rollout, const struct rollout_view *view,

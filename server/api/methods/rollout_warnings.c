@@ -28,16 +28,16 @@
 typedef Quark__Version__V1__RolloutType type_message;
 
 /* Appends the warnings about the rollout's type with this index. */
-typedef void warn_of_type(struct encoder *encoder, uint32_t field, const struct registry *registry,
+typedef void warn_of_type(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                           const rollout_message *rollout, size_t index, const void *data);
 
-static void warn_of_each(struct encoder *encoder, uint32_t field, const struct registry *registry,
+static void warn_of_each(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                          const rollout_message *rollout, warn_of_type *warn, const void *data)
 {
     size_t count = 0;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         size_t len = encoder->out->len;
-        warn(encoder, field, registry, rollout, i, data);
+        warn(encoder, field, mirror, rollout, i, data);
         if (encoder->out->len <= len) {
             continue;
         }
@@ -161,13 +161,13 @@ static const char *mode_name(enum proto_compatibility_mode mode)
     return value == NULL ? "one of a newer tracker" : value->name + strlen("COMPATIBILITY_MODE_");
 }
 
-static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct registry *registry,
+static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                            const struct demanded *demanded, const rollout_message *rollout, const type_message *type)
 {
     struct barrier barrier = {.actor_type = qvt_slice_text(type->actor_type)};
     struct buf text = BUF_INIT;
     struct semver from;
-    (void)registry_policy_for(registry, barrier.actor_type, &barrier.rules);
+    (void)mirror_policy_for(mirror, barrier.actor_type, &barrier.rules);
     if (!semver_read(&from, qvt_slice_text(type->from_version)) ||
         !semver_read(&barrier.target, qvt_slice_text(rollout_target(rollout, type))) || lets_through(&barrier, &from) ||
         is_policy_unused(&barrier, demanded)) {
@@ -189,14 +189,14 @@ static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct
 
 /* ---- silos ---- */
 
-static void warn_of_owner(struct encoder *encoder, uint32_t field, const struct registry *registry,
+static void warn_of_owner(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                           const rollout_message *rollout, size_t index, const void *cluster)
 {
     if (index >= rollout_owner_count(rollout)) {
         return;
     }
 
-    const struct image *record = registry_owner_record(registry, rollout_owner(rollout, index));
+    const struct image *record = mirror_owner_record(mirror, rollout_owner(rollout, index));
     if (record != NULL) {
         struct problems problems = problems_as_warnings(cluster, encoder, field);
         problems_of_lineup(&problems, record);
@@ -206,16 +206,16 @@ static void warn_of_owner(struct encoder *encoder, uint32_t field, const struct 
 void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
                            const rollout_message *rollout)
 {
-    warn_of_each(encoder, field, replica_registry(cluster->replica), rollout, warn_of_owner, cluster);
+    warn_of_each(encoder, field, replica_mirror(cluster->replica), rollout, warn_of_owner, cluster);
 }
 
-static void warn_of_target(struct encoder *encoder, uint32_t field, const struct registry *registry,
+static void warn_of_target(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                            const rollout_message *rollout, size_t index, const void *view)
 {
     const type_message *type = rollout->actor_types[index];
     const struct rollout_words words = rollout_words(rollout, type);
     const struct rollout_plan_type silos = ((const struct rollout_view *)view)->types[index];
-    (void)registry;
+    (void)mirror;
 
     uint32_t needed = rollout_silos_needed(&silos, rollout_basis_points(rollout));
     if (rollout_silos_counted(&silos) < needed) {
@@ -228,10 +228,10 @@ static void warn_of_target(struct encoder *encoder, uint32_t field, const struct
 /* ---- interfaces ---- */
 
 /* Returns false if no living silo declares the contract fingerprint of this version. */
-static bool find_fingerprint(const struct registry *registry, qvt_slice actor_type, const char *version,
+static bool find_fingerprint(const struct mirror *mirror, qvt_slice actor_type, const char *version,
                              uint64_t *fingerprint)
 {
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     struct placement_candidate offer;
     struct semver wanted;
     size_t cursor = 0;
@@ -239,8 +239,8 @@ static bool find_fingerprint(const struct registry *registry, qvt_slice actor_ty
         return false;
     }
 
-    while ((silo = registry_next_build(registry, actor_type, &cursor)) != NULL) {
-        if (registry_candidate(registry, silo, actor_type, &offer) != NULL && offer.has_fingerprint &&
+    while ((silo = mirror_next_build(mirror, actor_type, &cursor)) != NULL) {
+        if (mirror_candidate(mirror, silo, actor_type, &offer) != NULL && offer.has_fingerprint &&
             semver_compare(offer.version, &wanted) == 0) {
             *fingerprint = offer.fingerprint;
             return true;
@@ -249,7 +249,7 @@ static bool find_fingerprint(const struct registry *registry, qvt_slice actor_ty
     return false;
 }
 
-static void warn_of_interface(struct encoder *encoder, uint32_t field, const struct registry *registry,
+static void warn_of_interface(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                               const rollout_message *rollout, size_t index, const void *data)
 {
     const type_message *type = rollout->actor_types[index];
@@ -257,8 +257,8 @@ static void warn_of_interface(struct encoder *encoder, uint32_t field, const str
     uint64_t before, after;
     (void)data;
 
-    if (find_fingerprint(registry, name, type->from_version, &before) &&
-        find_fingerprint(registry, name, rollout_target(rollout, type), &after) && before != after) {
+    if (find_fingerprint(mirror, name, type->from_version, &before) &&
+        find_fingerprint(mirror, name, rollout_target(rollout, type), &after) && before != after) {
         WARN(encoder, field,
              "the interface of \"%s\" changes from version %s to %s, so calls of a new method fail on actors of the "
              "old version. First release the method, and then its callers",
@@ -266,43 +266,43 @@ static void warn_of_interface(struct encoder *encoder, uint32_t field, const str
     }
 }
 
-void rollout_warn_of_note(struct encoder *encoder, uint32_t field, const struct registry *registry,
+void rollout_warn_of_note(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                           const rollout_message *rollout)
 {
-    const struct silo_note note = rollout_find_note(registry, rollout, SILO_NOTE_WARNING);
+    const struct silo_note note = rollout_find_note(mirror, rollout, SILO_NOTE_WARNING);
     if (note.silo_id.len > 0) {
         WARN(encoder, field, "silo \"%s\" warns: %s", UTF8_SHORT(note.silo_id), UTF8_SHORT(note.text));
     }
 }
 
-void rollout_warn_of_interfaces(struct encoder *encoder, uint32_t field, const struct registry *registry,
+void rollout_warn_of_interfaces(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                                 const rollout_message *rollout)
 {
-    warn_of_each(encoder, field, registry, rollout, warn_of_interface, NULL);
+    warn_of_each(encoder, field, mirror, rollout, warn_of_interface, NULL);
 }
 
 /* ---- types that a rollout leaves out ---- */
 
 /* Whether a silo of the target offers the type in a new version that no rollout holds back. */
-static bool is_left_out(const struct registry *registry, const rollout_message *rollout,
+static bool is_left_out(const struct mirror *mirror, const rollout_message *rollout,
                         const struct silo_view_version *offer)
 {
-    const struct registry_type_state *state = registry_type_state(registry, offer->actor_type);
+    const struct mirror_type_state *state = mirror_type_state(mirror, offer->actor_type);
     return (state == NULL || !placement_has_rollout(&state->placement)) &&
-           rollout_brings_version(registry, rollout, state == NULL ? NULL : image_message(state->image), offer);
+           rollout_brings_version(mirror, rollout, state == NULL ? NULL : image_message(state->image), offer);
 }
 
 /* Lists the silo's types that the rollout does not have. Returns how many there are. */
-static size_t list_others(struct encoder *encoder, const struct registry *registry, const rollout_message *rollout,
-                          const struct registry_silo *silo, struct buf *names)
+static size_t list_others(struct encoder *encoder, const struct mirror *mirror, const rollout_message *rollout,
+                          const struct mirror_silo *silo, struct buf *names)
 {
-    bool is_target = rollout_brings_silo(registry, rollout, silo);
+    bool is_target = rollout_brings_silo(mirror, rollout, silo);
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;
     size_t count = 0;
     while (silo_view_next_version(&versions, &offer)) {
         if (rollout_find_type(rollout, offer.actor_type) != NULL ||
-            (is_target && !is_left_out(registry, rollout, &offer))) {
+            (is_target && !is_left_out(mirror, rollout, &offer))) {
             continue;
         }
         count++;
@@ -319,17 +319,17 @@ static size_t list_others(struct encoder *encoder, const struct registry *regist
 }
 
 /* Warns of the first build that has such types. Returns whether the target has silos. */
-static bool warn_of_left_out(struct encoder *encoder, uint32_t field, const struct registry *registry,
+static bool warn_of_left_out(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                              const rollout_message *rollout)
 {
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     struct buf names = BUF_INIT;
     size_t cursor = 0, count = 0;
     bool has_silos = false;
-    while (count == 0 && (silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
-        if (rollout_brings_silo(registry, rollout, silo)) {
+    while (count == 0 && (silo = mirror_next_build(mirror, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
+        if (rollout_brings_silo(mirror, rollout, silo)) {
             has_silos = true;
-            count = list_others(encoder, registry, rollout, silo, &names);
+            count = list_others(encoder, mirror, rollout, silo, &names);
         }
     }
 
@@ -346,15 +346,15 @@ static bool warn_of_left_out(struct encoder *encoder, uint32_t field, const stru
 }
 
 /* Until the first silo of the target has registered, only the old silos show which other types the build may have. */
-static void warn_of_companions(struct encoder *encoder, uint32_t field, const struct registry *registry,
+static void warn_of_companions(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                                const rollout_message *rollout)
 {
     const char *actor_type = rollout->actor_types[0]->actor_type;
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     struct buf names = BUF_INIT;
     size_t cursor = 0, count = 0;
-    while (count == 0 && (silo = registry_next_build(registry, qvt_slice_text(actor_type), &cursor)) != NULL) {
-        count = list_others(encoder, registry, rollout, silo, &names);
+    while (count == 0 && (silo = mirror_next_build(mirror, qvt_slice_text(actor_type), &cursor)) != NULL) {
+        count = list_others(encoder, mirror, rollout, silo, &names);
     }
 
     if (count > 0) {
@@ -368,18 +368,18 @@ static void warn_of_companions(struct encoder *encoder, uint32_t field, const st
 
 /* ---- commands ---- */
 
-static bool is_offered(const struct registry *registry, const type_message *type)
+static bool is_offered(const struct mirror *mirror, const type_message *type)
 {
     struct semver from;
     return semver_read(&from, qvt_slice_text(type->from_version)) &&
-           registry_version_is_offered(registry, qvt_slice_text(type->actor_type), &from);
+           mirror_version_is_offered(mirror, qvt_slice_text(type->actor_type), &from);
 }
 
-static void warn_of_type_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
+static void warn_of_type_start(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                                const rollout_message *rollout, size_t index, const void *demanded)
 {
     const type_message *type = rollout->actor_types[index];
-    warn_of_policy(encoder, field, registry, demanded, rollout, type);
+    warn_of_policy(encoder, field, mirror, demanded, rollout, type);
 
     if (rollout_lacks_control(rollout, type)) {
         WARN(encoder, field,
@@ -388,14 +388,14 @@ static void warn_of_type_start(struct encoder *encoder, uint32_t field, const st
              UTF8_SHORT_TEXT(type->actor_type), type->from_version, COMPARISON_CALLS_MIN);
     }
 
-    if (!rollout_type_is_new(type) && !is_offered(registry, type)) {
+    if (!rollout_type_is_new(type) && !is_offered(mirror, type)) {
         WARN(encoder, field,
              "no silo offers version %s of \"%s\", so its actors go to other versions, and a rollback has nowhere "
              "to go",
              type->from_version, UTF8_SHORT_TEXT(type->actor_type));
     }
 
-    if (registry_candidate_count(registry, qvt_slice_text(type->actor_type)) == 0 && rollout_type_is_new(type)) {
+    if (mirror_candidate_count(mirror, qvt_slice_text(type->actor_type)) == 0 && rollout_type_is_new(type)) {
         WARN(encoder, field,
              "no silo has the actor type \"%s\", so it counts as new. The rollout waits for a silo with it",
              UTF8_SHORT_TEXT(type->actor_type));
@@ -417,13 +417,13 @@ static bool asks_for_more(const rollout_message *asked, const rollout_message *r
     return differs;
 }
 
-void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
-                           struct demand *demand, const rollout_message *asked, const rollout_message *rollout)
+void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct mirror *mirror, struct demand *demand,
+                           const rollout_message *asked, const rollout_message *rollout)
 {
     const struct demanded demanded = {demand, demand_now_us(demand)};
     const char *first = asked->actor_types[0]->actor_type;
-    if (rollout == NULL && registry_service(registry, qvt_slice_text(first)) == NULL &&
-        registry_candidate_count(registry, qvt_slice_text(first)) == 0) {
+    if (rollout == NULL && mirror_service(mirror, qvt_slice_text(first)) == NULL &&
+        mirror_candidate_count(mirror, qvt_slice_text(first)) == 0) {
         WARN(encoder, field, "no silo has the actor type \"%s\", so this counts as its first deployment",
              UTF8_SHORT_TEXT(first));
     }
@@ -439,17 +439,17 @@ void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct
     }
 
     if (!rollout->whole_build) {
-        bool target_has_silos = warn_of_left_out(encoder, field, registry, rollout);
+        bool target_has_silos = warn_of_left_out(encoder, field, mirror, rollout);
         if (!target_has_silos) {
-            warn_of_companions(encoder, field, registry, rollout);
+            warn_of_companions(encoder, field, mirror, rollout);
         }
     }
 
-    warn_of_each(encoder, field, registry, rollout, warn_of_type_start, &demanded);
-    rollout_warn_of_interfaces(encoder, field, registry, rollout);
+    warn_of_each(encoder, field, mirror, rollout, warn_of_type_start, &demanded);
+    rollout_warn_of_interfaces(encoder, field, mirror, rollout);
 }
 
-void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,
+void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                              const rollout_message *rollout, int action, bool ends_freeze)
 {
     if (ends_freeze) {
@@ -466,14 +466,14 @@ void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const stru
     if (action == QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_ADVANCE &&
         rollout_is_open((enum proto_rollout_state)rollout->state)) {
         struct rollout_view view;
-        encode_record_status(encoder, rollout_view_init(&view, registry, rollout, NULL));
+        encode_record_status(encoder, rollout_view_init(&view, mirror, rollout, NULL));
         if (encoder->status == QVT_OK) {
-            warn_of_each(encoder, field, registry, rollout, warn_of_target, &view);
+            warn_of_each(encoder, field, mirror, rollout, warn_of_target, &view);
         }
         rollout_view_deinit(&view);
     }
 
     if (rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_ROLLED_BACK && !rollout->whole_build) {
-        (void)warn_of_left_out(encoder, field, registry, rollout);
+        (void)warn_of_left_out(encoder, field, mirror, rollout);
     }
 }

@@ -13,22 +13,22 @@ void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct
                            const rollout_message *rollout);
 
 /* Warns of the rollout's types whose two versions have different contract fingerprints. */
-void rollout_warn_of_interfaces(struct encoder *encoder, uint32_t field, const struct registry *registry,
+void rollout_warn_of_interfaces(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                                 const rollout_message *rollout);
 
 /* Passes on the warning that one of the rollout's silos has in its label. */
-void rollout_warn_of_note(struct encoder *encoder, uint32_t field, const struct registry *registry,
+void rollout_warn_of_note(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                           const rollout_message *rollout);
 
 /* Warns if the previous version has no silos, if calls cannot be compared, if an interface changes, and if a policy
  * keeps callers of the previous version from the target. Names the types that the rollout leaves out. `asked` is the
  * rollout of the request. `rollout` is NULL if no type needs one. */
-void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct registry *registry,
-                           struct demand *demand, const rollout_message *asked, const rollout_message *rollout);
+void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct mirror *mirror, struct demand *demand,
+                           const rollout_message *asked, const rollout_message *rollout);
 
 /* Warns if the action overrides a freeze, or leaves a version with too few silos. A rollback names the types that it
  * leaves out. ends_freeze: as in the command. */
-void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct registry *registry,
+void rollout_warn_of_control(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                              const rollout_message *rollout, int action, bool ends_freeze);
 
 #endif

@@ -22,10 +22,10 @@ static void encode_needing_caller(struct encoder *encoder, const struct demand_c
 }
 
 /* The needs are those of the mirror. For a moment after a loss of data, the list shows the records from before it. */
-static void encode_needs(struct read *read, const struct registry_service *listed)
+static void encode_needs(struct read *read, const struct mirror_service *listed)
 {
     struct encoder *encoder = &read->encoder;
-    const struct registry_service *service = registry_service(replica_registry(read->cluster->replica), listed->name);
+    const struct mirror_service *service = mirror_service(replica_mirror(read->cluster->replica), listed->name);
     struct needs *needs = controller_needs(read->cluster->controller);
 
     for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
@@ -65,13 +65,13 @@ static qvt_status list_services(struct read *read, const void *message, qvt_erro
 
     struct problems problems =
         problems_as_warnings(read->cluster, &read->encoder, LIST_SERVICES_RESPONSE_FIELD_WARNINGS);
-    const struct registry_service *service;
+    const struct mirror_service *service;
     if (only.len > 0) {
-        service = registry_service(read->registry, only);
+        service = mirror_service(read->mirror, only);
     } else {
-        service = registry_service_after(read->registry, page.after);
+        service = mirror_service_after(read->mirror, page.after);
     }
-    for (; service != NULL; service = registry_service_after(read->registry, service->name)) {
+    for (; service != NULL; service = mirror_service_after(read->mirror, service->name)) {
         size_t offset = encode_begin(&read->encoder);
         encode_message(&read->encoder, ANSWER_BODY, image_value(service->image));
         if (!page_keep_entry(&page, offset, service->name)) {
@@ -110,16 +110,15 @@ API_HANDLER(handle_list_services, ListServices)
 static void answer_control(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
                            const struct image *record)
 {
-    const struct registry *registry = replica_registry(cluster->replica);
-    const struct registry_service *service =
-        registry_service(registry, qvt_slice_text(command->control_build->service));
+    const struct mirror *mirror = replica_mirror(cluster->replica);
+    const struct mirror_service *service = mirror_service(mirror, qvt_slice_text(command->control_build->service));
     struct problems problems = problems_as_warnings(cluster, encoder, CONTROL_BUILD_RESPONSE_FIELD_WARNINGS);
     (void)record;
     if (service == NULL) {
         return;
     }
 
-    const struct image *open = registry_rollout(registry, service->message->rollout);
+    const struct image *open = mirror_rollout(mirror, service->message->rollout);
     encode_message(encoder, ANSWER_BODY, image_value(service->image));
     problems_of_lineup(&problems, service->image);
     if ((int)command->control_build->action == BUILD_ACTION_REJECT) {

@@ -51,9 +51,9 @@ static void encode_registered(struct encoder *encoder, const struct cluster *clu
 
     encode_message(encoder, ANSWER_BODY, image_value(record));
     if (command->register_silo->silo->service[0] != '\0') {
-        const struct registry *registry = replica_registry(cluster->replica);
-        registry_encode_claim(registry, registry_silo(registry, image_key(record)), encoder,
-                              REGISTER_SILO_RESPONSE_FIELD_CLAIM);
+        const struct mirror *mirror = replica_mirror(cluster->replica);
+        mirror_encode_claim(mirror, mirror_silo(mirror, image_key(record)), encoder,
+                            REGISTER_SILO_RESPONSE_FIELD_CLAIM);
     }
 }
 
@@ -80,12 +80,12 @@ API_HANDLER(handle_unregister_silo, UnregisterSilo)
 /* ---- reads ---- */
 
 /* The record and what changes with heartbeats make one SiloInfo, because concatenated encodings merge. */
-static void encode_silo(struct read *read, const struct registry_silo *silo)
+static void encode_silo(struct read *read, const struct mirror_silo *silo)
 {
     struct encoder *encoder = &read->encoder;
     size_t offset = encode_begin(encoder);
     encode_record_status(encoder, replica_append_heartbeat_fields(read->cluster->replica, silo, encoder->out));
-    encode_bytes(encoder, SILO_INFO_FIELD_SHARES_ADDRESS_WITH, registry_shares_address(silo));
+    encode_bytes(encoder, SILO_INFO_FIELD_SHARES_ADDRESS_WITH, mirror_shares_address(silo));
     encode_end_with(encoder, ANSWER_BODY, offset, silo->image);
 }
 
@@ -95,7 +95,7 @@ static qvt_status get_silo(struct read *read, const void *message, qvt_error *er
     qvt_slice silo_id = qvt_slice_text(request->silo_id);
     QVT_TRY(validate_silo_id(silo_id, "silo_id", error));
 
-    const struct registry_silo *silo = registry_silo(read->registry, silo_id);
+    const struct mirror_silo *silo = mirror_silo(read->mirror, silo_id);
     if (silo == NULL) {
         return incarnation_refuse_unknown(silo_id, error);
     }
@@ -160,17 +160,16 @@ static qvt_status read_filter(struct silo_filter *filter, const Quark__Version__
     return QVT_OK;
 }
 
-static bool matches_type(const struct silo_filter *filter, const struct registry *registry,
-                         const struct registry_silo *silo)
+static bool matches_type(const struct silo_filter *filter, const struct mirror *mirror, const struct mirror_silo *silo)
 {
     qvt_slice actor_type = qvt_slice_text(filter->request->actor_type);
     struct semver version;
-    return actor_type.len == 0 || (registry_silo_read_version(registry, silo, actor_type, &version) &&
+    return actor_type.len == 0 || (mirror_silo_read_version(mirror, silo, actor_type, &version) &&
                                    (!filter->has_range || range_contains(&filter->range, &version)));
 }
 
-static bool matches_filter(const struct silo_filter *filter, const struct registry *registry,
-                           const struct registry_silo *silo)
+static bool matches_filter(const struct silo_filter *filter, const struct mirror *mirror,
+                           const struct mirror_silo *silo)
 {
     const Quark__Version__V1__ListSilosRequest *request = filter->request;
     if (filter->statuses != 0 && (filter->statuses >> silo->status & 1u) == 0) {
@@ -181,11 +180,11 @@ static bool matches_filter(const struct silo_filter *filter, const struct regist
     }
 
     for (size_t i = 0; i < request->n_labels; i++) {
-        if (!registry_silo_has_label(silo, qvt_slice_text(request->labels[i]))) {
+        if (!mirror_silo_has_label(silo, qvt_slice_text(request->labels[i]))) {
             return false;
         }
     }
-    return matches_type(filter, registry, silo);
+    return matches_type(filter, mirror, silo);
 }
 
 static uint64_t hash_text(uint64_t hash, const char *text)
@@ -209,16 +208,16 @@ struct listing {
     struct read_rest rest;
     struct silo_filter filter;
     struct page page;
-    const struct registry_silo **silos;
+    const struct mirror_silo **silos;
     size_t count;
     size_t next;
 };
 
 /* Adds the silo to the page if it matches the filter. Returns false if the page is full. */
 static bool list_silo(struct read *read, const struct silo_filter *filter, struct page *page,
-                      const struct registry_silo *silo)
+                      const struct mirror_silo *silo)
 {
-    if (!matches_filter(filter, read->registry, silo)) {
+    if (!matches_filter(filter, read->mirror, silo)) {
         return true;
     }
 
@@ -265,7 +264,7 @@ static qvt_status continue_listing(struct read *read, const struct silo_filter *
                                    qvt_slice after, qvt_error *error)
 {
     struct listing *listing = calloc(1, sizeof(*listing) + page->after.len);
-    if (listing == NULL || registry_all_silos(read->registry, after, &listing->silos, &listing->count) != QVT_OK) {
+    if (listing == NULL || mirror_all_silos(read->mirror, after, &listing->silos, &listing->count) != QVT_OK) {
         free(listing);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");
     }
@@ -288,8 +287,8 @@ static qvt_status list_silos(struct read *read, const void *message, qvt_error *
     QVT_TRY(read_filter(&filter, request, error));
     QVT_TRY(page_begin(&page, read, request->page_size, request->page_token, fingerprint_filter(read, &filter), error));
 
-    const struct registry_silo *silo = registry_silo_after(read->registry, page.after);
-    for (uint32_t i = 0; silo != NULL; silo = registry_silo_next(silo)) {
+    const struct mirror_silo *silo = mirror_silo_after(read->mirror, page.after);
+    for (uint32_t i = 0; silo != NULL; silo = mirror_silo_next(silo)) {
         if (!list_silo(read, &filter, &page, silo)) {
             return QVT_OK;
         }

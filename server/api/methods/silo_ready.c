@@ -8,7 +8,7 @@
 static qvt_status check_ready_before(struct read *read, const void *message, qvt_error *error)
 {
     const Quark__Version__V1__CheckSiloReadyRequest *request = message;
-    const struct registry_silo *silo = registry_silo(read->registry, qvt_slice_text(request->silo_id));
+    const struct mirror_silo *silo = mirror_silo(read->mirror, qvt_slice_text(request->silo_id));
     if (silo == NULL) {
         return QVT_OK;
     }
@@ -18,7 +18,7 @@ static qvt_status check_ready_before(struct read *read, const void *message, qvt
         witness = &controller_rollouts(read->cluster->controller)->witness;
     }
     struct ready_admission admission;
-    return registry_check_ready(read->registry, silo, witness, &admission, error);
+    return mirror_check_ready(read->mirror, silo, witness, &admission, error);
 }
 
 /* If the other trackers could not be asked, the needs say so. */
@@ -33,8 +33,8 @@ static void serve_first_check(struct api *api, qvt_rpc_unary *unary, const void 
 /* If a silo was ready before, the mirror alone can answer. So its probes succeed even if the store is unreachable. */
 API_HANDLER(handle_check_silo_ready, CheckSiloReady)
 {
-    const struct registry_silo *silo = cluster_peek_silo(self, request->cluster, request->silo_id);
-    if (silo != NULL && registry_silo_was_ready(silo)) {
+    const struct mirror_silo *silo = cluster_peek_silo(self, request->cluster, request->silo_id);
+    if (silo != NULL && mirror_silo_was_ready(silo)) {
         read_serve(self, unary,
                    &(struct read_plan){.cluster = request->cluster, .request = request, .answer = check_ready_before});
     } else if (silo != NULL && stop_may_have_needs(self, request->cluster, silo_view_build(silo).service)) {

@@ -16,7 +16,7 @@
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/many.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/record/silo_view.h"
 #include "server/record/table.h"
@@ -28,12 +28,12 @@
 
 /* The tables named `reasons` hold these, by silo id. */
 struct reason {
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     struct change *change; /* NULL: the silo had another scheduling, or the change is not known */
 };
 
 /* Whether operators have cordoned or staged the silo, or it drains. Only such silos belong to a snapshot. */
-static bool silo_reasons_concern(const struct registry_silo *silo)
+static bool silo_reasons_concern(const struct mirror_silo *silo)
 {
     bool drains = silo->scheduling == SCHEDULING_DRAINING && silo->status != SILO_STATUS_DEAD;
     return drains || silo->operator_scheduling != SCHEDULING_UNSPECIFIED;
@@ -50,7 +50,7 @@ static struct reason *find_reason(const struct table *reasons, qvt_slice silo_id
 }
 
 /* Asks for the reason of the silo, which must stay in memory as long as the table. NO_MEMORY. */
-static qvt_status silo_reasons_add(struct table *reasons, const struct registry_silo *silo)
+static qvt_status silo_reasons_add(struct table *reasons, const struct mirror_silo *silo)
 {
     QVT_TRY(table_reserve(reasons, 1));
     struct reason *reason = malloc(sizeof *reason);
@@ -75,7 +75,7 @@ static qvt_status update_reason(struct table *reasons, struct change *change, st
     if (reason == NULL) {
         return QVT_OK;
     }
-    const struct registry_silo *then = image_silo(image);
+    const struct mirror_silo *then = image_silo(image);
     if (then == NULL) {
         return QVT_DATA_LOSS;
     }
@@ -91,14 +91,14 @@ static qvt_status update_reason(struct table *reasons, struct change *change, st
 }
 
 /* Reads the history once, up to the change with the revision `last`. DATA_LOSS. */
-static qvt_status silo_reasons_read(struct table *reasons, const struct registry *registry, uint64_t last)
+static qvt_status silo_reasons_read(struct table *reasons, const struct mirror *mirror, uint64_t last)
 {
     if (reasons->count == 0) {
         return QVT_OK;
     }
 
-    for (uint64_t revision = registry_history_first(registry); revision <= last; revision++) {
-        struct change *change = registry_change(registry, revision);
+    for (uint64_t revision = mirror_history_first(mirror); revision <= last; revision++) {
+        struct change *change = mirror_change(mirror, revision);
         for (size_t i = 0; change != NULL && i < change->put_count; i++) {
             if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
                 QVT_TRY(update_reason(reasons, change, change->puts[i]));
@@ -124,7 +124,7 @@ static const struct change *silo_reasons_find(const struct table *reasons, qvt_s
 
 /* ---- the records ---- */
 
-static void encode_silo(struct encoder *encoder, const struct registry_silo *silo)
+static void encode_silo(struct encoder *encoder, const struct mirror_silo *silo)
 {
     encode_uint(encoder, RECORD_FIELD_KIND, RECORD_KIND_SILO);
     encode_bytes(encoder, RECORD_FIELD_KEY, silo->id);
@@ -159,7 +159,7 @@ static void encode_type(struct encoder *encoder, const struct image *image)
 enum { ALWAYS_COPIED_FROM = 64 };
 
 /* Encodes only what lasts longer than the silos and the open rollout. */
-static void encode_service(struct encoder *encoder, const struct registry *registry, const struct image *image)
+static void encode_service(struct encoder *encoder, const struct mirror *mirror, const struct image *image)
 {
     const service_message *service = image_message(image);
     qvt_slice rest = image_value(image);
@@ -180,8 +180,7 @@ static void encode_service(struct encoder *encoder, const struct registry *regis
             size_t build = encode_begin(encoder);
             ENCODE_EXCEPT(encoder, field.bytes, BUILD_FIELD_STANDING, BUILD_FIELD_FIRST_RANK, BUILD_FIELD_SLOTS,
                           BUILD_FIELD_SILOS, BUILD_FIELD_SIZE, BUILD_FIELD_STANDBY_SILOS, BUILD_FIELD_LACKS_STATES);
-            encode_uint(encoder, BUILD_FIELD_STANDING,
-                        service_lasting_standing(registry, service, service->builds[i++]));
+            encode_uint(encoder, BUILD_FIELD_STANDING, service_lasting_standing(mirror, service, service->builds[i++]));
             encode_end(encoder, SERVICE_FIELD_BUILDS, build);
         }
     }
@@ -198,7 +197,7 @@ static void end_item(struct encoder *encoder, size_t offset, const struct change
     encode_end(encoder, SNAPSHOT_FIELD_RECORDS, offset);
 }
 
-static void encode_silo_item(struct encoder *encoder, const struct table *reasons, const struct registry_silo *silo)
+static void encode_silo_item(struct encoder *encoder, const struct table *reasons, const struct mirror_silo *silo)
 {
     const struct change *change = silo_reasons_find(reasons, silo->id);
     size_t item = encode_begin(encoder);
@@ -211,37 +210,37 @@ static void encode_silo_item(struct encoder *encoder, const struct table *reason
     end_item(encoder, item, change);
 }
 
-static void encode_item(struct encoder *encoder, const struct registry *registry, const struct image *image)
+static void encode_item(struct encoder *encoder, const struct mirror *mirror, const struct image *image)
 {
     size_t item = encode_begin(encoder);
     size_t offset = encode_begin(encoder);
     if (image_kind(image) == RECORD_KIND_ACTOR_TYPE) {
         encode_type(encoder, image);
     } else if (image_kind(image) == RECORD_KIND_SERVICE) {
-        encode_service(encoder, registry, image);
+        encode_service(encoder, mirror, image);
     } else {
         encode_record_status(encoder, change_encode_record(image, encoder->out));
     }
     encode_end(encoder, SNAPSHOT_RECORD_FIELD_RECORD, offset);
 
     encode_time_us(encoder, SNAPSHOT_RECORD_FIELD_TIME, image_origin(image).time_us);
-    end_item(encoder, item, registry_change(registry, image_origin(image).revision));
+    end_item(encoder, item, mirror_change(mirror, image_origin(image).revision));
 }
 
 /* Encodes the records that are not silos. A pause of expiry, rollouts and drains are left out, because they are true
  * only for the silos that run now. So is a service whose current build is not known yet. */
-static void encode_others(struct encoder *encoder, const struct registry *registry)
+static void encode_others(struct encoder *encoder, const struct mirror *mirror)
 {
     static const uint32_t KINDS[] = {RECORD_KIND_POLICY, RECORD_KIND_SETTING, RECORD_KIND_ACTOR_TYPE,
                                      RECORD_KIND_SERVICE};
 
     for (size_t i = 0; i < sizeof KINDS / sizeof KINDS[0]; i++) {
-        const struct image *image = registry_first_of_kind(registry, KINDS[i]);
-        for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+        const struct image *image = mirror_first_of_kind(mirror, KINDS[i]);
+        for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
             const bool is_settling =
                 KINDS[i] == RECORD_KIND_SERVICE && ((const service_message *)image_message(image))->settling;
-            if (!registry_is_pause(image) && !registry_is_end_of_hold(image) && !is_settling) {
-                encode_item(encoder, registry, image);
+            if (!mirror_is_pause(image) && !mirror_is_end_of_hold(image) && !is_settling) {
+                encode_item(encoder, mirror, image);
             }
         }
     }
@@ -252,7 +251,7 @@ static void encode_others(struct encoder *encoder, const struct registry *regist
 /* A snapshot that is being encoded. */
 struct snapshot {
     struct read_rest rest;
-    const struct registry_silo **silos;
+    const struct mirror_silo **silos;
     size_t count;
     size_t next;
     size_t found; /* the first so many of `silos` belong to the snapshot */
@@ -275,17 +274,17 @@ static qvt_status check_size(const struct read *read, qvt_error *error)
                          "the snapshot has %zu bytes; --max-message-bytes allows %u", bytes, (unsigned)most);
 }
 
-static qvt_status begin_encoding(struct snapshot *snapshot, const struct registry *registry)
+static qvt_status begin_encoding(struct snapshot *snapshot, const struct mirror *mirror)
 {
     snapshot->is_encoding = true;
     snapshot->count = snapshot->found;
     snapshot->next = 0;
-    return silo_reasons_read(&snapshot->reasons, registry, snapshot->revision);
+    return silo_reasons_read(&snapshot->reasons, mirror, snapshot->revision);
 }
 
 static qvt_status process_silo(struct snapshot *snapshot, struct encoder *encoder)
 {
-    const struct registry_silo *silo = snapshot->silos[snapshot->next++];
+    const struct mirror_silo *silo = snapshot->silos[snapshot->next++];
     if (snapshot->is_encoding) {
         encode_silo_item(encoder, &snapshot->reasons, silo);
     } else if (silo_reasons_concern(silo)) {
@@ -306,7 +305,7 @@ static qvt_status process_silos(struct snapshot *snapshot, struct read *read)
         if (snapshot->next < snapshot->count) {
             QVT_TRY(process_silo(snapshot, &read->encoder));
         } else {
-            QVT_TRY(begin_encoding(snapshot, read->registry));
+            QVT_TRY(begin_encoding(snapshot, read->mirror));
         }
     }
     return QVT_OK;
@@ -343,7 +342,7 @@ static void encode_head(struct read *read)
 {
     struct encoder *encoder = &read->encoder;
     encode_text(encoder, SNAPSHOT_FIELD_CLUSTER, read->cluster_name);
-    answer_position(encoder, SNAPSHOT_FIELD_POSITION, registry_head(read->registry));
+    answer_position(encoder, SNAPSHOT_FIELD_POSITION, mirror_head(read->mirror));
     encode_time_us(encoder, SNAPSHOT_FIELD_TIME, store_wall_us(read->api->options.store));
 }
 
@@ -352,18 +351,18 @@ static qvt_status get_snapshot(struct read *read, const void *message, qvt_error
     struct snapshot *snapshot = calloc(1, sizeof(*snapshot));
     (void)message;
     if (snapshot == NULL ||
-        registry_all_silos(read->registry, qvt_slice_text(""), &snapshot->silos, &snapshot->count) != QVT_OK) {
+        mirror_all_silos(read->mirror, qvt_slice_text(""), &snapshot->silos, &snapshot->count) != QVT_OK) {
         free(snapshot);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the snapshot");
     }
 
     snapshot->rest = (struct read_rest){encode_some, free_snapshot};
-    snapshot->revision = registry_head(read->registry)->revision;
+    snapshot->revision = mirror_head(read->mirror)->revision;
     snapshot->offset = encode_begin(&read->encoder);
     encode_head(read);
 
     struct encoder others = {.out = &snapshot->others};
-    encode_others(&others, read->registry);
+    encode_others(&others, read->mirror);
     encode_record_status(&read->encoder, others.status);
 
     return read_in_turns(read, &snapshot->rest, error);

@@ -77,9 +77,9 @@ bool stop_may_have_needs(struct api *api, const char *cluster_requested, qvt_sli
         return false;
     }
 
-    const struct registry *registry = replica_registry(cluster->replica);
-    const struct registry_service *record = registry_service(registry, service);
-    return record != NULL && needs_may_exist(registry, record);
+    const struct mirror *mirror = replica_mirror(cluster->replica);
+    const struct mirror_service *record = mirror_service(mirror, service);
+    return record != NULL && needs_may_exist(mirror, record);
 }
 
 /* ---- the check, and its parts in answers ---- */
@@ -262,7 +262,7 @@ static qvt_status read_silo_ids(struct asked_plan *asked, const stop_request *re
     for (size_t i = 0; i < request->n_silo_ids; i++) {
         qvt_slice silo_id = qvt_slice_text(request->silo_ids[i]);
         QVT_TRY(validate_silo_id(silo_id, "silo_ids", error));
-        if (registry_silo(asked->plan.registry, silo_id) == NULL) {
+        if (mirror_silo(asked->plan.mirror, silo_id) == NULL) {
             return incarnation_refuse_unknown(silo_id, error);
         }
         asked->silo_ids[asked->plan.silo_count++] = silo_id;
@@ -339,7 +339,7 @@ static qvt_status read_policy(struct asked_plan *asked, const Quark__Version__V1
 static qvt_status read_share(struct asked_plan *asked, const Quark__Version__V1__AssumedShare *share, qvt_error *error)
 {
     qvt_slice actor_type = qvt_slice_text(share->actor_type);
-    const struct registry_type_state *state = registry_type_state(asked->plan.registry, actor_type);
+    const struct mirror_type_state *state = mirror_type_state(asked->plan.mirror, actor_type);
     if (share->basis_points > ROLLOUT_BASIS_POINTS_ALL) {
         return qvt_error_field(error, "shares.basis_points", "%s: a share is at most 100%%",
                                AMOUNT_PERCENT(share->basis_points));
@@ -412,7 +412,7 @@ static qvt_status answer_check(struct read *read, struct stop_plan *plan, bool k
 
 static qvt_status check_stop(struct read *read, const stop_request *request, bool knows_all_callers, qvt_error *error)
 {
-    struct asked_plan asked = {.plan = {.registry = read->registry}};
+    struct asked_plan asked = {.plan = {.mirror = read->mirror}};
     qvt_status status = read_plan(&asked, request, error);
     if (status == QVT_OK) {
         status = answer_check(read, &asked.plan, knows_all_callers, error);

@@ -19,7 +19,7 @@ bool stop_may_have_needs(struct api *api, const char *cluster_requested, qvt_sli
 /* Appends why the row is not SAFE, as a sentence without a full stop. Not for STOP_CAUSE_QUESTION. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status stop_describe_cause(const struct stop_row *row, struct buf *out);
 
-/* Judges the plan by every find that this tracker has answered until now. The caller sets plan->registry; this sets
+/* Judges the plan by every find that this tracker has answered until now. The caller sets plan->mirror; this sets
  * demand and wall_us. After NO_MEMORY there is nothing to deinit. */
 QVT_MUST_CHECK qvt_status stop_judge(struct stop_check *out, const struct cluster *cluster, struct stop_plan *plan,
                                      qvt_error *error);

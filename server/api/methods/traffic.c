@@ -95,7 +95,7 @@ static enum recording_kind recording_kind_of(int period)
 
 static qvt_status encode_rollout(struct read *read, const get_request *request, qvt_error *error)
 {
-    const struct image *image = registry_rollout(read->registry, request->rollout);
+    const struct image *image = mirror_rollout(read->mirror, request->rollout);
     const rollout_message *rollout = image == NULL ? NULL : image_message(image);
     bool has_type = request->actor_type[0] != '\0';
     const rollout_type_message *type = NULL;

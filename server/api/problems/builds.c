@@ -34,7 +34,7 @@ static struct problem begin_problem(const struct subject *subject, enum proto_pr
 /* Whether callers need the build of the owner. Only the builds of services can be needed. */
 static struct build_need ask_callers(const struct problems *problems, struct owner owner, const struct build *build)
 {
-    const struct registry_service *service = registry_service(problems->registry, owner.name);
+    const struct mirror_service *service = mirror_service(problems->mirror, owner.name);
     if (owner.kind != &OWNER_SERVICE || service == NULL || build->silos.running == 0) {
         return (struct build_need){.cause = NEED_NONE};
     }
@@ -50,7 +50,7 @@ struct census {
     uint64_t actors;
 };
 
-static void count_silo(void *data, const struct registry_silo *silo)
+static void count_silo(void *data, const struct mirror_silo *silo)
 {
     struct census *census = data;
     problem_silos_add(&census->silos, silo);
@@ -58,12 +58,12 @@ static void count_silo(void *data, const struct registry_silo *silo)
 }
 
 /* Whether a type of the silo that comes before this one by name has a version that was rolled back. */
-static bool has_earlier_rollback(const struct registry *registry, const struct registry_silo *silo, qvt_slice name)
+static bool has_earlier_rollback(const struct mirror *mirror, const struct mirror_silo *silo, qvt_slice name)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;
     while (silo_view_next_version(&versions, &offer) && qvt_slice_compare(offer.actor_type, name) < 0) {
-        const struct registry_type_state *state = registry_type_state(registry, offer.actor_type);
+        const struct mirror_type_state *state = mirror_type_state(mirror, offer.actor_type);
         if (state != NULL && type_state_has_rolled_back(image_message(state->image), offer.text)) {
             return true;
         }
@@ -72,11 +72,11 @@ static bool has_earlier_rollback(const struct registry *registry, const struct r
 }
 
 /* A silo with many types counts only for the first one that was rolled back. */
-static void count_silo_to_drain(void *data, const struct registry_silo *silo)
+static void count_silo_to_drain(void *data, const struct mirror_silo *silo)
 {
     const struct subject *subject = ((const struct census *)data)->subject;
     if (silo->scheduling != SCHEDULING_DRAINING &&
-        (subject->kind == &OWNER_SERVICE || !has_earlier_rollback(subject->problems->registry, silo, subject->name))) {
+        (subject->kind == &OWNER_SERVICE || !has_earlier_rollback(subject->problems->mirror, silo, subject->name))) {
         count_silo(data, silo);
     }
 }
@@ -110,11 +110,11 @@ static const struct build *find_worst(const struct lineup *lineup)
 static void find_unproven(const struct subject *subject)
 {
     const struct lineup *lineup = &subject->lineup;
-    const struct registry *registry = subject->problems->registry;
+    const struct mirror *mirror = subject->problems->mirror;
     const char *noun = subject->kind->build_noun;
     const struct build *worst = find_worst(lineup);
     if (worst == NULL || lineup_current(lineup) == NULL ||
-        !(worst->standing == STANDING_REJECTED || subject->kind->is_guarded(registry, subject->name, lineup))) {
+        !(worst->standing == STANDING_REJECTED || subject->kind->is_guarded(mirror, subject->name, lineup))) {
         return;
     }
 
@@ -122,7 +122,7 @@ static void find_unproven(const struct subject *subject)
     struct problem problem = begin_problem(subject, PROBLEM_KIND_UNPROVEN_BUILD_SERVES, SEVERITY_CRITICAL);
     struct census census = {.subject = subject};
     char others[64] = "", actors[96];
-    subject->kind->visit_silos(registry, subject->name, worst, count_silo, &census);
+    subject->kind->visit_silos(mirror, subject->name, worst, count_silo, &census);
     problem.silos = census.silos;
 
     if (share > worst->basis_points) {
@@ -148,7 +148,7 @@ static void find_rejected_silos(const struct subject *subject, const struct buil
         return;
     }
 
-    subject->kind->visit_silos(subject->problems->registry, subject->name, build, count_silo_to_drain, &census);
+    subject->kind->visit_silos(subject->problems->mirror, subject->name, build, count_silo_to_drain, &census);
     if (census.silos.count == 0) {
         return;
     }
@@ -189,8 +189,7 @@ void problems_of_held(struct problems *problems, const rollout_message *rollout,
     const struct owner owner = rollout_owner(rollout, 0);
     const struct build *held = NULL;
     struct lineup lineup;
-    if ((owner.kind == &OWNER_TYPE && !rollout->automatic) ||
-        !registry_owner_lineup(&lineup, problems->registry, owner)) {
+    if ((owner.kind == &OWNER_TYPE && !rollout->automatic) || !mirror_owner_lineup(&lineup, problems->mirror, owner)) {
         return;
     }
 
@@ -244,8 +243,8 @@ static void find_overload(const struct subject *subject, const struct build *bui
 static void find_damping(const struct subject *subject)
 {
     const struct lineup *lineup = &subject->lineup;
-    const int64_t left_us = service_damped_until_us(subject->problems->registry, image_message(subject->record)) -
-                            subject->problems->wall_us;
+    const int64_t left_us =
+        service_damped_until_us(subject->problems->mirror, image_message(subject->record)) - subject->problems->wall_us;
     const struct build *newest = NULL;
     if (left_us <= 0) {
         return;
@@ -273,7 +272,7 @@ static void find_skips(const struct subject *subject)
 {
     struct problems *problems = subject->problems;
     const skip_message *skip = service_skip(image_message(subject->record), problems->wall_us);
-    const rollout_message *open = registry_open_rollout(problems->registry, subject->record);
+    const rollout_message *open = mirror_open_rollout(problems->mirror, subject->record);
     struct problem problem = begin_problem(subject, PROBLEM_KIND_SKIP_ORDERED, SEVERITY_WARNING);
     problem.command = (struct advice){"rollout skip", .arguments = {subject->name}, .flag = "--withdraw"};
 
@@ -346,7 +345,7 @@ void problems_of_format(struct problems *problems)
     }
 
     size_t cursor = 0;
-    const struct registry_silo *silo = registry_next_unrecorded(problems->registry, &cursor);
+    const struct mirror_silo *silo = mirror_next_unrecorded(problems->mirror, &cursor);
     if (silo != NULL) {
         const struct problem problem = {.kind = PROBLEM_KIND_SERVICE_UNGUARDED,
                                         .severity = SEVERITY_WARNING,
@@ -360,9 +359,9 @@ void problems_of_format(struct problems *problems)
 
 static void find_held_back_services(struct problems *problems)
 {
-    const struct registry_silo *silo;
-    for (size_t cursor = 0; (silo = registry_next_unrecorded(problems->registry, &cursor)) != NULL;) {
-        if (registry_holds_service_back(problems->registry, silo)) {
+    const struct mirror_silo *silo;
+    for (size_t cursor = 0; (silo = mirror_next_unrecorded(problems->mirror, &cursor)) != NULL;) {
+        if (mirror_holds_service_back(problems->mirror, silo)) {
             const struct problem problem = {.kind = PROBLEM_KIND_SERVICE_UNGUARDED,
                                             .severity = SEVERITY_WARNING,
                                             .subject = silo_view_build(silo).service};
@@ -379,13 +378,13 @@ static void find_held_back_services(struct problems *problems)
 static void find_short_version(const struct subject *subject)
 {
     struct problems *problems = subject->problems;
-    const struct registry_type_state *state = registry_type_state(problems->registry, subject->name);
+    const struct mirror_type_state *state = mirror_type_state(problems->mirror, subject->name);
     const struct placement_state *placement = &state->placement;
     if (placement->current == NULL) {
         return;
     }
 
-    const struct type_need need = type_need_of_current(problems->registry, state);
+    const struct type_need need = type_need_of_current(problems->mirror, state);
     const struct problem problem = begin_problem(subject, PROBLEM_KIND_BUILD_LACKS_SILOS, SEVERITY_WARNING);
     bool has_actors = !placement_has_rollout(placement) || placement->basis_points < ROLLOUT_BASIS_POINTS_ALL;
     if (has_actors && need.offered == 0) {
@@ -445,8 +444,8 @@ void problems_of_lineup(struct problems *problems, const struct image *record)
 
 static void search_records(struct problems *problems, uint32_t kind)
 {
-    const struct image *record = registry_first_of_kind(problems->registry, kind);
-    for (; record != NULL; record = registry_next_of_kind(problems->registry, record)) {
+    const struct image *record = mirror_first_of_kind(problems->mirror, kind);
+    for (; record != NULL; record = mirror_next_of_kind(problems->mirror, record)) {
         search_lineup(problems, record, true);
     }
 }

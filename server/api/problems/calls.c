@@ -58,7 +58,7 @@ void problems_of_service_calls(struct problems *problems, qvt_slice service, con
 
     const struct traffic *traffic = traffic_of(problems);
     const qvt_slice build = service_build_name(current);
-    qvt_slice versions = ((const struct registry_silo *)current->sample)->versions, actor_type;
+    qvt_slice versions = ((const struct mirror_silo *)current->sample)->versions, actor_type;
     struct recent_calls sum = {.in_short_time.ok = 0};
     while (silo_view_next_type(&versions, &actor_type)) {
         add_calls(&sum, traffic, traffic_find(traffic, traffic_key_of_build(actor_type, service, build)));
@@ -68,13 +68,13 @@ void problems_of_service_calls(struct problems *problems, qvt_slice service, con
 }
 
 /* If a type has no current version, each version that runs counts as current. */
-static bool runs_as_current(const struct registry *registry, qvt_slice actor_type, qvt_slice text)
+static bool runs_as_current(const struct mirror *mirror, qvt_slice actor_type, qvt_slice text)
 {
-    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
     struct semver version;
     return semver_read(&version, text) &&
            (state == NULL || state->placement.current == NULL || placement_is(state->placement.current, &version)) &&
-           registry_version_facts(registry, actor_type, &version).silos.running > 0;
+           mirror_version_facts(mirror, actor_type, &version).silos.running > 0;
 }
 
 void problems_of_version_calls(struct problems *problems)
@@ -82,7 +82,7 @@ void problems_of_version_calls(struct problems *problems)
     const struct traffic_entry *entry;
     for (size_t cursor = 0; (entry = traffic_next(traffic_of(problems), &cursor)) != NULL;) {
         const qvt_slice actor_type = qvt_slice_text(entry->actor_type), version = qvt_slice_text(entry->version);
-        if (entry->service[0] == '\0' && runs_as_current(problems->registry, actor_type, version)) {
+        if (entry->service[0] == '\0' && runs_as_current(problems->mirror, actor_type, version)) {
             struct recent_calls sum = {.in_short_time.ok = 0};
             add_calls(&sum, traffic_of(problems), entry);
             judge_calls(problems, owner_type(actor_type), version, &sum);

@@ -45,7 +45,7 @@ static const bool IS_CAUSE[PROBLEM_KINDS] = {
 
 /* ---- one problem ---- */
 
-void problem_silos_add(struct problem_silos *silos, const struct registry_silo *silo)
+void problem_silos_add(struct problem_silos *silos, const struct mirror_silo *silo)
 {
     if (silos->count < ADVICE_ARGUMENTS_MAX) {
         silos->ids[silos->count] = silo->id;
@@ -67,7 +67,7 @@ bool problems_is_recent(const struct problems *problems, int64_t wall_us)
 
 struct finding_words problems_words(const struct problems *problems, struct owner owner)
 {
-    const struct image *last = registry_last_rollout(problems->registry, owner);
+    const struct image *last = mirror_last_rollout(problems->mirror, owner);
     return finding_words(last != NULL ? image_message(last) : NULL);
 }
 
@@ -144,7 +144,7 @@ void problems_add(struct problems *problems, const struct problem *problem, cons
 struct problems problems_as_warnings(const struct cluster *cluster, struct encoder *encoder, uint32_t field)
 {
     return (struct problems){.cluster = cluster,
-                             .registry = replica_registry(cluster->replica),
+                             .mirror = replica_mirror(cluster->replica),
                              .wall_us = store_wall_us(cluster->api->options.store),
                              .encoder = encoder,
                              .warnings_field = field};

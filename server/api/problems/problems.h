@@ -20,7 +20,7 @@ struct problem_silos {
     qvt_slice ids[ADVICE_ARGUMENTS_MAX]; /* the ids of the first silos */
 };
 
-void problem_silos_add(struct problem_silos *silos, const struct registry_silo *silo);
+void problem_silos_add(struct problem_silos *silos, const struct mirror_silo *silo);
 
 /* The command with these words for the first of the silos. */
 struct advice problem_silos_advice(const struct problem_silos *silos, const char *words);
@@ -39,7 +39,7 @@ struct problem {
 /* One search for problems. Without memory, the encoder fails. */
 struct problems {
     const struct cluster *cluster;
-    const struct registry *registry;
+    const struct mirror *mirror;
     int64_t wall_us;
     struct encoder *encoder;
     uint32_t warnings_field;            /* the encoder gets the warnings in this field; 0: it gets none */

@@ -197,7 +197,7 @@ static void add_wait(const struct subject *subject, const struct rollout_status 
     rollout_wait_describe(wait, subject->rollout, &status->view);
 
     if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS &&
-        registry_service_awaits_pins(subject->problems->registry, qvt_slice_text(subject->rollout->service))) {
+        mirror_service_awaits_pins(subject->problems->mirror, qvt_slice_text(subject->rollout->service))) {
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_LACKS_SILOS, SEVERITY_NOTICE);
         problems_add(subject->problems, &problem, "%s waits for %s, while a drain waits for pinned users",
                      subject->title, wait);
@@ -268,11 +268,11 @@ static void search_rollout(struct problems *problems, const rollout_message *rol
 
 void problems_of_rollouts(struct problems *problems)
 {
-    const struct registry *registry = problems->registry;
-    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    const struct mirror *mirror = problems->mirror;
+    const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         if (rollout_is_open(rollout_state_of(image)) ||
-            image == registry_last_rollout(registry, rollout_owner(image_message(image), 0))) {
+            image == mirror_last_rollout(mirror, rollout_owner(image_message(image), 0))) {
             search_rollout(problems, image_message(image));
         }
     }

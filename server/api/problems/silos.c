@@ -49,7 +49,7 @@ static const struct silo_problem AWAITS_USERS = {PROBLEM_KIND_DRAIN_AWAITS_USERS
 static const struct silo_problem CORDONED = {PROBLEM_KIND_SILO_CORDONED, SEVERITY_NOTICE, "silo uncordon", "silo",
                                              "is cordoned, so new actors go elsewhere"};
 
-static void add_for_silo(struct problems *problems, const struct silo_problem *row, const struct registry_silo *silo)
+static void add_for_silo(struct problems *problems, const struct silo_problem *row, const struct mirror_silo *silo)
 {
     const struct problem problem = {.kind = row->kind,
                                     .severity = row->severity,
@@ -61,24 +61,23 @@ static void add_for_silo(struct problems *problems, const struct silo_problem *r
                  row->after);
 }
 
-static void find_drain(struct problems *problems, const struct registry_silo *silo)
+static void find_drain(struct problems *problems, const struct mirror_silo *silo)
 {
-    const struct registry_drain drain = registry_drain(problems->registry, silo->id);
+    const struct mirror_drain drain = mirror_drain(problems->mirror, silo->id);
     if (drain_is_stuck(&drain, silo)) {
         add_for_silo(problems, &STUCK, silo);
     } else if (drain.phase == DRAIN_PHASE_EMPTY && drain.incarnation == silo->incarnation) {
         add_for_silo(problems, &DRAINED, silo);
-    } else if (registry_drain_pins(problems->registry, silo) == DRAIN_PINS_AWAITED) {
+    } else if (mirror_drain_pins(problems->mirror, silo) == DRAIN_PINS_AWAITED) {
         add_for_silo(problems, &AWAITS_USERS, silo);
     }
 }
 
 /* Two silos find each other, so only the one with the more trusted build adds the problem. */
-static void find_shared_address(struct problems *problems, const struct registry_silo *silo)
+static void find_shared_address(struct problems *problems, const struct mirror_silo *silo)
 {
-    const struct registry_silo *other = registry_other_build_at_address(problems->registry, silo);
-    if (other != NULL &&
-        registry_silo_build(problems->registry, silo) < registry_silo_build(problems->registry, other)) {
+    const struct mirror_silo *other = mirror_other_build_at_address(problems->mirror, silo);
+    if (other != NULL && mirror_silo_build(problems->mirror, silo) < mirror_silo_build(problems->mirror, other)) {
         const struct problem problem = {.kind = PROBLEM_KIND_BUILDS_SHARE_ADDRESS,
                                         .severity = SEVERITY_CRITICAL,
                                         .subject = other->id,
@@ -92,7 +91,7 @@ static void find_shared_address(struct problems *problems, const struct registry
 }
 
 /* While expiry is paused, one problem stands for all suspect silos. They are added to `silent`. */
-static void search_living(struct problems *problems, const struct registry_silo *silo, struct problem_silos *silent)
+static void search_living(struct problems *problems, const struct mirror_silo *silo, struct problem_silos *silent)
 {
     if (silo->status == SILO_STATUS_JOINING && problems->wall_us - silo->registered_at_us >= JOINING_MAX_US) {
         add_for_silo(problems, &JOINING, silo);
@@ -101,7 +100,7 @@ static void search_living(struct problems *problems, const struct registry_silo 
 
     if (silo->displaced_by.len > 0) {
         add_for_silo(problems, &DISPLACED, silo);
-    } else if (silo->suspect && registry_counts(problems->registry)->expiry_paused) {
+    } else if (silo->suspect && mirror_counts(problems->mirror)->expiry_paused) {
         problem_silos_add(silent, silo);
     } else if (silo->suspect) {
         add_for_silo(problems, &SUSPECT, silo);
@@ -152,7 +151,7 @@ static struct zone *find_zone(const struct table *zones, qvt_slice id)
     return table_find(zones, table_hash(id, 0), has_id, &id);
 }
 
-static qvt_status record_death(struct table *zones, const struct registry_silo *silo)
+static qvt_status record_death(struct table *zones, const struct mirror_silo *silo)
 {
     struct zone *zone = find_zone(zones, silo->zone_id);
     if (zone == NULL) {
@@ -175,9 +174,9 @@ static qvt_status record_death(struct table *zones, const struct registry_silo *
 /* zones: those that have DEAD silos. The function frees them. */
 static void find_lost_zones(struct problems *problems, struct table *zones)
 {
-    const struct registry_silo *silo = registry_silo_after(problems->registry, qvt_slice_make(NULL, 0));
+    const struct mirror_silo *silo = mirror_silo_after(problems->mirror, qvt_slice_make(NULL, 0));
     struct zone *zone;
-    for (size_t doubtful = zones->count; doubtful > 0 && silo != NULL; silo = registry_silo_next(silo)) {
+    for (size_t doubtful = zones->count; doubtful > 0 && silo != NULL; silo = mirror_silo_next(silo)) {
         if (!silo_lives(silo)) {
             continue;
         }
@@ -208,10 +207,10 @@ static void find_lost_zones(struct problems *problems, struct table *zones)
 
 void problems_of_silos(struct problems *problems)
 {
-    const struct registry_silo *silo = registry_silo_after(problems->registry, qvt_slice_make(NULL, 0));
+    const struct mirror_silo *silo = mirror_silo_after(problems->mirror, qvt_slice_make(NULL, 0));
     struct problem_silos silent = {.count = 0};
     struct table zones = {.count = 0};
-    for (; silo != NULL; silo = registry_silo_next(silo)) {
+    for (; silo != NULL; silo = mirror_silo_next(silo)) {
         if (problems_is_recent(problems, silo->crashed_at_us)) {
             add_for_silo(problems, &CRASHED, silo);
         }
@@ -225,7 +224,7 @@ void problems_of_silos(struct problems *problems)
     for (size_t cursor = 0; (silo = conflicts_next_contested(problems->cluster, &cursor)) != NULL;) {
         add_for_silo(problems, &CONTESTED, silo);
     }
-    if (registry_counts(problems->registry)->expiry_paused) {
+    if (mirror_counts(problems->mirror)->expiry_paused) {
         add_expiry_pause(problems, &silent);
     }
     find_lost_zones(problems, &zones);

@@ -26,7 +26,7 @@ struct closed_silos {
     struct problem_silos kept_back; /* cordoned or staged */
 };
 
-static void collect_closed(void *data, const struct registry_silo *silo)
+static void collect_closed(void *data, const struct mirror_silo *silo)
 {
     struct closed_silos *closed = data;
     problem_silos_add(&closed->all, silo);
@@ -39,7 +39,7 @@ static void add_closed(struct problems *problems, qvt_slice actor_type)
 {
     struct problem problem = begin_problem(PROBLEM_KIND_TYPE_CLOSED, SEVERITY_CRITICAL, "versions", actor_type);
     struct closed_silos closed = {.all.count = 0};
-    registry_visit_type_silos(problems->registry, actor_type, collect_closed, &closed);
+    mirror_visit_type_silos(problems->mirror, actor_type, collect_closed, &closed);
     problem.silos = closed.all;
     if (closed.kept_back.count > 0) {
         problem.command = (struct advice){"silo uncordon", .arguments = {closed.kept_back.ids[0]}};
@@ -54,7 +54,7 @@ static void add_closed(struct problems *problems, qvt_slice actor_type)
 static void add_lost(struct problems *problems, struct demand *demand, qvt_slice actor_type)
 {
     const bool is_missed = cut_off_find_caller(demand, actor_type) != NULL ||
-                           problems_is_recent(problems, registry_version_died_us(problems->registry, actor_type, NULL));
+                           problems_is_recent(problems, mirror_version_died_us(problems->mirror, actor_type, NULL));
     const struct problem problem =
         begin_problem(PROBLEM_KIND_TYPE_LOST, is_missed ? SEVERITY_CRITICAL : SEVERITY_NOTICE, "versions", actor_type);
     problems_add(problems, &problem, "no living silo has \"%s\": start one, unless you have retired the type",
@@ -70,7 +70,7 @@ struct odd_silos {
     struct problem_silos cordoned;
 };
 
-static void collect_odd(void *data, const struct registry_silo *silo)
+static void collect_odd(void *data, const struct mirror_silo *silo)
 {
     struct odd_silos *odd = data;
     problem_silos_add(&odd->all, silo);
@@ -135,7 +135,7 @@ static void search_callers(struct problems *problems, struct demand *demand)
 {
     struct caller_troubles troubles;
     encode_record_status(problems->encoder,
-                         versions_count_troubles(&troubles, problems->registry, demand, demand_now_us(demand)));
+                         versions_count_troubles(&troubles, problems->mirror, demand, demand_now_us(demand)));
     if (troubles.last != NULL) {
         add_unserved(problems, &troubles);
     }
@@ -153,7 +153,7 @@ static void search_callers(struct problems *problems, struct demand *demand)
 
 /* ---- homes ---- */
 
-static void add_holder(struct problem_silos *silos, const struct registry_silo *silo)
+static void add_holder(struct problem_silos *silos, const struct mirror_silo *silo)
 {
     if (silo == NULL) {
         return;
@@ -168,7 +168,7 @@ static void add_holder(struct problem_silos *silos, const struct registry_silo *
 }
 
 /* A command cancels one move, so it names the first one that is not cancelled yet. */
-static void find_stuck_moves(struct problems *problems, qvt_slice actor_type, const struct registry_homes *homes)
+static void find_stuck_moves(struct problems *problems, qvt_slice actor_type, const struct mirror_homes *homes)
 {
     struct problem problem = begin_problem(PROBLEM_KIND_MOVES_STUCK, SEVERITY_CRITICAL, "homes", actor_type);
     char number[sizeof "4294967295"];
@@ -179,8 +179,8 @@ static void find_stuck_moves(struct problems *problems, qvt_slice actor_type, co
             continue;
         }
         count++;
-        add_holder(&problem.silos, registry_silo_with(problems->registry, slot->holder));
-        add_holder(&problem.silos, registry_silo_with(problems->registry, slot->target));
+        add_holder(&problem.silos, mirror_silo_with(problems->mirror, slot->holder));
+        add_holder(&problem.silos, mirror_silo_with(problems->mirror, slot->target));
         if (!slot->is_cancelled && problem.command.words == NULL) {
             (void)utf8_format(number, sizeof number, "%" PRIu32, i);
             problem.command = (struct advice){"actor move --cancel", .arguments = {actor_type}, .flag = "--slot",
@@ -196,7 +196,7 @@ static void find_stuck_moves(struct problems *problems, qvt_slice actor_type, co
     }
 }
 
-static void find_failed_saves(struct problems *problems, qvt_slice actor_type, const struct registry_homes *homes)
+static void find_failed_saves(struct problems *problems, qvt_slice actor_type, const struct mirror_homes *homes)
 {
     struct problem problem = begin_problem(PROBLEM_KIND_SAVES_FAIL, SEVERITY_WARNING, "homes", actor_type);
     uint32_t count = 0;
@@ -204,7 +204,7 @@ static void find_failed_saves(struct problems *problems, qvt_slice actor_type, c
         if (slot->failure != MOVE_FAILURE_SAVE_FAILED) {
             continue;
         }
-        const struct registry_silo *holder = registry_silo_with(problems->registry, slot->holder);
+        const struct mirror_silo *holder = mirror_silo_with(problems->mirror, slot->holder);
         if (silo_lives(holder)) {
             count++;
             add_holder(&problem.silos, holder);
@@ -228,8 +228,8 @@ static void find_blocked_links(struct problems *problems, qvt_slice actor_type, 
             continue;
         }
 
-        const struct registry_silo *holder = registry_silo_with(problems->registry, link->holder);
-        const struct registry_silo *target = registry_silo_with(problems->registry, link->target);
+        const struct mirror_silo *holder = mirror_silo_with(problems->mirror, link->holder);
+        const struct mirror_silo *target = mirror_silo_with(problems->mirror, link->target);
         struct problem problem = begin_problem(PROBLEM_KIND_LINK_BLOCKED, SEVERITY_WARNING, "homes", actor_type);
         problem.subject = holder->id;
         problem.silos = (struct problem_silos){2, {holder->id, target->id}};
@@ -245,14 +245,14 @@ static void search_homes(struct problems *problems)
 {
     const struct image *cursor = NULL;
     qvt_slice actor_type;
-    while (registry_next_homed_type(problems->registry, &cursor, &actor_type)) {
-        struct registry_homes *homes;
-        const qvt_status status = registry_homes_new(&homes, problems->registry, actor_type);
+    while (mirror_next_homed_type(problems->mirror, &cursor, &actor_type)) {
+        struct mirror_homes *homes;
+        const qvt_status status = mirror_homes_new(&homes, problems->mirror, actor_type);
         if (status == QVT_OK) {
             find_stuck_moves(problems, actor_type, homes);
             find_failed_saves(problems, actor_type, homes);
             find_blocked_links(problems, actor_type, &homes->scene.links);
-            registry_homes_free(homes);
+            mirror_homes_free(homes);
         } else if (status == QVT_NO_MEMORY) {
             encode_record_status(problems->encoder, status);
         }
@@ -265,15 +265,15 @@ void problems_of_types(struct problems *problems)
 {
     struct demand *demand = finds_demand(problems->cluster);
     qvt_slice actor_type;
-    for (size_t cursor = 0; registry_next_type(problems->registry, &cursor, &actor_type);) {
-        const struct build_silos silos = registry_type_silos(problems->registry, actor_type);
+    for (size_t cursor = 0; mirror_next_type(problems->mirror, &cursor, &actor_type);) {
+        const struct build_silos silos = mirror_type_silos(problems->mirror, actor_type);
         if (silos.running == 0) {
             add_lost(problems, demand, actor_type);
         } else if (silos.offered == 0) {
             add_closed(problems, actor_type);
         }
         encode_record_status(problems->encoder,
-                             registry_visit_contract_conflicts(problems->registry, actor_type, add_conflict, problems));
+                             mirror_visit_contract_conflicts(problems->mirror, actor_type, add_conflict, problems));
     }
 
     search_callers(problems, demand);

@@ -46,7 +46,7 @@ static void put_removed(struct encoder *encoder, uint32_t kind, qvt_slice key)
 }
 
 /* A silo that is gone, or that changed during the walk and does not match, may have been sent before. */
-void watch_message_step(struct encoder *encoder, const struct watch_filter *filter, const struct registry_step *step,
+void watch_message_step(struct encoder *encoder, const struct watch_filter *filter, const struct mirror_step *step,
                         uint64_t began)
 {
     const struct image *image = step->image;

@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_API_WATCH_MESSAGE_H
 #define QVT_SERVER_API_WATCH_MESSAGE_H
 
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/api/encode.h"
 #include "server/api/watch/filter.h"
 
@@ -10,7 +10,7 @@
 void watch_message_reset(struct encoder *encoder, const struct position *position);
 
 /* A step of a walk that began at revision `began`. Encodes nothing if the record does not match the filter. */
-void watch_message_step(struct encoder *encoder, const struct watch_filter *filter, const struct registry_step *step,
+void watch_message_step(struct encoder *encoder, const struct watch_filter *filter, const struct mirror_step *step,
                         uint64_t began);
 
 /* Events that say where the watcher stands. age_ms is 0 unless the store is unreachable. */

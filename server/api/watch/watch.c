@@ -32,8 +32,8 @@ struct watcher {
     struct cluster *cluster;
     struct watch_filter *filter;
     struct watch_sink sink;
-    struct registry_walk *walk; /* NULL: live or waiting */
-    struct position seen;       /* the last change that it passed; only valid if has_seen */
+    struct mirror_walk *walk; /* NULL: live or waiting */
+    struct position seen;     /* the last change that it passed; only valid if has_seen */
     uint64_t caller;
     uint64_t offered; /* the cluster's round in which it was last offered changes */
     int64_t since_us; /* when it was sent something, or ticked */
@@ -50,9 +50,9 @@ struct watcher {
     uint64_t acknowledged;  /* the last change that it has applied */
 };
 
-static struct registry *watcher_registry(const struct watcher *watcher)
+static struct mirror *watcher_mirror(const struct watcher *watcher)
 {
-    return replica_registry(watcher->cluster->replica);
+    return replica_mirror(watcher->cluster->replica);
 }
 
 /* Records that the watcher has seen everything up to the position. */
@@ -102,14 +102,14 @@ static qvt_status watcher_send_progress(struct watcher *watcher)
 
 static qvt_status begin_walk(struct watcher *watcher)
 {
-    QVT_TRY(registry_walk_begin(watcher_registry(watcher), &watcher->walk));
+    QVT_TRY(mirror_walk_begin(watcher_mirror(watcher), &watcher->walk));
 
     /* The reset makes the client forget what it saw. If the walk is broken off, it must begin again. */
     watcher->has_seen = false;
     watcher->acknowledged = 0; /* it may be from a history that the store has lost */
 
     struct encoder encoder = begin_message(watcher);
-    watch_message_reset(&encoder, registry_walk_position(watcher->walk));
+    watch_message_reset(&encoder, mirror_walk_position(watcher->walk));
     return send_message(watcher, &encoder, NULL);
 }
 
@@ -119,7 +119,7 @@ static qvt_status check_services(const struct watcher *watcher)
 {
     const struct watch_names *types = &watcher->filter->names[WATCH_TYPES];
     for (size_t i = 0; watcher->predates_services && i < types->count; i++) {
-        if (registry_type_has_service(watcher_registry(watcher), types->entries[i])) {
+        if (mirror_type_has_service(watcher_mirror(watcher), types->entries[i])) {
             return watcher->lacks_kinds ? QVT_UNIMPLEMENTED : QVT_INVALID_ARGUMENT;
         }
     }
@@ -143,14 +143,14 @@ static qvt_status check_known_kind(const struct watcher *watcher, const struct i
     return is_state && watch_filter_matches_type(watcher->filter, actor_type) ? QVT_UNIMPLEMENTED : QVT_OK;
 }
 
-static qvt_status send_step(struct watcher *watcher, const struct registry_step *step)
+static qvt_status send_step(struct watcher *watcher, const struct mirror_step *step)
 {
     if (step->image != NULL) {
         QVT_TRY(check_known_kind(watcher, step->image));
     }
 
     struct encoder encoder = begin_message(watcher);
-    watch_message_step(&encoder, watcher->filter, step, registry_walk_position(watcher->walk)->revision);
+    watch_message_step(&encoder, watcher->filter, step, mirror_walk_position(watcher->walk)->revision);
     if (encoder.out->len == 0) {
         return encoder.status;
     }
@@ -159,9 +159,9 @@ static qvt_status send_step(struct watcher *watcher, const struct registry_step 
 
 static qvt_status end_walk(struct watcher *watcher)
 {
-    registry_walk_end(watcher->walk);
+    mirror_walk_end(watcher->walk);
     watcher->walk = NULL;
-    watcher_set_seen(watcher, registry_head(watcher_registry(watcher)));
+    watcher_set_seen(watcher, mirror_head(watcher_mirror(watcher)));
     watcher->sent_revision = watcher->seen.revision;
 
     struct encoder encoder = begin_message(watcher);
@@ -191,16 +191,16 @@ static qvt_status send_change(struct watcher *watcher, struct change *change)
 static bool watcher_has_more(const struct watcher *watcher)
 {
     return watcher->walk != NULL || !watcher->has_seen ||
-           watcher->seen.revision < registry_head(watcher_registry(watcher))->revision;
+           watcher->seen.revision < mirror_head(watcher_mirror(watcher))->revision;
 }
 
 /* Sends the next record of a walk or the next change. If the history no longer has that change, a walk begins. The
  * status is that of the sink. It also fails as check_known_kind does. */
 static qvt_status watcher_step(struct watcher *watcher)
 {
-    struct registry_step step;
+    struct mirror_step step;
     if (watcher->walk != NULL) {
-        if (registry_walk_next(watcher->walk, &step)) {
+        if (mirror_walk_next(watcher->walk, &step)) {
             return send_step(watcher, &step);
         }
         return end_walk(watcher);
@@ -208,7 +208,7 @@ static qvt_status watcher_step(struct watcher *watcher)
 
     struct change *change = NULL;
     if (watcher->has_seen) {
-        change = registry_change(watcher_registry(watcher), watcher->seen.revision + 1);
+        change = mirror_change(watcher_mirror(watcher), watcher->seen.revision + 1);
     }
     if (change == NULL) {
         return begin_walk(watcher);
@@ -284,10 +284,10 @@ void watcher_check_kinds(struct watcher *watcher, Quark__Version__V1__DemandCoun
     bool knows_homes = watch_filter_knows(watcher->filter, RECORD_KIND_HOMES);
     watcher->lacks_kinds |= count > 0 && !(knows_states && knows_homes);
     for (size_t i = 0; watcher->lacks_kinds && i < count; i++) {
-        const struct registry *registry = watcher_registry(watcher);
+        const struct mirror *mirror = watcher_mirror(watcher);
         qvt_slice actor_type = qvt_slice_text(counts[i]->actor_type);
-        if ((!knows_states && registry_type_state(registry, actor_type) != NULL) ||
-            (!knows_homes && registry_type_has_homes(registry, actor_type))) {
+        if ((!knows_states && mirror_type_state(mirror, actor_type) != NULL) ||
+            (!knows_homes && mirror_type_has_homes(mirror, actor_type))) {
             end_watch(watcher, QVT_UNIMPLEMENTED, describe_end(QVT_UNIMPLEMENTED));
             return;
         }
@@ -340,10 +340,10 @@ static unsigned pump_watcher(struct watcher *watcher, qvt_status status)
 /* Begins where the watcher stands if the history still has the next change, or else with a walk. */
 static unsigned start_watcher(struct watcher *watcher)
 {
-    struct registry *registry = watcher_registry(watcher);
+    struct mirror *mirror = watcher_mirror(watcher);
     restart_interval(watcher);
-    registry_trim(registry, now_us(watcher));
-    watcher->has_seen = watcher->has_seen && registry_resume(registry, &watcher->seen) == RESUME_LIVE;
+    mirror_trim(mirror, now_us(watcher));
+    watcher->has_seen = watcher->has_seen && mirror_resume(mirror, &watcher->seen) == RESUME_LIVE;
 
     qvt_status status = QVT_OK;
     if (!watcher_has_more(watcher)) {
@@ -391,7 +391,7 @@ static qvt_status check_resume(const struct cluster *cluster, const struct posit
         return QVT_OK;
     }
 
-    const enum resume resume = registry_resume(replica_registry(cluster->replica), seen);
+    const enum resume resume = mirror_resume(replica_mirror(cluster->replica), seen);
     if (resume == RESUME_LIVE || resume == RESUME_WALK) {
         return QVT_OK;
     }
@@ -454,7 +454,7 @@ void watcher_free(struct watcher *watcher)
         watcher->cluster->left_us = now_us(watcher);
     }
 
-    registry_walk_end(watcher->walk);
+    mirror_walk_end(watcher->walk);
     list_remove(&watcher->in_cluster);
     list_remove(&watcher->in_api);
     watch_filter_unref(watcher->filter);
@@ -474,7 +474,7 @@ void watch_stop_cluster(struct cluster *cluster)
 {
     for (struct list *node = cluster->watchers.next; node != &cluster->watchers; node = node->next) {
         struct watcher *watcher = LIST_ENTRY(node, struct watcher, in_cluster);
-        registry_walk_end(watcher->walk);
+        mirror_walk_end(watcher->walk);
         watcher->walk = NULL;
         list_remove(&watcher->in_api);
     }
@@ -604,7 +604,7 @@ void watcher_answers_finds(struct watcher *watcher)
 
 void watcher_acknowledge(struct watcher *watcher, const struct position *position)
 {
-    if (strcmp(position->store_id, registry_head(replica_registry(watcher->cluster->replica))->store_id) == 0) {
+    if (strcmp(position->store_id, mirror_head(replica_mirror(watcher->cluster->replica))->store_id) == 0) {
         watcher->acknowledged = position->revision;
     }
 }
@@ -621,7 +621,7 @@ void watch_look_at_callers(void *data, struct acks_state *out)
 {
     const struct cluster *cluster = data;
     *out = (struct acks_state){
-        .revision = registry_head(replica_registry(cluster->replica))->revision,
+        .revision = mirror_head(replica_mirror(cluster->replica))->revision,
         .found_us = api_found_us(cluster->api),
         .left_us = cluster->left_us,
     };

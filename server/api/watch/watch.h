@@ -86,7 +86,7 @@ void watch_turn(struct api *api, int64_t now_us);
 /* When watch_turn must be called next, store_monotonic_us; INT64_MAX: never. */
 int64_t watch_deadline_us(const struct api *api);
 
-/* Stops the cluster's watchers before its registry is freed. They start again with the next registry, from where they
+/* Stops the cluster's watchers before its mirror is freed. They start again with the next mirror, from where they
  * are if that is in its history. */
 void watch_stop_cluster(struct cluster *cluster);
 

@@ -18,7 +18,7 @@ void callers_deinit(struct callers *callers)
 
 /* A silo that is older than this tracker shows that the tracker has restarted. If all silos are younger, each of their
  * callers has found them through a tracker that still knows it. So a new cluster waits for nothing. */
-static void look_for_restart(struct callers *callers, const struct registry_silo *silo)
+static void look_for_restart(struct callers *callers, const struct mirror_silo *silo)
 {
     if (silo_lives(silo) && silo->started_at_us < callers->started_us) {
         callers->started_us = 0;
@@ -46,8 +46,8 @@ void callers_on_change(struct callers *callers, const struct change *change)
         return;
     }
 
-    const struct registry_silo *silo = registry_silo_after(replica_registry(callers->replica), qvt_slice_make(NULL, 0));
-    for (; silo != NULL && callers->started_us != 0; silo = registry_silo_next(silo)) {
+    const struct mirror_silo *silo = mirror_silo_after(replica_mirror(callers->replica), qvt_slice_make(NULL, 0));
+    for (; silo != NULL && callers->started_us != 0; silo = mirror_silo_next(silo)) {
         look_for_restart(callers, silo);
     }
 }
@@ -74,14 +74,14 @@ const char *callers_doubt(struct callers *callers)
 struct needs *callers_needs(struct callers *callers)
 {
     const struct needs_scene *before = &callers->needs.scene;
-    const struct needs_scene scene = {.registry = replica_registry(callers->replica),
+    const struct needs_scene scene = {.mirror = replica_mirror(callers->replica),
                                       .demand = callers->demand,
                                       .wall_us = demand_now_us(callers->demand),
                                       .doubt = callers_doubt(callers)};
     const bool is_fresh = scene.wall_us >= before->wall_us && scene.wall_us - before->wall_us < NEEDS_KEPT_US;
 
     if (callers->has_changed || callers->generation != callers->demand->generation || !is_fresh ||
-        scene.registry != before->registry || scene.doubt != before->doubt) {
+        scene.mirror != before->mirror || scene.doubt != before->doubt) {
         callers->has_changed = false;
         callers->generation = callers->demand->generation;
         needs_begin(&callers->needs, &scene);

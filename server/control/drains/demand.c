@@ -190,7 +190,7 @@ static struct demand_asked *insert_question(struct demand_type *type, size_t ind
 }
 
 /* Finds the question, or adds it. NULL: no room, or out of memory. If it gets no caller, the next sweep removes it. */
-static struct demand_asked *keep_question(struct demand *demand, const struct registry *registry,
+static struct demand_asked *keep_question(struct demand *demand, const struct mirror *mirror,
                                           const struct demand_question *question, qvt_slice caller)
 {
     const struct demand_type *known = demand_about(demand, question->actor_type);
@@ -201,7 +201,7 @@ static struct demand_asked *keep_question(struct demand *demand, const struct re
         return asked;
     }
 
-    if (!room_acquire_question(&demand->room, registry, question, caller, known->in_own_room, &ticket)) {
+    if (!room_acquire_question(&demand->room, mirror, question, caller, known->in_own_room, &ticket)) {
         return NULL;
     }
 
@@ -216,19 +216,19 @@ static struct demand_asked *keep_question(struct demand *demand, const struct re
 }
 
 /* As keep_question, but a question without room becomes the rest. All types that no silo has share one rest. */
-static struct demand_asked *keep_question_or_rest(struct demand *demand, const struct registry *registry,
+static struct demand_asked *keep_question_or_rest(struct demand *demand, const struct mirror *mirror,
                                                   const struct demand_question *question, qvt_slice caller)
 {
-    struct demand_asked *asked = keep_question(demand, registry, question, caller);
+    struct demand_asked *asked = keep_question(demand, mirror, question, caller);
     if (asked != NULL) {
         return asked;
     }
 
     struct demand_question rest = {.is_rest = true};
-    if (registry_candidate_count(registry, question->actor_type) > 0) {
+    if (mirror_candidate_count(mirror, question->actor_type) > 0) {
         rest.actor_type = question->actor_type;
     }
-    return keep_question(demand, registry, &rest, caller);
+    return keep_question(demand, mirror, &rest, caller);
 }
 
 static size_t name_bytes(const struct demand_asker *who)
@@ -453,20 +453,20 @@ static void advance_window(struct demand_caller *caller, int64_t window)
 }
 
 /* A silo id may get another build at its next start, so the build is looked up when the finds are counted. */
-static struct demand_asker identify(const struct registry *registry, struct demand_asker who, int64_t wall_us)
+static struct demand_asker identify(const struct mirror *mirror, struct demand_asker who, int64_t wall_us)
 {
     const qvt_slice silo_id = who.is_served ? who.silo_id : demand_silo_id(&who);
     if (who.is_served || qvt_slice_equal(who.silo_id, who.name)) {
         who.silo_id.len = 0;
     }
 
-    const struct registry_silo *silo = NULL;
-    if (silo_id.len > 0 && !who.is_look && registry_has_services(registry)) {
-        silo = registry_silo(registry, silo_id);
+    const struct mirror_silo *silo = NULL;
+    if (silo_id.len > 0 && !who.is_look && mirror_has_services(mirror)) {
+        silo = mirror_silo(mirror, silo_id);
     }
     who.build = 0;
     if (silo != NULL && silo->has_service && question_may_come_from(silo, wall_us)) {
-        who.build = registry_silo_build_key(silo);
+        who.build = mirror_silo_build_key(silo);
     }
     return who;
 }
@@ -484,7 +484,7 @@ static void count_finds(struct demand_caller *caller, const struct demand_report
     caller->sum += added;
 }
 
-void demand_record(struct demand *demand, const struct registry *registry, const struct demand_question *question,
+void demand_record(struct demand *demand, const struct mirror *mirror, const struct demand_question *question,
                    const struct demand_report *report, int64_t wall_us)
 {
     int64_t window = demand_window(wall_us);
@@ -493,10 +493,10 @@ void demand_record(struct demand *demand, const struct registry *registry, const
     }
 
     demand_begin_window(demand, window);
-    struct demand_asked *asked = keep_question_or_rest(demand, registry, question, report->who.name);
+    struct demand_asked *asked = keep_question_or_rest(demand, mirror, question, report->who.name);
     struct demand_caller *caller = NULL;
     if (asked != NULL) {
-        caller = keep_caller(demand, asked, identify(registry, report->who, wall_us));
+        caller = keep_caller(demand, asked, identify(mirror, report->who, wall_us));
     }
     if (caller == NULL) {
         demand->lost_us = wall_us;
@@ -742,7 +742,7 @@ static void encode_demand(void *data, struct encoder *encoder)
 /* A message of another tracker that is being read. */
 struct demand_decoder {
     struct demand *demand;
-    const struct registry *registry;
+    const struct mirror *mirror;
     int64_t wall_us;
     struct demand_question question;
     struct demand_asked *asked; /* where the callers of the question are counted; NULL: not looked up yet */
@@ -803,7 +803,7 @@ static void decode_caller(struct demand_decoder *decoder, qvt_slice message, boo
     }
 
     if (decoder->asked == NULL) {
-        decoder->asked = keep_question_or_rest(demand, decoder->registry, &decoder->question, decoded.report.who.name);
+        decoder->asked = keep_question_or_rest(demand, decoder->mirror, &decoder->question, decoded.report.who.name);
     }
     struct demand_caller *caller = NULL;
     if (decoder->asked != NULL) {
@@ -888,10 +888,10 @@ static void reset_others(struct demand *demand)
 }
 
 /* Values are read more often than they change, so unchanged ones are skipped. */
-void demand_apply_others(struct demand *demand, const struct registry *registry, const struct store_value *values,
+void demand_apply_others(struct demand *demand, const struct mirror *mirror, const struct store_value *values,
                          size_t count)
 {
-    struct demand_decoder decoder = {.demand = demand, .registry = registry, .wall_us = demand_now_us(demand)};
+    struct demand_decoder decoder = {.demand = demand, .mirror = mirror, .wall_us = demand_now_us(demand)};
     uint64_t hash = count;
     for (size_t i = 0; i < count; i++) {
         hash = table_hash(values[i].value, hash);
@@ -911,7 +911,7 @@ void demand_apply_others(struct demand *demand, const struct registry *registry,
 static void decode_demand(void *data, const struct store_value *values, size_t count)
 {
     struct demand *demand = data;
-    demand_apply_others(demand, replica_registry(demand->exchange.replica), values, count);
+    demand_apply_others(demand, replica_mirror(demand->exchange.replica), values, count);
 }
 
 static const struct exchange_subject SUBJECT = {

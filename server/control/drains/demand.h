@@ -127,7 +127,7 @@ void demand_restart(struct demand *demand);
 
 /* Counts finds that were answered. If there is no room for the question, they are counted in the rest of its type. If
  * even that fails, counting restarts: demand_since_us says so. */
-void demand_record(struct demand *demand, const struct registry *registry, const struct demand_question *question,
+void demand_record(struct demand *demand, const struct mirror *mirror, const struct demand_question *question,
                    const struct demand_report *report, int64_t wall_us);
 
 /* The questions about the type; there may be none. Some may have no caller left who asked in the last 10 minutes.
@@ -169,7 +169,7 @@ int64_t demand_since_us(const struct demand *demand);
 bool demand_is_known(const struct demand *demand, int64_t wall_us);
 
 /* Applies the values of the other trackers, which replace all earlier ones. */
-void demand_apply_others(struct demand *demand, const struct registry *registry, const struct store_value *values,
+void demand_apply_others(struct demand *demand, const struct mirror *mirror, const struct store_value *values,
                          size_t count);
 
 #endif

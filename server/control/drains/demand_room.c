@@ -21,25 +21,24 @@ enum { NAMES_BYTES = 1 << 20, FEW_NAMES = 8, REST_NAMES = 100 };
 
 /* Whether silos offer the version that the question names. A question with a range never counts, because callers can
  * vary ranges without end. */
-static bool is_offered(const struct registry *registry, const struct demand_question *question)
+static bool is_offered(const struct mirror *mirror, const struct demand_question *question)
 {
     struct semver version;
     return question->range.len == 0 &&
            (question->version.len == 0 || (semver_read(&version, question->version) &&
-                                           registry_version_is_offered(registry, question->actor_type, &version)));
+                                           mirror_version_is_offered(mirror, question->actor_type, &version)));
 }
 
-static enum room_place choose_place(const struct registry *registry, const struct demand_question *question,
-                                    size_t of_type)
+static enum room_place choose_place(const struct mirror *mirror, const struct demand_question *question, size_t of_type)
 {
     if (question->is_rest) {
         return ROOM_OF_REST;
     }
-    if (registry_candidate_count(registry, question->actor_type) == 0) {
+    if (mirror_candidate_count(mirror, question->actor_type) == 0) {
         return ROOM_OF_UNKNOWN_TYPES;
     }
 
-    bool fits = of_type < TYPE_QUESTIONS || (of_type < TYPE_QUESTIONS_IF_OFFERED && is_offered(registry, question));
+    bool fits = of_type < TYPE_QUESTIONS || (of_type < TYPE_QUESTIONS_IF_OFFERED && is_offered(mirror, question));
     return fits ? ROOM_OF_TYPE : ROOM_OF_KNOWN_TYPES;
 }
 
@@ -60,20 +59,20 @@ static bool fits_pool(const struct room_pool *pool, const struct room_ticket *ti
            pool->bytes_by_asker[ticket->asker] + ticket->bytes <= most / ASKERS_TO_FILL_POOL;
 }
 
-bool room_acquire_question(struct demand_room *room, const struct registry *registry,
+bool room_acquire_question(struct demand_room *room, const struct mirror *mirror,
                            const struct demand_question *question, qvt_slice caller, size_t of_type,
                            struct room_ticket *out)
 {
     size_t bytes = QUESTION_BYTES + question->actor_type.len + question->version.len + question->range.len;
-    if (question->actor_type.len > registry_limits(registry)->type_bytes &&
-        registry_candidate_count(registry, question->actor_type) == 0) {
+    if (question->actor_type.len > cluster_limits(mirror)->type_bytes &&
+        mirror_candidate_count(mirror, question->actor_type) == 0) {
         return false; /* no silo can register this type */
     }
     if (room->question_bytes + bytes > (size_t)ALL_QUESTIONS_BYTES + (question->is_rest ? RESTS_BYTES : 0)) {
         return false;
     }
 
-    *out = (struct room_ticket){choose_place(registry, question, of_type), (uint32_t)bytes,
+    *out = (struct room_ticket){choose_place(mirror, question, of_type), (uint32_t)bytes,
                                 (uint32_t)(table_hash(caller, 0) % ROOM_ASKERS)};
     struct room_pool *pool = pool_of(room, out->place);
     if (pool != NULL) {

@@ -9,7 +9,7 @@
 #ifndef QVT_SERVER_CONTROL_DRAINS_DEMAND_ROOM_H
 #define QVT_SERVER_CONTROL_DRAINS_DEMAND_ROOM_H
 
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 
 /* So many callers are kept by name, if their names are short. A caller counts once for each of its questions. */
 #define ROOM_CALLERS 32768
@@ -43,7 +43,7 @@ struct demand_question;
 
 /* Takes room for a new question of this caller; false: there is none. `of_type` says how many questions about the type
  * have a ticket for ROOM_OF_TYPE. */
-bool room_acquire_question(struct demand_room *room, const struct registry *registry,
+bool room_acquire_question(struct demand_room *room, const struct mirror *mirror,
                            const struct demand_question *question, qvt_slice caller, size_t of_type,
                            struct room_ticket *out);
 void room_release_question(struct demand_room *room, const struct room_ticket *ticket);

@@ -65,7 +65,7 @@ static void drop_all(struct open_drains *drains)
 /* When the silo became DRAINING, by the monotonic clock. A tracker that sees the change itself counts from then on,
  * because the change's time is older if the tracker stood still before it could write it. Otherwise another process may
  * have seen the change, and clocks may have been set. */
-static int64_t announced_us(const struct open_drains *drains, const struct registry_drain *drain, bool is_live)
+static int64_t announced_us(const struct open_drains *drains, const struct mirror_drain *drain, bool is_live)
 {
     if (is_live && drain->phase == DRAIN_PHASE_ANNOUNCED) {
         return store_monotonic_us(drains->store);
@@ -81,7 +81,7 @@ static int64_t announced_us(const struct open_drains *drains, const struct regis
     return store_monotonic_us(drains->store) - shorter_of(ago_us, drain->timeout_us);
 }
 
-static qvt_status add_open(struct open_drains *drains, const struct registry_drain *drain, bool is_live)
+static qvt_status add_open(struct open_drains *drains, const struct mirror_drain *drain, bool is_live)
 {
     QVT_TRY(table_reserve(&drains->table, 1));
     struct open_drain *open = calloc(1, sizeof *open);
@@ -102,7 +102,7 @@ static qvt_status add_open(struct open_drains *drains, const struct registry_dra
  * announcement. is_live: a change has just put the record. */
 static qvt_status apply_record(struct open_drains *drains, struct image *image, bool is_live)
 {
-    struct registry_drain drain = drain_view(image);
+    struct mirror_drain drain = drain_view(image);
     struct open_drain *open = open_drains_find(drains, drain.silo_id);
     if (open != NULL && open->drain.announced_revision == drain.announced_revision && drain_is_open(drain.phase)) {
         image_ref(image);
@@ -154,8 +154,8 @@ static bool open_drains_on_change(struct open_drains *drains, const struct chang
 /* Reads all drains if changes were missed. */
 static void open_drains_refresh(struct open_drains *drains)
 {
-    const struct registry *registry = replica_registry(drains->replica);
-    struct image *image = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
+    const struct mirror *mirror = replica_mirror(drains->replica);
+    struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_DRAIN);
     if (!drains->is_stale) {
         return;
     }
@@ -166,7 +166,7 @@ static void open_drains_refresh(struct open_drains *drains)
         if (apply_record(drains, image, false) != QVT_OK) {
             drains->is_stale = true;
         }
-        image = registry_next_of_kind(registry, image);
+        image = mirror_next_of_kind(mirror, image);
     }
 }
 
@@ -194,7 +194,7 @@ struct drains_steps {
 static void add_step(struct drains_steps *steps, const struct open_drain *open, enum proto_drain_phase to)
 {
     if (steps->count < STEPS_MAX) {
-        const struct registry_drain *drain = &open->drain;
+        const struct mirror_drain *drain = &open->drain;
         steps->images[steps->count] = image_ref(drain->image);
         steps->steps[steps->count++] = (struct drain_step){
             drain->silo_id, drain->incarnation, drain->phase, to, open->offers_revision, drain->announced_revision};
@@ -202,12 +202,12 @@ static void add_step(struct drains_steps *steps, const struct open_drain *open, 
 }
 
 /* NULL: the silo has no record. */
-static const struct registry_silo *silo_of(const struct drains *drains, const struct open_drain *open)
+static const struct mirror_silo *silo_of(const struct drains *drains, const struct open_drain *open)
 {
-    return registry_silo(replica_registry(drains->replica), open->drain.silo_id);
+    return mirror_silo(replica_mirror(drains->replica), open->drain.silo_id);
 }
 
-static bool has_pinned_users(const struct proxies *proxies, const struct registry_silo *silo)
+static bool has_pinned_users(const struct proxies *proxies, const struct mirror_silo *silo)
 {
     for (size_t i = 0; proxies != NULL && i < proxies->count; i++) {
         const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(proxies->list[i].report, silo->incarnation);
@@ -220,9 +220,9 @@ static bool has_pinned_users(const struct proxies *proxies, const struct registr
 
 /* Returns when the drain times out, which ends its pins. A silo asks for more time if it has pinned users. An agent that is
  * away cannot ask, so its drain gets that time here. The silo may be NULL. */
-static int64_t update_late_us(const struct drains *drains, struct open_drain *open, const struct registry_silo *silo)
+static int64_t update_late_us(const struct drains *drains, struct open_drain *open, const struct mirror_silo *silo)
 {
-    const struct registry_drain *drain = &open->drain;
+    const struct mirror_drain *drain = &open->drain;
     const int64_t late_us = open->announced_us + drain->timeout_us;
     if (silo == NULL || drain->is_timeout_fixed || drain->pins != DRAIN_PINS_UNSPECIFIED) {
         return late_us;
@@ -238,8 +238,8 @@ static int64_t update_late_us(const struct drains *drains, struct open_drain *op
 static int64_t judge_running_drain(const struct drains *drains, struct open_drain *open, int64_t now_us,
                                    struct drains_steps *steps)
 {
-    const struct registry_drain *drain = &open->drain;
-    const struct registry_silo *silo = silo_of(drains, open);
+    const struct mirror_drain *drain = &open->drain;
+    const struct mirror_silo *silo = silo_of(drains, open);
     int64_t cached_us = open->announced_us + (int64_t)drains->acks.source.cache_ttl_ms * 1000;
     int64_t held_us = cached_us;
     int64_t late_us = update_late_us(drains, open, silo);
@@ -260,7 +260,7 @@ static int64_t judge_running_drain(const struct drains *drains, struct open_drai
     const struct drain_facts facts = {
         .phase = drain->phase,
         .lives = drain_has_silo(drain, silo),
-        .is_draining = registry_silo_drains(silo),
+        .is_draining = mirror_silo_drains(silo),
         .is_unreachable = held_us <= now_us,
         .is_told = open->is_told,
         .is_empty = open->is_empty,
@@ -288,12 +288,12 @@ static bool is_before(const struct open_drain *one, const struct open_drain *oth
 
 static uint32_t most_at_once(const struct drains *drains)
 {
-    const struct registry_counts *counts = registry_counts(replica_registry(drains->replica));
+    const struct mirror_counts *counts = mirror_counts(replica_mirror(drains->replica));
     return drain_most_at_once(counts->silos - counts->silos_by_status[SILO_STATUS_DEAD]);
 }
 
 /* How many drains run that a careful drain of the silo has to wait for. waiting: as for drain_delays. */
-static uint32_t count_running(const struct drains *drains, const struct registry_silo *waiting)
+static uint32_t count_running(const struct drains *drains, const struct mirror_silo *waiting)
 {
     size_t cursor = 0;
     uint32_t running = 0;
@@ -358,7 +358,7 @@ static struct open_drain *first_to_try(const struct drains *drains, int64_t now_
 /* Whether the drain may begin now. The answer is valid only in this turn. */
 static bool may_begin(const struct drains *drains, struct open_drain *open, int64_t now_us, unsigned *checks)
 {
-    open->offers_revision = registry_offers_revision(replica_registry(drains->replica));
+    open->offers_revision = mirror_offers_revision(replica_mirror(drains->replica));
     if (!needs_check(drains, open)) {
         return true;
     }
@@ -574,7 +574,7 @@ int64_t drains_fixed_left_us(const struct drains *drains, qvt_slice silo_id)
 
 /* The silo of a drain that has timed out is empty now. The drain joins the open ones until its step to EMPTY is
  * written. A drain may time out while callers still have the silo in their caches. A later heartbeat ends it then. */
-static void end_stuck_drain(struct drains *drains, const struct registry_drain *drain)
+static void end_stuck_drain(struct drains *drains, const struct mirror_drain *drain)
 {
     const int64_t age_us = longer_of(store_wall_us(drains->store) - drain->announced_at_us, drain->timeout_us);
     const bool is_unreachable = age_us >= (int64_t)drains->acks.source.cache_ttl_ms * 1000;
@@ -584,11 +584,11 @@ static void end_stuck_drain(struct drains *drains, const struct registry_drain *
     }
 }
 
-struct drains_answer drains_on_heartbeat(struct drains *drains, const struct registry_silo *silo, bool is_empty)
+struct drains_answer drains_on_heartbeat(struct drains *drains, const struct mirror_silo *silo, bool is_empty)
 {
     struct open_drain *open = open_drains_find(&drains->open, silo->id);
     if (open == NULL || open->drain.phase == DRAIN_PHASE_QUEUED) {
-        struct registry_drain last = registry_drain(replica_registry(drains->replica), silo->id);
+        struct mirror_drain last = mirror_drain(replica_mirror(drains->replica), silo->id);
         if (open == NULL && is_empty && drain_is_stuck(&last, silo)) {
             end_stuck_drain(drains, &last);
         }
@@ -627,7 +627,7 @@ struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id)
         return place;
     }
 
-    const struct registry_silo *silo = silo_of(drains, asked);
+    const struct mirror_silo *silo = silo_of(drains, asked);
     place.running = count_running(drains, silo);
     place.position = 1;
     place.why = why_held(drains, asked);

@@ -13,7 +13,7 @@ enum { OPEN_DRAIN_WHY_MAX = 512 };
 /* A drain that has not ended. Times: store_monotonic_us. */
 struct open_drain {
     uint64_t hash;
-    struct registry_drain drain;  /* holds a reference to its image */
+    struct mirror_drain drain;    /* holds a reference to its image */
     int64_t announced_us;         /* INT64_MAX: it waits in the queue */
     int64_t postponed_us;         /* the drain does not time out before this moment, because its agent was away */
     bool is_seen;                 /* found_us is set */
@@ -21,7 +21,7 @@ struct open_drain {
     bool is_told;                 /* the silo was told that it is UNREACHABLE */
     bool is_empty;                /* the silo has reported since then that it is empty */
     int64_t checked_us;           /* when the gate was last asked; INT64_MIN: never */
-    uint64_t offers_revision;     /* registry_offers_revision then */
+    uint64_t offers_revision;     /* mirror_offers_revision then */
     bool is_needed;               /* the gate saw callers that need the silo's version */
     bool lacks_room;              /* at that check, too many drains ran that it has to wait for */
     char why[OPEN_DRAIN_WHY_MAX]; /* what the gate said */
@@ -31,7 +31,7 @@ struct open_drains {
     struct replica *replica;
     struct store *store;
     struct table table; /* struct open_drain, by silo id */
-    bool is_stale;      /* the table must be read again from the registry */
+    bool is_stale;      /* the table must be read again from the mirror */
 };
 
 /* Whether a silo may stop now. */
@@ -80,7 +80,7 @@ struct drains_answer {
 };
 
 /* A silo that is DRAINING sent a heartbeat, and gets this answer. is_empty: it says that it has no actors left. */
-struct drains_answer drains_on_heartbeat(struct drains *drains, const struct registry_silo *silo, bool is_empty);
+struct drains_answer drains_on_heartbeat(struct drains *drains, const struct mirror_silo *silo, bool is_empty);
 
 /* A silo in the queue. */
 struct drains_place {

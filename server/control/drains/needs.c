@@ -97,15 +97,15 @@ static bool has_share(const struct placement_build *build)
     return build->slots > 0 || build->is_target || build->trust == 0 || build->trust == PLACEMENT_UNLISTED;
 }
 
-bool needs_may_exist(const struct registry *registry, const struct registry_service *service)
+bool needs_may_exist(const struct mirror *mirror, const struct mirror_service *service)
 {
-    return service->message->rollout != 0 || registry_service_has_other_builds(registry, service);
+    return service->message->rollout != 0 || mirror_service_has_other_builds(mirror, service);
 }
 
 /* NULL: out of memory. */
-static struct running_build *keep_build(struct needs *needs, const struct registry_silo *silo)
+static struct running_build *keep_build(struct needs *needs, const struct mirror_silo *silo)
 {
-    const uint64_t key = registry_silo_build_key(silo);
+    const uint64_t key = mirror_silo_build_key(silo);
     struct running_build *build = find_build(needs, key);
     if (build != NULL) {
         return build;
@@ -117,8 +117,8 @@ static struct running_build *keep_build(struct needs *needs, const struct regist
     }
 
     *build = (struct running_build){
-        .next = needs->first_build, .build = registry_silo_build(needs->scene.registry, silo), .key = key};
-    build->has_rivals = needs_may_exist(needs->scene.registry, build_service(build->build));
+        .next = needs->first_build, .build = mirror_silo_build(needs->scene.mirror, silo), .key = key};
+    build->has_rivals = needs_may_exist(needs->scene.mirror, build_service(build->build));
     needs->first_build = build;
     table_add(&needs->builds, key, build);
     return build;
@@ -130,7 +130,7 @@ static bool takes_callers(enum proto_silo_status status, enum proto_scheduling s
     return status == SILO_STATUS_ACTIVE && scheduling != SCHEDULING_CORDONED && scheduling != SCHEDULING_DRAINING;
 }
 
-static void count_silo(void *data, const struct registry_silo *silo)
+static void count_silo(void *data, const struct mirror_silo *silo)
 {
     struct needs *needs = data;
     struct running_build *build = keep_build(needs, silo);
@@ -143,11 +143,11 @@ static void count_silo(void *data, const struct registry_silo *silo)
         build->open++;
         build->is_sound |= !silo->suspect && silo->scheduling != SCHEDULING_STAGED;
     }
-    if (!registry_silo_drains(silo)) {
+    if (!mirror_silo_drains(silo)) {
         return;
     }
 
-    const struct registry_drain drain = registry_drain(needs->scene.registry, silo->id);
+    const struct mirror_drain drain = mirror_drain(needs->scene.mirror, silo->id);
     if (drain_belongs_to_release(&drain, silo) &&
         takes_callers(silo->status, address_scheduling_after(silo->operator_scheduling))) {
         build->reserve++;
@@ -160,10 +160,10 @@ static void count_silo(void *data, const struct registry_silo *silo)
 
 static void read_builds(struct needs *needs)
 {
-    const struct registry *registry = needs->scene.registry;
-    const struct registry_service *service = registry_service_after(registry, qvt_slice_make(NULL, 0));
-    for (; service != NULL; service = registry_service_after(registry, service->name)) {
-        registry_visit_service_silos(registry, service, count_silo, needs);
+    const struct mirror *mirror = needs->scene.mirror;
+    const struct mirror_service *service = mirror_service_after(mirror, qvt_slice_make(NULL, 0));
+    for (; service != NULL; service = mirror_service_after(mirror, service->name)) {
+        mirror_visit_service_silos(mirror, service, count_silo, needs);
     }
 }
 
@@ -291,7 +291,7 @@ static qvt_status read_type(struct needs *needs, qvt_slice actor_type, struct qu
         return QVT_OK;
     }
 
-    QVT_TRY(type_offers_read(&needs->offers, needs->scene.registry, actor_type));
+    QVT_TRY(type_offers_read(&needs->offers, needs->scene.mirror, actor_type));
     if (needs->offers.has_homes || !has_offer_that_may_stop(needs)) {
         return QVT_OK;
     }
@@ -317,19 +317,19 @@ struct origin {
 
 static struct origin find_origin(const struct needs *needs, const struct demand_caller *caller)
 {
-    const struct registry *registry = needs->scene.registry;
+    const struct mirror *mirror = needs->scene.mirror;
     if (!demand_may_ask(caller, needs->scene.wall_us)) {
         return (struct origin){.may_ask = false};
     }
 
-    struct running_build *build = find_build(needs, question_caller_build(registry, caller));
+    struct running_build *build = find_build(needs, question_caller_build(mirror, caller));
     if (build != NULL) {
         return (struct origin){.may_ask = true, .build = build};
     }
 
     /* A caller that has kept only its build has ended if that build has no silo. */
     const bool has_only_build = caller->who.build != 0 && demand_silo_id(&caller->who).len == 0;
-    return (struct origin){.may_ask = !has_only_build && !question_caller_has_died(registry, caller)};
+    return (struct origin){.may_ask = !has_only_build && !question_caller_has_died(mirror, caller)};
 }
 
 static qvt_status add_caller(struct needs *needs, struct question_group *group, const struct demand_caller *caller)
@@ -367,14 +367,14 @@ static qvt_status read_callers(struct needs *needs, struct question_group *group
 
 static qvt_status read_questions(struct needs *needs)
 {
-    const size_t most_servers = registry_counts(needs->scene.registry)->silos;
+    const size_t most_servers = mirror_counts(needs->scene.mirror)->silos;
     struct question_group *draft = arena_alloc(&needs->memory, sizeof *draft + most_servers * sizeof draft->servers[0]);
     if (draft == NULL) {
         return QVT_NO_MEMORY;
     }
 
     qvt_slice actor_type;
-    for (size_t cursor = 0; registry_next_type(needs->scene.registry, &cursor, &actor_type);) {
+    for (size_t cursor = 0; mirror_next_type(needs->scene.mirror, &cursor, &actor_type);) {
         QVT_TRY(read_type(needs, actor_type, draft));
     }
     for (struct question_group *group = needs->first_group; group != NULL; group = group->next) {
@@ -530,7 +530,7 @@ static void list_callers(const struct needs *needs, struct running_build *build)
 /* ---- one service ---- */
 
 /* Stops the builds without a share. If the winner has no silo, it cannot get the actors. */
-static void stop_builds(struct needs *needs, const struct registry_service *service, uint64_t winner)
+static void stop_builds(struct needs *needs, const struct mirror_service *service, uint64_t winner)
 {
     const bool gets_all = find_build(needs, winner) != NULL;
     for (struct running_build *build = needs->first_build; build != NULL; build = build->next) {
@@ -557,7 +557,7 @@ static uint64_t expected_winner(const service_message *service)
 }
 
 /* False: out of memory. */
-static bool judge_service(struct needs *needs, const struct registry_service *service, uint64_t winner)
+static bool judge_service(struct needs *needs, const struct mirror_service *service, uint64_t winner)
 {
     if (!needs->is_read) {
         needs->is_read = true;
@@ -606,10 +606,10 @@ static void describe_need(char out[NEED_WHY_MAX], const struct needs *needs, con
     }
 }
 
-struct build_need needs_of_build(struct needs *needs, const struct registry_service *service, uint64_t winner,
+struct build_need needs_of_build(struct needs *needs, const struct mirror_service *service, uint64_t winner,
                                  uint64_t key)
 {
-    if (!needs_may_exist(needs->scene.registry, service)) {
+    if (!needs_may_exist(needs->scene.mirror, service)) {
         return (struct build_need){.cause = NEED_NONE};
     }
     if (!judge_service(needs, service, winner)) {
@@ -626,8 +626,7 @@ struct build_need needs_of_build(struct needs *needs, const struct registry_serv
     return need;
 }
 
-bool needs_caller_remains(struct needs *needs, const struct registry_service *service,
-                          const struct demand_caller *caller)
+bool needs_caller_remains(struct needs *needs, const struct mirror_service *service, const struct demand_caller *caller)
 {
     if (!judge_service(needs, service, 0)) {
         return true;

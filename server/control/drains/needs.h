@@ -10,7 +10,7 @@
 
 /* What the needs are computed from. Everything is borrowed. */
 struct needs_scene {
-    const struct registry *registry;
+    const struct mirror *mirror;
     const struct demand *demand;
     int64_t wall_us;
     const char *doubt; /* why the tracker may not know all callers; NULL: it knows them. Static */
@@ -29,28 +29,28 @@ struct needs {
     bool is_read;    /* the tables show the scene */
     bool has_failed; /* there was no memory for them */
     /* The builds have the results for this service and this winner. NULL: for none. */
-    const struct registry_service *judged;
+    const struct mirror_service *judged;
     uint64_t judged_winner;
 };
 
 void needs_init(struct needs *needs);
 void needs_deinit(struct needs *needs);
 
-/* Sets the scene. Call it again when the registry or the generation of the demand has changed. The work is left to the
+/* Sets the scene. Call it again when the mirror or the generation of the demand has changed. The work is left to the
  * first question. */
 void needs_begin(struct needs *needs, const struct needs_scene *scene);
 
 /* Whether a build of the service may be needed, because it has an open rollout or silos without a share. This is
  * cheap. */
-bool needs_may_exist(const struct registry *registry, const struct registry_service *service);
+bool needs_may_exist(const struct mirror *mirror, const struct mirror_service *service);
 
 /* Says whether callers need the service's build with this key. It assumes that the build `winner` gets all actors. 0:
  * the target of the open rollout does, or else the current build. Without memory, each build has a brief need. */
-struct build_need needs_of_build(struct needs *needs, const struct registry_service *service, uint64_t winner,
+struct build_need needs_of_build(struct needs *needs, const struct mirror_service *service, uint64_t winner,
                                  uint64_t key);
 
 /* Whether the caller is still there when the service's open rollout is complete, and all free builds have stopped. */
-bool needs_caller_remains(struct needs *needs, const struct registry_service *service,
+bool needs_caller_remains(struct needs *needs, const struct mirror_service *service,
                           const struct demand_caller *caller);
 
 /* The callers behind the last result of needs_of_build, which was for this key. Valid until the next question. */

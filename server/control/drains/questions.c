@@ -105,44 +105,44 @@ size_t question_callers_merge(struct question_caller *callers, size_t count)
     return kept;
 }
 
-bool question_may_come_from(const struct registry_silo *silo, int64_t counted_us)
+bool question_may_come_from(const struct mirror_silo *silo, int64_t counted_us)
 {
     return silo->status != SILO_STATUS_DEAD || counted_us <= silo->dead_since_us + COUNTED_LATE_US;
 }
 
-const struct registry_silo *question_caller_silo(const struct registry *registry, const struct demand_caller *caller)
+const struct mirror_silo *question_caller_silo(const struct mirror *mirror, const struct demand_caller *caller)
 {
     if (demand_silo_id(&caller->who).len == 0) {
         return NULL;
     }
 
-    const struct registry_silo *silo = registry_silo(registry, demand_silo_id(&caller->who));
+    const struct mirror_silo *silo = mirror_silo(mirror, demand_silo_id(&caller->who));
     if (silo == NULL || !question_may_come_from(silo, demand_heard_us(caller))) {
         return NULL;
     }
     return silo;
 }
 
-bool question_caller_has_died(const struct registry *registry, const struct demand_caller *caller)
+bool question_caller_has_died(const struct mirror *mirror, const struct demand_caller *caller)
 {
-    const struct registry_silo *silo = question_caller_silo(registry, caller);
+    const struct mirror_silo *silo = question_caller_silo(mirror, caller);
     if (caller->who.build == 0 || demand_silo_id(&caller->who).len == 0) {
         return silo != NULL && !silo_lives(silo);
     }
-    return !silo_lives(silo) || registry_silo_build_key(silo) != caller->who.build;
+    return !silo_lives(silo) || mirror_silo_build_key(silo) != caller->who.build;
 }
 
-uint64_t question_caller_build(const struct registry *registry, const struct demand_caller *caller)
+uint64_t question_caller_build(const struct mirror *mirror, const struct demand_caller *caller)
 {
     if (caller->who.build != 0) {
         return caller->who.build;
     }
 
-    const struct registry_silo *silo = question_caller_silo(registry, caller);
+    const struct mirror_silo *silo = question_caller_silo(mirror, caller);
     if (silo == NULL) {
         return 0;
     }
-    return registry_silo_build_key(silo);
+    return mirror_silo_build_key(silo);
 }
 
 bool question_read(struct placement_asked *out, const struct demand_question *question,

@@ -24,16 +24,16 @@ size_t question_callers_rank(struct question_caller *callers, size_t count);
 
 /* Whether finds that were counted at this time can be those of the silo's process. A caller that goes on after the
  * silo's death only has the same name. */
-bool question_may_come_from(const struct registry_silo *silo, int64_t counted_us);
+bool question_may_come_from(const struct mirror_silo *silo, int64_t counted_us);
 
 /* The silo whose process the caller is or was. NULL: it is no silo. */
-const struct registry_silo *question_caller_silo(const struct registry *registry, const struct demand_caller *caller);
+const struct mirror_silo *question_caller_silo(const struct mirror *mirror, const struct demand_caller *caller);
 
 /* Whether the caller was the process of a silo, and has ended with it. The silo's id may have another build by now. */
-bool question_caller_has_died(const struct registry *registry, const struct demand_caller *caller);
+bool question_caller_has_died(const struct mirror *mirror, const struct demand_caller *caller);
 
 /* The key of the build whose silo the caller is. 0: it is no silo, or its silo has no actor types. */
-uint64_t question_caller_build(const struct registry *registry, const struct demand_caller *caller);
+uint64_t question_caller_build(const struct mirror *mirror, const struct demand_caller *caller);
 
 /* What the question names: its version, or else its range. Empty: it takes any version. */
 static inline qvt_slice question_version(const struct demand_question *question)

@@ -71,8 +71,8 @@ static enum role role_of_build(const struct placement_build *build)
 struct judged {
     const struct type_silos *silos;
     qvt_slice actor_type;
-    const struct registry_service *service; /* NULL: the silos that follow the state */
-    const rollout_message *rollout;         /* NULL: none is open */
+    const struct mirror_service *service; /* NULL: the silos that follow the state */
+    const rollout_message *rollout;       /* NULL: none is open */
     struct lineup lineup;
     qvt_slice current; /* the names of the two builds */
     qvt_slice target;
@@ -204,7 +204,7 @@ static struct stop_row judge_current_in_rollout(struct judged *type)
 static struct stop_row judge_current_alone(struct judged *type)
 {
     bool only_later =
-        type->service == NULL && !type_is_guarded(type->silos->plan->registry, type->actor_type, &type->lineup);
+        type->service == NULL && !type_is_guarded(type->silos->plan->mirror, type->actor_type, &type->lineup);
     bool keeps_current = only_later && count_roles(type, ROLE_CURRENT).left.all > 0;
     struct stop_tally carrying = count_with(type, keeps_current ? ROLE_CURRENT | ROLE_LATER : ROLES_GOOD, only_later);
     return judge_half(type, type->current, carrying, ROLLOUT_BASIS_POINTS_ALL);
@@ -231,18 +231,16 @@ static struct stop_row judge_target(struct judged *type)
 /* Judges the type that `silos` has read, by the record of one service or by its own state. Needs the result of
  * type_silos_ask_all. */
 static struct stop_shares judge_lineup(const struct type_silos *silos, qvt_slice actor_type,
-                                       const struct registry_service *service, const struct registry_type_state *state)
+                                       const struct mirror_service *service, const struct mirror_type_state *state)
 {
-    const struct registry *registry = silos->plan->registry;
+    const struct mirror *mirror = silos->plan->mirror;
     QVT_ASSERT(service != NULL || state != NULL);
     const struct image *record = service != NULL ? service->image : state->image;
     struct stop_shares out = {.current = {.result = STOP_SAFE}, .target = {.result = STOP_SAFE}};
 
-    struct judged type = {.silos = silos,
-                          .actor_type = actor_type,
-                          .service = service,
-                          .rollout = registry_open_rollout(registry, record)};
-    registry_read_lineup(&type.lineup, registry, record);
+    struct judged type = {
+        .silos = silos, .actor_type = actor_type, .service = service, .rollout = mirror_open_rollout(mirror, record)};
+    mirror_read_lineup(&type.lineup, mirror, record);
     const struct build *target = lineup_target(&type.lineup);
     const bool has_rollout = target != NULL;
     if (lineup_current(&type.lineup) == NULL) {
@@ -295,14 +293,14 @@ static const struct placement_rules *policy_then(const struct stop_plan *plan, q
             return &plan->policies[i].rules;
         }
     }
-    const struct registry_policy *policy = registry_policy(plan->registry, actor_type);
+    const struct mirror_policy *policy = mirror_policy(plan->mirror, actor_type);
     return policy == NULL ? NULL : &policy->rules;
 }
 
 static void read_rules(struct judge *judge, qvt_slice actor_type)
 {
     const struct stop_plan *plan = judge->plan;
-    (void)registry_policy_for(plan->registry, actor_type, &judge->rules);
+    (void)mirror_policy_for(plan->mirror, actor_type, &judge->rules);
     judge->then = judge->rules;
     if (plan->policy_count > 0) {
         judge->then = placement_rules_in_force(policy_then(plan, actor_type), policy_then(plan, qvt_slice_text("")));
@@ -314,7 +312,7 @@ static void read_rules(struct judge *judge, qvt_slice actor_type)
 /* A caller does not count if it is a silo that stops, or one that has died. */
 static bool caller_counts(const struct judge *judge, const struct demand_caller *caller)
 {
-    const struct registry_silo *silo = question_caller_silo(judge->plan->registry, caller);
+    const struct mirror_silo *silo = question_caller_silo(judge->plan->mirror, caller);
     return silo == NULL || (silo_lives(silo) && !type_silos_stops(&judge->silos, silo));
 }
 
@@ -555,7 +553,7 @@ static bool begins_service(const struct type_silos *silos, uint32_t group)
 static qvt_status judge_shares(struct judge *judge, qvt_slice actor_type)
 {
     const struct type_silos *silos = &judge->silos;
-    const struct registry_type_state *state = registry_type_state(silos->plan->registry, actor_type);
+    const struct mirror_type_state *state = mirror_type_state(silos->plan->mirror, actor_type);
     type_silos_ask_all(silos, actor_type, &judge->then);
 
     if (state != NULL) {
@@ -580,7 +578,7 @@ static bool has_callers(const struct judge *judge, const struct demand_asked *as
     return false;
 }
 
-/* How many staying groups served the last question with the version of this group, or with another one. The registry
+/* How many staying groups served the last question with the version of this group, or with another one. The mirror
  * keeps each version with its fingerprint and schema once, so equal ones are at one address. */
 static uint32_t count_stand_ins(const struct type_silos *silos, uint32_t group, bool of_same_version)
 {
@@ -655,7 +653,7 @@ static bool plan_concerns(const struct judge *judge, qvt_slice actor_type)
     const struct stop_plan *plan = judge->plan;
     bool concerns = plan->added_count + plan->policy_count + plan->share_count > 0;
     for (size_t i = 0; !concerns && i < judge->silos.gone_count; i++) {
-        concerns = registry_silo_semver(plan->registry, judge->silos.gone[i], actor_type) != NULL;
+        concerns = mirror_silo_semver(plan->mirror, judge->silos.gone[i], actor_type) != NULL;
     }
     return concerns;
 }
@@ -665,7 +663,7 @@ static qvt_status judge_types(struct judge *judge)
 {
     qvt_slice actor_type;
     size_t cursor = 0;
-    while (registry_next_type(judge->plan->registry, &cursor, &actor_type)) {
+    while (mirror_next_type(judge->plan->mirror, &cursor, &actor_type)) {
         if (plan_concerns(judge, actor_type)) {
             QVT_TRY(judge_type(judge, actor_type));
         }

@@ -4,7 +4,7 @@
 #define QVT_SERVER_CONTROL_DRAINS_STOP_CHECK_H
 
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/control/drains/questions.h"
 
 enum stop_result {
@@ -48,7 +48,7 @@ struct stop_share {
 
 /* What is asked. Everything is borrowed until stop_check_deinit. A plan with silos alone is the usual one. */
 struct stop_plan {
-    const struct registry *registry;
+    const struct mirror *mirror;
     const struct demand *demand;
     int64_t wall_us;           /* demand_now_us */
     const qvt_slice *silo_ids; /* those that would stop; unknown ones change nothing */
@@ -92,7 +92,7 @@ struct stop_check {
     bool is_last_of_version;  /* for some actor type, no other silo can take calls for such a version */
 };
 
-/* Judges the plan. Slices in *out are borrowed from the plan, its registry and its demand: use them before those
+/* Judges the plan. Slices in *out are borrowed from the plan, its mirror and its demand: use them before those
  * change. NO_MEMORY: there is nothing to deinit. */
 QVT_MUST_CHECK qvt_status stop_check(struct stop_check *out, const struct stop_plan *plan);
 void stop_check_deinit(struct stop_check *check);

@@ -15,13 +15,13 @@
 
 static int compare_silos(const void *a, const void *b)
 {
-    uintptr_t left = (uintptr_t) * (const struct registry_silo *const *)a;
-    uintptr_t right = (uintptr_t) * (const struct registry_silo *const *)b;
+    uintptr_t left = (uintptr_t) * (const struct mirror_silo *const *)a;
+    uintptr_t right = (uintptr_t) * (const struct mirror_silo *const *)b;
     return (left > right) - (left < right);
 }
 
 /* A plan may name a silo twice. */
-static size_t drop_doubles(const struct registry_silo **silos, size_t count)
+static size_t drop_doubles(const struct mirror_silo **silos, size_t count)
 {
     size_t kept = 0;
     for (size_t i = 0; i < count; i++) {
@@ -73,7 +73,7 @@ qvt_status type_silos_init(struct type_silos *silos, const struct stop_plan *pla
         return QVT_NO_MEMORY;
     }
     for (size_t i = 0; i < plan->silo_count; i++) {
-        const struct registry_silo *silo = registry_silo(plan->registry, plan->silo_ids[i]);
+        const struct mirror_silo *silo = mirror_silo(plan->mirror, plan->silo_ids[i]);
         if (silo != NULL) {
             silos->gone[silos->gone_count++] = silo;
         }
@@ -100,7 +100,7 @@ void type_silos_deinit(struct type_silos *silos)
     free(silos->added_by_type);
 }
 
-bool type_silos_stops(const struct type_silos *silos, const struct registry_silo *silo)
+bool type_silos_stops(const struct type_silos *silos, const struct mirror_silo *silo)
 {
     return silos->gone_count > 0 &&
            bsearch(&silo, silos->gone, silos->gone_count, sizeof(*silos->gone), compare_silos) != NULL;
@@ -141,7 +141,7 @@ static void open_up(struct placement_candidate *candidate)
     }
 }
 
-/* Versions are compared by address, because the registry keeps each one, with its fingerprint and schema, only once. */
+/* Versions are compared by address, because the mirror keeps each one, with its fingerprint and schema, only once. */
 static bool belongs_to_group(const struct type_silos *silos, uint32_t group, const struct placement_candidate *silo,
                              bool stops)
 {
@@ -153,7 +153,7 @@ static bool belongs_to_group(const struct type_silos *silos, uint32_t group, con
 
 /* There is room for one more group. */
 static struct type_group *add_group(struct type_silos *silos, uint32_t *count, const struct placement_candidate *silo,
-                                    const struct registry_version *version, bool stops)
+                                    const struct mirror_version *version, bool stops)
 {
     silos->candidates[*count] = *silo;
     silos->groups[*count] = (struct type_group){.version = version->text, .stops = stops};
@@ -162,7 +162,7 @@ static struct type_group *add_group(struct type_silos *silos, uint32_t *count, c
 
 /* A group of the silo, which is added if it is missing. Dead silos may have several, so an empty one does not count. */
 static struct type_group *find_group(struct type_silos *silos, uint32_t *count, const struct placement_candidate *silo,
-                                     const struct registry_version *version, bool stops)
+                                     const struct mirror_version *version, bool stops)
 {
     for (uint32_t i = *count; i-- > 0;) { /* neighbours are often alike */
         if (belongs_to_group(silos, i, silo, stops) &&
@@ -173,14 +173,14 @@ static struct type_group *find_group(struct type_silos *silos, uint32_t *count, 
     return add_group(silos, count, silo, version, stops);
 }
 
-/* There are never more groups than the registry has found, so they fit into the same array. Returns how many there are.
+/* There are never more groups than the mirror has found, so they fit into the same array. Returns how many there are.
  * Dead silos get a new group without a search, because after many releases each of them has a version of its own. */
 static uint32_t make_groups(struct type_silos *silos, uint32_t found)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < found; i++) {
         const struct placement_candidate silo = silos->candidates[i];
-        const struct registry_group *group = &silos->found[i];
+        const struct mirror_group *group = &silos->found[i];
         struct type_group *own;
         if (silo.status == SILO_STATUS_DEAD) {
             own = add_group(silos, &count, &silo, group->version, false);
@@ -198,8 +198,7 @@ static uint32_t part_stopping(struct type_silos *silos, uint32_t count, qvt_slic
 {
     for (size_t i = 0; i < silos->gone_count; i++) {
         struct placement_candidate silo;
-        const struct registry_version *version =
-            registry_candidate(silos->plan->registry, silos->gone[i], actor_type, &silo);
+        const struct mirror_version *version = mirror_candidate(silos->plan->mirror, silos->gone[i], actor_type, &silo);
         if (version != NULL) {
             find_group(silos, &count, &silo, version, false)->silos--;
             open_up(&silo);
@@ -252,9 +251,9 @@ static const struct stop_share *find_share(const struct stop_plan *plan, qvt_sli
 
 qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type)
 {
-    const struct registry *registry = silos->plan->registry;
-    const struct registry_type_state *state = registry_type_state(registry, actor_type);
-    uint32_t found = registry_group_count(registry, actor_type);
+    const struct mirror *mirror = silos->plan->mirror;
+    const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
+    uint32_t found = mirror_group_count(mirror, actor_type);
     silos->state = state == NULL ? NULL : &state->placement;
     silos->share = NULL;
     if (placement_has_rollout(silos->state)) {
@@ -262,7 +261,7 @@ qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type)
     }
 
     QVT_TRY(make_room(silos, found + silos->gone_count + silos->plan->added_count + 1));
-    registry_groups(registry, actor_type, silos->candidates, silos->found);
+    mirror_groups(mirror, actor_type, silos->candidates, silos->found);
     uint32_t groups = part_stopping(silos, make_groups(silos, found), actor_type);
 
     /* Removes the groups that have become empty. */

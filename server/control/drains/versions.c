@@ -154,11 +154,11 @@ static enum proto_empty_reason judge_question(const struct type_silos *silos, co
 
 /* Why the caller gets no silo, if its question gets none for the reason `empty`. A person who looks needs none, and
  * neither does a silo that has died. */
-static enum proto_empty_reason unserved_reason(const struct registry *registry, const struct demand_caller *caller,
+static enum proto_empty_reason unserved_reason(const struct mirror *mirror, const struct demand_caller *caller,
                                                enum proto_empty_reason empty)
 {
     bool is_unserved =
-        empty != EMPTY_REASON_UNSPECIFIED && !caller->who.is_look && !question_caller_has_died(registry, caller);
+        empty != EMPTY_REASON_UNSPECIFIED && !caller->who.is_look && !question_caller_has_died(mirror, caller);
     return is_unserved ? empty : EMPTY_REASON_UNSPECIFIED;
 }
 
@@ -179,7 +179,7 @@ static qvt_status add_callers(const struct versions *versions, const struct dema
         if (callers == NULL) {
             return QVT_NO_MEMORY;
         }
-        enum proto_empty_reason unserved = unserved_reason(versions->registry, caller, empty);
+        enum proto_empty_reason unserved = unserved_reason(versions->mirror, caller, empty);
         version->callers = callers;
         callers[version->caller_count++] = (struct question_caller){caller->who.name, finds, unserved};
 
@@ -225,7 +225,7 @@ static struct version *most_offered(const struct versions *versions)
     return most;
 }
 
-static void set_states(struct versions *versions, const struct registry_type_state *state, bool has_service,
+static void set_states(struct versions *versions, const struct mirror_type_state *state, bool has_service,
                        bool is_known)
 {
     bool has_current = state != NULL && state->placement.current != NULL;
@@ -252,7 +252,7 @@ static void set_states(struct versions *versions, const struct registry_type_sta
         target->state = placement_has_rollout(&state->placement) ? VERSION_RAMPING : VERSION_IN_USE;
     }
     /* A new type has no current version while its first rollout is open, and after that was rolled back. */
-    if (current != NULL && (has_current || !(has_target || registry_type_was_rolled_back(state, &current->semver)))) {
+    if (current != NULL && (has_current || !(has_target || mirror_type_was_rolled_back(state, &current->semver)))) {
         current->state = VERSION_CURRENT;
     }
 }
@@ -315,7 +315,7 @@ static void keep_last_resorts(struct versions *versions, const struct type_silos
 /* ---- the list ---- */
 
 static qvt_status make_entries(struct versions *versions, const struct type_silos *silos,
-                               const struct demand_type *questions, const struct registry_type_state *state)
+                               const struct demand_type *questions, const struct mirror_type_state *state)
 {
     QVT_TRY(add_offered_versions(versions, silos));
     for (size_t i = 0; i < questions->count; i++) {
@@ -340,17 +340,17 @@ static qvt_status make_entries(struct versions *versions, const struct type_silo
 static qvt_status read_type(struct versions *versions, struct type_silos *silos, struct type_offers *holders,
                             qvt_slice actor_type)
 {
-    const struct registry_type_state *state = registry_type_state(versions->registry, actor_type);
+    const struct mirror_type_state *state = mirror_type_state(versions->mirror, actor_type);
     const struct demand_type *questions = demand_about(versions->demand, actor_type);
     bool is_known =
         demand_is_known(versions->demand, versions->wall_us) && !demand_has_rest(questions, versions->wall_us);
 
     QVT_TRY(type_silos_read(silos, actor_type));
-    QVT_TRY(type_offers_read_holders(holders, versions->registry, actor_type));
+    QVT_TRY(type_offers_read_holders(holders, versions->mirror, actor_type));
     QVT_TRY(make_entries(versions, silos, questions, state));
     QVT_TRY(add_questions(versions, silos, questions, holders));
 
-    set_states(versions, state, registry_type_has_service(silos->plan->registry, actor_type), is_known);
+    set_states(versions, state, mirror_type_has_service(silos->plan->mirror, actor_type), is_known);
     set_states_of_builds(versions, silos);
     if (is_known) {
         keep_last_resorts(versions, silos, questions, &holders->rules);
@@ -360,7 +360,7 @@ static qvt_status read_type(struct versions *versions, struct type_silos *silos,
 
 qvt_status versions_read(struct versions *versions, qvt_slice actor_type)
 {
-    const struct stop_plan plan = {.registry = versions->registry, .demand = versions->demand};
+    const struct stop_plan plan = {.mirror = versions->mirror, .demand = versions->demand};
     struct type_offers holders = {.count = 0};
     struct type_silos silos;
     versions_deinit(versions);
@@ -407,7 +407,7 @@ static qvt_status count_troubles(struct caller_troubles *out, struct type_silos 
 {
     const struct stop_plan *plan = silos->plan;
     QVT_TRY(type_silos_read(silos, type->name));
-    QVT_TRY(type_offers_read_holders(holders, plan->registry, type->name));
+    QVT_TRY(type_offers_read_holders(holders, plan->mirror, type->name));
 
     if (demand_has_rest(type, plan->wall_us)) {
         out->rests++;
@@ -416,8 +416,7 @@ static qvt_status count_troubles(struct caller_troubles *out, struct type_silos 
         enum proto_empty_reason empty = judge_question(silos, holders, &type->list[i]->question);
         const struct demand_caller *caller = empty == EMPTY_REASON_UNSPECIFIED ? NULL : type->list[i]->callers;
         for (; caller != NULL; caller = caller->next) {
-            if (plan->wall_us - caller->last_us < TROUBLE_US &&
-                unserved_reason(plan->registry, caller, empty) == empty) {
+            if (plan->wall_us - caller->last_us < TROUBLE_US && unserved_reason(plan->mirror, caller, empty) == empty) {
                 count_unserved(out, caller, empty);
             }
         }
@@ -425,10 +424,10 @@ static qvt_status count_troubles(struct caller_troubles *out, struct type_silos 
     return QVT_OK;
 }
 
-qvt_status versions_count_troubles(struct caller_troubles *out, const struct registry *registry,
+qvt_status versions_count_troubles(struct caller_troubles *out, const struct mirror *mirror,
                                    const struct demand *demand, int64_t wall_us)
 {
-    const struct stop_plan plan = {.registry = registry, .demand = demand, .wall_us = wall_us};
+    const struct stop_plan plan = {.mirror = mirror, .demand = demand, .wall_us = wall_us};
     const struct demand_type *type = NULL;
     struct type_offers holders = {.count = 0};
     struct type_silos silos;

@@ -3,7 +3,7 @@
 #define QVT_SERVER_CONTROL_DRAINS_VERSIONS_H
 
 #include "quark/version/v1/version_tracker.fields.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/control/drains/questions.h"
 
 enum version_state {
@@ -31,16 +31,16 @@ struct version {
     int64_t unserved_us;              /* when the last of those asked; wall clock */
 };
 
-/* Start with {.registry = …, .demand = …, .wall_us = …}; these are borrowed. */
+/* Start with {.mirror = …, .demand = …, .wall_us = …}; these are borrowed. */
 struct versions {
-    const struct registry *registry;
+    const struct mirror *mirror;
     const struct demand *demand;
     int64_t wall_us;
     struct version *list; /* as versions_compare orders them */
     size_t count;
 };
 
-/* Reads the versions of the type, in place of those that were read before. Slices are borrowed from registry and
+/* Reads the versions of the type, in place of those that were read before. Slices are borrowed from mirror and
  * demand.
  *
  * - CURRENT: as the last rollout left it. If the type never had a rollout: the version that most eligible silos offer,
@@ -71,7 +71,7 @@ struct caller_troubles {
 };
 
 /* NO_MEMORY. */
-QVT_MUST_CHECK qvt_status versions_count_troubles(struct caller_troubles *out, const struct registry *registry,
+QVT_MUST_CHECK qvt_status versions_count_troubles(struct caller_troubles *out, const struct mirror *mirror,
                                                   const struct demand *demand, int64_t wall_us);
 
 #endif

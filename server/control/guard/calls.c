@@ -54,13 +54,13 @@ struct reporter {
 };
 
 /* Identifies a process of a silo. It keeps its instance id when it registers again. */
-static uint64_t key_of(const struct registry_silo *silo)
+static uint64_t key_of(const struct mirror_silo *silo)
 {
     return table_hash(silo->id, silo->instance_id.len > 0 ? table_hash(silo->instance_id, 0) : silo->incarnation);
 }
 
 /* Returns the time between two heartbeats, which is a third of the lease. */
-static int64_t due_every_us(const struct registry_silo *silo)
+static int64_t due_every_us(const struct mirror_silo *silo)
 {
     return (int64_t)silo->lease_ttl_ms * 1000 / 3;
 }
@@ -90,7 +90,7 @@ static void reports_deinit(struct reports *reports)
 }
 
 /* Finds the process, or adds it. NULL: there is no room. */
-static struct reporter *find_or_add_reporter(struct reports *reports, const struct registry *registry, uint64_t key,
+static struct reporter *find_or_add_reporter(struct reports *reports, const struct mirror *mirror, uint64_t key,
                                              int64_t now_us)
 {
     struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
@@ -103,7 +103,7 @@ static struct reporter *find_or_add_reporter(struct reports *reports, const stru
         forget_before(reports, now_us - KEPT_US);
     }
 
-    bool has_room = reports->reporters.count < 2 * (size_t)registry_limits(registry)->silos + 1000;
+    bool has_room = reports->reporters.count < 2 * (size_t)cluster_limits(mirror)->silos + 1000;
     if (!has_room || table_reserve(&reports->reporters, 1) != QVT_OK) {
         return NULL;
     }
@@ -118,20 +118,20 @@ static struct reporter *find_or_add_reporter(struct reports *reports, const stru
     return reporter;
 }
 
-static int64_t find_age_us(const struct reports *reports, const struct registry_silo *silo)
+static int64_t find_age_us(const struct reports *reports, const struct mirror_silo *silo)
 {
     int64_t age_us = store_wall_us(reports->store) - silo->started_at_us;
     return longer_of(age_us, 0);
 }
 
 /* Records an answered heartbeat, and returns what it means for its calls. */
-static struct report_facts record_heartbeat(struct reports *reports, const struct registry *registry,
-                                            const struct registry_silo *silo,
+static struct report_facts record_heartbeat(struct reports *reports, const struct mirror *mirror,
+                                            const struct mirror_silo *silo,
                                             const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
     uint64_t number = heartbeat->report;
     int64_t now_us = store_monotonic_us(reports->store);
-    struct reporter *reporter = find_or_add_reporter(reports, registry, key_of(silo), now_us);
+    struct reporter *reporter = find_or_add_reporter(reports, mirror, key_of(silo), now_us);
 
     /* If this tracker has had no heartbeat from the process, its calls may date from its start. */
     bool is_first = reporter == NULL || reporter->heard_us == INT64_MIN;
@@ -170,7 +170,7 @@ static struct report_facts record_heartbeat(struct reports *reports, const struc
     return facts;
 }
 
-bool reports_are_in(const struct reports *reports, const struct registry_silo *silo, int64_t since_us)
+bool reports_are_in(const struct reports *reports, const struct mirror_silo *silo, int64_t since_us)
 {
     uint64_t key = key_of(silo);
     const struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
@@ -196,7 +196,7 @@ static void encode_reports(const struct reports *reports, uint32_t field, struct
 }
 
 /* Merges a CountedReport from another tracker. */
-static void merge_report(struct reports *reports, const struct registry *registry, qvt_slice message)
+static void merge_report(struct reports *reports, const struct mirror *mirror, qvt_slice message)
 {
     int64_t now_us = store_monotonic_us(reports->store);
     struct wire_field fields[COUNTED_REPORT_FIELD_NUMBER + 1];
@@ -204,7 +204,7 @@ static void merge_report(struct reports *reports, const struct registry *registr
         return;
     }
 
-    struct reporter *reporter = find_or_add_reporter(reports, registry, fields[COUNTED_REPORT_FIELD_KEY].value, now_us);
+    struct reporter *reporter = find_or_add_reporter(reports, mirror, fields[COUNTED_REPORT_FIELD_KEY].value, now_us);
     if (reporter != NULL && fields[COUNTED_REPORT_FIELD_NUMBER].value > reporter->number) {
         reporter->number = fields[COUNTED_REPORT_FIELD_NUMBER].value;
         reporter->known_us = now_us;
@@ -251,9 +251,9 @@ void calls_remove(struct calls *calls, const struct calls_of_type *type)
     table_remove(&calls->types, table_hash(type->actor_type, type->step->rollout), type);
 }
 
-static const struct registry *registry_of(const struct calls *calls)
+static const struct mirror *mirror_of(const struct calls *calls)
 {
-    return replica_registry(calls->exchange.replica);
+    return replica_mirror(calls->exchange.replica);
 }
 
 /* ---- the exchange between trackers ---- */
@@ -262,7 +262,7 @@ enum { TYPE_FIELDS = COUNTED_STEP_FIELD_PINS + 1 };
 
 static uint32_t share_of(const struct calls *calls, const struct calls_of_type *type)
 {
-    const struct registry_type_state *state = registry_type_state(registry_of(calls), type->actor_type);
+    const struct mirror_type_state *state = mirror_type_state(mirror_of(calls), type->actor_type);
     return state == NULL ? 0 : state->placement.basis_points;
 }
 
@@ -360,7 +360,7 @@ static void merge_calls(void *data, const struct store_value *values, size_t cou
             if (field.number == CALLS_FIELD_TYPES) {
                 merge_type(calls, field.bytes);
             } else if (field.number == CALLS_FIELD_REPORTS) {
-                merge_report(&calls->reports, registry_of(calls), field.bytes);
+                merge_report(&calls->reports, mirror_of(calls), field.bytes);
             }
         }
     }
@@ -411,12 +411,12 @@ int64_t calls_deadline_us(const struct calls *calls)
 /* ---- counting ---- */
 
 /* NULL: no open rollout compares the silo's calls of this type. */
-static struct calls_of_type *find_compared(const struct calls *calls, const struct registry_silo *silo,
+static struct calls_of_type *find_compared(const struct calls *calls, const struct mirror_silo *silo,
                                            qvt_slice actor_type, bool *is_target)
 {
     struct rollout_place place = {.rollout = NULL};
     if (calls->types.count > 0) {
-        place = registry_rollout_place(registry_of(calls), silo, actor_type);
+        place = mirror_rollout_place(mirror_of(calls), silo, actor_type);
     }
 
     *is_target = place.side == ROLLOUT_SIDE_TARGET;
@@ -426,7 +426,7 @@ static struct calls_of_type *find_compared(const struct calls *calls, const stru
     return find_type(calls, place.rollout->number, actor_type);
 }
 
-static void count_methods(struct calls *calls, const struct registry_silo *silo, const struct report_facts *facts,
+static void count_methods(struct calls *calls, const struct mirror_silo *silo, const struct report_facts *facts,
                           const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
 {
     bool is_target;
@@ -441,7 +441,7 @@ static void count_methods(struct calls *calls, const struct registry_silo *silo,
     }
 }
 
-static void count_for_rollout(struct calls *calls, const struct registry_silo *silo, qvt_slice actor_type,
+static void count_for_rollout(struct calls *calls, const struct mirror_silo *silo, qvt_slice actor_type,
                               struct verdict_report *report)
 {
     struct calls_of_type *type = find_compared(calls, silo, actor_type, &report->is_target);
@@ -461,7 +461,7 @@ static uint32_t count_actors(uint32_t called, const Quark__Version__V1__Activity
 }
 
 /* Without credentials, silos count as one team if their first actor type is the same. */
-static uint8_t team_of(const struct registry_silo *silo)
+static uint8_t team_of(const struct mirror_silo *silo)
 {
     qvt_slice versions = silo->versions, first;
     if (silo->team == 0 && silo_view_next_type(&versions, &first)) {
@@ -470,7 +470,7 @@ static uint8_t team_of(const struct registry_silo *silo)
     return silo->team;
 }
 
-static void count_calls(struct calls *calls, const struct registry_silo *silo, const struct traffic_names *names,
+static void count_calls(struct calls *calls, const struct mirror_silo *silo, const struct traffic_names *names,
                         const struct report_facts *facts, const struct joined_calls *joined,
                         const Quark__Version__V1__Activity *activity)
 {
@@ -495,11 +495,11 @@ static void count_calls(struct calls *calls, const struct registry_silo *silo, c
     count_for_rollout(calls, silo, names->actor_type, &report);
 }
 
-bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
+bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const struct mirror_silo *silo,
                            const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
-    const struct report_facts facts = record_heartbeat(&calls->reports, registry_of(calls), silo, heartbeat);
-    const struct placement_build *build = registry_silo_build(registry_of(calls), silo);
+    const struct report_facts facts = record_heartbeat(&calls->reports, mirror_of(calls), silo, heartbeat);
+    const struct placement_build *build = mirror_silo_build(mirror_of(calls), silo);
     const bool has_proxies = proxies != NULL && proxies_begin_heartbeat(proxies);
 
     struct traffic_names names = {.service = {NULL, 0}};
@@ -515,7 +515,7 @@ bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const s
         names.actor_type = qvt_slice_text(count->actor_type);
         names.version = qvt_slice_text(count->version[0] == '\0' && silo->has_service ? "0" : count->version);
         if ((count->ok | count->failed) == 0 || !semver_read(&version, names.version) ||
-            !placement_is(registry_silo_semver(registry_of(calls), silo, names.actor_type), &version)) {
+            !placement_is(mirror_silo_semver(mirror_of(calls), silo, names.actor_type), &version)) {
             continue;
         }
 
@@ -546,7 +546,7 @@ bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const s
     }
 
     return calls->types.count > 0 && build != NULL &&
-           registry_open_rollout(registry_of(calls), build_service(build)->image) != NULL;
+           mirror_open_rollout(mirror_of(calls), build_service(build)->image) != NULL;
 }
 
 static bool has_lowest_proxy_id(const struct proxies *proxies, const proxy_report *report)
@@ -567,7 +567,7 @@ void calls_count_without_agent(struct calls *calls, struct proxies *proxies, con
     quark__version__v1__heartbeat_request__init(&empty);
 
     for (size_t i = 0; i < report->n_silos; i++) {
-        const struct registry_silo *silo = registry_silo_with(registry_of(calls), report->silos[i]->incarnation);
+        const struct mirror_silo *silo = mirror_silo_with(mirror_of(calls), report->silos[i]->incarnation);
         if (silo != NULL && silo->suspect && silo_view_has_label(silo, AGENT_LABEL) &&
             has_lowest_proxy_id(proxies, report)) {
             (void)calls_count_heartbeat(calls, proxies, silo, &empty);

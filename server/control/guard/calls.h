@@ -3,7 +3,7 @@
 #ifndef QVT_SERVER_CONTROL_GUARD_CALLS_H
 #define QVT_SERVER_CONTROL_GUARD_CALLS_H
 
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/record/table.h"
 #include "server/store/store.h"
 #include "server/control/guard/proxies.h"
@@ -19,7 +19,7 @@ struct reports {
 };
 
 /* Whether the silo has sent two heartbeats since then, or had the time for them. */
-bool reports_are_in(const struct reports *reports, const struct registry_silo *silo, int64_t since_us);
+bool reports_are_in(const struct reports *reports, const struct mirror_silo *silo, int64_t since_us);
 
 /* The step for which the calls of a rollout's types are counted. Times: store_monotonic_us. */
 struct calls_step {
@@ -65,7 +65,7 @@ void calls_remove(struct calls *calls, const struct calls_of_type *type);
 /* Counts the calls in a heartbeat that the tracker has answered. Calls of a type count only if the silo offers the type
  * at this version. The calls that proxies have seen are added; `proxies` may be NULL. Returns whether the silo's
  * service has an open rollout. */
-bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const struct registry_silo *silo,
+bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const struct mirror_silo *silo,
                            const Quark__Version__V1__HeartbeatRequest *heartbeat);
 
 /* Counts the proxies' calls for the report's silos whose agent is away. These silos serve without heartbeats, so a bad

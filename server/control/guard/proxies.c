@@ -107,15 +107,15 @@ static void forget_ledgers(struct proxies *proxies, int64_t before_us)
 /* Finds the ledger, or adds it. NULL: no silo offers the type under this incarnation, or memory is out. */
 static struct ledger *open_ledger(struct proxies *proxies, uint64_t incarnation, qvt_slice actor_type)
 {
-    const struct registry *registry = replica_registry(proxies->exchange.replica);
+    const struct mirror *mirror = replica_mirror(proxies->exchange.replica);
     const uint64_t key = key_of(incarnation, actor_type);
     struct ledger *ledger = find_ledger(proxies, key);
     if (ledger != NULL) {
         return ledger;
     }
 
-    const struct registry_silo *silo = registry_silo_with(registry, incarnation);
-    if (silo == NULL || registry_silo_semver(registry, silo, actor_type) == NULL) {
+    const struct mirror_silo *silo = mirror_silo_with(mirror, incarnation);
+    if (silo == NULL || mirror_silo_semver(mirror, silo, actor_type) == NULL) {
         return NULL;
     }
 
@@ -365,7 +365,7 @@ int64_t proxies_deadline_us(const struct proxies *proxies)
     if (proxies->count > 0) {
         return proxies->checked_us + SECOND_US;
     }
-    const bool has_silos = registry_counts(replica_registry(proxies->exchange.replica))->silos > 0;
+    const bool has_silos = mirror_counts(replica_mirror(proxies->exchange.replica))->silos > 0;
     return has_silos ? exchange_deadline_us(&proxies->exchange) : INT64_MAX;
 }
 
@@ -566,15 +566,15 @@ bool proxies_begin_heartbeat(struct proxies *proxies)
 
 /* A repeated heartbeat takes nothing from a ledger, because its calls are not counted. If this tracker has not heard
  * the silo for a lease time, it drops the ledger's calls, because another tracker has counted them. */
-bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *silo, qvt_slice actor_type,
-                        uint64_t number, struct joined_calls *calls)
+bool proxies_join_calls(struct proxies *proxies, const struct mirror_silo *silo, qvt_slice actor_type, uint64_t number,
+                        struct joined_calls *calls)
 {
     struct ledger *ledger = find_ledger(proxies, key_of(silo->incarnation, actor_type));
     if (ledger == NULL || ledger->heartbeat == proxies->heartbeats || (number != 0 && number == ledger->number)) {
         return false;
     }
 
-    const struct placement_build *build = registry_silo_build(replica_registry(proxies->exchange.replica), silo);
+    const struct placement_build *build = mirror_silo_build(replica_mirror(proxies->exchange.replica), silo);
     calls->has_pins = has_pinning_proxy(proxies, actor_type);
     if (!store_is_shared(proxies->exchange.store) ||
         now_us(proxies) - ledger->taken_us <= (int64_t)silo->lease_ttl_ms * 1000) {

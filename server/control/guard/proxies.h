@@ -5,7 +5,7 @@
 
 #include "rules/guard/comparison.h"
 #include "rules/guard/endpoint.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/record/table.h"
 #include "server/control/guard/attendance.h"
 #include "server/control/exchange.h"
@@ -74,7 +74,7 @@ bool proxies_begin_heartbeat(struct proxies *proxies);
 /* Joins the silo's own calls in *calls with those that proxies have reported since its last heartbeat. No call counts
  * twice. number: the heartbeat's `report`. False: *calls is unchanged, as when this heartbeat has joined the type
  * before. */
-bool proxies_join_calls(struct proxies *proxies, const struct registry_silo *silo, qvt_slice actor_type,
-                        uint64_t number, struct joined_calls *calls);
+bool proxies_join_calls(struct proxies *proxies, const struct mirror_silo *silo, qvt_slice actor_type, uint64_t number,
+                        struct joined_calls *calls);
 
 #endif

@@ -39,9 +39,9 @@ struct recorded_rollout {
     struct recording stop;
 };
 
-static const struct registry *registry_of(const struct recordings *recordings)
+static const struct mirror *mirror_of(const struct recordings *recordings)
 {
-    return replica_registry(recordings->traffic->exchange.replica);
+    return replica_mirror(recordings->traffic->exchange.replica);
 }
 
 static bool has_key(const void *item, const void *key)
@@ -158,9 +158,9 @@ static void update_recordings(struct recordings *recordings, const struct image 
 void recordings_on_change(struct recordings *recordings, const struct change *change)
 {
     if (change == NULL) {
-        const struct registry *registry = registry_of(recordings);
-        const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
-        for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+        const struct mirror *mirror = mirror_of(recordings);
+        const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
+        for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
             update_recordings(recordings, image);
         }
         return;
@@ -269,7 +269,7 @@ void recordings_turn(struct recordings *recordings, int64_t now_us)
     recordings->next_us = INT64_MAX;
 
     for (struct recorded_rollout **link = &recordings->first; *link != NULL;) {
-        const struct image *image = registry_rollout(registry_of(recordings), (*link)->number);
+        const struct image *image = mirror_rollout(mirror_of(recordings), (*link)->number);
         if (image == NULL || !is_recording_of(*link, image_message(image))) {
             drop_rollout(recordings, link);
         } else {

@@ -3,14 +3,14 @@
 #include "rules/guard/start.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 
-static bool may_be_starting(const struct proxies *proxies, const struct registry_silo *silo)
+static bool may_be_starting(const struct proxies *proxies, const struct mirror_silo *silo)
 {
     return silo->status == SILO_STATUS_ACTIVE && silo->scheduling == SCHEDULING_SCHEDULABLE &&
            store_wall_us(proxies->exchange.store) - silo->registered_at_us < SILO_START_MAX_US;
 }
 
 /* A proxy that knows the silo's record and does not list the silo has no use for it, for example because of --range. */
-static bool report_awaits(const proxy_report *report, const struct registry_silo *silo)
+static bool report_awaits(const proxy_report *report, const struct mirror_silo *silo)
 {
     const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(report, silo->incarnation);
     if (calls != NULL) {
@@ -19,7 +19,7 @@ static bool report_awaits(const proxy_report *report, const struct registry_silo
     return report->checked_revision != 0 && report->checked_revision < silo->mod_revision;
 }
 
-bool starting_includes(const struct proxies *proxies, const struct registry_silo *silo, const char *actor_type)
+bool starting_includes(const struct proxies *proxies, const struct mirror_silo *silo, const char *actor_type)
 {
     if (!may_be_starting(proxies, silo)) {
         return false;
@@ -38,7 +38,7 @@ bool starting_includes(const struct proxies *proxies, const struct registry_silo
     return report != NULL;
 }
 
-static bool is_starting_target(const struct proxies *proxies, const struct registry_silo *silo,
+static bool is_starting_target(const struct proxies *proxies, const struct mirror_silo *silo,
                                const rollout_message *rollout, const char *actor_type)
 {
     if (!starting_includes(proxies, silo, actor_type)) {
@@ -46,13 +46,13 @@ static bool is_starting_target(const struct proxies *proxies, const struct regis
     }
 
     const struct rollout_place place =
-        registry_rollout_place(replica_registry(proxies->exchange.replica), silo, qvt_slice_text(actor_type));
+        mirror_rollout_place(replica_mirror(proxies->exchange.replica), silo, qvt_slice_text(actor_type));
     return place.side == ROLLOUT_SIDE_TARGET && place.rollout->number == rollout->number;
 }
 
 struct rollout_starting starting_find_targets(const struct proxies *proxies, const rollout_message *rollout)
 {
-    const struct registry *registry = replica_registry(proxies->exchange.replica);
+    const struct mirror *mirror = replica_mirror(proxies->exchange.replica);
     struct rollout_starting starting = {.offers = 0};
 
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -61,8 +61,8 @@ struct rollout_starting starting_find_targets(const struct proxies *proxies, con
             continue; /* a rollout of actors need not walk through all silos */
         }
 
-        const struct registry_silo *silo = registry_capable_after(registry, qvt_slice_make(NULL, 0));
-        for (; silo != NULL; silo = registry_capable_next(silo)) {
+        const struct mirror_silo *silo = mirror_capable_after(mirror, qvt_slice_make(NULL, 0));
+        for (; silo != NULL; silo = mirror_capable_next(silo)) {
             if (is_starting_target(proxies, silo, rollout, actor_type)) {
                 starting.offers++;
                 starting.silo_id = silo->id;

@@ -177,9 +177,9 @@ const struct traffic_entry *traffic_next(const struct traffic *traffic, size_t *
     return entry;
 }
 
-static const struct registry *registry_of(const struct traffic *traffic)
+static const struct mirror *mirror_of(const struct traffic *traffic)
 {
-    return replica_registry(traffic->exchange.replica);
+    return replica_mirror(traffic->exchange.replica);
 }
 
 /* Whether the entry's silos have all left. */
@@ -187,7 +187,7 @@ static bool is_abandoned(const struct traffic *traffic, const struct traffic_ent
 {
     struct semver version;
     if (entry->actor_type != NULL && entry->service[0] != '\0') {
-        const struct registry_service *service = registry_service(registry_of(traffic), qvt_slice_text(entry->service));
+        const struct mirror_service *service = mirror_service(mirror_of(traffic), qvt_slice_text(entry->service));
         for (size_t i = 0; service != NULL && i < service->message->n_builds; i++) {
             if (service->message->builds[i]->silos > 0 &&
                 strcmp(build_name(service->message->builds[i]), entry->build) == 0) {
@@ -198,7 +198,7 @@ static bool is_abandoned(const struct traffic *traffic, const struct traffic_ent
     }
 
     return entry->actor_type != NULL && semver_read(&version, qvt_slice_text(entry->version)) &&
-           registry_version_facts(registry_of(traffic), qvt_slice_text(entry->actor_type), &version).silos.living == 0;
+           mirror_version_facts(mirror_of(traffic), qvt_slice_text(entry->actor_type), &version).silos.living == 0;
 }
 
 /* Drops what has had no calls since before_us. INT64_MAX: drops everything. If room is short, abandoned entries go
@@ -451,7 +451,7 @@ enum { BASELINE_FIELDS = BASELINE_VERSION_FIELD_TEAM + 1 };
 
 static qvt_slice store_id_of(const struct traffic *traffic)
 {
-    return qvt_slice_text(registry_head(registry_of(traffic))->store_id);
+    return qvt_slice_text(mirror_head(mirror_of(traffic))->store_id);
 }
 
 static void encode_baselines(void *data, struct encoder *encoder)
@@ -492,7 +492,7 @@ static void merge_baseline(struct traffic *traffic, const struct wire_field *fie
 static bool is_since_reset(const struct traffic *traffic, const struct wire_field *fields)
 {
     const int64_t made_us = (int64_t)fields[BASELINE_FIELD_MADE_US].value;
-    struct image *oldest = registry_first_of_kind(registry_of(traffic), RECORD_KIND_AUDIT);
+    struct image *oldest = mirror_first_of_kind(mirror_of(traffic), RECORD_KIND_AUDIT);
     return made_us >= traffic->forgot_us &&
            (qvt_slice_equal(fields[BASELINE_FIELD_STORE_ID].bytes, store_id_of(traffic)) ||
             (oldest != NULL && audit_view(oldest).time_us < made_us));

@@ -42,11 +42,11 @@ void balancer_deinit(struct balancer *balancer)
 
 /* ---- what is known ---- */
 
-static bool has_unhealthy_silo(const struct registry *registry)
+static bool has_unhealthy_silo(const struct mirror *mirror)
 {
-    const struct registry_silo *silo = registry_silo_after(registry, qvt_slice_make(NULL, 0));
+    const struct mirror_silo *silo = mirror_silo_after(mirror, qvt_slice_make(NULL, 0));
     while (silo != NULL && !(silo->unhealthy && silo->homed != HOMED_NOT && silo_lives(silo))) {
-        silo = registry_silo_next(silo);
+        silo = mirror_silo_next(silo);
     }
     return silo != NULL;
 }
@@ -100,8 +100,8 @@ static qvt_status list_type(struct round *round, qvt_slice name)
 {
     const struct loads *loads = &round->balancer->loads;
     struct busy_type type = {.name = name};
-    struct registry_homes *homes;
-    QVT_TRY(registry_homes_new(&homes, replica_registry(round->balancer->replica), name));
+    struct mirror_homes *homes;
+    QVT_TRY(mirror_homes_new(&homes, replica_mirror(round->balancer->replica), name));
     loads_read_type(loads, name, homes, round->loads.slots, NULL, NULL);
     scan_slots(loads, homes->slots);
 
@@ -112,7 +112,7 @@ static qvt_status list_type(struct round *round, qvt_slice name)
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         type.load += round->loads.slots[i];
     }
-    registry_homes_free(homes);
+    mirror_homes_free(homes);
 
     if (type.load == 0 && !has_unhealthy) {
         return QVT_OK;
@@ -126,7 +126,7 @@ static qvt_status list_busy_types(struct round *round)
     struct reported_load *load;
     size_t cursor = 0;
     qvt_slice name;
-    while (registry_next_homed_type(replica_registry(round->balancer->replica), &image, &name)) {
+    while (mirror_next_homed_type(replica_mirror(round->balancer->replica), &image, &name)) {
         QVT_TRY(list_type(round, name));
     }
 
@@ -139,7 +139,7 @@ static qvt_status list_busy_types(struct round *round)
 /* ---- moves ---- */
 
 /* A replica_home_rule. */
-static qvt_status move_slots(void *data, qvt_slice actor_type, struct registry_homes *homes)
+static qvt_status move_slots(void *data, qvt_slice actor_type, struct mirror_homes *homes)
 {
     struct round *round = data;
     const struct loads *loads = &round->balancer->loads;
@@ -185,12 +185,12 @@ static void run_round(struct balancer *balancer)
 
 static bool has_homes(const struct balancer *balancer)
 {
-    return registry_has_homes(replica_registry(balancer->replica));
+    return mirror_has_homes(replica_mirror(balancer->replica));
 }
 
 void balancer_turn(struct balancer *balancer, struct acks *acks, int64_t now_us)
 {
-    const struct registry *registry = replica_registry(balancer->replica);
+    const struct mirror *mirror = replica_mirror(balancer->replica);
     if (!has_homes(balancer)) {
         loads_forget_old(&balancer->loads);
         return;
@@ -203,13 +203,13 @@ void balancer_turn(struct balancer *balancer, struct acks *acks, int64_t now_us)
     }
 
     const bool may_plan = replica_may_plan_homes(balancer->replica);
-    balancer->next_us = now_us + (may_plan || registry_homes_are_on_hold(registry) ? ROUND_US : RETRY_US);
+    balancer->next_us = now_us + (may_plan || mirror_homes_are_on_hold(mirror) ? ROUND_US : RETRY_US);
     if (!may_plan || !acks_others_are_new(acks)) {
         return;
     }
 
     const bool is_busy = begin_round(&balancer->loads, now_us);
-    if (is_busy || has_unhealthy_silo(registry)) {
+    if (is_busy || has_unhealthy_silo(mirror)) {
         run_round(balancer);
     }
 }

@@ -86,7 +86,7 @@ static struct reported_load *look_up(const struct loads *loads, uint64_t incarna
  * have passed it on. */
 static bool is_recent(const struct loads *loads, const struct reported_load *load)
 {
-    const struct registry_silo *silo = registry_silo_with(replica_registry(loads->exchange.replica), load->incarnation);
+    const struct mirror_silo *silo = mirror_silo_with(replica_mirror(loads->exchange.replica), load->incarnation);
     return silo_lives(silo) &&
            now_us(loads) - load->heard_us <= (int64_t)silo->lease_ttl_ms * 1000 + 2 * EXCHANGE_EVERY_US;
 }
@@ -161,7 +161,7 @@ static void parse_report(struct reported_load *load, uint64_t number, int64_t he
     };
 }
 
-void loads_on_heartbeat(struct loads *loads, const struct registry_silo *silo,
+void loads_on_heartbeat(struct loads *loads, const struct mirror_silo *silo,
                         const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
     if (heartbeat->load == NULL || silo->homed == HOMED_NOT) {
@@ -207,7 +207,7 @@ static void read_slots(qvt_slice type, uint64_t incarnation, const struct home_s
     }
 }
 
-void loads_read_type(const struct loads *loads, qvt_slice actor_type, const struct registry_homes *homes,
+void loads_read_type(const struct loads *loads, qvt_slice actor_type, const struct mirror_homes *homes,
                      uint32_t slot_loads[HOME_SLOTS], loads_on_actor on_actor, void *data)
 {
     memset(slot_loads, 0, HOME_SLOTS * sizeof slot_loads[0]);

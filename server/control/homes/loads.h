@@ -35,7 +35,7 @@ void loads_deinit(struct loads *loads);
 QVT_MUST_CHECK qvt_status loads_check(const Quark__Version__V1__LoadReport *report, qvt_error *error);
 
 /* Keeps the checked report of a heartbeat that was answered. If memory is out, the silo has none. */
-void loads_on_heartbeat(struct loads *loads, const struct registry_silo *silo,
+void loads_on_heartbeat(struct loads *loads, const struct mirror_silo *silo,
                         const Quark__Version__V1__HeartbeatRequest *heartbeat);
 
 /* NULL: the silo has ended, or its last report is older than its lease. Borrowed until the next loads_forget_old. */
@@ -48,7 +48,7 @@ void loads_forget_old(struct loads *loads);
 typedef void (*loads_on_actor)(void *data, qvt_slice actor_id, uint32_t slot, uint32_t load);
 
 /* Reads the load of each slot of a type from its holder's report; 0: not known. on_actor may be NULL. */
-void loads_read_type(const struct loads *loads, qvt_slice actor_type, const struct registry_homes *homes,
+void loads_read_type(const struct loads *loads, qvt_slice actor_type, const struct mirror_homes *homes,
                      uint32_t slot_loads[HOME_SLOTS], loads_on_actor on_actor, void *data);
 
 #endif

@@ -47,11 +47,10 @@ const struct past_move *past_moves_next(const struct past_moves *past, qvt_slice
     return next_of_type(past, actor_type, move);
 }
 
-static enum proto_move_reason reason_of(const struct registry *registry, qvt_slice actor_type,
-                                        const struct home_slot *slot, const struct registry_silo *holder,
-                                        const struct registry_silo *target)
+static enum proto_move_reason reason_of(const struct mirror *mirror, qvt_slice actor_type, const struct home_slot *slot,
+                                        const struct mirror_silo *holder, const struct mirror_silo *target)
 {
-    const struct semver *version = registry_silo_semver(registry, target, actor_type);
+    const struct semver *version = mirror_silo_semver(mirror, target, actor_type);
     if (slot->is_pinned) {
         return MOVE_REASON_OPERATOR;
     }
@@ -63,8 +62,8 @@ static enum proto_move_reason reason_of(const struct registry *registry, qvt_sli
     }
 
     /* Without a state, the plan takes all versions of a type for equally good. */
-    const bool is_for_version = registry_type_state(registry, actor_type) != NULL && version != NULL &&
-                                !placement_is(registry_silo_semver(registry, holder, actor_type), version);
+    const bool is_for_version = mirror_type_state(mirror, actor_type) != NULL && version != NULL &&
+                                !placement_is(mirror_silo_semver(mirror, holder, actor_type), version);
     return is_for_version ? MOVE_REASON_VERSION : MOVE_REASON_COUNT;
 }
 
@@ -90,16 +89,16 @@ static void add_move(struct past_moves *past, const struct past_move *draft)
     }
 }
 
-static void record_move(struct past_moves *past, const struct registry *registry, qvt_slice actor_type,
+static void record_move(struct past_moves *past, const struct mirror *mirror, qvt_slice actor_type,
                         const struct home_slot *slot, int64_t now_us)
 {
-    const struct registry_silo *holder = registry_silo_with(registry, slot->holder);
-    const struct registry_silo *target = registry_silo_with(registry, slot->target);
+    const struct mirror_silo *holder = mirror_silo_with(mirror, slot->holder);
+    const struct mirror_silo *target = mirror_silo_with(mirror, slot->target);
     if (holder == NULL || target == NULL) {
         return;
     }
 
-    const enum proto_move_reason reason = reason_of(registry, actor_type, slot, holder, target);
+    const enum proto_move_reason reason = reason_of(mirror, actor_type, slot, holder, target);
     for (struct past_move *move = next_of_type(past, actor_type, NULL);
          move != NULL && move->target_term == slot->target_term; move = next_of_type(past, actor_type, move)) {
         if (move->holder == slot->holder && move->target == slot->target && move->reason == reason) {
@@ -121,7 +120,7 @@ static void record_move(struct past_moves *past, const struct registry *registry
 
 /* Records the moves that begin with this change, which are all of one type. The change also repeats moves that began
  * earlier, but these have lower terms. */
-void past_moves_on_change(struct past_moves *past, const struct registry *registry, const struct change *change)
+void past_moves_on_change(struct past_moves *past, const struct mirror *mirror, const struct change *change)
 {
     struct home_slot slots[HOME_BLOCK_SLOTS];
     uint64_t known_term = UINT64_MAX;
@@ -141,7 +140,7 @@ void past_moves_on_change(struct past_moves *past, const struct registry *regist
         image_homes(change->puts[i], slots);
         for (const struct home_slot *slot = slots; slot < slots + HOME_BLOCK_SLOTS; slot++) {
             if (slot->target_term > known_term) {
-                record_move(past, registry, actor_type, slot, change->time_us);
+                record_move(past, mirror, actor_type, slot, change->time_us);
             }
         }
     }

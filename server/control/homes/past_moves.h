@@ -30,8 +30,8 @@ void past_moves_init(struct past_moves *past);
 /* Forgets all moves. */
 void past_moves_clear(struct past_moves *past);
 
-/* Call this after the change was applied to the registry. change may be NULL. Without memory, a move is left out. */
-void past_moves_on_change(struct past_moves *past, const struct registry *registry, const struct change *change);
+/* Call this after the change was applied to the mirror. change may be NULL. Without memory, a move is left out. */
+void past_moves_on_change(struct past_moves *past, const struct mirror *mirror, const struct change *change);
 
 /* The next older move of the type, or NULL. Start with NULL. */
 const struct past_move *past_moves_next(const struct past_moves *past, qvt_slice actor_type,

@@ -46,17 +46,17 @@ struct orphan {
 static bool is_orphan_of(const void *item, const void *key)
 {
     const struct orphan *orphan = item;
-    const struct registry_type_state *state = key;
+    const struct mirror_type_state *state = key;
     const Quark__Version__V1__ActorTypeState *seen = image_message(orphan->image);
     return qvt_slice_equal(image_key(orphan->image), state->actor_type) &&
            qvt_slice_equal(qvt_slice_text(seen->current_version), state->current_version);
 }
 
 /* What is left of ACTOR_TYPES_ORPHANED_US for the type. */
-static int64_t orphaned_left_us(const struct actor_types *types, const struct registry_type_state *state)
+static int64_t orphaned_left_us(const struct actor_types *types, const struct mirror_type_state *state)
 {
-    const struct registry *registry = replica_registry(types->replica);
-    int64_t died_us = registry_version_died_us(registry, state->actor_type, state->placement.current);
+    const struct mirror *mirror = replica_mirror(types->replica);
+    int64_t died_us = mirror_version_died_us(mirror, state->actor_type, state->placement.current);
     if (died_us == 0) {
         return ACTOR_TYPES_ORPHANED_US;
     }
@@ -66,7 +66,7 @@ static int64_t orphaned_left_us(const struct actor_types *types, const struct re
 }
 
 /* Finds the type's entry, or adds it. NULL: out of memory. */
-static struct orphan *find_orphan(struct actor_types *types, const struct registry_type_state *state, int64_t now_us)
+static struct orphan *find_orphan(struct actor_types *types, const struct mirror_type_state *state, int64_t now_us)
 {
     const uint64_t hash = table_hash(state->actor_type, 0);
     struct orphan *orphan = table_find(&types->orphans, hash, is_orphan_of, state);
@@ -104,11 +104,11 @@ static void drop_unseen_orphans(struct actor_types *types)
 }
 
 /* Makes another version current, if no silo has offered the current one for long enough. */
-static void look_at_current(struct actor_types *types, const struct registry_type_state *state, int64_t now_us)
+static void look_at_current(struct actor_types *types, const struct mirror_type_state *state, int64_t now_us)
 {
-    const struct registry *registry = replica_registry(types->replica);
+    const struct mirror *mirror = replica_mirror(types->replica);
     if (state->placement.current == NULL ||
-        registry_version_is_offered(registry, state->actor_type, state->placement.current)) {
+        mirror_version_is_offered(mirror, state->actor_type, state->placement.current)) {
         return;
     }
 
@@ -121,7 +121,7 @@ static void look_at_current(struct actor_types *types, const struct registry_typ
 
     if (orphan->due_us > now_us) {
         wake_at(types, orphan->due_us);
-    } else if (registry_next_current(registry, state).len > 0) {
+    } else if (mirror_next_current(mirror, state).len > 0) {
         struct command command = {.kind = COMMAND_CHANGE_CURRENT};
         command.change_current = (struct current_change){image_key(state->image), state->mod_revision};
         submit_unless_busy(types, state->image, &command);
@@ -132,11 +132,11 @@ static void look_at_current(struct actor_types *types, const struct registry_typ
 
 /* Submits new shares if the record is out of date. There is no overflow while a tracker runs that does not know
  * overflows, because it would take one for an open rollout. */
-static void look_at_shares(struct actor_types *types, const struct registry_type_state *state, int64_t now_us)
+static void look_at_shares(struct actor_types *types, const struct mirror_type_state *state, int64_t now_us)
 {
-    const struct registry *registry = replica_registry(types->replica);
+    const struct mirror *mirror = replica_mirror(types->replica);
     const bool is_older = replica_format(types->replica) < RECORD_FORMAT_SERVICES;
-    struct type_shares shares = registry_type_shares(registry, state, is_older ? TYPE_REACH_OVERFLOW : TYPE_REACH_ALL);
+    struct type_shares shares = mirror_type_shares(mirror, state, is_older ? TYPE_REACH_OVERFLOW : TYPE_REACH_ALL);
     bool may_overflow = !is_older || acks_others_are_new(types->acks);
 
     if (is_older && shares.rollout == PLACEMENT_OVERFLOW) {
@@ -145,12 +145,12 @@ static void look_at_shares(struct actor_types *types, const struct registry_type
         if (!is_known) {
             return;
         }
-        shares = registry_type_shares(registry, state, may_overflow ? TYPE_REACH_OVERFLOW : TYPE_REACH_STEPS);
+        shares = mirror_type_shares(mirror, state, may_overflow ? TYPE_REACH_OVERFLOW : TYPE_REACH_STEPS);
     } else if (shares.rollout == PLACEMENT_OVERFLOW && store_is_shared(types->store)) {
         wake_at(types, now_us + RETRY_US); /* an older tracker that joins makes no change */
     }
 
-    const int64_t expires_us = type_state_expires_us(registry, state), wall_us = store_wall_us(types->store);
+    const int64_t expires_us = type_state_expires_us(mirror, state), wall_us = store_wall_us(types->store);
     if (expires_us <= wall_us || type_shares_have_changed(&shares, image_message(state->image))) {
         submit_unless_busy(types, state->image,
                            &(struct command){.kind = COMMAND_CHANGE_SHARES, .may_overflow = may_overflow});
@@ -181,7 +181,7 @@ int64_t actor_types_deadline_us(const struct actor_types *types)
 
 void actor_types_turn(struct actor_types *types, int64_t now_us)
 {
-    const struct registry *registry = replica_registry(types->replica);
+    const struct mirror *mirror = replica_mirror(types->replica);
     if (actor_types_deadline_us(types) > now_us) {
         return;
     }
@@ -195,9 +195,9 @@ void actor_types_turn(struct actor_types *types, int64_t now_us)
 
     types->next_us = INT64_MAX;
     types->may_look_us = now_us + LOOK_EVERY_US;
-    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_ACTOR_TYPE);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-        const struct registry_type_state *state = registry_type_state(registry, image_key(image));
+    const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ACTOR_TYPE);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
+        const struct mirror_type_state *state = mirror_type_state(mirror, image_key(image));
         look_at_shares(types, state, now_us);
         look_at_current(types, state, now_us);
     }

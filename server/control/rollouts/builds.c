@@ -59,7 +59,7 @@ static void drop_unticked(struct builds *builds)
 /* One look at all lineups. */
 struct tick {
     struct builds *builds;
-    const struct registry *registry;
+    const struct mirror *mirror;
     int64_t elapsed_us;
     uint64_t rollout; /* the number of the rollout that lacks_silos is about */
     bool lacks_silos;
@@ -73,7 +73,7 @@ static bool lacks_silos(struct tick *tick, const rollout_message *rollout)
     if (tick->rollout != rollout->number) {
         tick->rollout = rollout->number;
         tick->lacks_silos =
-            rollout_view_init(&view, tick->registry, rollout, NULL) == QVT_OK && view.plan.silos < view.plan.needed;
+            rollout_view_init(&view, tick->mirror, rollout, NULL) == QVT_OK && view.plan.silos < view.plan.needed;
         rollout_view_deinit(&view);
     }
     return tick->lacks_silos;
@@ -84,9 +84,9 @@ static bool lacks_silos(struct tick *tick, const rollout_message *rollout)
  * current one has none. */
 static void tick_lineup(struct tick *tick, const struct image *record)
 {
-    const rollout_message *open = registry_open_rollout(tick->registry, record);
+    const rollout_message *open = mirror_open_rollout(tick->mirror, record);
     struct lineup lineup;
-    registry_read_lineup(&lineup, tick->registry, record);
+    mirror_read_lineup(&lineup, tick->mirror, record);
 
     const bool is_waiting =
         image_kind(record) == RECORD_KIND_SERVICE && (lineup.is_settling || lineup_next_start(&lineup) != NULL);
@@ -119,22 +119,22 @@ static void tick_lineup(struct tick *tick, const struct image *record)
                    lineup_replace_gone_current(&lineup, 1);
 }
 
-static bool is_at_rest(const struct registry *registry, const struct image *record)
+static bool is_at_rest(const struct mirror *mirror, const struct image *record)
 {
-    const struct registry_type_state *state = registry_type_state(registry, image_key(record));
+    const struct mirror_type_state *state = mirror_type_state(mirror, image_key(record));
     return !placement_has_rollout(&state->placement) &&
            (state->placement.current == NULL ||
-            registry_version_is_offered(registry, state->actor_type, state->placement.current));
+            mirror_version_is_offered(mirror, state->actor_type, state->placement.current));
 }
 
 /* Ticks the lineups of all services, or of all actor types. Returns how many there are. */
 static int64_t tick_kind(struct tick *tick, uint32_t kind)
 {
-    const struct image *record = registry_first_of_kind(tick->registry, kind);
+    const struct image *record = mirror_first_of_kind(tick->mirror, kind);
     int64_t count = 0;
-    for (; record != NULL; record = registry_next_of_kind(tick->registry, record)) {
+    for (; record != NULL; record = mirror_next_of_kind(tick->mirror, record)) {
         count++;
-        if (kind == RECORD_KIND_SERVICE || !is_at_rest(tick->registry, record)) {
+        if (kind == RECORD_KIND_SERVICE || !is_at_rest(tick->mirror, record)) {
             tick_lineup(tick, record);
         }
     }
@@ -145,20 +145,19 @@ static int64_t tick_kind(struct tick *tick, uint32_t kind)
  * have missed silos. They stand still while expiry is paused. */
 static void tick_all(struct builds *builds, int64_t now_us)
 {
-    struct tick tick = {.builds = builds, .registry = replica_registry(builds->replica)};
-    const int64_t every_us = registry_limits(tick.registry)->gone_after_us / 8;
+    struct tick tick = {.builds = builds, .mirror = replica_mirror(builds->replica)};
+    const int64_t every_us = cluster_limits(tick.mirror)->gone_after_us / 8;
     const bool knows_silos = replica_may_step(builds->replica) && !replica_may_lack_silos(builds->replica);
     size_t cursor = 0;
     int64_t lineups = 0;
-    if (now_us - builds->ticked_us <= GAP_MAX_US && !registry_counts(tick.registry)->expiry_paused) {
+    if (now_us - builds->ticked_us <= GAP_MAX_US && !mirror_counts(tick.mirror)->expiry_paused) {
         tick.elapsed_us = now_us - builds->ticked_us;
     }
 
     if (knows_silos) {
         lineups = tick_kind(&tick, RECORD_KIND_SERVICE) + tick_kind(&tick, RECORD_KIND_ACTOR_TYPE);
-        tick.is_due =
-            tick.is_due || (builds->has_changed && (registry_has_services(tick.registry) ||
-                                                    registry_next_unrecorded(tick.registry, &cursor) != NULL));
+        tick.is_due = tick.is_due || (builds->has_changed && (mirror_has_services(tick.mirror) ||
+                                                              mirror_next_unrecorded(tick.mirror, &cursor) != NULL));
         builds->has_changed = false;
     }
     drop_unticked(builds);
@@ -216,18 +215,18 @@ static bool may_bring_build(const struct builds *builds, const struct change *ch
  * without end. */
 void builds_on_change(struct builds *builds, const struct change *change)
 {
-    const struct registry *registry = replica_registry(builds->replica);
+    const struct mirror *mirror = replica_mirror(builds->replica);
     size_t cursor = 0;
     if ((change == NULL || change_moves_offers(change)) &&
-        (registry_has_type_states(registry) || registry_has_services(registry) ||
-         registry_next_unrecorded(registry, &cursor) != NULL)) {
+        (mirror_has_type_states(mirror) || mirror_has_services(mirror) ||
+         mirror_next_unrecorded(mirror, &cursor) != NULL)) {
         builds->has_changed |= change == NULL || change->event != CHANGE_EVENT_SHARES_CHANGED;
         builds->tick_us = 0;
     }
 
     if ((change == NULL || changes_rules(change) || may_bring_build(builds, change) ||
          !replica_may_step(builds->replica)) &&
-        builds->due_us == INT64_MAX && registry_follows_builds(registry)) {
+        builds->due_us == INT64_MAX && mirror_follows_builds(mirror)) {
         builds->due_us = store_monotonic_us(builds->store);
     }
 }
@@ -257,7 +256,7 @@ static void look_at_callers(struct builds *builds, int64_t now_us)
 {
     builds->generation = builds->demand->generation;
     builds->callers_us = now_us;
-    if (builds->due_us == INT64_MAX && registry_has_release_drains(replica_registry(builds->replica))) {
+    if (builds->due_us == INT64_MAX && mirror_has_release_drains(replica_mirror(builds->replica))) {
         builds->due_us = now_us;
     }
 }

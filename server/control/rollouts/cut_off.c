@@ -36,7 +36,7 @@ static const struct demand_caller *find_caller(const struct demand_asked *asked,
 /* One actor type of a rollout. */
 struct outlook {
     struct callers *callers;
-    const struct registry *registry;
+    const struct mirror *mirror;
     const rollout_message *rollout;
     const rollout_type_message *type;
     qvt_slice actor_type;
@@ -51,14 +51,14 @@ static bool outlook_init(struct outlook *outlook, struct callers *callers, const
                          const rollout_type_message *type)
 {
     *outlook = (struct outlook){.callers = callers,
-                                .registry = replica_registry(callers->replica),
+                                .mirror = replica_mirror(callers->replica),
                                 .rollout = rollout,
                                 .type = type,
                                 .actor_type = qvt_slice_text(type->actor_type),
                                 .now_us = demand_now_us(callers->demand)};
     outlook->questions = demand_about(callers->demand, outlook->actor_type);
     return semver_read(&outlook->target, qvt_slice_text(rollout_target(rollout, type))) &&
-           type_offers_read(&outlook->offers, outlook->registry, outlook->actor_type) == QVT_OK;
+           type_offers_read(&outlook->offers, outlook->mirror, outlook->actor_type) == QVT_OK;
 }
 
 /* Whether the target's version can serve the question. Its first silo may not be in the mirror yet. */
@@ -82,7 +82,7 @@ static bool asks_for_own_version(const struct outlook *outlook, const struct dem
 
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         if (demand_is_active(caller, outlook->now_us) &&
-            question_caller_build(outlook->registry, caller) == outlook->rollout->from_build->key) {
+            question_caller_build(outlook->mirror, caller) == outlook->rollout->from_build->key) {
             return true;
         }
     }
@@ -207,7 +207,7 @@ static bool loses_silos(const struct outlook *outlook, const struct demand_quest
 }
 
 /* Lists the callers that the bar would leave without a silo. */
-static struct needing_callers list_barred_callers(const struct outlook *outlook, const struct registry_service *service,
+static struct needing_callers list_barred_callers(const struct outlook *outlook, const struct mirror_service *service,
                                                   struct bar bar)
 {
     struct needing_callers barred = {.count = 0};
@@ -231,8 +231,7 @@ static struct needing_callers list_barred_callers(const struct outlook *outlook,
  * is one-way. */
 static qvt_status check_earlier_builds(const struct outlook *outlook, uint32_t writes, qvt_error *error)
 {
-    const struct registry_service *service =
-        registry_service(outlook->registry, qvt_slice_text(outlook->rollout->service));
+    const struct mirror_service *service = mirror_service(outlook->mirror, qvt_slice_text(outlook->rollout->service));
     if (service == NULL || outlook->rollout->one_way || writes == 0) {
         return QVT_OK;
     }
@@ -273,7 +272,7 @@ qvt_status cut_off_check(struct callers *callers, const rollout_message *rollout
 
 /* Writes who needs a build that the floor would bar. A build may also be kept for callers that are not known. */
 static void describe_floor(char out[ROLLOUT_BARRED_MAX], const struct outlook *outlook,
-                           const struct registry_service *service, struct bar floor)
+                           const struct mirror_service *service, struct bar floor)
 {
     const struct needing_callers barred = list_barred_callers(outlook, service, floor);
     if (barred.count > 0) {
@@ -296,13 +295,13 @@ static void describe_floor(char out[ROLLOUT_BARRED_MAX], const struct outlook *o
 
 void cut_off_by_floors(char out[ROLLOUT_BARRED_MAX], struct callers *callers, const rollout_message *rollout)
 {
-    const struct registry *registry = replica_registry(callers->replica);
-    const struct registry_service *service = registry_service(registry, qvt_slice_text(rollout->service));
+    const struct mirror *mirror = replica_mirror(callers->replica);
+    const struct mirror_service *service = mirror_service(mirror, qvt_slice_text(rollout->service));
     out[0] = '\0';
 
     for (size_t i = 0; service != NULL && i < rollout->n_actor_types && out[0] == '\0'; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
-        const struct bar floor = {rollout_side_facts(registry, rollout, type, ROLLOUT_SIDE_TARGET).schema.writes, true};
+        const struct bar floor = {rollout_side_facts(mirror, rollout, type, ROLLOUT_SIDE_TARGET).schema.writes, true};
         struct outlook outlook;
         if (floor.schema == 0) {
             continue;
@@ -342,12 +341,12 @@ static struct traffic_key key_of_current_build(const rollout_message *rollout, c
                                 qvt_slice_text(build_name(rollout->from_build)));
 }
 
-qvt_slice cut_off_lacked_type(const struct registry *registry, struct demand *demand, const struct traffic *traffic,
+qvt_slice cut_off_lacked_type(const struct mirror *mirror, struct demand *demand, const struct traffic *traffic,
                               const rollout_message *rollout)
 {
     qvt_slice rest = {NULL, 0};
     struct silo_view_version offer;
-    while (rollout_next_lacked_type(registry, rollout, &rest, &offer)) {
+    while (rollout_next_lacked_type(mirror, rollout, &rest, &offer)) {
         const struct traffic_key key = key_of_current_build(rollout, &offer);
         const struct rollout_baseline lately = traffic_baseline(traffic, key);
         if (comparison_count(&lately.calls) > 0 || cut_off_find_caller(demand, offer.actor_type) != NULL) {

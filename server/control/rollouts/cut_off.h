@@ -2,7 +2,7 @@
 #ifndef QVT_SERVER_CONTROL_ROLLOUTS_CUT_OFF_H
 #define QVT_SERVER_CONTROL_ROLLOUTS_CUT_OFF_H
 
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/control/drains/callers.h"
 #include "server/control/guard/traffic.h"
 
@@ -20,7 +20,7 @@ void cut_off_by_floors(char out[ROLLOUT_BARRED_MAX], struct callers *callers, co
 
 /* A type of the current build of the rollout's service that the target lacks, and that had finds or calls in the last
  * 10 minutes. It is borrowed until the next apply. Empty: there is none. */
-qvt_slice cut_off_lacked_type(const struct registry *registry, struct demand *demand, const struct traffic *traffic,
+qvt_slice cut_off_lacked_type(const struct mirror *mirror, struct demand *demand, const struct traffic *traffic,
                               const rollout_message *rollout);
 
 /* A program that asked for the type in the last 10 minutes, or NULL. Borrowed as from demand_about. */

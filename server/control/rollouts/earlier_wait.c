@@ -7,17 +7,17 @@
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 
-static int64_t read_time_label_us(const struct registry_silo *silo, const char *key, uint64_t default_ms)
+static int64_t read_time_label_us(const struct mirror_silo *silo, const char *key, uint64_t default_ms)
 {
     qvt_slice value;
     uint64_t ms;
-    if (!registry_silo_label(silo, qvt_slice_text(key), &value) || !amount_read_duration(UTF8_SHORT(value), &ms)) {
+    if (!mirror_silo_label(silo, qvt_slice_text(key), &value) || !amount_read_duration(UTF8_SHORT(value), &ms)) {
         ms = default_ms;
     }
     return (int64_t)ms * 1000;
 }
 
-static void remember_silo(struct earlier_memory *memory, const struct registry_silo *silo,
+static void remember_silo(struct earlier_memory *memory, const struct mirror_silo *silo,
                           const Quark__Version__V1__ProxiedCalls *calls, int64_t now_us)
 {
     const int64_t idle_us = read_time_label_us(silo, DRAIN_LABEL_PIN_IDLE, DRAIN_PIN_IDLE_MS);
@@ -32,17 +32,17 @@ static void remember_silo(struct earlier_memory *memory, const struct registry_s
 }
 
 /* Returns whether the proxy sends pinned users to some old silo. */
-static bool remember_report(struct earlier_memory *memory, const struct registry *registry,
-                            const rollout_message *rollout, const proxy_report *report, int64_t now_us)
+static bool remember_report(struct earlier_memory *memory, const struct mirror *mirror, const rollout_message *rollout,
+                            const proxy_report *report, int64_t now_us)
 {
     bool holds_pins = false;
     for (size_t i = 0; report->pins && i < report->n_silos; i++) {
-        const struct registry_silo *silo = registry_silo_with(registry, report->silos[i]->incarnation);
+        const struct mirror_silo *silo = mirror_silo_with(mirror, report->silos[i]->incarnation);
         if (silo == NULL || !report->silos[i]->takes_pins) {
             continue;
         }
 
-        const struct rollout_place place = registry_rollout_place(registry, silo, qvt_slice_text(report->actor_type));
+        const struct rollout_place place = mirror_rollout_place(mirror, silo, qvt_slice_text(report->actor_type));
         if (place.side == ROLLOUT_SIDE_CURRENT && place.rollout->number == rollout->number) {
             remember_silo(memory, silo, report->silos[i], now_us);
             holds_pins = true;
@@ -74,7 +74,7 @@ struct earlier_wait earlier_wait_judge(struct earlier_memory *memory, const stru
                                        const rollout_message *rollout, const struct rollout_evidence *evidence,
                                        int64_t now_us)
 {
-    const struct registry *registry = replica_registry(proxies->exchange.replica);
+    const struct mirror *mirror = replica_mirror(proxies->exchange.replica);
     struct earlier_question question = {.recorded = (enum proto_earlier_users)rollout->earlier_users};
     if (!rollout_has_service(rollout) || rollout->skipped || rollout_next_basis_points(rollout) != 0) {
         return earlier_wait_decide(&question);
@@ -85,7 +85,7 @@ struct earlier_wait earlier_wait_judge(struct earlier_memory *memory, const stru
         size_t cursor = 0;
         while ((report = proxies_next(proxies, rollout->actor_types[i]->actor_type, &cursor)) != NULL) {
             question.has_proxies = true;
-            question.holds_pins |= remember_report(memory, registry, rollout, report, now_us);
+            question.holds_pins |= remember_report(memory, mirror, rollout, report, now_us);
         }
     }
     for (size_t i = 0; i < evidence->votes.count; i++) {

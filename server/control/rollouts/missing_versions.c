@@ -67,11 +67,11 @@ static qvt_status add_build(struct missing_versions *missing, size_t first, uint
 }
 
 /* A type without silos serves the current build no better than the target. */
-static qvt_status search_type(struct missing_versions *missing, const struct registry *registry,
+static qvt_status search_type(struct missing_versions *missing, const struct mirror *mirror,
                               const struct demand_type *type)
 {
     const size_t first = missing->count;
-    QVT_TRY(type_offers_read_serving(&missing->offers, registry, type->name));
+    QVT_TRY(type_offers_read_serving(&missing->offers, mirror, type->name));
 
     for (size_t i = 0; missing->offers.count > 0 && i < type->count; i++) {
         if (question_is_served(&type->list[i]->question, &missing->offers)) {
@@ -88,7 +88,7 @@ static qvt_status search_type(struct missing_versions *missing, const struct reg
     return QVT_OK;
 }
 
-static void search_if_due(struct missing_versions *missing, const struct registry *registry, struct demand *demand)
+static void search_if_due(struct missing_versions *missing, const struct mirror *mirror, struct demand *demand)
 {
     const int64_t now_us = demand_now_us(demand);
     if (now_us >= missing->searched_us && now_us - missing->searched_us < SEARCH_EVERY_US) {
@@ -101,7 +101,7 @@ static void search_if_due(struct missing_versions *missing, const struct registr
     const struct demand_type *type;
     qvt_status status = QVT_OK;
     for (size_t cursor = 0; status == QVT_OK && (type = demand_next(demand, &cursor)) != NULL;) {
-        status = search_type(missing, registry, type);
+        status = search_type(missing, mirror, type);
     }
 }
 
@@ -115,7 +115,7 @@ struct sides {
 };
 
 /* The target's questions from before the rollout belong to an earlier try. */
-static void add_question(struct sides *sides, const struct missing_versions *missing, const struct registry *registry,
+static void add_question(struct sides *sides, const struct missing_versions *missing, const struct mirror *mirror,
                          const rollout_message *rollout, const struct demand_asked *asked)
 {
     const bool is_served = question_is_served(&asked->question, &missing->offers);
@@ -124,7 +124,7 @@ static void add_question(struct sides *sides, const struct missing_versions *mis
             continue;
         }
 
-        const uint64_t key = question_caller_build(registry, caller);
+        const uint64_t key = question_caller_build(mirror, caller);
         sides->is_current_served |= is_served && key == rollout->from_build->key;
         if (key != rollout->target_build->key || caller->last_us < timestamp_us(rollout->started_at)) {
             continue;
@@ -139,26 +139,26 @@ static void add_question(struct sides *sides, const struct missing_versions *mis
 }
 
 /* NULL: the target misses nothing of the type, or some of its questions may be in the rest. */
-static const struct demand_question *find_missed(struct missing_versions *missing, const struct registry *registry,
+static const struct demand_question *find_missed(struct missing_versions *missing, const struct mirror *mirror,
                                                  const rollout_message *rollout, const struct demand_type *type)
 {
     struct sides sides = {.missed = NULL};
     if (demand_may_have_rest(type, missing->searched_us) ||
-        type_offers_read_serving(&missing->offers, registry, type->name) != QVT_OK) {
+        type_offers_read_serving(&missing->offers, mirror, type->name) != QVT_OK) {
         return NULL;
     }
 
     for (size_t i = 0; i < type->count; i++) {
-        add_question(&sides, missing, registry, rollout, type->list[i]);
+        add_question(&sides, missing, mirror, rollout, type->list[i]);
     }
     return sides.is_current_served && !sides.is_target_served ? sides.missed : NULL;
 }
 
-void missing_versions_find(char out[ROLLOUT_MISSING_MAX], struct missing_versions *missing,
-                           const struct registry *registry, struct demand *demand, const rollout_message *rollout)
+void missing_versions_find(char out[ROLLOUT_MISSING_MAX], struct missing_versions *missing, const struct mirror *mirror,
+                           struct demand *demand, const rollout_message *rollout)
 {
     out[0] = '\0';
-    search_if_due(missing, registry, demand);
+    search_if_due(missing, mirror, demand);
 
     for (const struct unserved_build *build = missing->list; build != NULL && build < missing->list + missing->count;
          build++) {
@@ -167,7 +167,7 @@ void missing_versions_find(char out[ROLLOUT_MISSING_MAX], struct missing_version
         }
 
         const struct demand_type *type = demand_about(demand, qvt_slice_make(build->actor_type, build->len));
-        const struct demand_question *missed = find_missed(missing, registry, rollout, type);
+        const struct demand_question *missed = find_missed(missing, mirror, rollout, type);
         if (missed != NULL) {
             (void)utf8_format(out, ROLLOUT_MISSING_MAX, "\"%s\" %s", UTF8_SHORT(missed->actor_type),
                               UTF8_SHORT(question_version(missed)));

@@ -21,7 +21,7 @@ void missing_versions_deinit(struct missing_versions *missing);
 
 /* Looks for an actor type of which the target gets no version, while the current build gets one. Writes the type and
  * the version for people, or an empty text. Without memory, it finds nothing. */
-void missing_versions_find(char out[ROLLOUT_MISSING_MAX], struct missing_versions *missing,
-                           const struct registry *registry, struct demand *demand, const rollout_message *rollout);
+void missing_versions_find(char out[ROLLOUT_MISSING_MAX], struct missing_versions *missing, const struct mirror *mirror,
+                           struct demand *demand, const rollout_message *rollout);
 
 #endif

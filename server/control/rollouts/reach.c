@@ -19,13 +19,13 @@ static void keep_offers_of(struct type_offers *offers, uint64_t key)
 }
 
 /* A type may have thousands of callers, so the silo is looked up only for a caller that would change the result. */
-static void add_callers(struct reach *reach, const struct registry *registry, const struct demand_asked *asked,
+static void add_callers(struct reach *reach, const struct mirror *mirror, const struct demand_asked *asked,
                         bool is_served, int64_t now_us)
 {
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         const bool adds_lack = caller->lacks_actor && !reach->lacks_actor_id;
         const bool is_news = !reach->has_callers || (is_served && (!reach->is_reached || adds_lack));
-        if (is_news && demand_is_active(caller, now_us) && !question_caller_has_died(registry, caller)) {
+        if (is_news && demand_is_active(caller, now_us) && !question_caller_has_died(mirror, caller)) {
             reach->has_callers = true;
             reach->is_reached |= is_served;
             reach->lacks_actor_id |= is_served && caller->lacks_actor;
@@ -37,10 +37,10 @@ static void add_callers(struct reach *reach, const struct registry *registry, co
 static struct reach judge_type(struct callers *callers, struct type_offers *offers, const rollout_message *rollout,
                                qvt_slice actor_type)
 {
-    const struct registry *registry = replica_registry(callers->replica);
+    const struct mirror *mirror = replica_mirror(callers->replica);
     const int64_t now_us = demand_now_us(callers->demand);
     const struct demand_type *questions = demand_about(callers->demand, actor_type);
-    if (type_offers_read(offers, registry, actor_type) != QVT_OK) {
+    if (type_offers_read(offers, mirror, actor_type) != QVT_OK) {
         return (struct reach){.is_reached = true};
     }
 
@@ -49,7 +49,7 @@ static struct reach judge_type(struct callers *callers, struct type_offers *offe
                               offers->has_homes || offers->count == 0 || demand_may_have_rest(questions, now_us)};
     for (size_t i = 0; i < questions->count; i++) {
         const struct demand_asked *asked = questions->list[i];
-        add_callers(&reach, registry, asked, question_is_served(&asked->question, offers), now_us);
+        add_callers(&reach, mirror, asked, question_is_served(&asked->question, offers), now_us);
     }
     return reach;
 }

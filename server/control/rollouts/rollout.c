@@ -83,9 +83,9 @@ static struct store *store_of(const struct measure *measure)
     return measure->calls->exchange.store;
 }
 
-static const struct registry *registry_of(const struct measure *measure)
+static const struct mirror *mirror_of(const struct measure *measure)
 {
-    return replica_registry(measure->calls->exchange.replica);
+    return replica_mirror(measure->calls->exchange.replica);
 }
 
 static uint32_t count_crashed(const rollout_message *rollout)
@@ -222,7 +222,7 @@ static void measure_update(struct measure *measure, struct image *image)
     bool is_new_step = rollout->step != before->step;
     bool has_crashed = count_crashed(rollout) != count_crashed(before);
     bool has_moved = rollout_has_moved_users(rollout) != rollout_has_moved_users(before);
-    const struct position *head = registry_head(registry_of(measure));
+    const struct position *head = mirror_head(mirror_of(measure));
     bool is_new_history = strcmp(head->store_id, measure->head.store_id) != 0;
 
     advance_clock(measure);
@@ -294,7 +294,7 @@ static qvt_status measure_new(struct measure **out, struct rollouts *rollouts, s
     measure->proxies = rollouts->proxies;
     measure->image = image_ref(image);
     measure->first_image = image_ref(image);
-    measure->head = *registry_head(registry_of(measure));
+    measure->head = *mirror_head(mirror_of(measure));
     measure->step = (struct calls_step){.rollout = rollout->number, .started_at_us = timestamp_us(rollout->started_at)};
     measure->evidence = (struct rollout_evidence){.time_us = rollout_recorded_us(rollout), .types = types};
     measure->ticked_us = store_monotonic_us(store_of(measure));
@@ -355,11 +355,11 @@ static bool measure_is_of(const struct measure *measure, const rollout_message *
 
 /* ---- evidence ---- */
 
-static bool is_of_target(const struct measure *measure, const struct registry_silo *silo)
+static bool is_of_target(const struct measure *measure, const struct mirror_silo *silo)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
         const struct rollout_place place =
-            registry_rollout_place(registry_of(measure), silo, measure->types[i].calls.actor_type);
+            mirror_rollout_place(mirror_of(measure), silo, measure->types[i].calls.actor_type);
         if (place.side == ROLLOUT_SIDE_TARGET && place.rollout->number == measure->step.rollout) {
             return true;
         }
@@ -373,8 +373,8 @@ static bool lacks_reports(struct measure *measure)
         return measure->reports_since_us != INT64_MAX;
     }
 
-    const struct registry_silo *silo = registry_capable_after(registry_of(measure), qvt_slice_make(NULL, 0));
-    for (; silo != NULL; silo = registry_capable_next(silo)) {
+    const struct mirror_silo *silo = mirror_capable_after(mirror_of(measure), qvt_slice_make(NULL, 0));
+    for (; silo != NULL; silo = mirror_capable_next(silo)) {
         if (!reports_are_in(&measure->calls->reports, silo, measure->reports_since_us) && is_of_target(measure, silo)) {
             return true;
         }
@@ -453,7 +453,7 @@ static void look_for_missing_version(struct measure *measure, const rollout_mess
 
     out->missing[0] = '\0';
     if (!is_accepted && callers_doubt(measure->callers) == NULL) {
-        missing_versions_find(out->missing, measure->missing, registry_of(measure), measure->callers->demand, rollout);
+        missing_versions_find(out->missing, measure->missing, mirror_of(measure), measure->callers->demand, rollout);
     }
 
     if (!has_missed) {
@@ -549,7 +549,7 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
     measure->evidence.lacks_reports = lacks_reports(measure);
     measure->evidence.starting = starting_find_targets(measure->proxies, rollout);
     measure->evidence.lacked_type =
-        cut_off_lacked_type(registry_of(measure), measure->callers->demand, &measure->calls->traffic, rollout);
+        cut_off_lacked_type(mirror_of(measure), measure->callers->demand, &measure->calls->traffic, rollout);
     measure->evidence.holds_steps = !replica_may_step(measure->calls->exchange.replica);
     measure->evidence.may_lack_silos = replica_may_lack_ready_silos(measure->calls->exchange.replica);
 
@@ -594,9 +594,9 @@ static void look_for_silos(struct measure *measure)
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const struct rollout_plan_type type = {
             .target =
-                rollout_side_facts(registry_of(measure), rollout, rollout->actor_types[i], ROLLOUT_SIDE_TARGET).silos,
+                rollout_side_facts(mirror_of(measure), rollout, rollout->actor_types[i], ROLLOUT_SIDE_TARGET).silos,
             .current =
-                rollout_side_facts(registry_of(measure), rollout, rollout->actor_types[i], ROLLOUT_SIDE_CURRENT).silos};
+                rollout_side_facts(mirror_of(measure), rollout, rollout->actor_types[i], ROLLOUT_SIDE_CURRENT).silos};
         measure->has_silos = measure->has_silos && type.target.offered > 0;
         measure->target_silos = max_u32(type.target.living, measure->target_silos);
         measure->current_silos = max_u32(type.current.living, measure->current_silos);
@@ -615,7 +615,7 @@ static qvt_status measure_view(struct measure *measure, struct rollout_view *vie
     const rollout_message *rollout = rollout_of(measure);
     *view = (struct rollout_view){.types = NULL};
     look_for_silos(measure);
-    QVT_TRY(rollout_view_init(view, registry_of(measure), rollout, measure_evidence(measure, rollout, false)));
+    QVT_TRY(rollout_view_init(view, mirror_of(measure), rollout, measure_evidence(measure, rollout, false)));
 
     measure->time_runs = view->plan.time_runs;
     if (!measure->has_silos || measure->offers == 0) {
@@ -624,7 +624,7 @@ static qvt_status measure_view(struct measure *measure, struct rollout_view *vie
 
     /* A deployment may start the next silo only when an old one has lost its pinned users. */
     const bool awaits_pins = view->plan.waits_for == ROLLOUT_WAITS_FOR_SILOS &&
-                             registry_service_awaits_pins(registry_of(measure), qvt_slice_text(rollout->service));
+                             mirror_service_awaits_pins(mirror_of(measure), qvt_slice_text(rollout->service));
     const bool may_stall = rollout_may_stall(view->plan.waits_for) || measure->evidence.earlier.lacks_proxy;
     if (awaits_pins || !may_stall) {
         measure->waits_since_us = INT64_MAX;
@@ -728,13 +728,13 @@ static void apply_record(struct rollouts *rollouts, struct image *image, bool wa
     }
 }
 
-/* Drops the measures of rollouts that the registry no longer has, or all if it is NULL. */
-static void drop_gone(struct rollouts *rollouts, const struct registry *registry)
+/* Drops the measures of rollouts that the mirror no longer has, or all if it is NULL. */
+static void drop_gone(struct rollouts *rollouts, const struct mirror *mirror)
 {
     struct open_rollout *open;
     size_t cursor = 0;
     while ((open = table_next(&rollouts->open, &cursor)) != NULL) {
-        if (registry == NULL || registry_rollout(registry, open->number) == NULL) {
+        if (mirror == NULL || mirror_rollout(mirror, open->number) == NULL) {
             drop_open(rollouts, open);
             cursor--;
         }
@@ -743,11 +743,11 @@ static void drop_gone(struct rollouts *rollouts, const struct registry *registry
 
 static void read_all(struct rollouts *rollouts)
 {
-    const struct registry *registry = replica_registry(rollouts->replica);
-    struct image *image = registry_first_of_kind(registry, RECORD_KIND_ROLLOUT);
+    const struct mirror *mirror = replica_mirror(rollouts->replica);
+    struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
     rollouts->is_stale = false;
-    drop_gone(rollouts, registry);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    drop_gone(rollouts, mirror);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         apply_record(rollouts, image, true);
     }
 }
@@ -793,7 +793,7 @@ static qvt_status check_callers(void *data, const rollout_message *rollout, cons
     return cut_off_check(rollouts->callers, rollout, type, writes, error);
 }
 
-static struct build_need find_need(void *data, const struct registry_service *service, uint64_t key)
+static struct build_need find_need(void *data, const struct mirror_service *service, uint64_t key)
 {
     const struct rollouts *rollouts = data;
     return needs_of_build(callers_needs(rollouts->callers), service, 0, key);
@@ -801,7 +801,7 @@ static struct build_need find_need(void *data, const struct registry_service *se
 
 qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout, struct rollout_status *status)
 {
-    const struct registry *registry = replica_registry(rollouts->replica);
+    const struct mirror *mirror = replica_mirror(rollouts->replica);
     struct measure *measure = find_measure(rollouts, rollout);
     *status = (struct rollout_status){.is_stalled = false};
     if (measure == NULL) {
@@ -809,7 +809,7 @@ qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rol
     }
 
     QVT_TRY(measure_view(measure, &status->view));
-    status->is_stalled = measure_waited_us(measure) > registry_limits(registry)->stalled_after_us;
+    status->is_stalled = measure_waited_us(measure) > cluster_limits(mirror)->stalled_after_us;
     return QVT_OK;
 }
 

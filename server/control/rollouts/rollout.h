@@ -18,7 +18,7 @@ struct rollouts {
     struct missing_versions missing;
     struct rollout_witness witness; /* for commands */
     struct table open;              /* struct open_rollout, by number */
-    bool is_stale;                  /* the open rollouts must be read again from the registry */
+    bool is_stale;                  /* the open rollouts must be read again from the mirror */
     bool has_changed;               /* the mirror has changed since the last look */
     int64_t may_look_us;
     int64_t next_us; /* when to look even without a change */

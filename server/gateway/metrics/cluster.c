@@ -137,7 +137,7 @@ static void write_slots(struct prometheus *prometheus, const struct api_cluster 
     prometheus_family(prometheus, "qvt_slots", PROMETHEUS_GAUGE,
                       "Slots of actor types with homes, by state. UNHELD: no living silo holds the slot.");
     for (size_t i = 0; i < count; i++) {
-        const struct registry_home_counts *slots = &clusters[i].slots;
+        const struct mirror_home_counts *slots = &clusters[i].slots;
         const char *name = clusters[i].name;
         prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "HELD"}), slots->held);
         prometheus_uint(prometheus, PROMETHEUS_LABELS({"cluster", name}, {"state", "MOVING"}), slots->moving);

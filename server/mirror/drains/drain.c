@@ -6,14 +6,14 @@
 #include "server/mirror/state.h"
 #include "server/record/message_time.h"
 
-struct registry_drain drain_view(struct image *image)
+struct mirror_drain drain_view(struct image *image)
 {
     const Quark__Version__V1__Drain *drain = image == NULL ? NULL : image_message(image);
     if (drain == NULL) {
-        return (struct registry_drain){.image = NULL};
+        return (struct mirror_drain){.image = NULL};
     }
 
-    return (struct registry_drain){
+    return (struct mirror_drain){
         .image = image,
         .silo_id = image_key(image),
         .incarnation = drain->incarnation,
@@ -38,38 +38,38 @@ struct registry_drain drain_view(struct image *image)
     };
 }
 
-struct registry_drain registry_drain(const struct registry *registry, qvt_slice silo_id)
+struct mirror_drain mirror_drain(const struct mirror *mirror, qvt_slice silo_id)
 {
-    const struct record *record = records_find(registry, RECORD_KIND_DRAIN, silo_id);
+    const struct record *record = records_find(mirror, RECORD_KIND_DRAIN, silo_id);
     return drain_view(record == NULL ? NULL : record->image);
 }
 
-bool registry_silo_drains(const struct registry_silo *silo)
+bool mirror_silo_drains(const struct mirror_silo *silo)
 {
     return silo_lives(silo) && silo->scheduling == SCHEDULING_DRAINING &&
            !address_is_displaced(silo->scheduling, silo->displaced_by);
 }
 
-enum proto_drain_pins registry_drain_pins(const struct registry *registry, const struct registry_silo *silo)
+enum proto_drain_pins mirror_drain_pins(const struct mirror *mirror, const struct mirror_silo *silo)
 {
-    if (!registry_silo_drains(silo)) {
+    if (!mirror_silo_drains(silo)) {
         return DRAIN_PINS_UNSPECIFIED;
     }
 
-    const struct registry_drain drain = registry_drain(registry, silo->id);
+    const struct mirror_drain drain = mirror_drain(mirror, silo->id);
     if (!drain_has_silo(&drain, silo) || !silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS) ||
-        registry_rollout_ends_pins(registry, silo)) {
+        mirror_rollout_ends_pins(mirror, silo)) {
         return DRAIN_PINS_ENDED;
     }
     return drain.pins == DRAIN_PINS_UNSPECIFIED ? DRAIN_PINS_KEPT : drain.pins;
 }
 
-bool registry_service_awaits_pins(const struct registry *registry, qvt_slice service)
+bool mirror_service_awaits_pins(const struct mirror *mirror, qvt_slice service)
 {
-    const struct image *drain = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
-    for (; drain != NULL; drain = registry_next_of_kind(registry, drain)) {
-        const struct registry_silo *silo = registry_silo(registry, image_key(drain));
-        if (registry_drain_pins(registry, silo) == DRAIN_PINS_AWAITED && service.len > 0 &&
+    const struct image *drain = mirror_first_of_kind(mirror, RECORD_KIND_DRAIN);
+    for (; drain != NULL; drain = mirror_next_of_kind(mirror, drain)) {
+        const struct mirror_silo *silo = mirror_silo(mirror, image_key(drain));
+        if (mirror_drain_pins(mirror, silo) == DRAIN_PINS_AWAITED && service.len > 0 &&
             qvt_slice_equal(silo_view_build(silo).service, service)) {
             return true;
         }
@@ -77,54 +77,51 @@ bool registry_service_awaits_pins(const struct registry *registry, qvt_slice ser
     return false;
 }
 
-bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id)
+bool mirror_drain_holds(const struct mirror *mirror, qvt_slice silo_id)
 {
-    const struct registry_drain drain = registry_drain(registry, silo_id);
-    return drain_is_open(drain.phase) ||
-           (drain.image != NULL && registry_silo_drains(registry_silo(registry, silo_id)));
+    const struct mirror_drain drain = mirror_drain(mirror, silo_id);
+    return drain_is_open(drain.phase) || (drain.image != NULL && mirror_silo_drains(mirror_silo(mirror, silo_id)));
 }
 
-bool drain_belongs_to_release(const struct registry_drain *drain, const struct registry_silo *silo)
+bool drain_belongs_to_release(const struct mirror_drain *drain, const struct mirror_silo *silo)
 {
-    return drain->is_by_release && registry_silo_drains(silo) && silo->incarnation == drain->incarnation &&
+    return drain->is_by_release && mirror_silo_drains(silo) && silo->incarnation == drain->incarnation &&
            silo->status != SILO_STATUS_SHUTTING_DOWN;
 }
 
-bool registry_has_release_drains(const struct registry *registry)
+bool mirror_has_release_drains(const struct mirror *mirror)
 {
-    struct image *image = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
-        const struct registry_drain drain = drain_view(image);
-        if (drain.is_by_release && drain_belongs_to_release(&drain, registry_silo(registry, drain.silo_id))) {
+    struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_DRAIN);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
+        const struct mirror_drain drain = drain_view(image);
+        if (drain.is_by_release && drain_belongs_to_release(&drain, mirror_silo(mirror, drain.silo_id))) {
             return true;
         }
     }
     return false;
 }
 
-bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo)
+bool drain_is_stuck(const struct mirror_drain *drain, const struct mirror_silo *silo)
 {
-    return drain->phase == DRAIN_PHASE_TIMED_OUT && registry_silo_drains(silo) &&
-           silo->incarnation == drain->incarnation;
+    return drain->phase == DRAIN_PHASE_TIMED_OUT && mirror_silo_drains(silo) && silo->incarnation == drain->incarnation;
 }
 
-bool drain_has_silo(const struct registry_drain *drain, const struct registry_silo *silo)
+bool drain_has_silo(const struct mirror_drain *drain, const struct mirror_silo *silo)
 {
     return drain_is_open(drain->phase) && drain->awaited_until_us == 0 && silo_lives(silo) &&
            silo->incarnation == drain->incarnation;
 }
 
-bool drain_delays(const struct registry_drain *drain, const struct registry_silo *silo,
-                  const struct registry_silo *waiting)
+bool drain_delays(const struct mirror_drain *drain, const struct mirror_silo *silo, const struct mirror_silo *waiting)
 {
     return drain_has_silo(drain, silo) &&
            (!drain->is_limited || (waiting != NULL && silo_view_share_type(silo, waiting)));
 }
 
-int64_t registry_awaited_until_us(const struct registry *registry)
+int64_t mirror_awaited_until_us(const struct mirror *mirror)
 {
     int64_t first_us = 0;
-    const struct record *record = records_after(registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
+    const struct record *record = records_after(mirror, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
     for (; record != NULL && record->kind == RECORD_KIND_DRAIN; record = record->next[0]) {
         int64_t until_us = drain_view(record->image).awaited_until_us;
         if (until_us != 0 && (first_us == 0 || until_us < first_us)) {
@@ -134,7 +131,7 @@ int64_t registry_awaited_until_us(const struct registry *registry)
     return first_us;
 }
 
-bool drain_is_of_another(const struct registry_drain *drain, const struct registry_silo *silo)
+bool drain_is_of_another(const struct mirror_drain *drain, const struct mirror_silo *silo)
 {
     return silo->instance_id.len > 0 && !qvt_slice_equal(silo->instance_id, drain->instance_id);
 }

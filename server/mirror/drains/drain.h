@@ -3,10 +3,10 @@
 #define QVT_SERVER_MIRROR_DRAINS_DRAIN_H
 
 #include "rules/drains/drain.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 
 /* Times are those of the store's wall clock. */
-struct registry_drain {
+struct mirror_drain {
     struct image *image; /* value: Drain; NULL: no record */
     qvt_slice silo_id;
     uint64_t incarnation;
@@ -31,44 +31,43 @@ struct registry_drain {
 };
 
 /* The view borrows from the image. If that is NULL, the view is empty. */
-struct registry_drain drain_view(struct image *image);
+struct mirror_drain drain_view(struct image *image);
 
 /* The last drain of the silo; phase DRAIN_PHASE_UNSPECIFIED: it never drained. Borrowed until the next apply. */
-struct registry_drain registry_drain(const struct registry *registry, qvt_slice silo_id);
+struct mirror_drain mirror_drain(const struct mirror *mirror, qvt_slice silo_id);
 
 /* Whether the silo is to empty itself. A displaced silo (rules/address.h) is DRAINING too, but nobody asked it to. */
-bool registry_silo_drains(const struct registry_silo *silo);
+bool mirror_silo_drains(const struct mirror_silo *silo);
 
 /* What the silo's drain does with its pins now. UNSPECIFIED: the silo is NULL, or does not drain. */
-enum proto_drain_pins registry_drain_pins(const struct registry *registry, const struct registry_silo *silo);
+enum proto_drain_pins mirror_drain_pins(const struct mirror *mirror, const struct mirror_silo *silo);
 
 /* Whether the drain of some silo of the service waits for pinned users. */
-bool registry_service_awaits_pins(const struct registry *registry, qvt_slice service);
+bool mirror_service_awaits_pins(const struct mirror *mirror, qvt_slice service);
 
 /* Whether the silo's last drain is open, or has left the silo DRAINING. */
-bool registry_drain_holds(const struct registry *registry, qvt_slice silo_id);
+bool mirror_drain_holds(const struct mirror *mirror, qvt_slice silo_id);
 
 /* Whether the silo drains only because a release has asked for it, so that it could serve again. silo may be NULL. */
-bool drain_belongs_to_release(const struct registry_drain *drain, const struct registry_silo *silo);
+bool drain_belongs_to_release(const struct mirror_drain *drain, const struct mirror_silo *silo);
 
 /* Whether that is so for any silo. Reads the record of every silo that ever drained. */
-bool registry_has_release_drains(const struct registry *registry);
+bool mirror_has_release_drains(const struct mirror *mirror);
 
 /* Whether the drain ended as TIMED_OUT, and its silo still runs and is DRAINING. silo is NULL if it has no record. */
-bool drain_is_stuck(const struct registry_drain *drain, const struct registry_silo *silo);
+bool drain_is_stuck(const struct mirror_drain *drain, const struct mirror_silo *silo);
 
 /* Whether the drain is open, and its incarnation of the silo lives. Other drains never wait for one that is not. */
-bool drain_has_silo(const struct registry_drain *drain, const struct registry_silo *silo);
+bool drain_has_silo(const struct mirror_drain *drain, const struct mirror_silo *silo);
 
 /* Whether a careful drain of the silo `waiting` has to count this drain among those that run or wait. If `waiting` is
  * NULL: whether every careful drain has to. */
-bool drain_delays(const struct registry_drain *drain, const struct registry_silo *silo,
-                  const struct registry_silo *waiting);
+bool drain_delays(const struct mirror_drain *drain, const struct mirror_silo *silo, const struct mirror_silo *waiting);
 
 /* The earliest awaited_until_us of all drains; 0: none waits for its silo. */
-int64_t registry_awaited_until_us(const struct registry *registry);
+int64_t mirror_awaited_until_us(const struct mirror *mirror);
 
 /* Whether the silo has registered as another instance than the one whose drain was put back. */
-bool drain_is_of_another(const struct registry_drain *drain, const struct registry_silo *silo);
+bool drain_is_of_another(const struct mirror_drain *drain, const struct mirror_silo *silo);
 
 #endif

@@ -3,7 +3,7 @@
 #define QVT_SERVER_MIRROR_GUARD_SILO_NOTES_H
 
 #include "quark/version/v1/upgrade.pb-c.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 
 /* While a silo has this label, no step of its rollouts ends. The value says why. */
 #define SILO_NOTE_HOLD "qvt.hold"
@@ -19,7 +19,7 @@ struct silo_note {
 
 /* The note of the first silo that has the label, is not DEAD, and takes part in the rollout. It looks at all silos of
  * the cluster. */
-struct silo_note rollout_find_note(const struct registry *registry, const Quark__Version__V1__Rollout *rollout,
+struct silo_note rollout_find_note(const struct mirror *mirror, const Quark__Version__V1__Rollout *rollout,
                                    const char *label);
 
 #endif

@@ -1,6 +1,6 @@
 /* Reads the records of homes.
  *
- * registry_home reads one slot, for a find. registry_homes_new reads all slots of a type, with the silos that hold
+ * mirror_home reads one slot, for a find. mirror_homes_new reads all slots of a type, with the silos that hold
  * them or may take them. That is what rules/homes/home_plan.h needs for a plan.
  *
  * Both give NOT_FOUND if the type has no homes, and may run out of memory. */
@@ -23,28 +23,28 @@ static bool has_incarnation(const void *item, const void *incarnation)
     return ((const struct record *)item)->silo->view.incarnation == *(const uint64_t *)incarnation;
 }
 
-const struct registry_silo *registry_silo_with(const struct registry *registry, uint64_t incarnation)
+const struct mirror_silo *mirror_silo_with(const struct mirror *mirror, uint64_t incarnation)
 {
     const struct record *record =
-        table_find(&registry->incarnations, table_hash_number(incarnation), has_incarnation, &incarnation);
+        table_find(&mirror->incarnations, table_hash_number(incarnation), has_incarnation, &incarnation);
     return record == NULL ? NULL : &record->silo->view;
 }
 
-static bool incarnation_lives(const void *registry, uint64_t incarnation)
+static bool incarnation_lives(const void *mirror, uint64_t incarnation)
 {
-    const struct registry_silo *silo = registry_silo_with(registry, incarnation);
+    const struct mirror_silo *silo = mirror_silo_with(mirror, incarnation);
     return silo_lives(silo);
 }
 
-bool registry_has_homes(const struct registry *registry)
+bool mirror_has_homes(const struct mirror *mirror)
 {
-    return registry->home_blocks > 0;
+    return mirror->home_blocks > 0;
 }
 
-bool registry_has_holders(const struct registry *registry)
+bool mirror_has_holders(const struct mirror *mirror)
 {
-    const struct image *image = registry_first_of_kind(registry, RECORD_KIND_HOMES);
-    for (; image != NULL; image = registry_next_of_kind(registry, image)) {
+    const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_HOMES);
+    for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         struct home_slot slots[HOME_BLOCK_SLOTS];
         image_homes(image, slots);
         for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
@@ -64,13 +64,13 @@ bool homes_are_on_hold(const struct image *setting, const struct position *head)
     return ended == NULL || ended->text[0] == '\0' || strcmp(ended->text, head->store_id) != 0;
 }
 
-bool registry_homes_are_on_hold(const struct registry *registry)
+bool mirror_homes_are_on_hold(const struct mirror *mirror)
 {
-    const struct record *record = records_find(registry, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
-    return homes_are_on_hold(record == NULL ? NULL : record->image, &registry->head);
+    const struct record *record = records_find(mirror, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
+    return homes_are_on_hold(record == NULL ? NULL : record->image, &mirror->head);
 }
 
-bool registry_is_end_of_hold(const struct image *record)
+bool mirror_is_end_of_hold(const struct image *record)
 {
     return image_kind(record) == RECORD_KIND_SETTING &&
            qvt_slice_equal(image_key(record), qvt_slice_text(SETTING_HOMES));
@@ -79,19 +79,19 @@ bool registry_is_end_of_hold(const struct image *record)
 /* ---- slots ---- */
 
 /* A key begins with the number of its block. So block 0 of every type comes before all other blocks. */
-bool registry_next_homed_type(const struct registry *registry, const struct image **cursor, qvt_slice *actor_type)
+bool mirror_next_homed_type(const struct mirror *mirror, const struct image **cursor, qvt_slice *actor_type)
 {
     uint32_t block;
-    *cursor = registry_record_after(registry, RECORD_KIND_HOMES,
-                                    *cursor == NULL ? qvt_slice_make(NULL, 0) : image_key(*cursor));
+    *cursor =
+        mirror_record_after(mirror, RECORD_KIND_HOMES, *cursor == NULL ? qvt_slice_make(NULL, 0) : image_key(*cursor));
     return *cursor != NULL && image_kind(*cursor) == RECORD_KIND_HOMES &&
            home_key_read(image_key(*cursor), actor_type, &block) && block == 0;
 }
 
-static qvt_status find_block(const struct registry *registry, qvt_slice actor_type, uint32_t block,
+static qvt_status find_block(const struct mirror *mirror, qvt_slice actor_type, uint32_t block,
                              const struct image **out)
 {
-    if (!registry_has_homes(registry)) {
+    if (!mirror_has_homes(mirror)) {
         return QVT_NOT_FOUND;
     }
 
@@ -102,7 +102,7 @@ static qvt_status find_block(const struct registry *registry, qvt_slice actor_ty
         return status;
     }
 
-    const struct record *record = records_find(registry, RECORD_KIND_HOMES, buf_slice(&key));
+    const struct record *record = records_find(mirror, RECORD_KIND_HOMES, buf_slice(&key));
     buf_deinit(&key);
     if (record == NULL) {
         return QVT_NOT_FOUND;
@@ -112,43 +112,43 @@ static qvt_status find_block(const struct registry *registry, qvt_slice actor_ty
     return QVT_OK;
 }
 
-static qvt_status read_block(const struct registry *registry, qvt_slice actor_type, uint32_t block,
+static qvt_status read_block(const struct mirror *mirror, qvt_slice actor_type, uint32_t block,
                              struct home_slot slots[HOME_BLOCK_SLOTS])
 {
     const struct image *image = NULL;
-    QVT_TRY(find_block(registry, actor_type, block, &image));
+    QVT_TRY(find_block(mirror, actor_type, block, &image));
     image_homes(image, slots);
     return QVT_OK;
 }
 
-bool registry_home_links(const struct registry *registry, const struct image *first_block, struct home_links *out)
+bool mirror_home_links(const struct mirror *mirror, const struct image *first_block, struct home_links *out)
 {
     home_links_read(image_value(first_block), out);
     const uint32_t stored = out->count;
-    home_links_prune(out, incarnation_lives, registry);
+    home_links_prune(out, incarnation_lives, mirror);
     return out->count < stored;
 }
 
-qvt_status registry_home(const struct registry *registry, qvt_slice actor_type, uint32_t slot, struct home_slot *out)
+qvt_status mirror_home(const struct mirror *mirror, qvt_slice actor_type, uint32_t slot, struct home_slot *out)
 {
     struct home_slot slots[HOME_BLOCK_SLOTS];
-    QVT_TRY(read_block(registry, actor_type, slot / HOME_BLOCK_SLOTS, slots));
+    QVT_TRY(read_block(mirror, actor_type, slot / HOME_BLOCK_SLOTS, slots));
     *out = slots[slot % HOME_BLOCK_SLOTS];
     return QVT_OK;
 }
 
-qvt_status registry_home_slots(const struct registry *registry, qvt_slice actor_type, struct home_slot out[HOME_SLOTS])
+qvt_status mirror_home_slots(const struct mirror *mirror, qvt_slice actor_type, struct home_slot out[HOME_SLOTS])
 {
     for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
-        QVT_TRY(read_block(registry, actor_type, first / HOME_BLOCK_SLOTS, &out[first]));
+        QVT_TRY(read_block(mirror, actor_type, first / HOME_BLOCK_SLOTS, &out[first]));
     }
     return QVT_OK;
 }
 
-bool registry_type_has_homes(const struct registry *registry, qvt_slice actor_type)
+bool mirror_type_has_homes(const struct mirror *mirror, qvt_slice actor_type)
 {
     struct home_slot slot;
-    return registry_home(registry, actor_type, 0, &slot) != QVT_NOT_FOUND;
+    return mirror_home(mirror, actor_type, 0, &slot) != QVT_NOT_FOUND;
 }
 
 /* ---- the scene ---- */
@@ -178,14 +178,14 @@ static uint32_t size_of(const struct placement_build *build)
 
 /* Adds up the sizes of the services that ask for homes of the type. Silos without a service count as one more
  * service. */
-static uint64_t sum_sizes(const struct registry *registry, const struct actor_type *type)
+static uint64_t sum_sizes(const struct mirror *mirror, const struct actor_type *type)
 {
     uint64_t sum = 0;
-    for (uint32_t i = 0; type != NULL && registry_has_services(registry) && i < type->set_count; i++) {
-        const struct placement_build *build = set_build(registry, type->sets[i].set);
+    for (uint32_t i = 0; type != NULL && mirror_has_services(mirror) && i < type->set_count; i++) {
+        const struct placement_build *build = set_build(mirror, type->sets[i].set);
         bool is_first = has_homed_silos(&type->sets[i]);
         for (uint32_t k = 0; is_first && build != NULL && k < i; k++) {
-            const struct placement_build *other = set_build(registry, type->sets[k].set);
+            const struct placement_build *other = set_build(mirror, type->sets[k].set);
             is_first = !has_homed_silos(&type->sets[k]) || other == NULL || other->service != build->service;
         }
 
@@ -222,17 +222,17 @@ static uint32_t find_share(struct home_scene *scene, struct build_shares *shares
     return index % HOME_SHARES;
 }
 
-static void add_members(struct home_scene *scene, const struct registry *registry, const struct type_set *in,
+static void add_members(struct home_scene *scene, const struct mirror *mirror, const struct type_set *in,
                         const struct placement_state *state, struct build_shares *shares)
 {
-    const struct placement_build *build = set_build(registry, in->set);
+    const struct placement_build *build = set_build(mirror, in->set);
     uint32_t share = 0;
     if (has_homed_silos(in)) {
         share = find_share(scene, shares, build);
     }
 
     for (uint32_t i = 0; in->version->homed != HOMED_NOT && i < in->set->member_count; i++) {
-        const struct registry_silo *silo = &in->set->members[i]->view;
+        const struct mirror_silo *silo = &in->set->members[i]->view;
         const struct placement_candidate candidate = silo_candidate(silo, in->version, build);
         struct home_silo *added = &scene->silos[scene->silo_count++];
         *added = home_silo_make(silo->incarnation, &candidate, state);
@@ -246,7 +246,7 @@ static void add_members(struct home_scene *scene, const struct registry *registr
 
 /* Adds a slot's holder or target to the scene, if it is missing. It may have no record, or a record that asks for no
  * homes. */
-static void add_named(struct home_scene *scene, const struct registry *registry, uint64_t incarnation)
+static void add_named(struct home_scene *scene, const struct mirror *mirror, uint64_t incarnation)
 {
     if (incarnation == 0 || home_scene_find(scene, incarnation) != NULL) {
         return;
@@ -257,13 +257,13 @@ static void add_named(struct home_scene *scene, const struct registry *registry,
         scene->silos[at] = scene->silos[at - 1];
     }
     scene->silos[at] = (struct home_silo){.incarnation = incarnation,
-                                          .role = incarnation_lives(registry, incarnation) ? HOME_LEAVES : HOME_ENDED,
+                                          .role = incarnation_lives(mirror, incarnation) ? HOME_LEAVES : HOME_ENDED,
                                           .rank = HOME_OTHER};
 }
 
 /* Computes the type's shares from its silos. The record shows an overflow only a moment after a silo has left, and by
  * then that silo's slots would be moving to the other old silos. The result may point into `room`. */
-static struct placement_state placement_now(const struct registry *registry, const struct registry_type_state *state,
+static struct placement_state placement_now(const struct mirror *mirror, const struct mirror_type_state *state,
                                             struct semver room[2])
 {
     struct placement_state placement = state->placement;
@@ -273,7 +273,7 @@ static struct placement_state placement_now(const struct registry *registry, con
 
     const type_state_message *record = image_message(state->image);
     const struct type_shares shares =
-        registry_type_shares(registry, state, record->current_since != NULL ? TYPE_REACH_ALL : TYPE_REACH_OVERFLOW);
+        mirror_type_shares(mirror, state, record->current_since != NULL ? TYPE_REACH_ALL : TYPE_REACH_OVERFLOW);
 
     placement.current = semver_read(&room[0], shares.current_version) ? &room[0] : NULL;
     placement.target = semver_read(&room[1], shares.target_version) ? &room[1] : NULL;
@@ -283,60 +283,60 @@ static struct placement_state placement_now(const struct registry *registry, con
     return placement;
 }
 
-static qvt_status read_homes(struct registry_homes *homes, const struct registry *registry, qvt_slice actor_type)
+static qvt_status read_homes(struct mirror_homes *homes, const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
-    const struct registry_type_state *state = registry_type_state(registry, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
+    const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
     struct home_scene *scene = &homes->scene;
     struct semver room[2];
     struct placement_state placement = {.rollout = 0};
     if (state != NULL) {
-        placement = placement_now(registry, state, room);
+        placement = placement_now(mirror, state, room);
     }
 
     const struct image *first_block = NULL;
-    QVT_TRY(find_block(registry, actor_type, 0, &first_block));
-    homes->has_stale_links = registry_home_links(registry, first_block, &scene->links);
-    QVT_TRY(registry_home_slots(registry, actor_type, homes->slots));
+    QVT_TRY(find_block(mirror, actor_type, 0, &first_block));
+    homes->has_stale_links = mirror_home_links(mirror, first_block, &scene->links);
+    QVT_TRY(mirror_home_slots(mirror, actor_type, homes->slots));
 
     /* Each slot may name a holder and a target that are not among the type's silos. */
-    scene->silos = malloc((registry_candidate_count(registry, actor_type) + 2 * HOME_SLOTS) * sizeof *scene->silos);
+    scene->silos = malloc((mirror_candidate_count(mirror, actor_type) + 2 * HOME_SLOTS) * sizeof *scene->silos);
     if (scene->silos == NULL) {
         return QVT_NO_MEMORY;
     }
-    struct build_shares shares = {.count = 1, .size = sum_sizes(registry, type)};
+    struct build_shares shares = {.count = 1, .size = sum_sizes(mirror, type)};
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        add_members(scene, registry, &type->sets[i], state == NULL ? NULL : &placement, &shares);
+        add_members(scene, mirror, &type->sets[i], state == NULL ? NULL : &placement, &shares);
     }
     qsort(scene->silos, scene->silo_count, sizeof *scene->silos, compare_silos);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        add_named(scene, registry, homes->slots[i].holder);
-        add_named(scene, registry, homes->slots[i].target);
+        add_named(scene, mirror, homes->slots[i].holder);
+        add_named(scene, mirror, homes->slots[i].target);
     }
 
     if (placement.target != NULL) {
         scene->rollout = placement.rollout;
         scene->shares[0] = rollout_share(placement.basis_points);
     }
-    scene->counts_only = registry_balance(registry, actor_type) == BALANCE_COUNT;
-    const struct record *setting = records_find(registry, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
+    scene->counts_only = mirror_balance(mirror, actor_type) == BALANCE_COUNT;
+    const struct record *setting = records_find(mirror, RECORD_KIND_SETTING, qvt_slice_text(SETTING_HOMES));
     scene->doubtful_term = setting == NULL ? 0 : setting_number(setting->image);
-    scene->is_paced = registry->limits.moves_from == 0;
-    scene->moves_from = scene->is_paced ? HOME_PACE_MOST : registry->limits.moves_from;
-    scene->moves_to = registry->limits.moves_to;
+    scene->is_paced = mirror->limits.moves_from == 0;
+    scene->moves_from = scene->is_paced ? HOME_PACE_MOST : mirror->limits.moves_from;
+    scene->moves_to = mirror->limits.moves_to;
     return QVT_OK;
 }
 
-qvt_status registry_homes_new(struct registry_homes **out, const struct registry *registry, qvt_slice actor_type)
+qvt_status mirror_homes_new(struct mirror_homes **out, const struct mirror *mirror, qvt_slice actor_type)
 {
-    struct registry_homes *homes = calloc(1, sizeof *homes);
+    struct mirror_homes *homes = calloc(1, sizeof *homes);
     if (homes == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    qvt_status status = read_homes(homes, registry, actor_type);
+    qvt_status status = read_homes(homes, mirror, actor_type);
     if (status != QVT_OK) {
-        registry_homes_free(homes);
+        mirror_homes_free(homes);
         return status;
     }
 
@@ -344,7 +344,7 @@ qvt_status registry_homes_new(struct registry_homes **out, const struct registry
     return QVT_OK;
 }
 
-void registry_homes_free(struct registry_homes *homes)
+void mirror_homes_free(struct mirror_homes *homes)
 {
     if (homes != NULL) {
         free(homes->scene.silos);
@@ -352,7 +352,7 @@ void registry_homes_free(struct registry_homes *homes)
     }
 }
 
-qvt_status registry_homes_error(qvt_status status, const char *actor_type, qvt_error *error)
+qvt_status mirror_homes_error(qvt_status status, const char *actor_type, qvt_error *error)
 {
     if (status == QVT_NOT_FOUND) {
         return qvt_error_set(error, status, "NO_HOMES", "actor type \"%s\" has no homes: no silo has asked for them",
@@ -364,7 +364,7 @@ qvt_status registry_homes_error(qvt_status status, const char *actor_type, qvt_e
 
 /* ---- counts ---- */
 
-static void count_slots(const struct registry_homes *homes, struct registry_home_counts *counts)
+static void count_slots(const struct mirror_homes *homes, struct mirror_home_counts *counts)
 {
     bool is_in_use = false;
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
@@ -383,16 +383,16 @@ static void count_slots(const struct registry_homes *homes, struct registry_home
     }
 }
 
-struct registry_home_counts registry_count_homes(const struct registry *registry)
+struct mirror_home_counts mirror_count_homes(const struct mirror *mirror)
 {
-    struct registry_home_counts counts = {.held = 0};
+    struct mirror_home_counts counts = {.held = 0};
     const struct image *cursor = NULL;
     qvt_slice actor_type;
-    while (registry_next_homed_type(registry, &cursor, &actor_type)) {
-        struct registry_homes *homes;
-        if (registry_homes_new(&homes, registry, actor_type) == QVT_OK) {
+    while (mirror_next_homed_type(mirror, &cursor, &actor_type)) {
+        struct mirror_homes *homes;
+        if (mirror_homes_new(&homes, mirror, actor_type) == QVT_OK) {
             count_slots(homes, &counts);
-            registry_homes_free(homes);
+            mirror_homes_free(homes);
         }
     }
     return counts;

@@ -24,14 +24,14 @@ static enum proto_claimed claim_standing(const service_message *service, const b
     return build->left_at == NULL ? CLAIMED_DUE : CLAIMED_UNTRIED;
 }
 
-static struct claimed_build claim_build(const struct registry *registry, const struct registry_service *service,
+static struct claimed_build claim_build(const struct mirror *mirror, const struct mirror_service *service,
                                         const build_message *build, const build_message *own)
 {
     const service_message *record = service->message;
-    const enum proto_standing standing = service_lasting_standing(registry, record, build);
+    const enum proto_standing standing = service_lasting_standing(mirror, record, build);
     const rollout_message *open = NULL;
     if (record->target == build->key && standing != STANDING_PROVEN) {
-        open = registry_open_rollout(registry, service->image);
+        open = mirror_open_rollout(mirror, service->image);
     }
 
     return (struct claimed_build){
@@ -46,22 +46,22 @@ static struct claimed_build claim_build(const struct registry *registry, const s
 
 /* A build may become current by a decision about another one. So its claim has the time of the service's last
  * decision. */
-void registry_encode_claim(const struct registry *registry, const struct registry_silo *silo, struct encoder *encoder,
-                           uint32_t field)
+void mirror_encode_claim(const struct mirror *mirror, const struct mirror_silo *silo, struct encoder *encoder,
+                         uint32_t field)
 {
     if (silo == NULL || !silo->has_service) {
         return;
     }
-    const struct placement_build *placed = registry_silo_build(registry, silo);
+    const struct placement_build *placed = mirror_silo_build(mirror, silo);
     if (placed == NULL || placed->trust == PLACEMENT_UNLISTED || build_service(placed)->message->settling) {
         return;
     }
 
-    const struct registry_service *service = build_service(placed);
+    const struct mirror_service *service = build_service(placed);
     const service_message *record = service->message;
     const build_message *own = record->builds[placed->trust], *rejected = NULL;
     struct silo_claim claim = {.service_created_us = timestamp_us(record->created_at), .was_ready = silo->was_ready};
-    claim.builds[claim.count++] = claim_build(registry, service, record->builds[0], own);
+    claim.builds[claim.count++] = claim_build(mirror, service, record->builds[0], own);
 
     for (size_t i = 1; i < record->n_builds; i++) {
         const int64_t decided_us = service_decided_us(record, record->builds[i]);
@@ -75,10 +75,10 @@ void registry_encode_claim(const struct registry *registry, const struct registr
     }
 
     if (own != record->builds[0]) {
-        claim.builds[claim.count++] = claim_build(registry, service, own, own);
+        claim.builds[claim.count++] = claim_build(mirror, service, own, own);
     }
     if (rejected != NULL && rejected != own) {
-        claim.builds[claim.count++] = claim_build(registry, service, rejected, own);
+        claim.builds[claim.count++] = claim_build(mirror, service, rejected, own);
     }
     silo_claim_encode(encoder, field, &claim);
 }
@@ -99,9 +99,9 @@ bool claims_are_changed_by(const struct change *change)
     return puts_kind(change, RECORD_KIND_SERVICE) && puts_kind(change, RECORD_KIND_AUDIT);
 }
 
-bool registry_claim_is_changed_by(const struct registry *registry, const struct registry_silo *silo,
-                                  const struct change *change)
+bool mirror_claim_is_changed_by(const struct mirror *mirror, const struct mirror_silo *silo,
+                                const struct change *change)
 {
-    const struct placement_build *build = registry_silo_build(registry, silo);
+    const struct placement_build *build = mirror_silo_build(mirror, silo);
     return build != NULL && build_service(build)->message->mod_revision == change->position.revision;
 }

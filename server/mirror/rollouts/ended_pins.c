@@ -16,10 +16,9 @@ static bool needs_users_for_control(const rollout_message *rollout)
     return rollout_control_basis_points(rollout) > 0;
 }
 
-static bool has_last_step_ended_pins(const struct registry *registry, const struct registry_service *service,
-                                     uint64_t key)
+static bool has_last_step_ended_pins(const struct mirror *mirror, const struct mirror_service *service, uint64_t key)
 {
-    const struct image *image = registry_last_rollout(registry, owner_service(service->name));
+    const struct image *image = mirror_last_rollout(mirror, owner_service(service->name));
     if (image == NULL || !rollout_has_moved_users(image_message(image))) {
         return false;
     }
@@ -34,14 +33,14 @@ static bool has_last_step_ended_pins(const struct registry *registry, const stru
 
 /* Whether somebody has deployed an earlier proven build again, and that build takes actors from the current one. This
  * is how `kubectl rollout undo` looks to the tracker. */
-static bool is_deployment_going_back(const struct registry *registry, const struct registry_service *service)
+static bool is_deployment_going_back(const struct mirror *mirror, const struct mirror_service *service)
 {
     if (service->message->builds[0]->slots == ROLLOUT_SLOTS) {
         return false;
     }
 
     struct lineup lineup;
-    registry_read_lineup(&lineup, registry, service->image);
+    mirror_read_lineup(&lineup, mirror, service->image);
     for (const struct build *build = lineup.builds; build < lineup.builds + lineup.count; build++) {
         if (lineup_is_earlier(&lineup, build) && build->basis_points > 0 &&
             build->started_us > lineup.builds[0].left_us) {
@@ -51,8 +50,8 @@ static bool is_deployment_going_back(const struct registry *registry, const stru
     return false;
 }
 
-static bool has_revert_ended_pins(const struct registry *registry, const struct registry_service *service,
-                                  const struct registry_silo *silo, uint64_t key)
+static bool has_revert_ended_pins(const struct mirror *mirror, const struct mirror_service *service,
+                                  const struct mirror_silo *silo, uint64_t key)
 {
     const build_message *build = service_find_build(service->message, key);
     if (build == NULL) {
@@ -60,19 +59,19 @@ static bool has_revert_ended_pins(const struct registry *registry, const struct 
     }
 
     if (build == service->message->builds[0]) {
-        return registry_silo_drains(silo) && is_deployment_going_back(registry, service);
+        return mirror_silo_drains(silo) && is_deployment_going_back(mirror, service);
     }
     return build->reverted;
 }
 
-bool registry_rollout_ends_pins(const struct registry *registry, const struct registry_silo *silo)
+bool mirror_rollout_ends_pins(const struct mirror *mirror, const struct mirror_silo *silo)
 {
-    const struct version_set *set = silo_find_set(registry, silo);
-    if (set == NULL || set_build(registry, set) == NULL) {
+    const struct version_set *set = silo_find_set(mirror, silo);
+    if (set == NULL || set_build(mirror, set) == NULL) {
         return false;
     }
 
-    const struct registry_service *service = build_service(set_build(registry, set));
-    return has_last_step_ended_pins(registry, service, set->build_key) ||
-           has_revert_ended_pins(registry, service, silo, set->build_key);
+    const struct mirror_service *service = build_service(set_build(mirror, set));
+    return has_last_step_ended_pins(mirror, service, set->build_key) ||
+           has_revert_ended_pins(mirror, service, silo, set->build_key);
 }

@@ -34,17 +34,17 @@ rollout_policy_message rollout_policy_in_force(const struct image *own, const st
     return settings.values;
 }
 
-rollout_policy_message registry_rollout_policy(const struct registry *registry, qvt_slice name)
+rollout_policy_message mirror_rollout_policy(const struct mirror *mirror, qvt_slice name)
 {
-    const struct registry_policy *own = registry_policy(registry, name);
-    const struct registry_policy *general = registry_policy(registry, qvt_slice_make(NULL, 0));
+    const struct mirror_policy *own = mirror_policy(mirror, name);
+    const struct mirror_policy *general = mirror_policy(mirror, qvt_slice_make(NULL, 0));
     return rollout_policy_in_force(own == NULL ? NULL : own->image, general == NULL ? NULL : general->image);
 }
 
-static void begin_lineup(struct lineup *lineup, const struct registry *registry, qvt_slice name, uint32_t size)
+static void begin_lineup(struct lineup *lineup, const struct mirror *mirror, qvt_slice name, uint32_t size)
 {
-    const rollout_policy_message policy = registry_rollout_policy(registry, name);
-    lineup_init(lineup, registry->limits.gone_after_us);
+    const rollout_policy_message policy = mirror_rollout_policy(mirror, name);
+    lineup_init(lineup, mirror->limits.gone_after_us);
     lineup->size = size;
     lineup->keeps_current = policy.keep_current;
     if (policy.max_load > 0) {
@@ -166,10 +166,9 @@ static void add_moves(struct lineup *lineup, qvt_slice service, const struct sil
 }
 
 /* Whether a silo of the build had started when the service got its record. */
-static bool is_older_than_record(const struct build *build, const struct registry *registry,
-                                 const service_message *service)
+static bool is_older_than_record(const struct build *build, const struct mirror *mirror, const service_message *service)
 {
-    const struct version_set *first = version_family_first(&registry->index, qvt_slice_text(service->name), 0);
+    const struct version_set *first = version_family_first(&mirror->index, qvt_slice_text(service->name), 0);
     const int64_t created_us = timestamp_us(service->created_at);
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
         for (size_t i = 0; set->build_key == build->key && i < set->member_count; i++) {
@@ -182,10 +181,10 @@ static bool is_older_than_record(const struct build *build, const struct registr
 }
 
 /* Outages may keep a service settling for so long that a whole new build is deployed meanwhile. */
-static void mark_newcomers(struct lineup *lineup, const struct registry *registry, const service_message *service)
+static void mark_newcomers(struct lineup *lineup, const struct mirror *mirror, const service_message *service)
 {
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        build->is_newcomer = build->record == NULL && !is_older_than_record(build, registry, service);
+        build->is_newcomer = build->record == NULL && !is_older_than_record(build, mirror, service);
     }
 }
 
@@ -197,9 +196,9 @@ static bool offer_reads(const struct silo_view_version *offer, uint32_t writes)
 
 /* Records whether the build can read the saved states, and whether the current build can read what it writes. The types
  * of both silos are sorted by name. `current` may be NULL. */
-static void judge_schemas(struct build *build, const struct registry *registry, const struct registry_silo *current)
+static void judge_schemas(struct build *build, const struct mirror *mirror, const struct mirror_silo *current)
 {
-    qvt_slice own = ((const struct registry_silo *)build->sample)->versions;
+    qvt_slice own = ((const struct mirror_silo *)build->sample)->versions;
     qvt_slice others = current == NULL ? qvt_slice_make(NULL, 0) : current->versions;
     struct silo_view_version offer, other = {.has_schema = false};
     while (silo_view_next_version(&own, &offer)) {
@@ -207,7 +206,7 @@ static void judge_schemas(struct build *build, const struct registry *registry, 
             continue;
         }
 
-        const struct registry_type_state *state = registry_type_state(registry, offer.actor_type);
+        const struct mirror_type_state *state = mirror_type_state(mirror, offer.actor_type);
         build->lacks_states |= state != NULL && !(offer_reads(&offer, state->placement.state_floor) &&
                                                   offer_reads(&offer, state->trial_schema));
 
@@ -234,43 +233,43 @@ static void recall_build(struct build *build, bool is_current)
 }
 
 struct reserve_count {
-    const struct registry *registry;
+    const struct mirror *mirror;
     struct build_silos silos;
 };
 
-static void count_if_in_reserve(void *data, const struct registry_silo *silo)
+static void count_if_in_reserve(void *data, const struct mirror_silo *silo)
 {
     struct reserve_count *count = data;
-    if (!registry_silo_drains(silo)) {
+    if (!mirror_silo_drains(silo)) {
         return;
     }
 
-    const struct registry_drain drain = registry_drain(count->registry, silo->id);
+    const struct mirror_drain drain = mirror_drain(count->mirror, silo->id);
     if (drain_belongs_to_release(&drain, silo)) {
-        struct registry_silo cancelled = *silo;
+        struct mirror_silo cancelled = *silo;
         cancelled.scheduling = address_scheduling_after(silo->operator_scheduling);
         silo_count_in(&count->silos, &cancelled, true);
     }
 }
 
 /* A release drains all silos of a build at once. So the silos of a build that still serves need no visit. */
-static void count_reserve(struct build *build, const struct registry *registry, qvt_slice service)
+static void count_reserve(struct build *build, const struct mirror *mirror, qvt_slice service)
 {
     if (build->standing != STANDING_PROVEN || build->silos.running == 0 || build->silos.offered > 0) {
         return;
     }
 
-    struct reserve_count count = {.registry = registry};
-    OWNER_SERVICE.visit_silos(registry, service, build, count_if_in_reserve, &count);
+    struct reserve_count count = {.mirror = mirror};
+    OWNER_SERVICE.visit_silos(mirror, service, build, count_if_in_reserve, &count);
     build->reserve = count.silos;
     build->reserve.running = 0; /* silos that drain count as running already */
 }
 
-void service_read_lineup(struct lineup *out, const struct registry *registry, const service_message *service,
+void service_read_lineup(struct lineup *out, const struct mirror *mirror, const service_message *service,
                          const rollout_message *open, const struct silo_move *moves)
 {
     const qvt_slice name = qvt_slice_text(service->name);
-    begin_lineup(out, registry, name, service->size);
+    begin_lineup(out, mirror, name, service->size);
     out->remembered_size = service->size;
     out->is_settling = service->settling;
 
@@ -278,24 +277,24 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
         const build_message *record = service->builds[i];
         read_record(lineup_add(out, record->key, qvt_slice_text(record->build_id)), record);
         if (record->unnamed) {
-            add_family(out, version_family_first(&registry->index, qvt_slice_make(NULL, 0), record->key));
+            add_family(out, version_family_first(&mirror->index, qvt_slice_make(NULL, 0), record->key));
         }
     }
     out->rollout.target = service->target;
     out->rollout.state = open == NULL ? ROLLOUT_STATE_UNSPECIFIED : (enum proto_rollout_state)open->state;
 
-    add_family(out, version_family_first(&registry->index, name, 0));
+    add_family(out, version_family_first(&mirror->index, name, 0));
     add_moves(out, name, moves, true);
     add_moves(out, name, moves, false);
     if (out->is_settling) {
-        mark_newcomers(out, registry, service);
+        mark_newcomers(out, mirror, service);
     }
 
     for (uint32_t i = 0; i < out->count; i++) {
         recall_build(&out->builds[i], i == 0);
-        count_reserve(&out->builds[i], registry, name);
+        count_reserve(&out->builds[i], mirror, name);
         if (i > 0 && out->builds[i].sample != NULL) {
-            judge_schemas(&out->builds[i], registry, out->builds[0].sample);
+            judge_schemas(&out->builds[i], mirror, out->builds[0].sample);
             out->builds[i].is_unstarted =
                 out->builds[i].silos.offered == 0 && silo_wraps_program(out->builds[i].sample);
         }
@@ -309,7 +308,7 @@ void service_read_lineup(struct lineup *out, const struct registry *registry, co
 }
 
 /* Uses the majority vote of Boyer and Moore. */
-qvt_slice silo_main_version(const struct registry_silo *silo)
+qvt_slice silo_main_version(const struct mirror_silo *silo)
 {
     qvt_slice versions = silo->versions, lead = {NULL, 0};
     struct silo_view_version offer;
@@ -368,32 +367,32 @@ static bool service_rejects(const struct image *record, uint64_t key)
     return build != NULL && (int)build->standing == STANDING_REJECTED;
 }
 
-static void service_read_record(struct lineup *out, const struct registry *registry, const struct image *record)
+static void service_read_record(struct lineup *out, const struct mirror *mirror, const struct image *record)
 {
-    service_read_lineup(out, registry, image_message(record), registry_open_rollout(registry, record), NULL);
+    service_read_lineup(out, mirror, image_message(record), mirror_open_rollout(mirror, record), NULL);
 }
 
-static bool service_is_guarded(const struct registry *registry, qvt_slice name, const struct lineup *lineup)
+static bool service_is_guarded(const struct mirror *mirror, qvt_slice name, const struct lineup *lineup)
 {
-    (void)registry;
+    (void)mirror;
     (void)name;
     (void)lineup;
     return true;
 }
 
-static bool service_has_silos(const struct registry *registry, qvt_slice name)
+static bool service_has_silos(const struct mirror *mirror, qvt_slice name)
 {
-    return version_family_first(&registry->index, name, 0) != NULL;
+    return version_family_first(&mirror->index, name, 0) != NULL;
 }
 
-static void service_visit_silos(const struct registry *registry, qvt_slice name, const struct build *build,
+static void service_visit_silos(const struct mirror *mirror, qvt_slice name, const struct build *build,
                                 silo_visitor visit, void *data)
 {
     const struct version_set *first;
     if (build->record != NULL && build_record_of(build)->unnamed) {
-        first = version_family_first(&registry->index, qvt_slice_make(NULL, 0), build->key);
+        first = version_family_first(&mirror->index, qvt_slice_make(NULL, 0), build->key);
     } else {
-        first = version_family_first(&registry->index, name, 0);
+        first = version_family_first(&mirror->index, name, 0);
     }
 
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
@@ -459,9 +458,9 @@ static void add_proven(struct lineup *lineup, const type_state_message *state, c
 
 /* Adds the version that was current before the last rollout. A record without current_since lists no versions, so the
  * rollout is asked. */
-static void add_version_before(struct lineup *lineup, const struct registry *registry, const type_state_message *state)
+static void add_version_before(struct lineup *lineup, const struct mirror *mirror, const type_state_message *state)
 {
-    const struct image *last = registry_last_rollout(registry, owner_type(qvt_slice_text(state->actor_type)));
+    const struct image *last = mirror_last_rollout(mirror, owner_type(qvt_slice_text(state->actor_type)));
     if (last == NULL || rollout_state_of(last) != ROLLOUT_STATE_COMPLETED) {
         return;
     }
@@ -495,15 +494,15 @@ struct build *type_add_version(struct lineup *lineup, const type_state_message *
 
 /* Counts the running silos of the type for their versions. If the record has no current_since, a lower version counts
  * as left behind, because its silos may have run before the current version. */
-static void add_sets(struct lineup *lineup, const struct registry *registry, const type_state_message *state,
+static void add_sets(struct lineup *lineup, const struct mirror *mirror, const type_state_message *state,
                      const rollout_message *open)
 {
     const qvt_slice actor_type = qvt_slice_text(state->actor_type);
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         const struct version_set *set = type->sets[i].set;
         const struct version_entry *version = type->sets[i].version;
-        if (!type->sets[i].runs || !set_uses_type_state(registry, set)) {
+        if (!type->sets[i].runs || !set_uses_type_state(mirror, set)) {
             continue;
         }
 
@@ -543,7 +542,7 @@ static void mark_rejected(struct lineup *lineup, const type_state_message *state
 }
 
 /* Does for the versions of a type what judge_schemas does for a build. */
-static void judge_versions(struct lineup *lineup, const struct registry *registry, const type_state_message *state)
+static void judge_versions(struct lineup *lineup, const struct mirror *mirror, const type_state_message *state)
 {
     const qvt_slice actor_type = qvt_slice_text(state->actor_type);
     struct semver current;
@@ -554,8 +553,8 @@ static void judge_versions(struct lineup *lineup, const struct registry *registr
     for (struct build *build = lineup->builds + 1; build < lineup->builds + lineup->count; build++) {
         const struct version_entry *version = build->sample;
         if (version != NULL && version->has_schema) {
-            const struct version_schema own = registry_version_facts(registry, actor_type, &version->semver).schema;
-            const struct version_schema reader = registry_version_facts(registry, actor_type, &current).schema;
+            const struct version_schema own = mirror_version_facts(mirror, actor_type, &version->semver).schema;
+            const struct version_schema reader = mirror_version_facts(mirror, actor_type, &current).schema;
             build->lacks_states = !version_schema_reads(&own, state->state_floor);
             build->is_barred = !version_schema_reads(&reader, own.writes);
         }
@@ -586,11 +585,11 @@ uint32_t type_kept_size(const type_state_message *state, const rollout_message *
     return type == NULL ? state->size : type->silos;
 }
 
-void type_read_lineup(struct lineup *out, const struct registry *registry, const type_state_message *state,
+void type_read_lineup(struct lineup *out, const struct mirror *mirror, const type_state_message *state,
                       const rollout_message *open)
 {
     const qvt_slice actor_type = qvt_slice_text(state->actor_type);
-    begin_lineup(out, registry, actor_type, type_kept_size(state, open));
+    begin_lineup(out, mirror, actor_type, type_kept_size(state, open));
 
     add_proven(out, state, type_state_current(state));
     for (size_t i = 0; i < state->n_versions; i++) {
@@ -599,32 +598,32 @@ void type_read_lineup(struct lineup *out, const struct registry *registry, const
         }
     }
     if (state->current_since == NULL && lineup_current(out) != NULL) {
-        add_version_before(out, registry, state);
+        add_version_before(out, mirror, state);
     }
     if (open != NULL) {
         (void)add_listed(out, state, state->target_version);
     }
 
-    add_sets(out, registry, state, open);
+    add_sets(out, mirror, state, open);
     mark_rejected(out, state);
-    judge_versions(out, registry, state);
+    judge_versions(out, mirror, state);
     recall_versions(out, state);
 
     if (open != NULL) {
         open_rollout(out, open, version_text_key(actor_type, qvt_slice_text(state->target_version)));
     }
     lineup_sort(out);
-    type_update_size(out, type_is_guarded(registry, actor_type, out));
+    type_update_size(out, type_is_guarded(mirror, actor_type, out));
 }
 
-bool type_is_guarded(const struct registry *registry, qvt_slice actor_type, const struct lineup *lineup)
+bool type_is_guarded(const struct mirror *mirror, qvt_slice actor_type, const struct lineup *lineup)
 {
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         if (build->standing == STANDING_REJECTED && !build->is_absolute && build->silos.offered > 0) {
             return true;
         }
     }
-    return lineup_is_open(lineup) || registry_rollout_policy(registry, actor_type).n_steps > 0;
+    return lineup_is_open(lineup) || mirror_rollout_policy(mirror, actor_type).n_steps > 0;
 }
 
 void type_update_size(struct lineup *lineup, bool is_guarded)
@@ -659,9 +658,9 @@ static bool type_rejects(const struct image *record, uint64_t key)
     return rejects;
 }
 
-static void type_read_record(struct lineup *out, const struct registry *registry, const struct image *record)
+static void type_read_record(struct lineup *out, const struct mirror *mirror, const struct image *record)
 {
-    type_read_lineup(out, registry, image_message(record), registry_open_rollout(registry, record));
+    type_read_lineup(out, mirror, image_message(record), mirror_open_rollout(mirror, record));
 }
 
 static qvt_slice type_build_name(const struct build *build)
@@ -669,18 +668,18 @@ static qvt_slice type_build_name(const struct build *build)
     return build->name;
 }
 
-static bool type_has_silos(const struct registry *registry, qvt_slice name)
+static bool type_has_silos(const struct mirror *mirror, qvt_slice name)
 {
-    return version_index_type(&registry->index, name) != NULL;
+    return version_index_type(&mirror->index, name) != NULL;
 }
 
-static void type_visit_silos(const struct registry *registry, qvt_slice name, const struct build *build,
-                             silo_visitor visit, void *data)
+static void type_visit_silos(const struct mirror *mirror, qvt_slice name, const struct build *build, silo_visitor visit,
+                             void *data)
 {
-    const struct actor_type *type = version_index_type(&registry->index, name);
+    const struct actor_type *type = version_index_type(&mirror->index, name);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if (version_key(name, &type->sets[i].version->semver) == build->key &&
-            set_uses_type_state(registry, type->sets[i].set)) {
+            set_uses_type_state(mirror, type->sets[i].set)) {
             version_set_visit_silos(type->sets[i].set, visit, data);
         }
     }
@@ -703,42 +702,42 @@ const struct owner_kind OWNER_TYPE = {
 
 /* ---- any owner ---- */
 
-const rollout_message *registry_open_rollout(const struct registry *registry, const struct image *record)
+const rollout_message *mirror_open_rollout(const struct mirror *mirror, const struct image *record)
 {
     const uint64_t number = owner_of_record(record).kind->open_number(record);
     if (number == 0) {
         return NULL;
     }
 
-    const struct image *image = registry_rollout(registry, number);
+    const struct image *image = mirror_rollout(mirror, number);
     if (image == NULL || !rollout_is_open(rollout_state_of(image))) {
         return NULL;
     }
     return image_message(image);
 }
 
-void registry_read_lineup(struct lineup *out, const struct registry *registry, const struct image *record)
+void mirror_read_lineup(struct lineup *out, const struct mirror *mirror, const struct image *record)
 {
-    owner_of_record(record).kind->read_lineup(out, registry, record);
+    owner_of_record(record).kind->read_lineup(out, mirror, record);
     shares_give(out);
 }
 
-bool registry_owner_lineup(struct lineup *out, const struct registry *registry, struct owner owner)
+bool mirror_owner_lineup(struct lineup *out, const struct mirror *mirror, struct owner owner)
 {
-    const struct image *record = registry_owner_record(registry, owner);
+    const struct image *record = mirror_owner_record(mirror, owner);
     if (record != NULL) {
-        registry_read_lineup(out, registry, record);
+        mirror_read_lineup(out, mirror, record);
     }
     return record != NULL;
 }
 
-struct rollback_outlook registry_rollback_outlook(const struct registry *registry, const rollout_message *rollout)
+struct rollback_outlook mirror_rollback_outlook(const struct mirror *mirror, const rollout_message *rollout)
 {
     struct rollback_outlook outlook = {false, false};
     struct lineup lineup;
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
         const struct transition transition = rollout_transition(rollout, i);
-        if (registry_owner_lineup(&lineup, registry, transition.owner)) {
+        if (mirror_owner_lineup(&lineup, mirror, transition.owner)) {
             const struct build *build = lineup_find(&lineup, transition.target);
             outlook.has_proven_silos |= lineup_has_proven_silos(&lineup, transition.target);
             outlook.has_actors |= build != NULL && build->basis_points > 0;

@@ -21,7 +21,7 @@ static inline const policy_message *policy_of(const struct image *image)
 rollout_policy_message rollout_policy_in_force(const struct image *own, const struct image *general);
 
 /* The same for the service or actor type with this name. */
-rollout_policy_message registry_rollout_policy(const struct registry *registry, qvt_slice name);
+rollout_policy_message mirror_rollout_policy(const struct mirror *mirror, qvt_slice name);
 
 /* The record of a build; NULL: it has none. */
 static inline const build_message *build_record_of(const struct build *build)
@@ -40,7 +40,7 @@ static inline bool build_was_given_up(const struct build *build)
 /* A silo that arrives or leaves by a change that the mirror has not applied yet. */
 struct silo_move {
     const struct silo_move *next;
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     qvt_slice service;
     uint64_t key; /* the key of its build */
     bool arrives;
@@ -48,7 +48,7 @@ struct silo_move {
 
 /* Reads the lineup of a service. `open` is its open rollout. `open` and `moves` may be NULL. The `sample` of a build is
  * one of its silos, or NULL. */
-void service_read_lineup(struct lineup *out, const struct registry *registry, const service_message *service,
+void service_read_lineup(struct lineup *out, const struct mirror *mirror, const service_message *service,
                          const rollout_message *open, const struct silo_move *moves);
 
 /* What people call a build of such a lineup. It lives as long as the lineup. */
@@ -58,7 +58,7 @@ qvt_slice service_build_name(const struct build *build);
 const struct build *service_find_called(const struct lineup *lineup, qvt_slice name);
 
 /* The version that most types of the silo have. */
-qvt_slice silo_main_version(const struct registry_silo *silo);
+qvt_slice silo_main_version(const struct mirror_silo *silo);
 
 /* ---- actor types ---- */
 
@@ -75,7 +75,7 @@ static inline char *type_state_current(const type_state_message *state)
 }
 
 /* Reads the lineup of an actor type. The name of each build is its version. */
-void type_read_lineup(struct lineup *out, const struct registry *registry, const type_state_message *state,
+void type_read_lineup(struct lineup *out, const struct mirror *mirror, const type_state_message *state,
                       const rollout_message *open);
 
 /* The version's build, which is added if the lineup lacks it. A new one waits for its first rollout if it is higher
@@ -85,7 +85,7 @@ struct build *type_add_version(struct lineup *lineup, const type_state_message *
                                qvt_slice version, int64_t started_us);
 
 /* Whether the shares of the type follow rules/rollouts/shares.h. If not, only later versions take an overflow. */
-bool type_is_guarded(const struct registry *registry, qvt_slice actor_type, const struct lineup *lineup);
+bool type_is_guarded(const struct mirror *mirror, qvt_slice actor_type, const struct lineup *lineup);
 
 /* The size from which the lineup begins. `open` is the open rollout of the type, or NULL. */
 uint32_t type_kept_size(const type_state_message *state, const rollout_message *open);
@@ -96,13 +96,13 @@ void type_update_size(struct lineup *lineup, bool is_guarded);
 /* ---- any owner ---- */
 
 /* The open rollout that an owner's record names; NULL: it has none. */
-const rollout_message *registry_open_rollout(const struct registry *registry, const struct image *record);
+const rollout_message *mirror_open_rollout(const struct mirror *mirror, const struct image *record);
 
 /* The lineup of an owner's record as the mirror shows it, with its shares. */
-void registry_read_lineup(struct lineup *out, const struct registry *registry, const struct image *record);
+void mirror_read_lineup(struct lineup *out, const struct mirror *mirror, const struct image *record);
 
 /* The same by the owner's name. False: it has no record. */
-bool registry_owner_lineup(struct lineup *out, const struct registry *registry, struct owner owner);
+bool mirror_owner_lineup(struct lineup *out, const struct mirror *mirror, struct owner owner);
 
 /* Applies what has happened to a rollout: it has begun or gone on, or it has ended. The lineup has the transition's
  * target. */
@@ -115,7 +115,7 @@ struct rollback_outlook {
     bool has_actors;       /* the target has a share */
 };
 
-struct rollback_outlook registry_rollback_outlook(const struct registry *registry, const rollout_message *rollout);
+struct rollback_outlook mirror_rollback_outlook(const struct mirror *mirror, const rollout_message *rollout);
 
 /* What one tracker has seen of a build over time. */
 struct lineup_clock {

@@ -11,18 +11,18 @@ struct owner owner_of_record(const struct image *record)
     return (struct owner){image_kind(record) == RECORD_KIND_SERVICE ? &OWNER_SERVICE : &OWNER_TYPE, image_key(record)};
 }
 
-qvt_status registry_resolve_owner(const struct registry *registry, qvt_slice name, struct owner *out, qvt_error *error)
+qvt_status mirror_resolve_owner(const struct mirror *mirror, qvt_slice name, struct owner *out, qvt_error *error)
 {
-    const struct registry_type_state *state = registry_type_state(registry, name);
-    *out = registry_service(registry, name) != NULL ? owner_service(name) : owner_type(name);
+    const struct mirror_type_state *state = mirror_type_state(mirror, name);
+    *out = mirror_service(mirror, name) != NULL ? owner_service(name) : owner_type(name);
     if (out->kind == &OWNER_SERVICE || (state != NULL && placement_has_rollout(&state->placement))) {
         return QVT_OK;
     }
 
-    const struct actor_type *type = version_index_type(&registry->index, name);
-    const struct registry_service *first = NULL, *other = NULL;
+    const struct actor_type *type = version_index_type(&mirror->index, name);
+    const struct mirror_service *first = NULL, *other = NULL;
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        const struct placement_build *build = set_build(registry, type->sets[i].set);
+        const struct placement_build *build = set_build(mirror, type->sets[i].set);
         if (type->sets[i].set->silos.running == 0) {
             continue;
         }
@@ -55,19 +55,19 @@ qvt_status owner_check_build_name(struct owner owner, const char *text, const ch
     return validate_version(text, field, error);
 }
 
-struct image *registry_owner_record(const struct registry *registry, struct owner owner)
+struct image *mirror_owner_record(const struct mirror *mirror, struct owner owner)
 {
-    const struct record *record = records_find(registry, owner.kind->record_kind, owner.name);
+    const struct record *record = records_find(mirror, owner.kind->record_kind, owner.name);
     return record == NULL ? NULL : record->image;
 }
 
-struct image *registry_last_rollout(const struct registry *registry, struct owner owner)
+struct image *mirror_last_rollout(const struct mirror *mirror, struct owner owner)
 {
-    const struct record *record = records_find(registry, owner.kind->record_kind, owner.name);
+    const struct record *record = records_find(mirror, owner.kind->record_kind, owner.name);
     if (record == NULL || record->last_rollout == 0) {
         return NULL;
     }
-    return registry_rollout(registry, record->last_rollout);
+    return mirror_rollout(mirror, record->last_rollout);
 }
 
 qvt_status owner_refuse_no_rollout(struct owner owner, qvt_error *error)

@@ -8,7 +8,7 @@
 
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "rules/rollouts/builds.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/mirror/rollouts/version_facts.h"
 
 typedef Quark__Version__V1__Rollout rollout_message;
@@ -26,14 +26,14 @@ struct owner_kind {
     /* Whether the record lists the build with this key as rejected. */
     bool (*rejects)(const struct image *record, uint64_t key);
     /* Reads the lineup without its shares. */
-    void (*read_lineup)(struct lineup *out, const struct registry *registry, const struct image *record);
+    void (*read_lineup)(struct lineup *out, const struct mirror *mirror, const struct image *record);
     /* What people call a build of that lineup. The text lives as long as the lineup. */
     qvt_slice (*build_name)(const struct build *build);
     /* Whether the shares of the lineup follow rules/rollouts/shares.h. If not, only later versions take an overflow. */
-    bool (*is_guarded)(const struct registry *registry, qvt_slice name, const struct lineup *lineup);
-    /* Whether the registry has a silo of the owner, living or dead. */
-    bool (*has_silos)(const struct registry *registry, qvt_slice name);
-    void (*visit_silos)(const struct registry *registry, qvt_slice name, const struct build *build, silo_visitor visit,
+    bool (*is_guarded)(const struct mirror *mirror, qvt_slice name, const struct lineup *lineup);
+    /* Whether the mirror has a silo of the owner, living or dead. */
+    bool (*has_silos)(const struct mirror *mirror, qvt_slice name);
+    void (*visit_silos)(const struct mirror *mirror, qvt_slice name, const struct build *build, silo_visitor visit,
                         void *data);
 };
 
@@ -60,8 +60,8 @@ struct owner owner_of_record(const struct image *record);
 
 /* The owner that a command means by this name. The name of an actor type means a service if only that service offers
  * the type. FAILED_PRECONDITION, reason SEVERAL_SERVICES: several services offer it; *out is then the type. */
-QVT_MUST_CHECK qvt_status registry_resolve_owner(const struct registry *registry, qvt_slice name, struct owner *out,
-                                                 qvt_error *error);
+QVT_MUST_CHECK qvt_status mirror_resolve_owner(const struct mirror *mirror, qvt_slice name, struct owner *out,
+                                               qvt_error *error);
 
 /* Checks that the text is empty or can name a build of the owner. The build of an actor type is a version.
  * INVALID_ARGUMENT. */
@@ -69,10 +69,10 @@ QVT_MUST_CHECK qvt_status owner_check_build_name(struct owner owner, const char 
                                                  qvt_error *error);
 
 /* NULL: the owner has no record. */
-struct image *registry_owner_record(const struct registry *registry, struct owner owner);
+struct image *mirror_owner_record(const struct mirror *mirror, struct owner owner);
 
 /* The newest rollout of the owner; NULL: it never had one. */
-struct image *registry_last_rollout(const struct registry *registry, struct owner owner);
+struct image *mirror_last_rollout(const struct mirror *mirror, struct owner owner);
 
 /* Returns NOT_FOUND, reason ROLLOUT_NOT_FOUND. */
 QVT_MUST_CHECK qvt_status owner_refuse_no_rollout(struct owner owner, qvt_error *error);

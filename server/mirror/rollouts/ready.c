@@ -15,8 +15,8 @@
 enum { WORDS_MAX = 640 };
 
 struct check {
-    const struct registry *registry;
-    const struct registry_silo *silo;
+    const struct mirror *mirror;
+    const struct mirror_silo *silo;
     const struct rollout_witness *witness;
     struct ready_admission *admission;
     const rollout_message *asked; /* the rollout that was last asked for a place */
@@ -79,7 +79,7 @@ static bool grant_place(struct check *check, const struct rollout_view *view, bo
         const uint32_t needed = rollout_silos_needed(type, rollout_share_ahead(&view->question));
         if (type->target.ready < readiness_places(needed, rollout->admitted, is_held) &&
             (rollout_has_service(rollout) || !rollout_type_is_new(rollout->actor_types[i])) &&
-            registry_rollout_place(check->registry, check->silo, actor_type).side == ROLLOUT_SIDE_TARGET) {
+            mirror_rollout_place(check->mirror, check->silo, actor_type).side == ROLLOUT_SIDE_TARGET) {
             *check->admission = (struct ready_admission){rollout, type->target.ready + 1};
             return true;
         }
@@ -117,7 +117,7 @@ static qvt_status ask_for_place(struct check *check, const rollout_message *roll
     }
 
     struct rollout_view view;
-    qvt_status status = rollout_view_init(&view, check->registry, rollout, evidence);
+    qvt_status status = rollout_view_init(&view, check->mirror, rollout, evidence);
     if (status == QVT_OK) {
         check->hold = admit_or_explain(check, &view);
     }
@@ -202,10 +202,10 @@ static qvt_status refuse_as_not_ready(const struct check *check, const struct ca
 
 static void read_candidate(struct candidate *out, const struct check *check, const struct image *record, uint64_t key)
 {
-    registry_read_lineup(&out->lineup, check->registry, record);
+    mirror_read_lineup(&out->lineup, check->mirror, record);
     lineup_set_clocks(&out->lineup, check->witness == NULL ? NULL : check->witness->clocks);
     out->build = lineup_find(&out->lineup, key);
-    out->open = registry_open_rollout(check->registry, record);
+    out->open = mirror_open_rollout(check->mirror, record);
     out->owner = owner_of_record(record);
 }
 
@@ -226,11 +226,11 @@ static bool replaces_other_builds(const struct candidate *candidate, const rollo
 
 /* A deployment ends an old silo for each new one that is ready. So while callers need another build, the last new silo
  * is held. The successors of silos that were ready are not. */
-static qvt_status hold_for_needed_build(struct check *check, const struct registry_service *service,
+static qvt_status hold_for_needed_build(struct check *check, const struct mirror_service *service,
                                         const struct candidate *candidate, qvt_error *error)
 {
     const struct lineup *lineup = &candidate->lineup;
-    const struct image *image = registry_last_rollout(check->registry, candidate->owner);
+    const struct image *image = mirror_last_rollout(check->mirror, candidate->owner);
     const rollout_message *last = image == NULL ? NULL : image_message(image);
     if (check->silo->was_ready || !replaces_other_builds(candidate, last)) {
         return QVT_OK;
@@ -259,7 +259,7 @@ static qvt_status hold_for_needed_build(struct check *check, const struct regist
     return QVT_OK;
 }
 
-static qvt_status check_service(struct check *check, const struct registry_service *service, qvt_error *error)
+static qvt_status check_service(struct check *check, const struct mirror_service *service, qvt_error *error)
 {
     struct candidate candidate;
     read_candidate(&candidate, check, service->image, silo_entry(check->silo)->set->build_key);
@@ -279,8 +279,7 @@ static qvt_status check_service(struct check *check, const struct registry_servi
 
 /* Whether this type does not decide if the silo is ready. That is so if no rollout of the type concerns the silo, and
  * none will. It is also so for a ready silo whose version is neither a target nor given up. */
-static bool is_bystander(const struct check *check, const struct candidate *candidate,
-                         const struct registry_offer *offer)
+static bool is_bystander(const struct check *check, const struct candidate *candidate, const struct mirror_offer *offer)
 {
     const struct build *build = candidate->build;
     if (build != NULL && build->standing == STANDING_REJECTED) {
@@ -294,14 +293,14 @@ static bool is_bystander(const struct check *check, const struct candidate *cand
 
     if (candidate->open != NULL) {
         if (is_target) {
-            return !rollout_matches_silo(check->registry, candidate->open, check->silo);
+            return !rollout_matches_silo(check->mirror, candidate->open, check->silo);
         }
-        return rollout_is_foreign_to(check->registry, candidate->open, check->silo);
+        return rollout_is_foreign_to(check->mirror, candidate->open, check->silo);
     }
 
     return lineup_current(&candidate->lineup) == NULL ||
-           registry_rollout_policy(check->registry, candidate->owner.name).n_steps == 0 ||
-           !silo_may_succeed(check->registry, check->silo, &offer->shown, offer->state->current_version);
+           mirror_rollout_policy(check->mirror, candidate->owner.name).n_steps == 0 ||
+           !silo_may_succeed(check->mirror, check->silo, &offer->shown, offer->state->current_version);
 }
 
 /* Checks the silo for each of its types. If one type has no proven silo left and takes this one, the silo is ready
@@ -309,10 +308,10 @@ static bool is_bystander(const struct check *check, const struct candidate *cand
 static qvt_status check_types(struct check *check, qvt_error *error)
 {
     qvt_slice versions = check->silo->versions;
-    struct registry_offer offer;
+    struct mirror_offer offer;
     struct candidate candidate;
     qvt_status status = QVT_OK;
-    while (registry_next_offer(check->registry, &versions, &offer)) {
+    while (mirror_next_offer(check->mirror, &versions, &offer)) {
         const type_state_message *state = image_message(offer.state->image);
         if (placement_is(offer.state->placement.current, &offer.version) && state->short_version[0] == '\0') {
             continue;
@@ -338,11 +337,11 @@ static qvt_status check_types(struct check *check, qvt_error *error)
     return status;
 }
 
-qvt_status registry_check_ready(const struct registry *registry, const struct registry_silo *silo,
-                                const struct rollout_witness *witness, struct ready_admission *out, qvt_error *error)
+qvt_status mirror_check_ready(const struct mirror *mirror, const struct mirror_silo *silo,
+                              const struct rollout_witness *witness, struct ready_admission *out, qvt_error *error)
 {
-    struct check check = {.registry = registry, .silo = silo, .witness = witness, .admission = out};
-    const struct placement_build *build = registry_silo_build(registry, silo);
+    struct check check = {.mirror = mirror, .silo = silo, .witness = witness, .admission = out};
+    const struct placement_build *build = mirror_silo_build(mirror, silo);
     *out = (struct ready_admission){.rollout = NULL};
 
     if (build != NULL) {

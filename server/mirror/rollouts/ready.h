@@ -11,9 +11,9 @@ struct ready_admission {
     uint32_t ready;                 /* how many silos of the target are ready, including this one */
 };
 
-/* Judges the build of a silo of the registry. witness may be NULL. FAILED_PRECONDITION, reason NOT_READY; NO_MEMORY. */
-QVT_MUST_CHECK qvt_status registry_check_ready(const struct registry *registry, const struct registry_silo *silo,
-                                               const struct rollout_witness *witness, struct ready_admission *out,
-                                               qvt_error *error);
+/* Judges the build of a silo of the mirror. witness may be NULL. FAILED_PRECONDITION, reason NOT_READY; NO_MEMORY. */
+QVT_MUST_CHECK qvt_status mirror_check_ready(const struct mirror *mirror, const struct mirror_silo *silo,
+                                             const struct rollout_witness *witness, struct ready_admission *out,
+                                             qvt_error *error);
 
 #endif

@@ -75,30 +75,30 @@ uint64_t rollout_last_number(const struct image *image)
     return max_u64(rollout->rolled_back_as, rollout->number);
 }
 
-void rollout_index_owners(struct registry *registry, const struct image *image)
+void rollout_index_owners(struct mirror *mirror, const struct image *image)
 {
     const rollout_message *rollout = image_message(image);
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
         const struct owner owner = rollout_owner(rollout, i);
-        struct record *record = records_find(registry, owner.kind->record_kind, owner.name);
+        struct record *record = records_find(mirror, owner.kind->record_kind, owner.name);
         if (record != NULL && !rollout->service_deleted && rollout->number > record->last_rollout) {
             record->last_rollout = rollout->number;
         }
     }
 }
 
-void registry_index_rollouts(struct registry *registry)
+void mirror_index_rollouts(struct mirror *mirror)
 {
-    const struct record *record = records_after(registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
+    const struct record *record = records_after(mirror, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0));
     for (; record != NULL && record->kind == RECORD_KIND_ROLLOUT; record = record->next[0]) {
-        rollout_index_owners(registry, record->image);
+        rollout_index_owners(mirror, record->image);
     }
 }
 
-struct image *registry_rollout(const struct registry *registry, uint64_t number)
+struct image *mirror_rollout(const struct mirror *mirror, uint64_t number)
 {
     char key[ROLLOUT_KEY_MAX];
-    const struct record *record = records_find(registry, RECORD_KIND_ROLLOUT, rollout_key(key, number));
+    const struct record *record = records_find(mirror, RECORD_KIND_ROLLOUT, rollout_key(key, number));
     return record == NULL ? NULL : record->image;
 }
 
@@ -383,7 +383,7 @@ int64_t rollout_record_every_us(const rollout_message *rollout)
     return longer_of(rollout_step_us(rollout) / 10, ROLLOUT_RECORD_EVERY_MIN_US);
 }
 
-struct build_need witness_find_need(const struct rollout_witness *witness, const struct registry_service *service,
+struct build_need witness_find_need(const struct rollout_witness *witness, const struct mirror_service *service,
                                     uint64_t key)
 {
     if (witness == NULL || witness->find_need == NULL || service == NULL) {
@@ -526,7 +526,7 @@ static void mark_votes(struct rollout_view *view, const rollout_message *rollout
     view->needs_update |= votes->next_suspicion != NULL;
 }
 
-qvt_status rollout_view_init(struct rollout_view *view, const struct registry *registry, const rollout_message *rollout,
+qvt_status rollout_view_init(struct rollout_view *view, const struct mirror *mirror, const rollout_message *rollout,
                              const struct rollout_evidence *evidence)
 {
     *view = (struct rollout_view){.question = make_question(rollout, evidence), .evidence = evidence};
@@ -540,7 +540,7 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     const bool needs_token = view->question.basis_points == 0 && rollout_lacks_token(rollout);
     view->needs_update = evidence != NULL && (needs_token || is_time_to_record(rollout, evidence));
 
-    rollout_read_types(registry, rollout, view->types);
+    rollout_read_types(mirror, rollout, view->types);
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         view->types[i].flags |= crashes;
         if (rollout_suspicion_of(rollout, rollout->actor_types[i]) != NULL) {
@@ -561,10 +561,10 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct registry *r
     }
 
     if (view->question.has_passed || view->question.left_us <= 0) {
-        view->hold = rollout_find_note(registry, rollout, SILO_NOTE_HOLD);
+        view->hold = rollout_find_note(mirror, rollout, SILO_NOTE_HOLD);
         view->question.is_held = view->hold.silo_id.len > 0;
     }
-    view->at_shared_address = rollout_find_shared_address(registry, rollout);
+    view->at_shared_address = rollout_find_shared_address(mirror, rollout);
     view->question.shares_address = view->at_shared_address.other != NULL;
     view->plan = rollout_plan_make(&view->question);
 

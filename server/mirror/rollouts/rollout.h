@@ -62,7 +62,7 @@ enum proto_rollout_state rollout_state_of(const struct image *image);
 uint64_t rollout_last_number(const struct image *image);
 
 /* The rollout with this number, borrowed until the next apply; NULL: there is none. */
-struct image *registry_rollout(const struct registry *registry, uint64_t number);
+struct image *mirror_rollout(const struct mirror *mirror, uint64_t number);
 
 /* ---- the step that runs ---- */
 
@@ -224,7 +224,7 @@ struct rollout_evidence {
     struct rollout_type_evidence *types; /* one for each of the rollout's types */
 };
 
-struct registry_service;
+struct mirror_service;
 
 /* Gives a command what the tracker has measured. The command asks when it is proposed, so that it gets the newest
  * numbers. */
@@ -239,19 +239,19 @@ struct rollout_witness {
     qvt_status (*check_callers)(void *data, const rollout_message *rollout, const rollout_type_message *type,
                                 uint32_t writes, qvt_error *error);
     /* Whether callers need the build with this key. The service is one of the mirror. May be NULL. */
-    struct build_need (*find_need)(void *data, const struct registry_service *service, uint64_t key);
+    struct build_need (*find_need)(void *data, const struct mirror_service *service, uint64_t key);
     void *data;
     const struct table *clocks; /* the clocks of builds (lineup.h); may be NULL */
 };
 
 /* Asks the witness whether callers need the build. The witness and the service may be NULL. */
-struct build_need witness_find_need(const struct rollout_witness *witness, const struct registry_service *service,
+struct build_need witness_find_need(const struct rollout_witness *witness, const struct mirror_service *service,
                                     uint64_t key);
 
 /* Two silos that share an address. Both members are NULL if the target shares no address with another build. */
 struct rollout_neighbours {
-    const struct registry_silo *target;
-    const struct registry_silo *other;
+    const struct mirror_silo *target;
+    const struct mirror_silo *other;
 };
 
 struct rollout_view {
@@ -267,7 +267,7 @@ struct rollout_view {
 
 /* Makes the plan of an open rollout. If `evidence` is NULL, nothing was measured, and the rollout does not go on. Call
  * rollout_view_deinit even after a failure. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status rollout_view_init(struct rollout_view *view, const struct registry *registry,
+QVT_MUST_CHECK qvt_status rollout_view_init(struct rollout_view *view, const struct mirror *mirror,
                                             const rollout_message *rollout, const struct rollout_evidence *evidence);
 void rollout_view_deinit(struct rollout_view *view);
 

@@ -18,48 +18,46 @@ struct rollout_place {
     enum rollout_side side;
 };
 
-/* Returns the open rollout and the side that the silo has for this type. The silo need not be in the registry, if
+/* Returns the open rollout and the side that the silo has for this type. The silo need not be in the mirror, if
  * another one with its build is. */
-struct rollout_place registry_rollout_place(const struct registry *registry, const struct registry_silo *silo,
-                                            qvt_slice actor_type);
+struct rollout_place mirror_rollout_place(const struct mirror *mirror, const struct mirror_silo *silo,
+                                          qvt_slice actor_type);
 
-/* What the silos of one side say of one of the rollout's types. The rollout need not be one of the registry. */
-struct version_facts rollout_side_facts(const struct registry *registry, const rollout_message *rollout,
+/* What the silos of one side say of one of the rollout's types. The rollout need not be one of the mirror. */
+struct version_facts rollout_side_facts(const struct mirror *mirror, const rollout_message *rollout,
                                         const rollout_type_message *type, enum rollout_side side);
 
-/* Whether the silo offers each type that the rollout requires. It need not be one of the registry. */
-bool rollout_matches_silo(const struct registry *registry, const rollout_message *rollout,
-                          const struct registry_silo *silo);
+/* Whether the silo offers each type that the rollout requires. It need not be one of the mirror. */
+bool rollout_matches_silo(const struct mirror *mirror, const rollout_message *rollout, const struct mirror_silo *silo);
 
 /* Whether the silo is part of another deployment than the rollout: it lacks a required type, and so did the build
  * before it. */
-bool rollout_is_foreign_to(const struct registry *registry, const rollout_message *rollout,
-                           const struct registry_silo *silo);
+bool rollout_is_foreign_to(const struct mirror *mirror, const rollout_message *rollout, const struct mirror_silo *silo);
 
 /* What the silos say of each of the rollout's types. Of the flags, only UNREADABLE, LACKS_STATES and UNHEARD are
  * set. */
-void rollout_read_types(const struct registry *registry, const rollout_message *rollout, struct rollout_plan_type *out);
+void rollout_read_types(const struct mirror *mirror, const rollout_message *rollout, struct rollout_plan_type *out);
 
 /* Whether the current side cannot read the states that the target saves for this type. */
-bool rollout_is_unreadable(const struct registry *registry, const rollout_message *rollout,
+bool rollout_is_unreadable(const struct mirror *mirror, const rollout_message *rollout,
                            const rollout_type_message *type);
 
 /* Whether the target's silos cannot read the type's state floor. */
-bool rollout_lacks_states(const struct registry *registry, const rollout_message *rollout,
+bool rollout_lacks_states(const struct mirror *mirror, const rollout_message *rollout,
                           const rollout_type_message *type);
 
 /* Finds a silo of a service's target that shares its address with another build. Borrowed until the next apply. */
-struct rollout_neighbours rollout_find_shared_address(const struct registry *registry, const rollout_message *rollout);
+struct rollout_neighbours rollout_find_shared_address(const struct mirror *mirror, const rollout_message *rollout);
 
 struct silo_view_version;
 
 /* Goes through the types that the rollout's service would lose: its current build has them, and neither the target nor
  * silos outside the service do. Start with *rest all zero. False: there are no more. */
-bool rollout_next_lacked_type(const struct registry *registry, const rollout_message *rollout, qvt_slice *rest,
+bool rollout_next_lacked_type(const struct mirror *mirror, const rollout_message *rollout, qvt_slice *rest,
                               struct silo_view_version *out);
 
 /* Whether the silo has the target of an open rollout, while the silos of the current side still reach the trackers. If
  * such a silo falls silent, its build is a likelier cause than the network. */
-bool registry_target_is_to_blame(const struct registry *registry, const struct registry_silo *silo);
+bool mirror_target_is_to_blame(const struct mirror *mirror, const struct mirror_silo *silo);
 
 #endif

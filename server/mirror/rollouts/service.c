@@ -13,16 +13,16 @@
 
 /* ---- views ---- */
 
-qvt_status service_view_new(struct registry_service **out, struct registry *registry, struct image *image, size_t puts)
+qvt_status service_view_new(struct mirror_service **out, struct mirror *mirror, struct image *image, size_t puts)
 {
     const service_message *message = image_message(image);
-    QVT_TRY(table_reserve(&registry->adopters, puts));
-    struct registry_service *service = malloc(sizeof *service + message->n_builds * sizeof service->builds[0]);
+    QVT_TRY(table_reserve(&mirror->adopters, puts));
+    struct mirror_service *service = malloc(sizeof *service + message->n_builds * sizeof service->builds[0]);
     if (service == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    *service = (struct registry_service){
+    *service = (struct mirror_service){
         .image = image,
         .message = message,
         .name = image_key(image),
@@ -51,21 +51,21 @@ qvt_status service_view_new(struct registry_service **out, struct registry *regi
     return QVT_OK;
 }
 
-void service_view_install(struct registry *registry, struct record *record, struct registry_service *service)
+void service_view_install(struct mirror *mirror, struct record *record, struct mirror_service *service)
 {
-    struct registry_service *old = record->service;
+    struct mirror_service *old = record->service;
     if (old != NULL && old->unnamed != NULL) {
-        table_remove(&registry->adopters, old->unnamed->key, old);
+        table_remove(&mirror->adopters, old->unnamed->key, old);
     }
     if (service != NULL && service->unnamed != NULL) {
-        table_add(&registry->adopters, service->unnamed->key, service);
+        table_add(&mirror->adopters, service->unnamed->key, service);
     }
 
     if (old != NULL) {
-        registry->services--;
+        mirror->services--;
     }
     if (service != NULL) {
-        registry->services++;
+        mirror->services++;
     }
 
     record->service = service;
@@ -74,32 +74,32 @@ void service_view_install(struct registry *registry, struct record *record, stru
 
 /* ---- reading ---- */
 
-bool registry_has_services(const struct registry *registry)
+bool mirror_has_services(const struct mirror *mirror)
 {
-    return registry->services > 0;
+    return mirror->services > 0;
 }
 
-const struct registry_service *registry_service(const struct registry *registry, qvt_slice name)
+const struct mirror_service *mirror_service(const struct mirror *mirror, qvt_slice name)
 {
-    if (registry->services == 0) {
+    if (mirror->services == 0) {
         return NULL;
     }
 
-    const struct record *record = records_find(registry, RECORD_KIND_SERVICE, name);
+    const struct record *record = records_find(mirror, RECORD_KIND_SERVICE, name);
     return record == NULL ? NULL : record->service;
 }
 
-const struct registry_service *registry_service_after(const struct registry *registry, qvt_slice after)
+const struct mirror_service *mirror_service_after(const struct mirror *mirror, qvt_slice after)
 {
-    const struct record *record = records_after(registry, RECORD_KIND_SERVICE, after);
+    const struct record *record = records_after(mirror, RECORD_KIND_SERVICE, after);
     return record == NULL ? NULL : record->service;
 }
 
-bool registry_type_has_service(const struct registry *registry, qvt_slice actor_type)
+bool mirror_type_has_service(const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        if (type->sets[i].runs && set_build(registry, type->sets[i].set) != NULL) {
+        if (type->sets[i].runs && set_build(mirror, type->sets[i].set) != NULL) {
             return true;
         }
     }
@@ -108,15 +108,15 @@ bool registry_type_has_service(const struct registry *registry, qvt_slice actor_
 
 static bool has_unnamed_key(const void *item, const void *key)
 {
-    return ((const struct registry_service *)item)->unnamed->key == *(const uint64_t *)key;
+    return ((const struct mirror_service *)item)->unnamed->key == *(const uint64_t *)key;
 }
 
-const struct registry_service *registry_adopter(const struct registry *registry, uint64_t key)
+const struct mirror_service *mirror_adopter(const struct mirror *mirror, uint64_t key)
 {
-    if (registry->adopters.count == 0) {
+    if (mirror->adopters.count == 0) {
         return NULL;
     }
-    return table_find(&registry->adopters, key, has_unnamed_key, &key);
+    return table_find(&mirror->adopters, key, has_unnamed_key, &key);
 }
 
 const build_message *service_find_build(const service_message *service, uint64_t key)
@@ -129,12 +129,12 @@ const build_message *service_find_build(const service_message *service, uint64_t
     return NULL;
 }
 
-enum proto_standing service_lasting_standing(const struct registry *registry, const service_message *service,
+enum proto_standing service_lasting_standing(const struct mirror *mirror, const service_message *service,
                                              const build_message *build)
 {
     const struct image *open = NULL;
     if (service->rollout != 0 && service->target == build->key) {
-        open = registry_rollout(registry, service->rollout);
+        open = mirror_rollout(mirror, service->rollout);
     }
 
     const bool is_frozen = open != NULL && rollout_state_of(open) == ROLLOUT_STATE_FROZEN;
@@ -154,7 +154,7 @@ skip_message *service_skip(const service_message *service, int64_t now_us)
     return service->skip != NULL && now_us < timestamp_us(service->skip->ends_at) ? service->skip : NULL;
 }
 
-int64_t service_damped_until_us(const struct registry *registry, const service_message *service)
+int64_t service_damped_until_us(const struct mirror *mirror, const service_message *service)
 {
     const size_t count = service->n_replaced_at;
     if (count < SERVICE_REPLACEMENTS_KEPT) {
@@ -163,22 +163,22 @@ int64_t service_damped_until_us(const struct registry *registry, const service_m
 
     const int64_t last_us = timestamp_us(service->replaced_at[count - 1]);
     bool is_damped = last_us != 0 && last_us - timestamp_us(service->replaced_at[0]) <= INT64_C(60000000);
-    return is_damped ? last_us + 5 * registry->limits.gone_after_us : 0;
+    return is_damped ? last_us + 5 * mirror->limits.gone_after_us : 0;
 }
 
 /* ---- silos ---- */
 
-const struct placement_build *set_build(const struct registry *registry, const struct version_set *set)
+const struct placement_build *set_build(const struct mirror *mirror, const struct version_set *set)
 {
-    if (registry->services == 0 || set == NULL) {
+    if (mirror->services == 0 || set == NULL) {
         return NULL;
     }
 
-    const struct registry_service *service;
+    const struct mirror_service *service;
     if (set->build.service.len > 0) {
-        service = registry_service(registry, set->build.service);
+        service = mirror_service(mirror, set->build.service);
     } else {
-        service = registry_adopter(registry, set->build_key);
+        service = mirror_adopter(mirror, set->build_key);
     }
     if (service == NULL) {
         return NULL;
@@ -192,30 +192,29 @@ const struct placement_build *set_build(const struct registry *registry, const s
     return &service->unlisted;
 }
 
-bool set_uses_type_state(const struct registry *registry, const struct version_set *set)
+bool set_uses_type_state(const struct mirror *mirror, const struct version_set *set)
 {
-    return set->build.service.len == 0 || registry_service(registry, set->build.service) == NULL;
+    return set->build.service.len == 0 || mirror_service(mirror, set->build.service) == NULL;
 }
 
-const struct placement_build *registry_silo_build(const struct registry *registry, const struct registry_silo *silo)
+const struct placement_build *mirror_silo_build(const struct mirror *mirror, const struct mirror_silo *silo)
 {
-    return set_build(registry, silo_entry(silo)->set);
+    return set_build(mirror, silo_entry(silo)->set);
 }
 
-uint64_t registry_silo_build_key(const struct registry_silo *silo)
+uint64_t mirror_silo_build_key(const struct mirror_silo *silo)
 {
     const struct version_set *set = silo_entry(silo)->set;
     return set == NULL ? 0 : set->build_key;
 }
 
 /* The first set of the silos that the service has adopted. NULL: there are none. */
-static const struct version_set *first_unnamed_set(const struct registry *registry,
-                                                   const struct registry_service *service)
+static const struct version_set *first_unnamed_set(const struct mirror *mirror, const struct mirror_service *service)
 {
     if (service->unnamed == NULL) {
         return NULL;
     }
-    return version_family_first(&registry->index, qvt_slice_make(NULL, 0), service->unnamed->key);
+    return version_family_first(&mirror->index, qvt_slice_make(NULL, 0), service->unnamed->key);
 }
 
 static void visit_family(const struct version_set *first, silo_visitor visit, void *data)
@@ -225,11 +224,11 @@ static void visit_family(const struct version_set *first, silo_visitor visit, vo
     }
 }
 
-void registry_visit_service_silos(const struct registry *registry, const struct registry_service *service,
-                                  silo_visitor visit, void *data)
+void mirror_visit_service_silos(const struct mirror *mirror, const struct mirror_service *service, silo_visitor visit,
+                                void *data)
 {
-    visit_family(version_family_first(&registry->index, service->name, 0), visit, data);
-    visit_family(first_unnamed_set(registry, service), visit, data);
+    visit_family(version_family_first(&mirror->index, service->name, 0), visit, data);
+    visit_family(first_unnamed_set(mirror, service), visit, data);
 }
 
 static bool runs_other_build(const struct version_set *first, uint64_t key)
@@ -241,15 +240,15 @@ static bool runs_other_build(const struct version_set *first, uint64_t key)
     return set != NULL;
 }
 
-bool registry_service_has_other_builds(const struct registry *registry, const struct registry_service *service)
+bool mirror_service_has_other_builds(const struct mirror *mirror, const struct mirror_service *service)
 {
     const uint64_t current = service->message->n_builds > 0 ? service->message->builds[0]->key : 0;
-    return runs_other_build(version_family_first(&registry->index, service->name, 0), current) ||
-           runs_other_build(first_unnamed_set(registry, service), current);
+    return runs_other_build(version_family_first(&mirror->index, service->name, 0), current) ||
+           runs_other_build(first_unnamed_set(mirror, service), current);
 }
 
-static const struct registry_silo *find_running(const struct version_set *first,
-                                                bool (*accepts)(const struct registry_silo *))
+static const struct mirror_silo *find_running(const struct version_set *first,
+                                              bool (*accepts)(const struct mirror_silo *))
 {
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
         for (uint32_t i = 0; set->silos.running > 0 && i < set->member_count; i++) {
@@ -261,32 +260,31 @@ static const struct registry_silo *find_running(const struct version_set *first,
     return NULL;
 }
 
-const struct registry_silo *registry_family_silo(const struct registry *registry, qvt_slice service, uint64_t key,
-                                                 bool (*accepts)(const struct registry_silo *))
+const struct mirror_silo *mirror_family_silo(const struct mirror *mirror, qvt_slice service, uint64_t key,
+                                             bool (*accepts)(const struct mirror_silo *))
 {
-    return find_running(version_family_first(&registry->index, service, key), accepts);
+    return find_running(version_family_first(&mirror->index, service, key), accepts);
 }
 
 /* Whether the silo runs an Orleans package that does not know services. That package places actors by the states of
  * types. */
-static bool has_older_orleans(const struct registry_silo *silo)
+static bool has_older_orleans(const struct mirror_silo *silo)
 {
     return silo_view_has_label(silo, "orleans.silo") && !silo_view_has_label(silo, "orleans.services");
 }
 
-bool registry_holds_service_back(const struct registry *registry, const struct registry_silo *silo)
+bool mirror_holds_service_back(const struct mirror *mirror, const struct mirror_silo *silo)
 {
-    return registry_family_silo(registry, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo), has_older_orleans) !=
-           NULL;
+    return mirror_family_silo(mirror, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo), has_older_orleans) != NULL;
 }
 
-const struct registry_silo *registry_next_unrecorded(const struct registry *registry, size_t *cursor)
+const struct mirror_silo *mirror_next_unrecorded(const struct mirror *mirror, size_t *cursor)
 {
-    const struct registry_silo *silo = NULL;
+    const struct mirror_silo *silo = NULL;
     const struct version_set *set;
-    while (silo == NULL && registry->index.named_sets > 0 &&
-           (set = table_next(&registry->index.families, cursor)) != NULL) {
-        if (set->build.service.len > 0 && set_uses_type_state(registry, set)) {
+    while (silo == NULL && mirror->index.named_sets > 0 &&
+           (set = table_next(&mirror->index.families, cursor)) != NULL) {
+        if (set->build.service.len > 0 && set_uses_type_state(mirror, set)) {
             silo = find_running(set, NULL);
         }
     }

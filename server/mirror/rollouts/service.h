@@ -3,14 +3,14 @@
 #define QVT_SERVER_MIRROR_ROLLOUTS_SERVICE_H
 
 #include "quark/version/v1/upgrade.pb-c.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 #include "server/mirror/rollouts/version_facts.h"
 
 typedef Quark__Version__V1__Service service_message;
 typedef Quark__Version__V1__Build build_message;
 typedef Quark__Version__V1__Skip skip_message;
 
-struct registry_service {
+struct mirror_service {
     struct image *image;
     const service_message *message;
     qvt_slice name;
@@ -20,21 +20,21 @@ struct registry_service {
 };
 
 /* NULL: the service has no record, so its name has no effect. */
-const struct registry_service *registry_service(const struct registry *registry, qvt_slice name);
+const struct mirror_service *mirror_service(const struct mirror *mirror, qvt_slice name);
 
 /* The first service whose name is greater than `after` ("": the first of all), or NULL. */
-const struct registry_service *registry_service_after(const struct registry *registry, qvt_slice after);
+const struct mirror_service *mirror_service_after(const struct mirror *mirror, qvt_slice after);
 
-bool registry_has_services(const struct registry *registry);
+bool mirror_has_services(const struct mirror *mirror);
 
 /* Whether a silo that is not DEAD offers the actor type for a service. */
-bool registry_type_has_service(const struct registry *registry, qvt_slice actor_type);
+bool mirror_type_has_service(const struct mirror *mirror, qvt_slice actor_type);
 
 /* The service that has adopted the unnamed build with this key; NULL: none has. */
-const struct registry_service *registry_adopter(const struct registry *registry, uint64_t key);
+const struct mirror_service *mirror_adopter(const struct mirror *mirror, uint64_t key);
 
-/* The service of a build of this registry. */
-static inline const struct registry_service *build_service(const struct placement_build *build)
+/* The service of a build of this mirror. */
+static inline const struct mirror_service *build_service(const struct placement_build *build)
 {
     return build->service;
 }
@@ -44,33 +44,33 @@ const build_message *service_find_build(const service_message *service, uint64_t
 
 /* The standing that a build of the service would keep if the open rollout were lost. A frozen target is rejected
  * then. */
-enum proto_standing service_lasting_standing(const struct registry *registry, const service_message *service,
+enum proto_standing service_lasting_standing(const struct mirror *mirror, const service_message *service,
                                              const build_message *build);
 
 /* What people call the build: its id, or else its version. */
 const char *build_name(const build_message *build);
 
-/* What the silo's service says of its build. NULL: it belongs to no service. The silo must be one of the registry. */
-const struct placement_build *registry_silo_build(const struct registry *registry, const struct registry_silo *silo);
+/* What the silo's service says of its build. NULL: it belongs to no service. The silo must be one of the mirror. */
+const struct placement_build *mirror_silo_build(const struct mirror *mirror, const struct mirror_silo *silo);
 
-/* The key of the silo's build, as in Build.key. 0: the silo has no actor types. It must be one of the registry. */
-uint64_t registry_silo_build_key(const struct registry_silo *silo);
+/* The key of the silo's build, as in Build.key. 0: the silo has no actor types. It must be one of the mirror. */
+uint64_t mirror_silo_build_key(const struct mirror_silo *silo);
 
 /* Visits the silos of all builds of the service. */
-void registry_visit_service_silos(const struct registry *registry, const struct registry_service *service,
-                                  silo_visitor visit, void *data);
+void mirror_visit_service_silos(const struct mirror *mirror, const struct mirror_service *service, silo_visitor visit,
+                                void *data);
 
 /* Whether another build than the current one has silos that are not DEAD. */
-bool registry_service_has_other_builds(const struct registry *registry, const struct registry_service *service);
+bool mirror_service_has_other_builds(const struct mirror *mirror, const struct mirror_service *service);
 
 /* Returns a silo of the service that is not DEAD and that the filter accepts, or NULL. A NULL filter accepts all. If
  * the name is empty, it searches the silos without a service that have this key. */
-const struct registry_silo *registry_family_silo(const struct registry *registry, qvt_slice service, uint64_t key,
-                                                 bool (*accepts)(const struct registry_silo *));
+const struct mirror_silo *mirror_family_silo(const struct mirror *mirror, qvt_slice service, uint64_t key,
+                                             bool (*accepts)(const struct mirror_silo *));
 
 /* Whether the silo's service must not take effect yet, because silos with the same types place actors by older
  * rules. */
-bool registry_holds_service_back(const struct registry *registry, const struct registry_silo *silo);
+bool mirror_holds_service_back(const struct mirror *mirror, const struct mirror_silo *silo);
 
 /* Returns the service's pending skip, or NULL if it has none or the skip has expired. now_us is wall time. */
 skip_message *service_skip(const service_message *service, int64_t now_us);
@@ -80,9 +80,9 @@ skip_message *service_skip(const service_message *service, int64_t now_us);
 
 /* If the last replacements were all within a minute, no rollout starts by itself before the returned wall time.
  * Otherwise it returns 0. */
-int64_t service_damped_until_us(const struct registry *registry, const service_message *service);
+int64_t service_damped_until_us(const struct mirror *mirror, const service_message *service);
 
 /* Returns one living silo for each service that has no record, and then NULL. Start with *cursor 0. */
-const struct registry_silo *registry_next_unrecorded(const struct registry *registry, size_t *cursor);
+const struct mirror_silo *mirror_next_unrecorded(const struct mirror *mirror, size_t *cursor);
 
 #endif

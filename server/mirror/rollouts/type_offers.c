@@ -6,13 +6,13 @@
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/state.h"
 
-static qvt_status begin_type(struct type_offers *offers, const struct registry *registry, qvt_slice actor_type,
+static qvt_status begin_type(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type,
                              const struct actor_type *type)
 {
-    const struct registry_type_state *state = registry_type_state(registry, actor_type);
-    (void)registry_policy_for(registry, actor_type, &offers->rules);
+    const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
+    (void)mirror_policy_for(mirror, actor_type, &offers->rules);
     offers->state = state == NULL ? NULL : &state->placement;
-    offers->has_homes = registry_type_has_homes(registry, actor_type);
+    offers->has_homes = mirror_type_has_homes(mirror, actor_type);
     offers->count = 0;
     if (type == NULL || type->set_count <= offers->capacity) {
         return QVT_OK;
@@ -27,11 +27,11 @@ static qvt_status begin_type(struct type_offers *offers, const struct registry *
     return QVT_OK;
 }
 
-static void add_offer(struct type_offers *offers, const struct registry *registry, const struct type_set *entry)
+static void add_offer(struct type_offers *offers, const struct mirror *mirror, const struct type_set *entry)
 {
     const struct version_set *set = entry->set;
     struct placement_candidate candidate =
-        silo_candidate(&set->members[0]->view, entry->version, set_build(registry, set));
+        silo_candidate(&set->members[0]->view, entry->version, set_build(mirror, set));
     candidate.status = SILO_STATUS_ACTIVE;
     candidate.scheduling = SCHEDULING_SCHEDULABLE;
 
@@ -41,27 +41,27 @@ static void add_offer(struct type_offers *offers, const struct registry *registr
                                                         .silos = set->silos};
 }
 
-qvt_status type_offers_read(struct type_offers *offers, const struct registry *registry, qvt_slice actor_type)
+qvt_status type_offers_read(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
-    QVT_TRY(begin_type(offers, registry, actor_type, type));
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
+    QVT_TRY(begin_type(offers, mirror, actor_type, type));
 
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if (type->sets[i].runs) {
-            add_offer(offers, registry, &type->sets[i]);
+            add_offer(offers, mirror, &type->sets[i]);
         }
     }
     return QVT_OK;
 }
 
-void type_offers_add_stopped(struct type_offers *offers, const struct registry *registry, qvt_slice actor_type,
+void type_offers_add_stopped(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type,
                              uint64_t build_key)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         const struct type_set *entry = &type->sets[i];
         if (!entry->runs && entry->set->build_key == build_key && entry->set->member_count > 0) {
-            add_offer(offers, registry, entry);
+            add_offer(offers, mirror, entry);
         }
     }
 }
@@ -77,43 +77,43 @@ static bool holds_slots(const struct version_set *const holders[HOME_SLOTS], con
     return false;
 }
 
-qvt_status type_offers_read_holders(struct type_offers *offers, const struct registry *registry, qvt_slice actor_type)
+qvt_status type_offers_read_holders(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
-    QVT_TRY(begin_type(offers, registry, actor_type, type));
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
+    QVT_TRY(begin_type(offers, mirror, actor_type, type));
     if (type == NULL || !offers->has_homes) {
         return QVT_OK;
     }
 
     struct home_slot slots[HOME_SLOTS];
     const struct version_set *holders[HOME_SLOTS];
-    QVT_TRY(registry_home_slots(registry, actor_type, slots));
+    QVT_TRY(mirror_home_slots(mirror, actor_type, slots));
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
-        const struct registry_silo *silo = registry_silo_with(registry, slots[slot].holder);
+        const struct mirror_silo *silo = mirror_silo_with(mirror, slots[slot].holder);
         holders[slot] = silo_lives(silo) ? silo_entry(silo)->set : NULL;
     }
 
     for (uint32_t i = 0; i < type->set_count; i++) {
         if (type->sets[i].runs && holds_slots(holders, type->sets[i].set)) {
-            add_offer(offers, registry, &type->sets[i]);
+            add_offer(offers, mirror, &type->sets[i]);
         }
     }
     return QVT_OK;
 }
 
 /* With a single offer, the slots need not be read. */
-qvt_status type_offers_read_serving(struct type_offers *offers, const struct registry *registry, qvt_slice actor_type)
+qvt_status type_offers_read_serving(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type)
 {
-    QVT_TRY(type_offers_read(offers, registry, actor_type));
+    QVT_TRY(type_offers_read(offers, mirror, actor_type));
     if (!offers->has_homes || offers->count < 2) {
         return QVT_OK;
     }
 
-    QVT_TRY(type_offers_read_holders(offers, registry, actor_type));
+    QVT_TRY(type_offers_read_holders(offers, mirror, actor_type));
     if (offers->count > 0) {
         return QVT_OK;
     }
-    return type_offers_read(offers, registry, actor_type);
+    return type_offers_read(offers, mirror, actor_type);
 }
 
 void type_offers_deinit(struct type_offers *offers)

@@ -4,7 +4,7 @@
 #define QVT_SERVER_MIRROR_ROLLOUTS_TYPE_OFFERS_H
 
 #include "rules/rollouts/builds.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 
 /* Borrowed until the next apply. */
 struct type_offer {
@@ -25,19 +25,19 @@ struct type_offers {
 };
 
 /* Reads all offers of the type. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status type_offers_read(struct type_offers *offers, const struct registry *registry,
+QVT_MUST_CHECK qvt_status type_offers_read(struct type_offers *offers, const struct mirror *mirror,
                                            qvt_slice actor_type);
 
 /* After type_offers_read, adds what the build has offered, if all its silos are dead and their records are still there. */
-void type_offers_add_stopped(struct type_offers *offers, const struct registry *registry, qvt_slice actor_type,
+void type_offers_add_stopped(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type,
                              uint64_t build_key);
 
 /* Reads only the offers whose silos hold slots. There are none if the type has no homes. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status type_offers_read_holders(struct type_offers *offers, const struct registry *registry,
+QVT_MUST_CHECK qvt_status type_offers_read_holders(struct type_offers *offers, const struct mirror *mirror,
                                                    qvt_slice actor_type);
 
 /* Reads the offers that finds can get: those of the holders, or all if there are no holders. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status type_offers_read_serving(struct type_offers *offers, const struct registry *registry,
+QVT_MUST_CHECK qvt_status type_offers_read_serving(struct type_offers *offers, const struct mirror *mirror,
                                                    qvt_slice actor_type);
 
 void type_offers_deinit(struct type_offers *offers);

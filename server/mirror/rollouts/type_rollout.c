@@ -6,10 +6,10 @@
 #include "server/mirror/state.h"
 
 /* Returns a silo of the set, if possible one that takes actors. NULL: all members are DEAD. */
-static const struct registry_silo *pick_member(const struct version_set *set)
+static const struct mirror_silo *pick_member(const struct version_set *set)
 {
     for (uint32_t i = 0; i < set->member_count; i++) {
-        const struct registry_silo *silo = &set->members[i]->view;
+        const struct mirror_silo *silo = &set->members[i]->view;
         if (set->silos.living > 0 ? silo_is_schedulable(silo) : silo_lives(silo)) {
             return silo;
         }
@@ -18,25 +18,25 @@ static const struct registry_silo *pick_member(const struct version_set *set)
 }
 
 /* Goes through the sets that offer the type, or through all sets if the type is empty. */
-static const struct version_set *next_set(const struct registry *registry, qvt_slice actor_type, size_t *cursor)
+static const struct version_set *next_set(const struct mirror *mirror, qvt_slice actor_type, size_t *cursor)
 {
     if (actor_type.len == 0) {
-        return table_next(&registry->index.sets, cursor);
+        return table_next(&mirror->index.sets, cursor);
     }
 
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     if (type == NULL || *cursor >= type->set_count) {
         return NULL;
     }
     return type->sets[(*cursor)++].set;
 }
 
-const struct registry_silo *registry_next_build(const struct registry *registry, qvt_slice actor_type, size_t *cursor)
+const struct mirror_silo *mirror_next_build(const struct mirror *mirror, qvt_slice actor_type, size_t *cursor)
 {
-    const struct registry_silo *silo = NULL;
+    const struct mirror_silo *silo = NULL;
     const struct version_set *set;
-    while (silo == NULL && (set = next_set(registry, actor_type, cursor)) != NULL) {
-        if (set_uses_type_state(registry, set)) {
+    while (silo == NULL && (set = next_set(mirror, actor_type, cursor)) != NULL) {
+        if (set_uses_type_state(mirror, set)) {
             silo = pick_member(set);
         }
     }
@@ -49,29 +49,27 @@ static bool is_version(const struct semver *version, qvt_slice text)
     return semver_read(&other, text) && semver_compare(version, &other) == 0;
 }
 
-bool rollout_brings_silo(const struct registry *registry, const rollout_message *rollout,
-                         const struct registry_silo *silo)
+bool rollout_brings_silo(const struct mirror *mirror, const rollout_message *rollout, const struct mirror_silo *silo)
 {
     bool has_own_version = false;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
-        const struct semver *version = registry_silo_semver(registry, silo, qvt_slice_text(type->actor_type));
+        const struct semver *version = mirror_silo_semver(mirror, silo, qvt_slice_text(type->actor_type));
         if (version != NULL && !is_version(version, qvt_slice_text(rollout_target(rollout, type)))) {
             return false;
         }
         has_own_version |= version != NULL && is_version(version, qvt_slice_text(rollout->target_version));
     }
-    return has_own_version && rollout_matches_silo(registry, rollout, silo);
+    return has_own_version && rollout_matches_silo(mirror, rollout, silo);
 }
 
-bool rollout_brings_sibling(const struct registry *registry, const rollout_message *rollout,
-                            const struct registry_silo *silo)
+bool rollout_brings_sibling(const struct mirror *mirror, const rollout_message *rollout, const struct mirror_silo *silo)
 {
     const struct version_set *first =
-        version_family_first(&registry->index, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo));
+        version_family_first(&mirror->index, qvt_slice_make(NULL, 0), silo_view_unnamed_key(silo));
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
         if (set->member_count > 0 && !silo_view_same_versions(&set->members[0]->view, silo) &&
-            rollout_brings_silo(registry, rollout, &set->members[0]->view)) {
+            rollout_brings_silo(mirror, rollout, &set->members[0]->view)) {
             return true;
         }
     }
@@ -88,7 +86,7 @@ bool type_state_has_rolled_back(const type_state_message *state, qvt_slice versi
     return false;
 }
 
-bool rollout_brings_version(const struct registry *registry, const rollout_message *rollout,
+bool rollout_brings_version(const struct mirror *mirror, const rollout_message *rollout,
                             const type_state_message *state, const struct silo_view_version *offer)
 {
     int order = -1;
@@ -99,32 +97,32 @@ bool rollout_brings_version(const struct registry *registry, const rollout_messa
         return order != 0;
     }
 
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     size_t cursor = 0;
-    while ((silo = registry_next_build(registry, offer->actor_type, &cursor)) != NULL) {
-        if (is_version(registry_silo_semver(registry, silo, offer->actor_type), offer->text) &&
-            !rollout_brings_silo(registry, rollout, silo)) {
+    while ((silo = mirror_next_build(mirror, offer->actor_type, &cursor)) != NULL) {
+        if (is_version(mirror_silo_semver(mirror, silo, offer->actor_type), offer->text) &&
+            !rollout_brings_silo(mirror, rollout, silo)) {
             return false;
         }
     }
     return true;
 }
 
-qvt_slice registry_version_before(const struct registry *registry, qvt_slice actor_type, qvt_slice target)
+qvt_slice mirror_version_before(const struct mirror *mirror, qvt_slice actor_type, qvt_slice target)
 {
-    const struct registry_type_state *state = registry_type_state(registry, actor_type);
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
 
     const struct version_entry *best = NULL;
     uint32_t most = 0;
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         const struct version_entry *version = type->sets[i].version;
-        if (pick_member(type->sets[i].set) == NULL || !set_uses_type_state(registry, type->sets[i].set) ||
-            is_version(&version->semver, target) || registry_type_was_rolled_back(state, &version->semver)) {
+        if (pick_member(type->sets[i].set) == NULL || !set_uses_type_state(mirror, type->sets[i].set) ||
+            is_version(&version->semver, target) || mirror_type_was_rolled_back(state, &version->semver)) {
             continue;
         }
 
-        uint32_t silos = registry_version_facts(registry, actor_type, &version->semver).silos.eligible;
+        uint32_t silos = mirror_version_facts(mirror, actor_type, &version->semver).silos.eligible;
         if (best == NULL || silos > most || (silos == most && semver_compare(&version->semver, &best->semver) < 0)) {
             best = version;
             most = silos;
@@ -134,15 +132,15 @@ qvt_slice registry_version_before(const struct registry *registry, qvt_slice act
     return best == NULL ? qvt_slice_make(NULL, 0) : qvt_slice_make(best->text, best->text_len);
 }
 
-bool silo_may_succeed(const struct registry *registry, const struct registry_silo *silo,
+bool silo_may_succeed(const struct mirror *mirror, const struct mirror_silo *silo,
                       const struct silo_view_version *offer, qvt_slice current)
 {
     if (version_compare_texts(offer->text, current) > 0) {
         return true;
     }
 
-    const struct actor_type *type = version_index_type(&registry->index, offer->actor_type);
-    const struct version_set *own = silo_find_set(registry, silo);
+    const struct actor_type *type = version_index_type(&mirror->index, offer->actor_type);
+    const struct version_set *own = silo_find_set(mirror, silo);
     uint64_t key;
     if (own != NULL && !silo->has_service) {
         key = own->build_key;
@@ -152,7 +150,7 @@ bool silo_may_succeed(const struct registry *registry, const struct registry_sil
 
     bool is_known = false;
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        if (is_version(&type->sets[i].version->semver, current) && set_uses_type_state(registry, type->sets[i].set)) {
+        if (is_version(&type->sets[i].version->semver, current) && set_uses_type_state(mirror, type->sets[i].set)) {
             is_known = true;
             if (type->sets[i].set->build_key == key) {
                 return true;
@@ -162,23 +160,23 @@ bool silo_may_succeed(const struct registry *registry, const struct registry_sil
     return !is_known;
 }
 
-qvt_slice registry_next_current(const struct registry *registry, const struct registry_type_state *state)
+qvt_slice mirror_next_current(const struct mirror *mirror, const struct mirror_type_state *state)
 {
-    const bool has_steps = registry_rollout_policy(registry, state->actor_type).n_steps > 0;
+    const bool has_steps = mirror_rollout_policy(mirror, state->actor_type).n_steps > 0;
 
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     qvt_slice best = {NULL, 0};
     size_t cursor = 0;
-    while ((silo = registry_next_build(registry, state->actor_type, &cursor)) != NULL) {
-        const struct version_entry *version = silo_version(registry, silo, state->actor_type);
+    while ((silo = mirror_next_build(mirror, state->actor_type, &cursor)) != NULL) {
+        const struct version_entry *version = silo_version(mirror, silo, state->actor_type);
         const struct silo_view_version offer = {.actor_type = state->actor_type,
                                                 .text = qvt_slice_make(version->text, version->text_len)};
         bool is_target =
             placement_has_rollout(&state->placement) && placement_is(state->placement.target, &version->semver);
 
         if (silo_entry(silo)->set->silos.eligible > 0 && version_compare_texts(offer.text, best) > 0 && !is_target &&
-            !registry_type_was_rolled_back(state, &version->semver) &&
-            !(has_steps && silo_may_succeed(registry, silo, &offer, state->current_version))) {
+            !mirror_type_was_rolled_back(state, &version->semver) &&
+            !(has_steps && silo_may_succeed(mirror, silo, &offer, state->current_version))) {
             best = offer.text;
         }
     }
@@ -190,11 +188,11 @@ static bool is_of_kind(const struct record *record, uint32_t kind)
     return record != NULL && record->kind == kind;
 }
 
-bool registry_silo_was_given_up(const struct registry *registry, const struct registry_silo *silo)
+bool mirror_silo_was_given_up(const struct mirror *mirror, const struct mirror_silo *silo)
 {
     qvt_slice versions = silo->versions;
-    struct registry_offer offer;
-    while (registry_next_offer(registry, &versions, &offer)) {
+    struct mirror_offer offer;
+    while (mirror_next_offer(mirror, &versions, &offer)) {
         const type_state_message *state = image_message(offer.state->image);
         bool is_given_up = placement_was_rolled_back(&offer.state->placement, &offer.version);
         for (size_t i = 0; type_state_is_open(state) && i < state->n_versions; i++) {
@@ -208,10 +206,9 @@ bool registry_silo_was_given_up(const struct registry *registry, const struct re
     return false;
 }
 
-const rollout_message *registry_next_replaced(const struct registry *registry, uint64_t number,
-                                              const rollout_message *after)
+const rollout_message *mirror_next_replaced(const struct mirror *mirror, uint64_t number, const rollout_message *after)
 {
-    const struct record *record = records_first(registry, RECORD_KIND_ROLLOUT);
+    const struct record *record = records_first(mirror, RECORD_KIND_ROLLOUT);
     for (; is_of_kind(record, RECORD_KIND_ROLLOUT); record = record->next[0]) {
         const rollout_message *rollout = image_message(record->image);
         if (rollout->replaced_by == number && (after == NULL || rollout->number > after->number)) {
@@ -221,20 +218,20 @@ const rollout_message *registry_next_replaced(const struct registry *registry, u
     return NULL;
 }
 
-bool registry_follows_builds(const struct registry *registry)
+bool mirror_follows_builds(const struct mirror *mirror)
 {
-    const struct record *record = records_first(registry, RECORD_KIND_POLICY);
+    const struct record *record = records_first(mirror, RECORD_KIND_POLICY);
     for (; is_of_kind(record, RECORD_KIND_POLICY); record = record->next[0]) {
         if (((const Quark__Version__V1__Policy *)image_message(record->image))->rollout != NULL) {
             return true;
         }
     }
 
-    record = records_first(registry, RECORD_KIND_ROLLOUT);
+    record = records_first(mirror, RECORD_KIND_ROLLOUT);
     for (; is_of_kind(record, RECORD_KIND_ROLLOUT); record = record->next[0]) {
         const rollout_message *rollout = image_message(record->image);
         if (rollout_is_open(rollout_state_of(record->image)) && !rollout_has_service(rollout) &&
-            (rollout->whole_build || registry_next_replaced(registry, rollout->number, NULL) != NULL)) {
+            (rollout->whole_build || mirror_next_replaced(mirror, rollout->number, NULL) != NULL)) {
             return true;
         }
     }

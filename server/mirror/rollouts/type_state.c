@@ -52,7 +52,7 @@ qvt_status type_state_new(struct type_state **out, struct image *image)
         return QVT_NO_MEMORY;
     }
 
-    state->view = (struct registry_type_state){
+    state->view = (struct mirror_type_state){
         .image = image,
         .actor_type = image_key(image),
         .current_version = qvt_slice_text(message->current_version),
@@ -77,24 +77,24 @@ qvt_status type_state_new(struct type_state **out, struct image *image)
     return QVT_OK;
 }
 
-const struct registry_type_state *registry_type_state(const struct registry *registry, qvt_slice actor_type)
+const struct mirror_type_state *mirror_type_state(const struct mirror *mirror, qvt_slice actor_type)
 {
-    if (registry->type_states == 0) {
+    if (mirror->type_states == 0) {
         return NULL;
     }
-    const struct record *record = records_find(registry, RECORD_KIND_ACTOR_TYPE, actor_type);
+    const struct record *record = records_find(mirror, RECORD_KIND_ACTOR_TYPE, actor_type);
     return record == NULL ? NULL : &record->type_state->view;
 }
 
-bool registry_type_was_rolled_back(const struct registry_type_state *state, const struct semver *version)
+bool mirror_type_was_rolled_back(const struct mirror_type_state *state, const struct semver *version)
 {
     return state != NULL && placement_was_rolled_back(&state->placement, version);
 }
 
-bool registry_next_offer(const struct registry *registry, qvt_slice *versions, struct registry_offer *out)
+bool mirror_next_offer(const struct mirror *mirror, qvt_slice *versions, struct mirror_offer *out)
 {
-    while (registry->type_states > 0 && silo_view_next_version(versions, &out->shown)) {
-        out->state = registry_type_state(registry, out->shown.actor_type);
+    while (mirror->type_states > 0 && silo_view_next_version(versions, &out->shown)) {
+        out->state = mirror_type_state(mirror, out->shown.actor_type);
         if (out->state != NULL && semver_read(&out->version, out->shown.text)) {
             return true;
         }
@@ -109,20 +109,20 @@ bool registry_next_offer(const struct registry *registry, qvt_slice *versions, s
 #define RETIRED_KEPT_US (30 * INT64_C(86400000000))
 
 /* Whether the states take at least this many quarters of their room. */
-static bool states_fill(const struct registry *registry, uint32_t quarters)
+static bool states_fill(const struct mirror *mirror, uint32_t quarters)
 {
-    return registry->type_states >= TYPE_STATES_MAX / 4 * quarters ||
-           registry->bytes_by_kind[RECORD_KIND_ACTOR_TYPE] >= TYPE_STATES_BYTES_MAX / 4 * quarters;
+    return mirror->type_states >= TYPE_STATES_MAX / 4 * quarters ||
+           mirror->bytes_by_kind[RECORD_KIND_ACTOR_TYPE] >= TYPE_STATES_BYTES_MAX / 4 * quarters;
 }
 
-bool registry_has_room_for_state(const struct registry *registry)
+bool mirror_has_room_for_state(const struct mirror *mirror)
 {
-    return !states_fill(registry, 4);
+    return !states_fill(mirror, 4);
 }
 
-static bool has_running_silos(const struct registry *registry, qvt_slice actor_type)
+static bool has_running_silos(const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if (type->sets[i].set->silos.running > 0) {
             return true;
@@ -132,13 +132,13 @@ static bool has_running_silos(const struct registry *registry, qvt_slice actor_t
 }
 
 /* The size becomes 0 when the last silo leaves. So the time of the record tells since when the type is retired. */
-int64_t type_state_expires_us(const struct registry *registry, const struct registry_type_state *state)
+int64_t type_state_expires_us(const struct mirror *mirror, const struct mirror_type_state *state)
 {
-    const bool is_short = states_fill(registry, 3);
+    const bool is_short = states_fill(mirror, 3);
     const bool has_decision =
         state->placement.state_floor > 0 || state->trial_schema > 0 || state->placement.rolled_back_count > 0;
     if (state->size > 0 || state->placement.rollout != 0 || (has_decision && !is_short) ||
-        has_running_silos(registry, state->actor_type)) {
+        has_running_silos(mirror, state->actor_type)) {
         return INT64_MAX;
     }
 
@@ -221,16 +221,16 @@ static void share_overflow(struct type_shares *shares, const type_state_message 
     }
 }
 
-struct type_shares type_shares_make(const struct registry *registry, const type_state_message *state,
-                                    struct lineup *lineup, uint64_t open, enum type_reach reach)
+struct type_shares type_shares_make(const struct mirror *mirror, const type_state_message *state, struct lineup *lineup,
+                                    uint64_t open, enum type_reach reach)
 {
     const qvt_slice actor_type = qvt_slice_text(state->actor_type);
-    const bool is_guarded = type_is_guarded(registry, actor_type, lineup);
+    const bool is_guarded = type_is_guarded(mirror, actor_type, lineup);
     const struct build *current = lineup_current(lineup);
 
     const struct image *rollout = NULL;
     if (state->size == 0 && open != 0) {
-        rollout = registry_rollout(registry, open);
+        rollout = mirror_rollout(mirror, open);
     }
     const uint32_t size_before = type_kept_size(state, rollout == NULL ? NULL : image_message(rollout));
     type_update_size(lineup, is_guarded);
@@ -250,11 +250,11 @@ struct type_shares type_shares_make(const struct registry *registry, const type_
 }
 
 /* If the record of the open rollout is missing, the state stays as it is. */
-struct type_shares registry_type_shares(const struct registry *registry, const struct registry_type_state *state,
-                                        enum type_reach reach)
+struct type_shares mirror_type_shares(const struct mirror *mirror, const struct mirror_type_state *state,
+                                      enum type_reach reach)
 {
     const type_state_message *record = image_message(state->image);
-    const rollout_message *open = registry_open_rollout(registry, state->image);
+    const rollout_message *open = mirror_open_rollout(mirror, state->image);
     if (open == NULL && type_state_is_open(record)) {
         return (struct type_shares){record->size,
                                     state->current_version,
@@ -266,8 +266,8 @@ struct type_shares registry_type_shares(const struct registry *registry, const s
     }
 
     struct lineup lineup;
-    type_read_lineup(&lineup, registry, record, open);
-    return type_shares_make(registry, record, &lineup, record->rollout, reach);
+    type_read_lineup(&lineup, mirror, record, open);
+    return type_shares_make(mirror, record, &lineup, record->rollout, reach);
 }
 
 bool type_shares_have_changed(const struct type_shares *shares, const type_state_message *state)
@@ -278,22 +278,22 @@ bool type_shares_have_changed(const struct type_shares *shares, const type_state
            version_order(shares->target_version, state->target_version) != 0;
 }
 
-uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state)
+uint32_t mirror_type_size(const struct mirror *mirror, const struct mirror_type_state *state)
 {
     if (state == NULL) {
         return 0;
     }
 
     struct lineup lineup;
-    type_read_lineup(&lineup, registry, image_message(state->image), registry_open_rollout(registry, state->image));
+    type_read_lineup(&lineup, mirror, image_message(state->image), mirror_open_rollout(mirror, state->image));
     return lineup.size;
 }
 
-struct type_need type_need_of_current(const struct registry *registry, const struct registry_type_state *state)
+struct type_need type_need_of_current(const struct mirror *mirror, const struct mirror_type_state *state)
 {
     const struct placement_state *placement = &state->placement;
     uint32_t share = ROLLOUT_BASIS_POINTS_ALL - (placement_has_rollout(placement) ? placement->basis_points : 0);
-    uint32_t size = registry_type_shares(registry, state, TYPE_REACH_STEPS).size;
-    uint32_t offered = registry_version_facts(registry, state->actor_type, placement->current).silos.offered;
+    uint32_t size = mirror_type_shares(mirror, state, TYPE_REACH_STEPS).size;
+    uint32_t offered = mirror_version_facts(mirror, state->actor_type, placement->current).silos.offered;
     return (struct type_need){offered, shares_needed(size, share), shares_is_short(size, share, offered)};
 }

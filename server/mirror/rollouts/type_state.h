@@ -25,12 +25,12 @@ struct type_shares {
 
 /* Computes the shares from the type's lineup, which a command may have changed. `open` is the number of its open
  * rollout. */
-struct type_shares type_shares_make(const struct registry *registry, const type_state_message *state,
-                                    struct lineup *lineup, uint64_t open, enum type_reach reach);
+struct type_shares type_shares_make(const struct mirror *mirror, const type_state_message *state, struct lineup *lineup,
+                                    uint64_t open, enum type_reach reach);
 
 /* The same for a state as the mirror shows it. Borrowed until the next apply. */
-struct type_shares registry_type_shares(const struct registry *registry, const struct registry_type_state *state,
-                                        enum type_reach reach);
+struct type_shares mirror_type_shares(const struct mirror *mirror, const struct mirror_type_state *state,
+                                      enum type_reach reach);
 
 /* Whether the shares differ from those in the state's record. */
 bool type_shares_have_changed(const struct type_shares *shares, const type_state_message *state);
@@ -40,16 +40,16 @@ bool type_may_help(struct lineup *lineup, qvt_slice actor_type, const struct sem
 
 /* The size of the type by its present silos. Its record follows a little later. 0: the type has no current version.
  * state may be NULL. */
-uint32_t registry_type_size(const struct registry *registry, const struct registry_type_state *state);
+uint32_t mirror_type_size(const struct mirror *mirror, const struct mirror_type_state *state);
 
 /* Whether the cluster has room for the state of one more actor type. */
-bool registry_has_room_for_state(const struct registry *registry);
+bool mirror_has_room_for_state(const struct mirror *mirror);
 
 /* When the state of a retired type is to be deleted, by the wall clock. INT64_MAX: it stays.
  *
  * A type is retired if no silo of it runs and no rollout of it is open. Its state stays for 30 days, or
  * goes at once if room is short. A state with a floor or a rollback goes only if it is that old and room is short. */
-int64_t type_state_expires_us(const struct registry *registry, const struct registry_type_state *state);
+int64_t type_state_expires_us(const struct mirror *mirror, const struct mirror_type_state *state);
 
 /* The silos of the current version, beside what its share of the actors needs. */
 struct type_need {
@@ -59,6 +59,6 @@ struct type_need {
 };
 
 /* The type must have a current version. */
-struct type_need type_need_of_current(const struct registry *registry, const struct registry_type_state *state);
+struct type_need type_need_of_current(const struct mirror *mirror, const struct mirror_type_state *state);
 
 #endif

@@ -35,29 +35,29 @@ struct version_facts facts_sum_end(const struct facts_sum *sum)
     return facts;
 }
 
-struct version_facts registry_version_facts(const struct registry *registry, qvt_slice actor_type,
-                                            const struct semver *version)
+struct version_facts mirror_version_facts(const struct mirror *mirror, qvt_slice actor_type,
+                                          const struct semver *version)
 {
     struct facts_sum sum = {.facts.silos.living = 0};
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if ((type->sets[i].runs || type->sets[i].has_schema) &&
             semver_compare(&type->sets[i].version->semver, version) == 0 &&
-            set_uses_type_state(registry, type->sets[i].set)) {
+            set_uses_type_state(mirror, type->sets[i].set)) {
             facts_sum_add(&sum, &type->sets[i]);
         }
     }
     return facts_sum_end(&sum);
 }
 
-bool registry_has_type_states(const struct registry *registry)
+bool mirror_has_type_states(const struct mirror *mirror)
 {
-    return registry->type_states > 0;
+    return mirror->type_states > 0;
 }
 
-bool registry_version_is_offered(const struct registry *registry, qvt_slice actor_type, const struct semver *version)
+bool mirror_version_is_offered(const struct mirror *mirror, qvt_slice actor_type, const struct semver *version)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         if (type->sets[i].set->silos.offered > 0 && semver_compare(&type->sets[i].version->semver, version) == 0) {
             return true;
@@ -66,15 +66,15 @@ bool registry_version_is_offered(const struct registry *registry, qvt_slice acto
     return false;
 }
 
-int64_t registry_version_died_us(const struct registry *registry, qvt_slice actor_type, const struct semver *version)
+int64_t mirror_version_died_us(const struct mirror *mirror, qvt_slice actor_type, const struct semver *version)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     int64_t died_us = 0;
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         const struct version_set *set = type->sets[i].set;
         bool is_version = version == NULL || semver_compare(&type->sets[i].version->semver, version) == 0;
         for (uint32_t k = 0; is_version && k < set->member_count; k++) {
-            const struct registry_silo *silo = &set->members[k]->view;
+            const struct mirror_silo *silo = &set->members[k]->view;
             if (silo->status != SILO_STATUS_DEAD) {
                 return 0;
             }
@@ -84,9 +84,9 @@ int64_t registry_version_died_us(const struct registry *registry, qvt_slice acto
     return died_us;
 }
 
-struct build_silos registry_type_silos(const struct registry *registry, qvt_slice actor_type)
+struct build_silos mirror_type_silos(const struct mirror *mirror, qvt_slice actor_type)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     struct build_silos silos = {.living = 0};
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         build_silos_add(&silos, &type->sets[i].set->silos);
@@ -103,9 +103,9 @@ void version_set_visit_silos(const struct version_set *set, silo_visitor visit, 
     }
 }
 
-void registry_visit_type_silos(const struct registry *registry, qvt_slice actor_type, silo_visitor visit, void *data)
+void mirror_visit_type_silos(const struct mirror *mirror, qvt_slice actor_type, silo_visitor visit, void *data)
 {
-    const struct actor_type *type = version_index_type(&registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         version_set_visit_silos(type->sets[i].set, visit, data);
     }

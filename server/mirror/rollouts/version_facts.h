@@ -3,7 +3,7 @@
 #define QVT_SERVER_MIRROR_ROLLOUTS_VERSION_FACTS_H
 
 #include "rules/rollouts/shares.h"
-#include "server/mirror/registry.h"
+#include "server/mirror/mirror.h"
 
 /* Which saved states all living silos of the version can read, and the newest one that any of them writes. If none
  * lives, the dead ones tell what the version can read, because a rollback would start them again. */
@@ -20,8 +20,8 @@ struct version_facts {
 };
 
 /* Versions are equal if semver_compare says so. Silos of services do not count. */
-struct version_facts registry_version_facts(const struct registry *registry, qvt_slice actor_type,
-                                            const struct semver *version);
+struct version_facts mirror_version_facts(const struct mirror *mirror, qvt_slice actor_type,
+                                          const struct semver *version);
 
 struct type_set;
 
@@ -35,25 +35,25 @@ void facts_sum_add(struct facts_sum *sum, const struct type_set *set);
 struct version_facts facts_sum_end(const struct facts_sum *sum);
 
 /* Whether some type has a state. If none has, no rollout is open. */
-bool registry_has_type_states(const struct registry *registry);
+bool mirror_has_type_states(const struct mirror *mirror);
 
 /* Whether some silo of the version is ACTIVE and SCHEDULABLE. It may be suspect. */
-bool registry_version_is_offered(const struct registry *registry, qvt_slice actor_type, const struct semver *version);
+bool mirror_version_is_offered(const struct mirror *mirror, qvt_slice actor_type, const struct semver *version);
 
 /* When the last silo of the version died, by the wall clock; 0: one lives, or none is known. If version is NULL, the
  * silos of all versions count. */
-int64_t registry_version_died_us(const struct registry *registry, qvt_slice actor_type, const struct semver *version);
+int64_t mirror_version_died_us(const struct mirror *mirror, qvt_slice actor_type, const struct semver *version);
 
 /* The silos of the actor type at all versions, including those of services. */
-struct build_silos registry_type_silos(const struct registry *registry, qvt_slice actor_type);
+struct build_silos mirror_type_silos(const struct mirror *mirror, qvt_slice actor_type);
 
 /* Gets silos that are not DEAD, one after the other, in no useful order. */
-typedef void (*silo_visitor)(void *data, const struct registry_silo *silo);
+typedef void (*silo_visitor)(void *data, const struct mirror_silo *silo);
 
 struct version_set;
 
 void version_set_visit_silos(const struct version_set *set, silo_visitor visit, void *data);
-void registry_visit_type_silos(const struct registry *registry, qvt_slice actor_type, silo_visitor visit, void *data);
+void mirror_visit_type_silos(const struct mirror *mirror, qvt_slice actor_type, silo_visitor visit, void *data);
 
 /* Whether the reader can read all states that the writer writes. Where nothing is known, it can. */
 bool version_schema_reads(const struct version_schema *reader, uint32_t writes);

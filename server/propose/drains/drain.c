@@ -27,7 +27,7 @@ typedef Quark__Version__V1__CancelDrainRequest cancel_request;
 
 /* ---- the record of a drain changes with its silo ---- */
 
-void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum proto_drain_phase phase)
+void draft_enter_phase(struct draft *draft, struct mirror_drain *drain, enum proto_drain_phase phase)
 {
     drain->phase = phase;
     drain->changed_at_us = draft->now_us;
@@ -39,7 +39,7 @@ void draft_enter_phase(struct draft *draft, struct registry_drain *drain, enum p
     }
 }
 
-qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *drain)
+qvt_status draft_put_drain(struct draft *draft, const struct mirror_drain *drain)
 {
     Google__Protobuf__Timestamp started_at = timestamp_of(drain->started_at_us);
     Google__Protobuf__Timestamp changed_at = timestamp_of(drain->changed_at_us);
@@ -71,7 +71,7 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
         return QVT_NO_MEMORY;
     }
 
-    const struct registry_silo *silo = batch_silo(draft->batch, drain->silo_id);
+    const struct mirror_silo *silo = batch_silo(draft->batch, drain->silo_id);
     if (drain->is_by_release || (silo != NULL && silo->has_service)) {
         message.by_release = drain->is_by_release;
         message._by_release_case = QUARK__VERSION__V1__DRAIN___BY_RELEASE_BY_RELEASE;
@@ -81,14 +81,14 @@ qvt_status draft_put_drain(struct draft *draft, const struct registry_drain *dra
 }
 
 /* Returns the phase that the open drain has after this change of its silo. */
-static enum proto_drain_phase phase_after(const struct registry_drain *drain, const struct registry_silo *now,
+static enum proto_drain_phase phase_after(const struct mirror_drain *drain, const struct mirror_silo *now,
                                           bool has_left)
 {
     if (now->status == SILO_STATUS_DEAD || now->incarnation != drain->incarnation) {
         return has_left ? DRAIN_PHASE_EMPTY : DRAIN_PHASE_LOST;
     }
 
-    bool drains = registry_silo_drains(now);
+    bool drains = mirror_silo_drains(now);
     if (drain->phase == DRAIN_PHASE_QUEUED) {
         return drains ? DRAIN_PHASE_ANNOUNCED : DRAIN_PHASE_QUEUED;
     }
@@ -96,11 +96,11 @@ static enum proto_drain_phase phase_after(const struct registry_drain *drain, co
 }
 
 /* Gives a drain that was put back to the silo that registers with the draft's first put. */
-static qvt_status take_over_drain(struct draft *draft, const struct registry_silo *now, struct registry_drain drain)
+static qvt_status take_over_drain(struct draft *draft, const struct mirror_silo *now, struct mirror_drain drain)
 {
     const struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = SCHEDULING_DRAINING};
-    const struct registry_silo silo = *now;
-    bool waits = drain.phase == DRAIN_PHASE_QUEUED && !registry_silo_drains(&silo);
+    const struct mirror_silo silo = *now;
+    bool waits = drain.phase == DRAIN_PHASE_QUEUED && !mirror_silo_drains(&silo);
     drain.incarnation = silo.incarnation;
     draft_enter_phase(draft, &drain, waits ? DRAIN_PHASE_QUEUED : DRAIN_PHASE_ANNOUNCED);
 
@@ -119,12 +119,12 @@ static qvt_status take_over_drain(struct draft *draft, const struct registry_sil
 }
 
 /* Keeps the record of the silo's drain in step with the silo's new record. */
-static qvt_status update_drain(struct draft *draft, const struct registry_silo *now, uint32_t event)
+static qvt_status update_drain(struct draft *draft, const struct mirror_silo *now, uint32_t event)
 {
-    const struct registry_silo *before = batch_silo(draft->batch, now->id);
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, now->id));
+    const struct mirror_silo *before = batch_silo(draft->batch, now->id);
+    struct mirror_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, now->id));
     bool goes_on = before != NULL && before->incarnation == now->incarnation && now->status != SILO_STATUS_DEAD;
-    bool drains = registry_silo_drains(now);
+    bool drains = mirror_silo_drains(now);
 
     if (drain.awaited_until_us != 0) {
         if (event != CHANGE_EVENT_SILO_REGISTERED || now->image != draft->change.puts[0]) {
@@ -133,7 +133,7 @@ static qvt_status update_drain(struct draft *draft, const struct registry_silo *
         if (!drain_is_of_another(&drain, now)) {
             return take_over_drain(draft, now, drain);
         }
-    } else if (goes_on && registry_silo_drains(before) == drains) {
+    } else if (goes_on && mirror_silo_drains(before) == drains) {
         return QVT_OK;
     } else if (before == NULL && !drains) {
         return QVT_OK;
@@ -145,7 +145,7 @@ static qvt_status update_drain(struct draft *draft, const struct registry_silo *
         phase = phase_after(&drain, now, has_left);
     }
     if (drains && !drain_runs(phase)) {
-        drain = (struct registry_drain){
+        drain = (struct mirror_drain){
             .silo_id = now->id,
             .incarnation = now->incarnation,
             .started_at_us = draft->now_us,
@@ -193,8 +193,8 @@ qvt_status drains_on_commit(struct draft *draft, uint32_t event)
     for (size_t i = 0; i < count; i++) {
         struct image *image = draft->change.puts[i];
         if (image_kind(image) == RECORD_KIND_SILO) {
-            const struct registry_silo *now = image_silo(image);
-            if (draft->batch->has_drains || registry_silo_drains(now)) {
+            const struct mirror_silo *now = image_silo(image);
+            if (draft->batch->has_drains || mirror_silo_drains(now)) {
                 QVT_TRY(update_drain(draft, now, event));
             }
         }
@@ -202,9 +202,9 @@ qvt_status drains_on_commit(struct draft *draft, uint32_t event)
     return QVT_OK;
 }
 
-qvt_status drains_take_from_release(struct draft *draft, const struct registry_silo *silo)
+qvt_status drains_take_from_release(struct draft *draft, const struct mirror_silo *silo)
 {
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
+    struct mirror_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
     if (!drain_belongs_to_release(&drain, silo)) {
         return QVT_OK;
     }
@@ -242,9 +242,9 @@ struct drain_tally {
 };
 
 static void count_drain(struct drain_tally *tally, const struct batch *batch, struct image *image,
-                        const struct registry_silo *waiting)
+                        const struct mirror_silo *waiting)
 {
-    const struct registry_drain drain = drain_view(image);
+    const struct mirror_drain drain = drain_view(image);
     if (drain_is_open(drain.phase) && drain_delays(&drain, batch_silo(batch, drain.silo_id), waiting)) {
         if (drain_runs(drain.phase)) {
             tally->running++;
@@ -256,10 +256,10 @@ static void count_drain(struct drain_tally *tally, const struct batch *batch, st
 }
 
 /* Counts the drains that a careful drain of the silo waits for. Reads the record of every silo that ever drained. */
-static struct drain_tally count_drains(const struct batch *batch, const struct registry_silo *waiting)
+static struct drain_tally count_drains(const struct batch *batch, const struct mirror_silo *waiting)
 {
     struct drain_tally tally = {.running = 0};
-    const struct record *record = records_after(batch->registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
+    const struct record *record = records_after(batch->mirror, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
     for (; record != NULL && image_kind(record->image) == RECORD_KIND_DRAIN; record = record->next[0]) {
         if (!batch_has_overlay(batch, RECORD_KIND_DRAIN, image_key(record->image))) {
             count_drain(&tally, batch, record->image, waiting);
@@ -282,7 +282,7 @@ static bool has_room(const struct draft *draft, uint32_t running)
 }
 
 /* Whether the drain has to wait for others, or for another stop check. */
-static bool must_wait(const struct draft *draft, const struct registry_silo *silo, const struct drain_command *command)
+static bool must_wait(const struct draft *draft, const struct mirror_silo *silo, const struct drain_command *command)
 {
     bool is_outdated = command->offers_revision != draft->batch->offers_revision && !command->request->force;
     if (is_outdated) {
@@ -296,13 +296,13 @@ static bool must_wait(const struct draft *draft, const struct registry_silo *sil
 /* ---- one silo ---- */
 
 /* Makes the silo DRAINING. The drain is put first, because the first put is the caller's answer. */
-static qvt_status announce_drain(struct draft *draft, const struct registry_silo *silo, struct registry_drain *drain)
+static qvt_status announce_drain(struct draft *draft, const struct mirror_silo *silo, struct mirror_drain *drain)
 {
     struct silo_patch patch = {.fields = SILO_PATCH_SCHEDULING, .scheduling = SCHEDULING_DRAINING};
     draft_enter_phase(draft, drain, DRAIN_PHASE_ANNOUNCED);
     QVT_TRY(draft_put_drain(draft, drain));
 
-    if (registry_silo_drains(silo)) {
+    if (mirror_silo_drains(silo)) {
         return QVT_OK;
     }
     silo_end_displacement(silo, &patch, false);
@@ -310,7 +310,7 @@ static qvt_status announce_drain(struct draft *draft, const struct registry_silo
 }
 
 /* Whether the request leaves the last drain as it is. */
-static bool is_done(const struct registry_drain *last, const struct registry_silo *silo,
+static bool is_done(const struct mirror_drain *last, const struct mirror_silo *silo,
                     const struct drain_command *command)
 {
     if (last->incarnation != silo->incarnation) {
@@ -318,7 +318,7 @@ static bool is_done(const struct registry_drain *last, const struct registry_sil
     }
     bool waits_on =
         last->phase == DRAIN_PHASE_QUEUED && command->request->careful && (last->forced || !command->request->force);
-    return waits_on || drain_runs(last->phase) || (last->phase == DRAIN_PHASE_EMPTY && registry_silo_drains(silo));
+    return waits_on || drain_runs(last->phase) || (last->phase == DRAIN_PHASE_EMPTY && mirror_silo_drains(silo));
 }
 
 /* Whether the silo itself reports on its pins. Such a request begins no drain, because an operator may just have
@@ -329,7 +329,7 @@ static bool is_about_own_pins(const drain_request *request)
 }
 
 /* Applies the request's pins and timeout to a running drain. Returns whether the drain must be put again. */
-static bool change_pins(struct registry_drain *drain, const drain_request *request, int64_t timeout_us)
+static bool change_pins(struct mirror_drain *drain, const drain_request *request, int64_t timeout_us)
 {
     const bool is_next = (int)request->pins > (int)drain->pins;
     const bool fixes_time =
@@ -348,19 +348,18 @@ static bool change_pins(struct registry_drain *drain, const drain_request *reque
 }
 
 /* `drain` is the silo's last drain, which may still wait in the queue. */
-static qvt_status begin_drain(struct draft *draft, const struct registry_silo *silo,
-                              const struct drain_command *command, struct registry_drain drain, int64_t timeout_us,
-                              struct proposal *out)
+static qvt_status begin_drain(struct draft *draft, const struct mirror_silo *silo, const struct drain_command *command,
+                              struct mirror_drain drain, int64_t timeout_us, struct proposal *out)
 {
     bool is_queued = drain.phase == DRAIN_PHASE_QUEUED && drain.incarnation == silo->incarnation;
-    bool is_wanted_by_others = (is_queued || registry_silo_drains(silo)) && !drain.is_by_release;
+    bool is_wanted_by_others = (is_queued || mirror_silo_drains(silo)) && !drain.is_by_release;
     bool is_by_release = drains_is_for_release(draft, command->request, silo) && !is_wanted_by_others;
     if (is_by_release) {
         QVT_TRY(drains_check_release(draft, silo));
     }
 
     if (!is_queued) {
-        drain = (struct registry_drain){
+        drain = (struct mirror_drain){
             .silo_id = silo->id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
     }
 
@@ -383,10 +382,10 @@ static qvt_status begin_drain(struct draft *draft, const struct registry_silo *s
     return draft_commit(draft, CHANGE_EVENT_DRAIN_CHANGED, out);
 }
 
-static qvt_status drain_silo(struct draft *draft, const struct registry_silo *silo, const struct drain_command *command,
+static qvt_status drain_silo(struct draft *draft, const struct mirror_silo *silo, const struct drain_command *command,
                              int64_t timeout_us, struct proposal *out)
 {
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
+    struct mirror_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
     QVT_TRY(draft_check_etag(draft, drain.etag));
 
     const bool leaves_release = drain_belongs_to_release(&drain, silo) &&
@@ -412,7 +411,7 @@ static qvt_status drain_silo(struct draft *draft, const struct registry_silo *si
 
 /* Whether the silo was drained and has ended. An operator may repeat such a drain without an error, but a process that
  * names its incarnation must learn that it is DEAD. */
-static bool has_left_empty(const struct registry_silo *silo, const struct registry_drain *last)
+static bool has_left_empty(const struct mirror_silo *silo, const struct mirror_drain *last)
 {
     return silo != NULL && silo->status == SILO_STATUS_DEAD && last->incarnation == silo->incarnation &&
            last->phase == DRAIN_PHASE_EMPTY;
@@ -438,23 +437,23 @@ qvt_status propose_drain(struct draft *draft, const struct command *command, str
         return QVT_OK;
     }
 
-    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
-    const struct registry_drain last = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
+    const struct mirror_silo *silo = batch_silo(draft->batch, silo_id);
+    const struct mirror_drain last = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
     if (request->incarnation == 0 && has_left_empty(silo, &last)) {
         draft_answer_unchanged(draft, last.image, out);
         return QVT_OK;
     }
-    QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, request->incarnation, true, draft->error));
+    QVT_TRY(incarnation_check(mirror_incarnation(silo), silo_id, request->incarnation, true, draft->error));
 
     draft->audit = audit_scope_for_silo(draft, &meta, silo_id, request->incarnation, true);
     return drain_silo(draft, silo, &command->drain_silo, timeout_us, out);
 }
 
-qvt_status draft_cancel_drain(struct draft *draft, const struct registry_silo *silo, struct registry_drain drain)
+qvt_status draft_cancel_drain(struct draft *draft, const struct mirror_silo *silo, struct mirror_drain drain)
 {
     draft_enter_phase(draft, &drain, DRAIN_PHASE_CANCELLED);
     QVT_TRY(draft_put_drain(draft, &drain));
-    if (!registry_silo_drains(silo)) {
+    if (!mirror_silo_drains(silo)) {
         return QVT_OK;
     }
 
@@ -475,21 +474,21 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
         return QVT_OK;
     }
 
-    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
+    const struct mirror_silo *silo = batch_silo(draft->batch, silo_id);
+    struct mirror_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
     if (drain.awaited_until_us == 0) {
-        QVT_TRY(incarnation_check(registry_incarnation(silo), silo_id, 0, false, draft->error));
+        QVT_TRY(incarnation_check(mirror_incarnation(silo), silo_id, 0, false, draft->error));
     }
     QVT_TRY(draft_check_etag(draft, drain.etag));
 
-    if (!registry_silo_drains(silo) && !drain_is_open(drain.phase)) {
+    if (!mirror_silo_drains(silo) && !drain_is_open(drain.phase)) {
         draft_answer_unchanged(draft, drain.image, out);
         return QVT_OK;
     }
 
     if (drain.image == NULL) { /* an older tracker made the silo DRAINING */
-        drain = (struct registry_drain){
-            .silo_id = silo_id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
+        drain =
+            (struct mirror_drain){.silo_id = silo_id, .incarnation = silo->incarnation, .started_at_us = draft->now_us};
     }
     drain.is_by_release = false;
     QVT_TRY(draft_cancel_drain(draft, silo, drain));
@@ -504,7 +503,7 @@ qvt_status propose_cancel_drain(struct draft *draft, const struct command *comma
  * this change. */
 static qvt_status apply_step(struct draft *draft, const struct drain_step *step, uint32_t *begun)
 {
-    struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, step->silo_id));
+    struct mirror_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, step->silo_id));
     if (drain.incarnation != step->incarnation || drain.announced_revision != step->announced_revision ||
         drain.phase != step->from || drain.awaited_until_us != 0) {
         return QVT_OK;
@@ -522,7 +521,7 @@ static qvt_status apply_step(struct draft *draft, const struct drain_step *step,
         return draft_put_drain(draft, &drain);
     }
 
-    const struct registry_silo *silo = batch_silo(draft->batch, step->silo_id);
+    const struct mirror_silo *silo = batch_silo(draft->batch, step->silo_id);
     bool is_outdated = step->offers_revision != draft->batch->offers_revision || *begun > 0;
     if (!drain_has_silo(&drain, silo) || (is_outdated && !drain.forced) ||
         !has_room(draft, count_drains(draft->batch, silo).running + *begun)) {
@@ -547,13 +546,12 @@ qvt_status propose_drain_steps(struct draft *draft, const struct command *comman
 qvt_status propose_end_awaited_drains(struct draft *draft, const struct command *command, struct proposal *out)
 {
     (void)command;
-    const struct record *record = records_after(draft->batch->registry, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
+    const struct record *record = records_after(draft->batch->mirror, RECORD_KIND_DRAIN, qvt_slice_make(NULL, 0));
     draft->change.who = qvt_slice_text("qvtd");
     draft->change.why = qvt_slice_text("the silo did not register again after the store had lost it");
 
     for (; record != NULL && image_kind(record->image) == RECORD_KIND_DRAIN; record = record->next[0]) {
-        struct registry_drain drain =
-            drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, image_key(record->image)));
+        struct mirror_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, image_key(record->image)));
         if (drain.awaited_until_us != 0 && drain.awaited_until_us <= draft->now_us) {
             draft_enter_phase(draft, &drain, DRAIN_PHASE_LOST);
             QVT_TRY(draft_put_drain(draft, &drain));

@@ -22,11 +22,10 @@ static bool is_named_by_skip(const service_message *service, const build_message
 }
 
 /* The silo's service, unless its build is the current one. Otherwise NULL. */
-static const struct registry_service *service_of_other_build(const struct draft *draft,
-                                                             const struct registry_silo *silo)
+static const struct mirror_service *service_of_other_build(const struct draft *draft, const struct mirror_silo *silo)
 {
     const struct silo_build names = silo_view_build(silo);
-    const struct registry_service *service = registry_service(draft->batch->registry, names.service);
+    const struct mirror_service *service = mirror_service(draft->batch->mirror, names.service);
     if (service == NULL || service->message->builds[0]->key == silo_view_key(silo, names)) {
         return NULL;
     }
@@ -35,20 +34,20 @@ static const struct registry_service *service_of_other_build(const struct draft 
 
 /* A release also drains surplus silos of the current build, and these drains must stay. */
 bool drains_is_for_release(const struct draft *draft, const Quark__Version__V1__DrainSiloRequest *request,
-                           const struct registry_silo *silo)
+                           const struct mirror_silo *silo)
 {
     return request->by_release || (command_may_be_of_release(request) && service_of_other_build(draft, silo) != NULL);
 }
 
 /* The current build is left to find_need, because the callers would be judged as after the open rollout. */
-static struct build_need ask_callers(const struct draft *draft, const struct registry_silo *silo)
+static struct build_need ask_callers(const struct draft *draft, const struct mirror_silo *silo)
 {
     return witness_find_need(draft->witness, service_of_other_build(draft, silo),
                              silo_view_key(silo, silo_view_build(silo)));
 }
 
 /* An earlier qvtctl repeats a request that gets UNAVAILABLE, so it waits out a brief need too. */
-qvt_status drains_check_release(const struct draft *draft, const struct registry_silo *silo)
+qvt_status drains_check_release(const struct draft *draft, const struct mirror_silo *silo)
 {
     const struct build_need need = ask_callers(draft, silo);
     if (need.cause == NEED_NONE) {
@@ -60,7 +59,7 @@ qvt_status drains_check_release(const struct draft *draft, const struct registry
 }
 
 /* Says why the service needs the silo's build. NULL: it does not. */
-static const char *find_need(const struct draft *draft, const struct registry_silo *silo)
+static const char *find_need(const struct draft *draft, const struct mirror_silo *silo)
 {
     const struct silo_build names = silo_view_build(silo);
     const service_message *service = draft_service(draft, names.service);
@@ -87,8 +86,8 @@ static const char *find_need(const struct draft *draft, const struct registry_si
 
 static qvt_status cancel_if_needed(struct draft *draft, qvt_slice silo_id)
 {
-    const struct registry_silo *silo = batch_silo(draft->batch, silo_id);
-    const struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
+    const struct mirror_silo *silo = batch_silo(draft->batch, silo_id);
+    const struct mirror_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo_id));
     if (!drain_belongs_to_release(&drain, silo)) {
         return QVT_OK;
     }
@@ -109,11 +108,11 @@ static qvt_status cancel_if_needed(struct draft *draft, qvt_slice silo_id)
 
 qvt_status drains_cancel_for_needed_builds(struct draft *draft)
 {
-    const struct registry *registry = draft->batch->registry;
-    const struct image *drain = registry_first_of_kind(registry, RECORD_KIND_DRAIN);
-    while (drain != NULL && draft->bytes < registry->limits.bulk_bytes) {
+    const struct mirror *mirror = draft->batch->mirror;
+    const struct image *drain = mirror_first_of_kind(mirror, RECORD_KIND_DRAIN);
+    while (drain != NULL && draft->bytes < mirror->limits.bulk_bytes) {
         QVT_TRY(cancel_if_needed(draft, image_key(drain)));
-        drain = registry_next_of_kind(registry, drain);
+        drain = mirror_next_of_kind(mirror, drain);
     }
     return QVT_OK;
 }

@@ -20,24 +20,24 @@ typedef Quark__Version__V1__Crashes crashes_message;
 struct crashed_rollout {
     struct crashed_rollout *next;
     rollout_message *rollout;
-    const struct registry_silo *last; /* a silo counts once, however many of the rollout's types it has */
+    const struct mirror_silo *last; /* a silo counts once, however many of the rollout's types it has */
 };
 
 /* The drain of this process of the silo; phase DRAIN_PHASE_UNSPECIFIED: it had none. */
-static struct registry_drain find_drain(const struct draft *draft, const struct registry_silo *silo)
+static struct mirror_drain find_drain(const struct draft *draft, const struct mirror_silo *silo)
 {
-    const struct registry_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
+    const struct mirror_drain drain = drain_view(batch_image(draft->batch, RECORD_KIND_DRAIN, silo->id));
     return drain.incarnation == silo->incarnation ? drain : drain_view(NULL);
 }
 
-static bool has_emptied_itself(const struct draft *draft, const struct registry_silo *silo)
+static bool has_emptied_itself(const struct draft *draft, const struct mirror_silo *silo)
 {
-    return registry_silo_drains(silo) && find_drain(draft, silo).phase == DRAIN_PHASE_EMPTY;
+    return mirror_silo_drains(silo) && find_drain(draft, silo).phase == DRAIN_PHASE_EMPTY;
 }
 
 /* Whether the change ends the silo's process without an orderly stop. If a process with other versions takes the id,
  * that is a deployment and no crash. The program of an agent has crashed only if the agent says so. */
-static bool has_crashed(const struct draft *draft, const struct registry_silo *before, const struct registry_silo *now)
+static bool has_crashed(const struct draft *draft, const struct mirror_silo *before, const struct mirror_silo *now)
 {
     if (before == NULL || before->status == SILO_STATUS_DEAD) {
         return false;
@@ -52,14 +52,13 @@ static bool has_crashed(const struct draft *draft, const struct registry_silo *b
 }
 
 /* Whether another process has taken the id, after the one before ended by itself and in order. */
-static bool has_restarted(const struct draft *draft, const struct registry_silo *before,
-                          const struct registry_silo *now)
+static bool has_restarted(const struct draft *draft, const struct mirror_silo *before, const struct mirror_silo *now)
 {
     if (before == NULL || !silo_lives(now) || now->incarnation == before->incarnation) {
         return false;
     }
 
-    const struct registry_drain drain = find_drain(draft, before);
+    const struct mirror_drain drain = find_drain(draft, before);
     bool was_drained =
         drain.phase != DRAIN_PHASE_UNSPECIFIED && drain.phase != DRAIN_PHASE_CANCELLED && !drain.is_by_silo;
 
@@ -74,7 +73,7 @@ static bool has_restarted(const struct draft *draft, const struct registry_silo 
     return has_ended_in_order && !was_drained && !is_same_process && silo_view_same_versions(before, now);
 }
 
-static int64_t ended_at_us(const struct draft *draft, const struct registry_silo *silo)
+static int64_t ended_at_us(const struct draft *draft, const struct mirror_silo *silo)
 {
     return silo_lives(silo) ? draft->now_us : silo->dead_since_us;
 }
@@ -82,7 +81,7 @@ static int64_t ended_at_us(const struct draft *draft, const struct registry_silo
 /* Whether the process may have lost its power before another one took its id. That is so if its heartbeats were
  * missing, or if the tracker was away too. The same holds for `qvtctl silo run`, because it reports a crash of its
  * program. */
-static bool may_have_lost_power(const struct draft *draft, const struct registry_silo *silo, int64_t lease_us)
+static bool may_have_lost_power(const struct draft *draft, const struct mirror_silo *silo, int64_t lease_us)
 {
     const int64_t loaded_at_us = draft->batch->loaded_at_us;
     const bool was_tracker_away = silo->registered_at_us < loaded_at_us && draft->now_us < loaded_at_us + lease_us;
@@ -90,7 +89,7 @@ static bool may_have_lost_power(const struct draft *draft, const struct registry
 }
 
 /* Says when the silo's process has ended, and whether its machine may be the cause. */
-static struct crash describe_crash(const struct draft *draft, const struct registry_silo *silo, uint32_t event,
+static struct crash describe_crash(const struct draft *draft, const struct mirror_silo *silo, uint32_t event,
                                    bool is_orderly)
 {
     const int64_t lease_us = (int64_t)silo->lease_ttl_ms * 1000;
@@ -99,7 +98,7 @@ static struct crash describe_crash(const struct draft *draft, const struct regis
 
     /* While expiry is paused, the silos of a machine that died stay suspect until their successors come. */
     const bool has_lapsed = event == CHANGE_EVENT_SILO_EXPIRED ||
-                            (!is_orderly && silo->suspect && registry_counts(draft->batch->registry)->expiry_paused);
+                            (!is_orderly && silo->suspect && mirror_counts(draft->batch->mirror)->expiry_paused);
     if (!has_lapsed && (draft->is_crash || !silo->has_service)) {
         return crash;
     }
@@ -152,7 +151,7 @@ static size_t list_crashes(Quark__Version__V1__Crash *out[LAST_CRASHES_MAX], con
     return count + 1;
 }
 
-static qvt_status add_crash(struct draft *draft, crashes_message **kept, const struct registry_silo *silo,
+static qvt_status add_crash(struct draft *draft, crashes_message **kept, const struct mirror_silo *silo,
                             struct crash added)
 {
     struct crashes crashes = rollout_read_crashes(*kept);
@@ -195,7 +194,7 @@ static void restart_step(rollout_message *rollout)
 
 /* Whether the list has a crash of this process already. A fail-over may lose the change that ended the process, and
  * the rollout then comes back with that crash. */
-static bool is_counted(const crashes_message *crashes, const struct registry_silo *silo)
+static bool is_counted(const crashes_message *crashes, const struct mirror_silo *silo)
 {
     for (size_t i = 0; crashes != NULL && i < crashes->n_last; i++) {
         if (qvt_slice_equal(qvt_slice_text(crashes->last[i]->silo_id), silo->id) &&
@@ -208,13 +207,13 @@ static bool is_counted(const crashes_message *crashes, const struct registry_sil
 
 /* Counts the crash in the open rollout of this type. A leaving silo of the current version does not count, because
  * deployments kill such silos, and that must not excuse crashes of the target. */
-static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **list, const struct registry_silo *silo,
+static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **list, const struct mirror_silo *silo,
                                  qvt_slice actor_type, struct crash crash)
 {
-    const struct registry *registry = draft->batch->registry;
-    const struct rollout_place place = registry_rollout_place(registry, silo, actor_type);
+    const struct mirror *mirror = draft->batch->mirror;
+    const struct rollout_place place = mirror_rollout_place(mirror, silo, actor_type);
     const bool is_target = place.side == ROLLOUT_SIDE_TARGET;
-    const bool is_leaving = silo->status == SILO_STATUS_SHUTTING_DOWN || registry_silo_drains(silo);
+    const bool is_leaving = silo->status == SILO_STATUS_SHUTTING_DOWN || mirror_silo_drains(silo);
 
     struct crashed_rollout *crashed = NULL;
     if (is_target || (place.side == ROLLOUT_SIDE_CURRENT && !is_leaving)) {
@@ -229,7 +228,7 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
 
     /* A build that was rolled back or replaced may share the version of a library type with the target. */
     if (is_target && place.rollout->whole_build && !rollout_has_service(place.rollout) &&
-        registry_silo_was_given_up(registry, silo)) {
+        mirror_silo_was_given_up(mirror, silo)) {
         return QVT_OK;
     }
 
@@ -238,7 +237,7 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
     }
     const rollout_type_message *type = rollout_find_type(place.rollout, actor_type);
     uint32_t silos =
-        rollout_side_facts(registry, place.rollout, type != NULL ? type : place.rollout->actor_types[0], place.side)
+        rollout_side_facts(mirror, place.rollout, type != NULL ? type : place.rollout->actor_types[0], place.side)
             .silos.living;
     crash.silos = max_u32(silos, 1);
     return add_crash(draft, is_target ? &crashed->rollout->crashes : &crashed->rollout->current_crashes, silo, crash);
@@ -266,12 +265,12 @@ qvt_status crashes_on_commit(struct draft *draft, uint32_t event)
         return QVT_OK;
     }
 
-    const struct registry *registry = draft->batch->registry;
-    const bool may_have_rollouts = registry_has_services(registry) || registry_has_type_states(registry);
+    const struct mirror *mirror = draft->batch->mirror;
+    const bool may_have_rollouts = mirror_has_services(mirror) || mirror_has_type_states(mirror);
     struct crashed_rollout *list = NULL;
     for (size_t i = 0; i < draft->change.put_count; i++) {
-        const struct registry_silo *now = image_silo(draft->change.puts[i]);
-        const struct registry_silo *before = now == NULL ? NULL : batch_silo(draft->batch, now->id);
+        const struct mirror_silo *now = image_silo(draft->change.puts[i]);
+        const struct mirror_silo *before = now == NULL ? NULL : batch_silo(draft->batch, now->id);
         bool is_crash = now != NULL && has_crashed(draft, before, now);
         if (!is_crash && (now == NULL || !has_restarted(draft, before, now))) {
             continue;

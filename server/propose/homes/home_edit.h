@@ -15,7 +15,7 @@ struct home_edit {
     uint64_t last_term; /* no slot of the type ever had a higher term */
 };
 
-/* As registry_homes_are_on_hold, after the changes of the batch. */
+/* As mirror_homes_are_on_hold, after the changes of the batch. */
 bool batch_homes_are_on_hold(const struct batch *batch);
 
 /* Returns the setting that records the hold and the highest term, or NULL. */

@@ -90,11 +90,11 @@ static bool has_new_links(const struct home_edit *edit)
     return !home_links_equal(&stored, &edit->links);
 }
 
-/* Asking the registry first is enough, because a silo is there before any move or link names it. */
+/* Asking the mirror first is enough, because a silo is there before any move or link names it. */
 bool batch_incarnation_lives(const void *batch, uint64_t incarnation)
 {
-    const struct registry_silo *known = registry_silo_with(((const struct batch *)batch)->registry, incarnation);
-    const struct registry_silo *silo = known == NULL ? NULL : batch_silo(batch, known->id);
+    const struct mirror_silo *known = mirror_silo_with(((const struct batch *)batch)->mirror, incarnation);
+    const struct mirror_silo *silo = known == NULL ? NULL : batch_silo(batch, known->id);
     return silo_lives(silo) && silo->incarnation == incarnation;
 }
 
@@ -187,7 +187,7 @@ static qvt_status commit_end_of_hold(struct draft *draft, struct proposal *out)
     const struct image *cursor = NULL;
     uint64_t term = batch_recorded_term(batch);
     qvt_slice actor_type;
-    while (registry_next_homed_type(batch->registry, &cursor, &actor_type)) {
+    while (mirror_next_homed_type(batch->mirror, &cursor, &actor_type)) {
         struct home_edit *edit;
         QVT_TRY(home_edit_begin(&edit, draft, actor_type));
         term = max_u64(term, edit->last_term);
@@ -205,7 +205,7 @@ qvt_status homes_on_create_cluster(struct draft *draft, const char *cluster, str
         return QVT_OK;
     }
 
-    if (batch->had_holders || registry_has_holders(batch->registry)) {
+    if (batch->had_holders || mirror_has_holders(batch->mirror)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CLUSTER_NOT_NEW",
                              "cluster \"%s\" was deleted or lost data while silos held slots, and they may still run "
                              "actors: the wait ends by itself within one --home-lease",
@@ -220,7 +220,7 @@ qvt_status propose_end_hold(struct draft *draft, const struct command *command, 
 {
     const struct batch *batch = draft->batch;
     if (*command->is_outdated || !batch_homes_are_on_hold(batch) ||
-        (command->is_early && registry_has_holders(batch->registry))) {
+        (command->is_early && mirror_has_holders(batch->mirror))) {
         draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }

@@ -92,13 +92,13 @@ qvt_status propose_end_moves(struct draft *draft, const struct command *command,
 
     QVT_TRY(validate_ends_of_moves(request, draft->error));
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_HOMES, qvt_slice_make(NULL, 0), out));
-    QVT_TRY(incarnation_check(registry_incarnation(batch_silo(draft->batch, silo_id)), silo_id, request->incarnation,
+    QVT_TRY(incarnation_check(mirror_incarnation(batch_silo(draft->batch, silo_id)), silo_id, request->incarnation,
                               true, draft->error));
 
     struct home_edit *edit;
     QVT_TRY(home_edit_begin(&edit, draft, qvt_slice_text(request->actor_type)));
     if (edit->blocks[0] == NULL) {
-        return registry_homes_error(QVT_NOT_FOUND, request->actor_type, draft->error);
+        return mirror_homes_error(QVT_NOT_FOUND, request->actor_type, draft->error);
     }
 
     for (size_t i = 0; i < request->n_reached; i++) {
@@ -156,7 +156,7 @@ static qvt_status validate_move(const move_request *request, qvt_error *error)
 }
 
 /* Says why a silo takes no slots. */
-static const char *explain_role(const struct registry_silo *silo)
+static const char *explain_role(const struct mirror_silo *silo)
 {
     if (silo->status != SILO_STATUS_ACTIVE) {
         return silo->status == SILO_STATUS_DEAD ? "the silo is DEAD" : "the silo is not ACTIVE";
@@ -170,7 +170,7 @@ static const char *explain_role(const struct registry_silo *silo)
 }
 
 /* Why the slot cannot move to this silo now, or NULL. */
-static const char *find_obstacle(const struct registry_homes *homes, uint32_t index, const struct registry_silo *silo)
+static const char *find_obstacle(const struct mirror_homes *homes, uint32_t index, const struct mirror_silo *silo)
 {
     uint64_t target = silo->incarnation;
     const struct home_slot *slot = &homes->slots[index];
@@ -206,16 +206,16 @@ static const char *find_obstacle(const struct registry_homes *homes, uint32_t in
 static qvt_status order_move(struct home_edit *edit, const move_request *request, uint32_t index)
 {
     const struct draft *draft = edit->draft;
-    const struct registry_silo *silo = batch_silo(draft->batch, qvt_slice_text(request->to_silo_id));
+    const struct mirror_silo *silo = batch_silo(draft->batch, qvt_slice_text(request->to_silo_id));
     struct home_slot *slot = &edit->slots[index];
     if (silo == NULL) {
         return incarnation_refuse_unknown(qvt_slice_text(request->to_silo_id), draft->error);
     }
 
-    struct registry_homes *homes;
-    QVT_TRY(registry_homes_new(&homes, draft->batch->registry, edit->actor_type));
+    struct mirror_homes *homes;
+    QVT_TRY(mirror_homes_new(&homes, draft->batch->mirror, edit->actor_type));
     const char *obstacle = find_obstacle(homes, index, silo);
-    registry_homes_free(homes);
+    mirror_homes_free(homes);
     if (obstacle != NULL) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
                              "slot %" PRIu32 " cannot move to \"%s\": %s", index, UTF8_SHORT(silo->id), obstacle);
@@ -254,7 +254,7 @@ static qvt_status allow_failed_saves(struct home_edit *edit)
 static qvt_status change_slot(struct home_edit *edit, const move_request *request, uint32_t index)
 {
     if (edit->blocks[0] == NULL) {
-        return registry_homes_error(QVT_NOT_FOUND, request->actor_type, edit->draft->error);
+        return mirror_homes_error(QVT_NOT_FOUND, request->actor_type, edit->draft->error);
     }
     if (batch_homes_are_on_hold(edit->draft->batch)) {
         return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",

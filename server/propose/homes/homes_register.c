@@ -159,7 +159,7 @@ static bool shows_hold_ended_early(const struct draft *draft, const register_req
     const char *store_id = registration->held->store_id;
     int64_t ended_for_us = draft->now_us - image_origin(batch_homes_setting(batch)).time_us;
     return store_id[0] != '\0' && strcmp(store_id, batch->head.store_id) != 0 &&
-           ended_for_us < (int64_t)batch->registry->limits.home_lease_ms * 1000;
+           ended_for_us < (int64_t)batch->mirror->limits.home_lease_ms * 1000;
 }
 
 /* ---- validation ---- */
@@ -170,7 +170,7 @@ static bool shows_hold_ended_early(const struct draft *draft, const register_req
 #define HOME_BLOCK_BYTES 64u
 
 /* Sets *is_homed if some version asks for homes. The versions must have passed validate_versions. */
-static qvt_status validate_homed(const struct map *versions, const struct registry_limits *limits, const char *field,
+static qvt_status validate_homed(const struct map *versions, const struct cluster_limits *limits, const char *field,
                                  bool *is_homed, qvt_error *error)
 {
     size_t bytes = 0;
@@ -220,7 +220,7 @@ qvt_status homes_validate_registration(struct homes_registration *out, struct dr
         .restarts_hold = command->is_history_young && shows_hold_ended_early(draft, request),
     };
 
-    QVT_TRY(validate_homed(versions, &draft->batch->registry->limits, "silo.actor_type_versions", &out->is_homed,
+    QVT_TRY(validate_homed(versions, &draft->batch->mirror->limits, "silo.actor_type_versions", &out->is_homed,
                            draft->error));
     QVT_TRY(validate_peer(request->silo, out->is_homed, draft->error));
     if (out->is_homed && instance_id.len == 0) {
@@ -232,12 +232,12 @@ qvt_status homes_validate_registration(struct homes_registration *out, struct dr
     return check_claims(draft, request, versions, &out->has_newer_claims);
 }
 
-qvt_status homes_validate_versions(const struct draft *draft, const struct registry_silo *silo,
+qvt_status homes_validate_versions(const struct draft *draft, const struct mirror_silo *silo,
                                    const struct map *versions)
 {
     bool is_homed = false;
-    QVT_TRY(validate_homed(versions, &draft->batch->registry->limits, "actor_type_versions", &is_homed, draft->error));
-    if (is_homed && registry_silo_homed(silo) == HOMED_NOT) {
+    QVT_TRY(validate_homed(versions, &draft->batch->mirror->limits, "actor_type_versions", &is_homed, draft->error));
+    if (is_homed && mirror_silo_homed(silo) == HOMED_NOT) {
         return qvt_error_field(draft->error, "actor_type_versions",
                                "the silo has no homed type yet: register it again with the first one");
     }
@@ -255,23 +255,23 @@ bool homes_need_new_incarnation(const struct homes_registration *homes, const st
 
     /* After a loss of data, silos may claim their slots only during the hold. Later, another silo may have them. */
     if (homes->restarts_hold) {
-        return registry_has_holders(batch->registry);
+        return mirror_has_holders(batch->mirror);
     }
     return !batch_homes_are_on_hold(batch);
 }
 
 void homes_fill_record(const struct homes_registration *homes, const struct draft *draft,
-                       const struct registry_silo *before, struct new_silo *next)
+                       const struct mirror_silo *before, struct new_silo *next)
 {
     if (!homes->is_homed) {
         return;
     }
 
-    next->lease_ttl_ms = min_u32(next->lease_ttl_ms, draft->batch->registry->limits.home_lease_ms);
+    next->lease_ttl_ms = min_u32(next->lease_ttl_ms, draft->batch->mirror->limits.home_lease_ms);
 
     /* The lease never gets shorter while the silo may hold slots, because the silo may miss the answer that says so. */
     bool may_hold =
-        before != NULL && before->incarnation == next->incarnation.number && registry_silo_homed(before) != HOMED_NOT;
+        before != NULL && before->incarnation == next->incarnation.number && mirror_silo_homed(before) != HOMED_NOT;
     if (may_hold) {
         next->lease_ttl_ms = max_u32(next->lease_ttl_ms, before->lease_ttl_ms);
     }
@@ -288,7 +288,7 @@ void homes_fill_record(const struct homes_registration *homes, const struct draf
 #define RETRY_DELAY_MS 1000u
 
 /* Returns false if the silo does not have the type. */
-static bool read_homed(const struct registry_silo *silo, qvt_slice actor_type, bool *is_homed)
+static bool read_homed(const struct mirror_silo *silo, qvt_slice actor_type, bool *is_homed)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version version;
@@ -302,7 +302,7 @@ static bool read_homed(const struct registry_silo *silo, qvt_slice actor_type, b
 }
 
 /* How long the lease of a DEAD silo may still hold. */
-static int64_t lease_left_us(const struct draft *draft, const struct registry_silo *silo)
+static int64_t lease_left_us(const struct draft *draft, const struct mirror_silo *silo)
 {
     int64_t dead_us = draft->now_us - silo->dead_since_us;
     return dead_us < 0 || silo->is_lease_over ? 0 : (int64_t)silo->lease_ttl_ms * 1000 - dead_us;
@@ -310,7 +310,7 @@ static int64_t lease_left_us(const struct draft *draft, const struct registry_si
 
 /* Refuses if the other silo runs the type in the other way, with or without homes. A DEAD silo with homes passes,
  * because end_homes checks its slots. `other` may be NULL. */
-static qvt_status check_other(const struct draft *draft, const struct registry_silo *other, qvt_slice actor_type,
+static qvt_status check_other(const struct draft *draft, const struct mirror_silo *other, qvt_slice actor_type,
                               bool wants_homes)
 {
     bool is_homed = false;
@@ -340,7 +340,7 @@ static qvt_status check_other(const struct draft *draft, const struct registry_s
 static qvt_status check_others(const struct draft *draft, qvt_slice actor_type, bool wants_homes)
 {
     const struct batch *batch = draft->batch;
-    const struct actor_type *type = version_index_type(&batch->registry->index, actor_type);
+    const struct actor_type *type = version_index_type(&batch->mirror->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         const struct type_set *in = &type->sets[i];
         for (uint32_t k = 0; (in->version->homed != HOMED_NOT) != wants_homes && k < in->set->member_count; k++) {
@@ -401,7 +401,7 @@ static qvt_status update_type(struct draft *draft, const struct silo_view_versio
 
 /* ---- types that a living silo drops ---- */
 
-static qvt_status check_no_slots(struct draft *draft, const struct registry_silo *silo, qvt_slice actor_type)
+static qvt_status check_no_slots(struct draft *draft, const struct mirror_silo *silo, qvt_slice actor_type)
 {
     struct home_edit *edit;
     QVT_TRY(home_edit_begin(&edit, draft, actor_type));
@@ -415,8 +415,7 @@ static qvt_status check_no_slots(struct draft *draft, const struct registry_silo
     return QVT_OK;
 }
 
-static qvt_status check_dropped(struct draft *draft, const struct registry_silo *before,
-                                const struct registry_silo *now)
+static qvt_status check_dropped(struct draft *draft, const struct mirror_silo *before, const struct mirror_silo *now)
 {
     qvt_slice versions = before->versions;
     struct silo_view_version version;
@@ -432,9 +431,9 @@ static qvt_status check_dropped(struct draft *draft, const struct registry_silo 
 /* ---- the change ---- */
 
 /* Updates the homes of all types of the silo in the draft's first put. claims: as for update_type. */
-static qvt_status update_types(struct draft *draft, const struct registry_silo *before, const register_request *claims)
+static qvt_status update_types(struct draft *draft, const struct mirror_silo *before, const register_request *claims)
 {
-    const struct registry_silo *now = image_silo(draft->change.puts[0]);
+    const struct mirror_silo *now = image_silo(draft->change.puts[0]);
     if (before != NULL && before->incarnation == now->incarnation &&
         !qvt_slice_equal(before->versions, now->versions)) {
         QVT_TRY(check_dropped(draft, before, now));
@@ -454,7 +453,7 @@ static bool is_without_homes(const struct draft *draft)
     return !draft->batch->has_homes && image_silo(draft->change.puts[0])->peer_port == 0;
 }
 
-qvt_status homes_on_versions(struct draft *draft, const struct registry_silo *before)
+qvt_status homes_on_versions(struct draft *draft, const struct mirror_silo *before)
 {
     if (is_without_homes(draft)) {
         return QVT_OK;
@@ -464,7 +463,7 @@ qvt_status homes_on_versions(struct draft *draft, const struct registry_silo *be
     return draft_keep_terms(draft);
 }
 
-static qvt_status restart_hold(struct draft *draft, const struct registry_silo *before,
+static qvt_status restart_hold(struct draft *draft, const struct mirror_silo *before,
                                const register_request *registration)
 {
     QVT_TRY(update_types(draft, before, registration));
@@ -472,7 +471,7 @@ static qvt_status restart_hold(struct draft *draft, const struct registry_silo *
 }
 
 qvt_status homes_on_register(const struct homes_registration *homes, struct draft *draft,
-                             const struct registry_silo *before)
+                             const struct mirror_silo *before)
 {
     const register_request *registration = homes->request;
     if (homes->restarts_hold) {

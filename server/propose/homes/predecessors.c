@@ -48,7 +48,7 @@ qvt_status homes_validate_ended_instances(const request_message *request, qvt_sl
 }
 
 /* Whether the caller may say that the silo's actors have ended. The patterns of two teams may match one silo id. */
-static bool caller_speaks_for(const struct draft *draft, const struct registry_silo *silo)
+static bool caller_speaks_for(const struct draft *draft, const struct mirror_silo *silo)
 {
     return !caller_is_limited(draft->caller) ||
            qvt_slice_equal(silo_view_team_name(silo), qvt_slice_text(draft->caller->name));
@@ -62,7 +62,7 @@ static void add_predecessor(struct new_silo *next, struct silo_predecessor prede
     }
 }
 
-void predecessors_fill_in(const struct draft *draft, const request_message *request, const struct registry_silo *before,
+void predecessors_fill_in(const struct draft *draft, const request_message *request, const struct mirror_silo *before,
                           struct new_silo *next)
 {
     if (before == NULL || !caller_speaks_for(draft, before)) {
@@ -70,7 +70,7 @@ void predecessors_fill_in(const struct draft *draft, const request_message *requ
     }
 
     bool is_superseded = before->incarnation != next->incarnation.number;
-    if (is_superseded && registry_silo_homed(before) != HOMED_NOT && !before->is_lease_over) {
+    if (is_superseded && mirror_silo_homed(before) != HOMED_NOT && !before->is_lease_over) {
         add_predecessor(next, (struct silo_predecessor){before->instance_id, before->incarnation, false}, request);
     }
 
@@ -92,16 +92,16 @@ qvt_status homes_validate_unregistration(const Quark__Version__V1__UnregisterSil
 }
 
 void homes_on_unregister(const struct draft *draft, const Quark__Version__V1__UnregisterSiloRequest *request,
-                         const struct registry_silo *silo, struct silo_patch *patch)
+                         const struct mirror_silo *silo, struct silo_patch *patch)
 {
-    if (request->homes_ended && registry_silo_homed(silo) != HOMED_NOT && caller_speaks_for(draft, silo)) {
+    if (request->homes_ended && mirror_silo_homed(silo) != HOMED_NOT && caller_speaks_for(draft, silo)) {
         patch->fields |= SILO_PATCH_LEASE_OVER;
     }
 }
 
-void homes_on_expiry(const struct registry_silo *silo, bool is_certain, struct silo_patch *patch)
+void homes_on_expiry(const struct mirror_silo *silo, bool is_certain, struct silo_patch *patch)
 {
-    if (is_certain && registry_silo_homed(silo) != HOMED_NOT) {
+    if (is_certain && mirror_silo_homed(silo) != HOMED_NOT) {
         patch->fields |= SILO_PATCH_LEASE_OVER;
     }
 }

@@ -6,6 +6,6 @@
 
 /* Fills in the predecessors of `next`, which has its incarnation. They borrow from `before`, which may be NULL. */
 void predecessors_fill_in(const struct draft *draft, const Quark__Version__V1__RegisterSiloRequest *request,
-                          const struct registry_silo *before, struct new_silo *next);
+                          const struct mirror_silo *before, struct new_silo *next);
 
 #endif

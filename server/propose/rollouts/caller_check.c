@@ -9,7 +9,7 @@
 /* ---- silos ---- */
 
 /* The team of the silo if it lives and names the service. Empty: none. */
-static qvt_slice team_in(const struct registry_silo *silo, qvt_slice service)
+static qvt_slice team_in(const struct mirror_silo *silo, qvt_slice service)
 {
     const bool is_in = silo_lives(silo) && qvt_slice_equal(silo_view_build(silo).service, service);
     return is_in ? silo_view_team_name(silo) : qvt_slice_make(NULL, 0);
@@ -22,7 +22,7 @@ static qvt_slice find_team(const struct batch *batch, qvt_slice service)
     const struct image *image = batch_image(batch, RECORD_KIND_SERVICE, service);
     qvt_slice team = qvt_slice_text(image == NULL ? "" : ((const service_message *)image_message(image))->team);
 
-    const struct version_set *first = version_family_first(&batch->registry->index, service, 0);
+    const struct version_set *first = version_family_first(&batch->mirror->index, service, 0);
     for (const struct version_set *set = first; team.len == 0 && set != NULL; set = version_family_next(first, set)) {
         for (uint32_t i = 0; team.len == 0 && i < set->member_count; i++) {
             team = team_in(&set->members[i]->view, service);
@@ -56,9 +56,9 @@ static qvt_status check_team(const struct draft *draft, qvt_slice service)
  * nor a rollout, its name counts as a type. */
 static bool may_deploy_all_types(const struct draft *draft, qvt_slice service)
 {
-    const struct registry *registry = draft->batch->registry;
-    const struct version_set *first = version_family_first(&registry->index, service, 0);
-    const struct image *last = registry_last_rollout(registry, owner_service(service));
+    const struct mirror *mirror = draft->batch->mirror;
+    const struct version_set *first = version_family_first(&mirror->index, service, 0);
+    const struct image *last = mirror_last_rollout(mirror, owner_service(service));
     const rollout_message *rollout = last == NULL ? NULL : image_message(last);
     bool matches = first != NULL || rollout != NULL || caller_matches_type(draft->caller, ROLE_DEPLOYER, service);
 
@@ -98,7 +98,7 @@ qvt_status draft_check_deployer(const struct draft *draft, struct owner owner)
 static qvt_status check_rollout_name(const struct draft *draft, const char *name)
 {
     struct owner owner;
-    (void)!registry_resolve_owner(draft->batch->registry, qvt_slice_text(name), &owner, NULL);
+    (void)!mirror_resolve_owner(draft->batch->mirror, qvt_slice_text(name), &owner, NULL);
     return draft_check_deployer(draft, owner);
 }
 

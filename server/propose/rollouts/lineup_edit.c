@@ -73,7 +73,7 @@ void lineup_edit_service(struct lineup_edit *edit, struct draft *draft, const se
     edit->owner = owner_service(qvt_slice_text(service->name));
     edit->service = *service;
 
-    service_read_lineup(&edit->lineup, draft->batch->registry, &edit->service, edit->open, draft->moves);
+    service_read_lineup(&edit->lineup, draft->batch->mirror, &edit->service, edit->open, draft->moves);
     lineup_set_clocks(&edit->lineup, draft->witness == NULL ? NULL : draft->witness->clocks);
     if (lineup_has_shrunk(&edit->lineup)) {
         edit->lineup.remembered_size = 0;
@@ -93,7 +93,7 @@ void lineup_edit_type(struct lineup_edit *edit, struct draft *draft, const type_
     begin_edit(edit, draft, type_state_is_open(state) ? state->rollout : 0);
     edit->owner = owner_type(qvt_slice_text(state->actor_type));
     edit->state = *state;
-    type_read_lineup(&edit->lineup, draft->batch->registry, &edit->state, edit->open);
+    type_read_lineup(&edit->lineup, draft->batch->mirror, &edit->state, edit->open);
     lineup_set_clocks(&edit->lineup, draft->witness == NULL ? NULL : draft->witness->clocks);
 }
 
@@ -177,7 +177,7 @@ static build_message *list_build(struct listed_builds *listed, const struct line
 
 /* ---- services ---- */
 
-qvt_status draft_record_schemas(struct draft *draft, const struct registry_silo *silo, bool is_complete)
+qvt_status draft_record_schemas(struct draft *draft, const struct mirror_silo *silo, bool is_complete)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;
@@ -342,7 +342,7 @@ static qvt_status list_versions(struct lineup_edit *edit, struct listed_builds *
 qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, enum type_reach reach)
 {
     struct draft *draft = edit->draft;
-    const struct type_shares shares = type_shares_make(draft->batch->registry, &edit->state, &edit->lineup,
+    const struct type_shares shares = type_shares_make(draft->batch->mirror, &edit->state, &edit->lineup,
                                                        edit->open == NULL ? 0 : edit->open->number, reach);
     if (when != LINEUP_PUT_ALWAYS && !type_shares_have_changed(&shares, &edit->state)) {
         return QVT_OK;

@@ -41,7 +41,7 @@ qvt_status owner_handle_gone_builds(struct lineup_edit *edit, uint32_t *event)
     }
 
     if (draft->batch->format < RECORD_FORMAT_SERVICES ||
-        !edit->owner.kind->is_guarded(draft->batch->registry, edit->owner.name, &edit->lineup)) {
+        !edit->owner.kind->is_guarded(draft->batch->mirror, edit->owner.name, &edit->lineup)) {
         return QVT_OK;
     }
     if (lineup_replace_gone_current(&edit->lineup, draft->now_us)) {

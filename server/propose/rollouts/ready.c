@@ -35,17 +35,17 @@ static const char *inactive_status_name(enum proto_silo_status status)
 qvt_status propose_check_ready(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const char *silo_id = command->readiness_check->silo_id;
-    const struct registry *registry = draft->batch->registry;
+    const struct mirror *mirror = draft->batch->mirror;
     QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", draft->error));
-    const struct registry_silo *silo = registry_silo(registry, qvt_slice_text(silo_id));
+    const struct mirror_silo *silo = mirror_silo(mirror, qvt_slice_text(silo_id));
     if (silo == NULL) {
         return incarnation_refuse_unknown(qvt_slice_text(silo_id), draft->error);
     }
 
     struct ready_admission admission;
-    const qvt_status status = registry_check_ready(registry, silo, draft->witness, &admission, draft->error);
+    const qvt_status status = mirror_check_ready(mirror, silo, draft->witness, &admission, draft->error);
     const bool is_final = status != QVT_OK && (draft->error == NULL || draft->error->fact_count > 0);
-    if (!is_final && silo->status != SILO_STATUS_ACTIVE && !registry_silo_was_ready(silo)) {
+    if (!is_final && silo->status != SILO_STATUS_ACTIVE && !mirror_silo_was_ready(silo)) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "NOT_READY", "silo \"%s\" is %s", silo_id,
                              inactive_status_name(silo->status));
     }

@@ -64,17 +64,17 @@ static void forget_freeze(struct rollout_draft *edit)
 static qvt_status check_readable(const struct rollout_draft *edit)
 {
     const rollout_message *rollout = edit->rollout;
-    const struct registry *registry = edit->draft->batch->registry;
+    const struct mirror *mirror = edit->draft->batch->mirror;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
-        if (rollout_lacks_states(registry, rollout, type)) {
+        if (rollout_lacks_states(mirror, rollout, type)) {
             return qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "STATE_UNREADABLE",
                                  "the target cannot read the saved states of actor type \"%s\"; to go on anyway, lower "
                                  "the type's state floor first",
                                  UTF8_SHORT_TEXT(type->actor_type));
         }
 
-        if (!rollout->one_way && rollout_is_unreadable(registry, rollout, type)) {
+        if (!rollout->one_way && rollout_is_unreadable(mirror, rollout, type)) {
             return rollout_refuse_unreadable(rollout, i, edit->draft->error);
         }
     }
@@ -133,7 +133,7 @@ static qvt_status check_completed(const struct rollout_draft *edit, qvt_error *e
         }
 
         const struct version_facts facts =
-            rollout_side_facts(edit->draft->batch->registry, rollout, type, ROLLOUT_SIDE_CURRENT);
+            rollout_side_facts(edit->draft->batch->mirror, rollout, type, ROLLOUT_SIDE_CURRENT);
         if (!rollout_has_service(rollout) && state->rollout == PLACEMENT_OVERFLOW && facts.silos.living == 0 &&
             version_order(qvt_slice_text(state->target_version), type_state_current(state)) > 0) {
             return qvt_error_set(
@@ -195,7 +195,7 @@ static qvt_status roll_back_by_hand(struct rollout_draft *edit, const control_re
 {
     rollout_message *rollout = edit->rollout;
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
-    const struct rollback_outlook outlook = registry_rollback_outlook(edit->draft->batch->registry, rollout);
+    const struct rollback_outlook outlook = mirror_rollback_outlook(edit->draft->batch->mirror, rollout);
     const bool is_absolute = !request->gradually && outlook.has_proven_silos;
     const bool is_done = state == ROLLOUT_STATE_ROLLED_BACK && !rollout->undone &&
                          (request->gradually ? !rollout->absolute : !is_absolute || !outlook.has_actors);
@@ -327,11 +327,11 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
 
 /* A service and an actor type with the same name may both have an open rollout. The request's version then shows which
  * one it means. */
-static bool names_target_of_type(const struct registry *registry, const control_request *request, struct owner owner)
+static bool names_target_of_type(const struct mirror *mirror, const control_request *request, struct owner owner)
 {
     const qvt_slice version = qvt_slice_text(request->version);
-    const struct registry_type_state *state = registry_type_state(registry, owner.name);
-    const rollout_message *own = registry_open_rollout(registry, registry_owner_record(registry, owner));
+    const struct mirror_type_state *state = mirror_type_state(mirror, owner.name);
+    const rollout_message *own = mirror_open_rollout(mirror, mirror_owner_record(mirror, owner));
     return state != NULL && placement_has_rollout(&state->placement) &&
            qvt_slice_equal(state->target_version, version) &&
            (own == NULL || !rollout_target_is(own, own->actor_types[0], version));
@@ -344,7 +344,7 @@ static bool is_drain_time(const Google__Protobuf__Duration *time)
 }
 
 /* Validates the request. *owner is the service or the actor type that it means. */
-static qvt_status check_control(const struct registry *registry, const control_request *request, struct owner *owner,
+static qvt_status check_control(const struct mirror *mirror, const control_request *request, struct owner *owner,
                                 qvt_error *error)
 {
     int action = (int)request->action;
@@ -364,8 +364,8 @@ static qvt_status check_control(const struct registry *registry, const control_r
                                DRAIN_TIMEOUT_MAX_S);
     }
 
-    QVT_TRY(registry_resolve_owner(registry, qvt_slice_text(request->actor_type), owner, error));
-    if (owner->kind == &OWNER_SERVICE && names_target_of_type(registry, request, *owner)) {
+    QVT_TRY(mirror_resolve_owner(mirror, qvt_slice_text(request->actor_type), owner, error));
+    if (owner->kind == &OWNER_SERVICE && names_target_of_type(mirror, request, *owner)) {
         *owner = owner_type(qvt_slice_text(request->actor_type));
     }
     return owner_check_build_name(*owner, request->version, "version", error);
@@ -378,7 +378,7 @@ qvt_status propose_control_rollout(struct draft *draft, const struct command *co
     const int action = rollout_real_action((int)request->action);
 
     struct owner owner = {.kind = &OWNER_TYPE};
-    QVT_TRY(check_control(draft->batch->registry, request, &owner, draft->error));
+    QVT_TRY(check_control(draft->batch->mirror, request, &owner, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, out));
     if (draft->repeats) {
         return QVT_OK;
@@ -491,7 +491,7 @@ static qvt_status move_rollout_on(struct rollout_draft *edit, struct proposal *o
 {
     const struct rollout_evidence *evidence = rollout_draft_evidence(edit);
     struct rollout_view view;
-    qvt_status status = rollout_view_init(&view, edit->draft->batch->registry, edit->rollout, evidence);
+    qvt_status status = rollout_view_init(&view, edit->draft->batch->mirror, edit->rollout, evidence);
     rollout_view_deinit(&view);
     QVT_TRY(status);
 

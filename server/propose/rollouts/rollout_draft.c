@@ -30,7 +30,7 @@ struct image *batch_rollout(const struct batch *batch, uint64_t number)
 
 struct image *batch_last_rollout(const struct batch *batch, struct owner owner)
 {
-    struct image *last = registry_last_rollout(batch->registry, owner);
+    struct image *last = mirror_last_rollout(batch->mirror, owner);
     if (last != NULL) {
         last = batch_image(batch, RECORD_KIND_ROLLOUT, image_key(last));
     }
@@ -137,9 +137,9 @@ const struct rollout_evidence *rollout_draft_evidence(const struct rollout_draft
 uint64_t rollout_draft_next_number(const struct rollout_draft *edit)
 {
     const struct batch *batch = edit->draft->batch;
-    const struct image *image = registry_first_of_kind(batch->registry, RECORD_KIND_ROLLOUT);
+    const struct image *image = mirror_first_of_kind(batch->mirror, RECORD_KIND_ROLLOUT);
     uint64_t last = 0;
-    for (; image != NULL; image = registry_next_of_kind(batch->registry, image)) {
+    for (; image != NULL; image = mirror_next_of_kind(batch->mirror, image)) {
         last = max_u64(last, rollout_last_number(image));
     }
 
@@ -304,9 +304,9 @@ static qvt_status put_records(struct rollout_draft *edit, bool is_progress)
 
 /* Marks the rollout's types as required if one old silo has all of them, because the rollout is then about one
  * deployment. New types are never required. */
-static void require_types(const struct registry *registry, rollout_message *rollout)
+static void require_types(const struct mirror *mirror, rollout_message *rollout)
 {
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     size_t cursor = 0, old = 0, found = 0;
     const rollout_type_message *first = NULL;
     for (size_t i = rollout->n_actor_types; i-- > 0;) {
@@ -317,7 +317,7 @@ static void require_types(const struct registry *registry, rollout_message *roll
     }
 
     while (first != NULL && old > 1 && found < old &&
-           (silo = registry_next_build(registry, qvt_slice_text(first->actor_type), &cursor)) != NULL) {
+           (silo = mirror_next_build(mirror, qvt_slice_text(first->actor_type), &cursor)) != NULL) {
         found = 0;
         for (size_t i = 0; i < rollout->n_actor_types; i++) {
             const rollout_type_message *type = rollout->actor_types[i];
@@ -325,7 +325,7 @@ static void require_types(const struct registry *registry, rollout_message *roll
             if (rollout_type_is_new(type)) {
                 continue;
             }
-            const struct semver *version = registry_silo_semver(registry, silo, actor_type);
+            const struct semver *version = mirror_silo_semver(mirror, silo, actor_type);
             if (version != NULL &&
                 (type != first || version_key(actor_type, version) !=
                                       version_text_key(actor_type, qvt_slice_text(rollout_target(rollout, type))))) {
@@ -343,9 +343,9 @@ static void require_types(const struct registry *registry, rollout_message *roll
 static const struct image *next_closed(const struct rollout_draft *edit, qvt_slice after)
 {
     const struct batch *batch = edit->draft->batch;
-    const struct image *image = registry_record_after(batch->registry, RECORD_KIND_ROLLOUT, after);
+    const struct image *image = mirror_record_after(batch->mirror, RECORD_KIND_ROLLOUT, after);
     for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT;
-         image = registry_record_after(batch->registry, RECORD_KIND_ROLLOUT, image_key(image))) {
+         image = mirror_record_after(batch->mirror, RECORD_KIND_ROLLOUT, image_key(image))) {
         bool is_this = edit->before != NULL && qvt_slice_equal(image_key(image), image_key(edit->before));
         if (!is_this && !batch_has_overlay(batch, RECORD_KIND_ROLLOUT, image_key(image)) &&
             !rollout_is_open(rollout_state_of(image))) {
@@ -356,14 +356,14 @@ static const struct image *next_closed(const struct rollout_draft *edit, qvt_sli
 }
 
 /* Whether the rollout is the last one of some owner. With needs_silos, some owner must also have a silo on record. */
-static bool may_be_rolled_back(const struct registry *registry, const struct image *image, bool needs_silos)
+static bool may_be_rolled_back(const struct mirror *mirror, const struct image *image, bool needs_silos)
 {
     const rollout_message *rollout = image_message(image);
     bool is_last = false, has_silos = !needs_silos;
     for (size_t i = 0; !(is_last && has_silos) && i < rollout_owner_count(rollout); i++) {
         const struct owner owner = rollout_owner(rollout, i);
-        is_last = is_last || registry_last_rollout(registry, owner) == image;
-        has_silos = has_silos || owner.kind->has_silos(registry, owner.name);
+        is_last = is_last || mirror_last_rollout(mirror, owner) == image;
+        has_silos = has_silos || owner.kind->has_silos(mirror, owner.name);
     }
     return is_last && has_silos;
 }
@@ -372,8 +372,8 @@ static bool may_be_rolled_back(const struct registry *registry, const struct ima
  * because somebody may want to roll it back. If bytes are short, it stays only while it has silos. */
 static qvt_status purge_closed(struct rollout_draft *edit)
 {
-    const struct registry *registry = edit->draft->batch->registry;
-    const uint64_t most_bytes = limits_closed_rollout_bytes(&registry->limits);
+    const struct mirror *mirror = edit->draft->batch->mirror;
+    const uint64_t most_bytes = limits_closed_rollout_bytes(&mirror->limits);
     const uint64_t newest = rollout_draft_next_number(edit) - 1;
 
     uint32_t closed = rollout_is_open((enum proto_rollout_state)edit->rollout->state) ? 0 : 1;
@@ -385,9 +385,9 @@ static qvt_status purge_closed(struct rollout_draft *edit)
     }
 
     for (const struct image *old = next_closed(edit, start);
-         old != NULL && (closed > registry->limits.closed_rollouts || bytes > most_bytes);
+         old != NULL && (closed > mirror->limits.closed_rollouts || bytes > most_bytes);
          old = next_closed(edit, image_key(old))) {
-        if (rollout_last_number(old) != newest && !may_be_rolled_back(registry, old, bytes > most_bytes)) {
+        if (rollout_last_number(old) != newest && !may_be_rolled_back(mirror, old, bytes > most_bytes)) {
             QVT_TRY(draft_delete(edit->draft, RECORD_KIND_ROLLOUT, image_key(old)));
         }
         closed--;
@@ -426,7 +426,7 @@ qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event
         QVT_TRY(rollout_check_baselines(edit));
     }
     if (edit->before == NULL && !rollout_has_service(edit->rollout)) {
-        require_types(edit->draft->batch->registry, edit->rollout);
+        require_types(edit->draft->batch->mirror, edit->rollout);
     }
 
     QVT_TRY(put_records(edit, event == CHANGE_EVENT_ROLLOUT_NOTED));

@@ -121,7 +121,7 @@ static struct rollout_baseline borrow_baseline(const struct rollout_draft *edit,
 
 static bool lacks_current_silos(const struct rollout_draft *edit, const rollout_type_message *type)
 {
-    return rollout_side_facts(edit->draft->batch->registry, edit->rollout, type, ROLLOUT_SIDE_CURRENT).silos.eligible ==
+    return rollout_side_facts(edit->draft->batch->mirror, edit->rollout, type, ROLLOUT_SIDE_CURRENT).silos.eligible ==
            0;
 }
 

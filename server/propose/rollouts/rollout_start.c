@@ -36,7 +36,7 @@ struct rollout_path rollout_path(const char *root, const char *list, size_t inde
     return path;
 }
 
-static qvt_status check_types(const struct registry_limits *limits, const rollout_message *rollout, qvt_error *error)
+static qvt_status check_types(const struct cluster_limits *limits, const rollout_message *rollout, qvt_error *error)
 {
     if (rollout->n_actor_types == 0) {
         return qvt_error_field(error, "rollout.actor_types", "missing: name at least one actor type");
@@ -159,7 +159,7 @@ qvt_status policy_check_steps(const Quark__Version__V1__Policy *whole, qvt_error
 
 qvt_status policy_check_first_step(const struct draft *draft, const policy_message *policy, qvt_slice name)
 {
-    const struct registry *registry = draft->batch->registry;
+    const struct mirror *mirror = draft->batch->mirror;
     bool begins_at_zero =
         policy->rollout != NULL && policy->rollout->n_steps > 0 && policy->rollout->steps[0]->basis_points == 0;
     bool inherits_steps = policy->inherited != NULL && policy->inherited->n_steps > 0;
@@ -168,14 +168,14 @@ qvt_status policy_check_first_step(const struct draft *draft, const policy_messa
     }
 
     /* A name without silos may still become that of a service. */
-    if (registry_service(registry, name) != NULL || !OWNER_TYPE.has_silos(registry, name)) {
+    if (mirror_service(mirror, name) != NULL || !OWNER_TYPE.has_silos(mirror, name)) {
         return QVT_OK;
     }
     return qvt_error_field(draft->error, "policy.rollout.steps", ZERO_STEP_NEEDS_SERVICE, UTF8_SHORT(name));
 }
 
 /* Validates the request. *owner is the service or the actor type that its first name means. */
-static qvt_status check_request(const struct registry *registry, const start_request *request, struct owner *owner,
+static qvt_status check_request(const struct mirror *mirror, const start_request *request, struct owner *owner,
                                 qvt_error *error)
 {
     const rollout_message *rollout = request->rollout;
@@ -183,7 +183,7 @@ static qvt_status check_request(const struct registry *registry, const start_req
         return qvt_error_field(error, "rollout", "missing");
     }
     if (rollout->n_actor_types > 0) {
-        QVT_TRY(registry_resolve_owner(registry, qvt_slice_text(rollout->actor_types[0]->actor_type), owner, error));
+        QVT_TRY(mirror_resolve_owner(mirror, qvt_slice_text(rollout->actor_types[0]->actor_type), owner, error));
     }
 
     if (rollout->target_version[0] == '\0') {
@@ -196,7 +196,7 @@ static qvt_status check_request(const struct registry *registry, const start_req
                                UTF8_SHORT(owner->name));
     }
 
-    QVT_TRY(check_types(&registry->limits, rollout, error));
+    QVT_TRY(check_types(&mirror->limits, rollout, error));
     QVT_TRY(rollout_check_tolerance(rollout->tolerate, "rollout", error));
     QVT_TRY(check_time(rollout->step_time, "rollout.step_time", error));
     return check_steps("rollout", rollout, error);
@@ -309,7 +309,7 @@ qvt_status rollout_carry_crashes(struct rollout_draft *edit, const struct build 
 static struct version_facts facts_of(const struct rollout_draft *edit, const rollout_message *rollout,
                                      const rollout_type_message *type, enum rollout_side side)
 {
-    return rollout_side_facts(edit->draft->batch->registry, rollout, type, side);
+    return rollout_side_facts(edit->draft->batch->mirror, rollout, type, side);
 }
 
 qvt_status rollout_refuse_unreadable(const rollout_message *rollout, size_t index, qvt_error *error)
@@ -403,7 +403,7 @@ static qvt_status add_type(struct rollout_draft *edit, const struct silo_view_ve
                            qvt_error *error)
 {
     size_t i = edit->rollout->n_actor_types;
-    QVT_TRY(validate_type_count(i + 1, &edit->draft->batch->registry->limits, "rollout.actor_types", error));
+    QVT_TRY(validate_type_count(i + 1, &edit->draft->batch->mirror->limits, "rollout.actor_types", error));
     QVT_TRY(rollout_draft_add_type(edit, offer->actor_type, offer->text, from));
 
     rollout_type_message *type = edit->rollout->actor_types[i];
@@ -483,11 +483,11 @@ qvt_status rollout_check_baselines(struct rollout_draft *edit)
     return status;
 }
 
-qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct registry_silo *silo)
+qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct mirror_silo *silo)
 {
-    const struct registry *registry = edit->draft->batch->registry;
+    const struct mirror *mirror = edit->draft->batch->mirror;
     const rollout_message *replaced = NULL;
-    while ((replaced = registry_next_replaced(registry, edit->rollout->number, replaced)) != NULL) {
+    while ((replaced = mirror_next_replaced(mirror, edit->rollout->number, replaced)) != NULL) {
         qvt_slice versions = silo->versions;
         struct silo_view_version offer;
         qvt_error error;
@@ -538,7 +538,7 @@ static bool is_frozen_for_states(const struct rollout_draft *edit)
     const rollout_message *rollout = edit->rollout;
     bool is_unreadable = false;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        is_unreadable |= rollout_is_unreadable(edit->draft->batch->registry, rollout, rollout->actor_types[i]);
+        is_unreadable |= rollout_is_unreadable(edit->draft->batch->mirror, rollout, rollout->actor_types[i]);
     }
     return is_unreadable && rollout_bars_target((enum proto_rollout_state)rollout->state, rollout->decision != NULL);
 }
@@ -603,7 +603,7 @@ qvt_status propose_start_rollout(struct draft *draft, const struct command *comm
     const struct write_meta meta = {&request->base, request->request_id, "", request->who, request->why};
 
     struct owner owner = {.kind = &OWNER_TYPE};
-    QVT_TRY(check_request(draft->batch->registry, request, &owner, draft->error));
+    QVT_TRY(check_request(draft->batch->mirror, request, &owner, draft->error));
     QVT_TRY(rollout_begin_write(draft, &meta, out));
     if (draft->repeats) {
         return QVT_OK;

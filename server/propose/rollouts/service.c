@@ -28,7 +28,7 @@ static bool may_update_services(const struct batch *batch)
 
 /* Returns the silo's version of the offered type, or an empty slice if it lacks the type. Without a silo, returns the
  * offered version. `rest` and `last` are a cursor in the silo's versions, so the offers must come in sorted order. */
-static qvt_slice find_version(const struct registry_silo *silo, qvt_slice *rest, struct silo_view_version *last,
+static qvt_slice find_version(const struct mirror_silo *silo, qvt_slice *rest, struct silo_view_version *last,
                               const struct silo_view_version *offer)
 {
     if (silo == NULL) {
@@ -41,8 +41,8 @@ static qvt_slice find_version(const struct registry_silo *silo, qvt_slice *rest,
 
 /* Adds the target's types to the rollout. A type is new if the current build lacks it. If no silo of that build is on
  * record, no type counts as new. */
-static qvt_status add_types(struct rollout_draft *edit, const struct registry_silo *target,
-                            const struct registry_silo *current)
+static qvt_status add_types(struct rollout_draft *edit, const struct mirror_silo *target,
+                            const struct mirror_silo *current)
 {
     qvt_slice versions = target->versions, others = current == NULL ? qvt_slice_make(NULL, 0) : current->versions;
     struct silo_view_version offer, other = {.has_schema = false};
@@ -226,7 +226,7 @@ qvt_status service_start_asked(struct rollout_draft *edit, qvt_slice name, const
 
 /* Does what is due for one service. `silo` is the one that the draft puts, or NULL. A change has at most one rollout,
  * so that each gets its own number. */
-static qvt_status update_service(struct draft *draft, qvt_slice name, const struct registry_silo *silo, uint32_t *event)
+static qvt_status update_service(struct draft *draft, qvt_slice name, const struct mirror_silo *silo, uint32_t *event)
 {
     struct lineup_edit edit;
     bool is_done;
@@ -248,7 +248,7 @@ static qvt_status update_service(struct draft *draft, qvt_slice name, const stru
         const struct build *skipping = find_skipping(&edit);
         const struct build *next = lineup_next_start(&edit.lineup);
         if (skipping != NULL ||
-            (next != NULL && draft->now_us >= service_damped_until_us(draft->batch->registry, &edit.service))) {
+            (next != NULL && draft->now_us >= service_damped_until_us(draft->batch->mirror, &edit.service))) {
             *event = CHANGE_EVENT_ROLLOUT_STARTED;
             return start_by_itself(&edit, skipping != NULL ? skipping : next, skipping != NULL);
         }
@@ -258,10 +258,10 @@ static qvt_status update_service(struct draft *draft, qvt_slice name, const stru
 }
 
 /* Adds the silo's record to draft->moves, if the silo counts for a service. `silo` may be NULL. */
-static qvt_status record_move(struct draft *draft, const struct registry_silo *silo, bool arrives)
+static qvt_status record_move(struct draft *draft, const struct mirror_silo *silo, bool arrives)
 {
-    const struct registry *registry = draft->batch->registry;
-    if (!silo_lives(silo) || silo->type_count == 0 || (!silo->has_service && registry->adopters.count == 0)) {
+    const struct mirror *mirror = draft->batch->mirror;
+    if (!silo_lives(silo) || silo->type_count == 0 || (!silo->has_service && mirror->adopters.count == 0)) {
         return QVT_OK;
     }
 
@@ -269,7 +269,7 @@ static qvt_status record_move(struct draft *draft, const struct registry_silo *s
     const uint64_t key = silo_view_key(silo, build);
     qvt_slice service = build.service;
     if (!silo->has_service) {
-        const struct registry_service *adopter = registry_adopter(registry, key);
+        const struct mirror_service *adopter = mirror_adopter(mirror, key);
         if (adopter == NULL) {
             return QVT_OK;
         }
@@ -296,7 +296,7 @@ static bool is_first_of_service(const struct silo_move *newest, const struct sil
 qvt_status services_on_commit(struct draft *draft)
 {
     for (size_t i = 0; i < draft->change.put_count; i++) {
-        const struct registry_silo *silo = image_silo(draft->change.puts[i]);
+        const struct mirror_silo *silo = image_silo(draft->change.puts[i]);
         if (silo != NULL) {
             QVT_TRY(record_move(draft, batch_silo(draft->batch, silo->id), false));
         }
@@ -325,16 +325,16 @@ qvt_status services_on_commit(struct draft *draft)
 
 qvt_status services_catch_up(struct draft *draft, uint32_t *event)
 {
-    const struct registry *registry = draft->batch->registry;
-    const struct registry_service *service = registry_service_after(registry, qvt_slice_make(NULL, 0));
-    const struct registry_silo *silo;
+    const struct mirror *mirror = draft->batch->mirror;
+    const struct mirror_service *service = mirror_service_after(mirror, qvt_slice_make(NULL, 0));
+    const struct mirror_silo *silo;
     size_t cursor = 0;
     if (!may_update_services(draft->batch)) {
         return QVT_OK;
     }
 
     *event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
-    while ((silo = registry_next_unrecorded(registry, &cursor)) != NULL) {
+    while ((silo = mirror_next_unrecorded(mirror, &cursor)) != NULL) {
         QVT_TRY(service_create(draft, silo));
         if (draft->change.put_count > 0) {
             return update_service(draft, silo_view_build(silo).service, NULL, event);
@@ -342,8 +342,8 @@ qvt_status services_catch_up(struct draft *draft, uint32_t *event)
     }
 
     *event = CHANGE_EVENT_SHARES_CHANGED;
-    for (; service != NULL && *event == CHANGE_EVENT_SHARES_CHANGED && draft->bytes < registry->limits.bulk_bytes;
-         service = registry_service_after(registry, service->name)) {
+    for (; service != NULL && *event == CHANGE_EVENT_SHARES_CHANGED && draft->bytes < mirror->limits.bulk_bytes;
+         service = mirror_service_after(mirror, service->name)) {
         QVT_TRY(update_service(draft, service->name, NULL, event));
     }
     if (draft->change.put_count > 0) {

@@ -330,11 +330,11 @@ static qvt_status drop_rollout(struct rollout_draft *edit, struct image *image)
 
 static qvt_status drop_rollouts(struct draft *draft, struct owner owner)
 {
-    struct image *image = registry_first_of_kind(draft->batch->registry, RECORD_KIND_ROLLOUT);
+    struct image *image = mirror_first_of_kind(draft->batch->mirror, RECORD_KIND_ROLLOUT);
     struct rollout_draft edit;
     qvt_status status = QVT_OK;
     rollout_draft_init(&edit, draft);
-    for (; status == QVT_OK && image != NULL; image = registry_next_of_kind(draft->batch->registry, image)) {
+    for (; status == QVT_OK && image != NULL; image = mirror_next_of_kind(draft->batch->mirror, image)) {
         if (rollout_has_owner(image_message(image), owner)) {
             status = drop_rollout(&edit, image);
         }

@@ -151,7 +151,7 @@ static qvt_status check_service(const record_message *record, qvt_error *error)
 
 /* Whether the service has the snapshot's team and current build, and agrees with the snapshot about each build that the
  * snapshot has proven or rejected. */
-static bool is_as_asked(const struct registry *registry, const service_message *known, const service_message *asked)
+static bool is_as_asked(const struct mirror *mirror, const service_message *known, const service_message *asked)
 {
     bool is_same = !known->settling && strcmp(known->team, asked->team) == 0 && known->n_builds > 0 &&
                    known->builds[0]->key == asked->builds[0]->key;
@@ -159,7 +159,7 @@ static bool is_as_asked(const struct registry *registry, const service_message *
         const enum proto_standing standing = (enum proto_standing)asked->builds[i]->standing;
         const build_message *build = service_find_build(known, asked->builds[i]->key);
         is_same = standing == STANDING_UNTRIED ||
-                  (build != NULL && service_lasting_standing(registry, known, build) == standing);
+                  (build != NULL && service_lasting_standing(mirror, known, build) == standing);
     }
     return is_same;
 }
@@ -190,7 +190,7 @@ static qvt_status service_restore(struct draft *draft, const record_message *rec
     QVT_TRY(check_service(record, draft->error));
 
     const service_message *known = draft_service(draft, qvt_slice_text(record->key));
-    if (known != NULL && is_as_asked(draft->batch->registry, known, record->service)) {
+    if (known != NULL && is_as_asked(draft->batch->mirror, known, record->service)) {
         return QVT_OK;
     }
     if (known != NULL && known->rollout != 0) {

@@ -32,14 +32,14 @@ static qvt_status put_with_entry(struct lineup_edit *edit, uint32_t event, const
  * rollout. */
 static qvt_status make_room(struct draft *draft, bool *has_room)
 {
-    const struct registry *registry = draft->batch->registry;
-    const struct registry_service *service = registry_service_after(registry, qvt_slice_make(NULL, 0));
-    *has_room = registry->services < SERVICES_MAX;
+    const struct mirror *mirror = draft->batch->mirror;
+    const struct mirror_service *service = mirror_service_after(mirror, qvt_slice_make(NULL, 0));
+    *has_room = mirror->services < SERVICES_MAX;
 
-    for (; !*has_room && service != NULL; service = registry_service_after(registry, service->name)) {
+    for (; !*has_room && service != NULL; service = mirror_service_after(mirror, service->name)) {
         if (service->message->rollout == 0 && draft->change.delete_count == 0 &&
             !batch_has_overlay(draft->batch, RECORD_KIND_SERVICE, service->name) &&
-            registry_family_silo(registry, service->name, 0, NULL) == NULL) {
+            mirror_family_silo(mirror, service->name, 0, NULL) == NULL) {
             *has_room = true;
             return draft_delete(draft, RECORD_KIND_SERVICE, service->name);
         }
@@ -49,35 +49,34 @@ static qvt_status make_room(struct draft *draft, bool *has_room)
 
 /* Whether the silo's service may adopt the silos that have the same types and name no service. It may not if another
  * service has adopted them, or if they belong to another team. */
-static bool may_adopt(const struct registry *registry, const struct registry_silo *silo)
+static bool may_adopt(const struct mirror *mirror, const struct mirror_silo *silo)
 {
     const uint64_t key = silo_view_unnamed_key(silo);
-    const struct registry_silo *other = registry_family_silo(registry, qvt_slice_make(NULL, 0), key, NULL);
-    return registry_adopter(registry, key) == NULL &&
+    const struct mirror_silo *other = mirror_family_silo(mirror, qvt_slice_make(NULL, 0), key, NULL);
+    return mirror_adopter(mirror, key) == NULL &&
            (other == NULL || qvt_slice_equal(silo_view_team_name(other), silo_view_team_name(silo)));
 }
 
 /* Whether silos without a service become the current build of the new service. They do if they have the same types and
  * the same team. Fills in that build. */
-static bool adopts_unnamed(const struct registry *registry, const struct registry_silo *silo, build_message *unnamed)
+static bool adopts_unnamed(const struct mirror *mirror, const struct mirror_silo *silo, build_message *unnamed)
 {
     quark__version__v1__build__init(unnamed);
     unnamed->key = silo_view_unnamed_key(silo);
     unnamed->unnamed = true;
     unnamed->standing = QUARK__VERSION__V1__STANDING__STANDING_PROVEN;
-    return registry_family_silo(registry, qvt_slice_make(NULL, 0), unnamed->key, NULL) != NULL &&
-           may_adopt(registry, silo);
+    return mirror_family_silo(mirror, qvt_slice_make(NULL, 0), unnamed->key, NULL) != NULL && may_adopt(mirror, silo);
 }
 
 /* Whether the silo's process has just registered again. If its service has no record, the store has lost it. */
-static bool has_just_returned(const struct draft *draft, const struct registry_silo *silo)
+static bool has_just_returned(const struct draft *draft, const struct mirror_silo *silo)
 {
     return silo->started_at_us < silo->registered_at_us &&
            draft->now_us - silo->registered_at_us < (int64_t)silo->lease_ttl_ms * 1000;
 }
 
 /* Whether the silo has brought back a claim that names its build. */
-static bool read_claim(struct silo_claim *out, const struct registry_silo *silo)
+static bool read_claim(struct silo_claim *out, const struct mirror_silo *silo)
 {
     uint64_t key = 0;
     if (silo_claim_read(out, silo) > 0) {
@@ -92,11 +91,11 @@ static bool read_claim(struct silo_claim *out, const struct registry_silo *silo)
     return false;
 }
 
-qvt_status service_create(struct draft *draft, const struct registry_silo *silo)
+qvt_status service_create(struct draft *draft, const struct mirror_silo *silo)
 {
-    const struct registry *registry = draft->batch->registry;
+    const struct mirror *mirror = draft->batch->mirror;
     bool has_room = false;
-    if (!registry_holds_service_back(registry, silo)) {
+    if (!mirror_holds_service_back(mirror, silo)) {
         QVT_TRY(make_room(draft, &has_room));
     }
     if (!has_room) {
@@ -112,7 +111,7 @@ qvt_status service_create(struct draft *draft, const struct registry_silo *silo)
     service.team = draft_text(draft, silo_view_team_name(silo));
     service.created_at = &now;
     service.builds = builds;
-    service.n_builds = adopts_unnamed(registry, silo, &unnamed) ? 1 : 0;
+    service.n_builds = adopts_unnamed(mirror, silo, &unnamed) ? 1 : 0;
     service.settling = read_claim(&claim, silo) || (service.n_builds == 0 && has_just_returned(draft, silo));
     if (service.name == NULL || service.team == NULL) {
         return QVT_NO_MEMORY;
@@ -138,7 +137,7 @@ static int64_t find_lease_us(const struct lineup *lineup)
 {
     int64_t lease_us = 0;
     for (uint32_t i = 0; i < lineup->count; i++) {
-        const struct registry_silo *silo = lineup->builds[i].sample;
+        const struct mirror_silo *silo = lineup->builds[i].sample;
         if (silo != NULL) {
             lease_us = longer_of(lease_us, (int64_t)silo->lease_ttl_ms * 1000);
         }
@@ -170,11 +169,11 @@ struct claim_merge {
 
 /* Adds a build that has no silo yet. NULL: the service cannot have it, or there is no memory. */
 static struct build *add_claimed(struct claim_merge *merge, const struct claimed_build *claimed,
-                                 const struct registry_silo *silo)
+                                 const struct mirror_silo *silo)
 {
     struct draft *draft = merge->edit->draft;
     if (claimed->is_unnamed &&
-        (claimed->key != silo_view_unnamed_key(silo) || !may_adopt(draft->batch->registry, silo))) {
+        (claimed->key != silo_view_unnamed_key(silo) || !may_adopt(draft->batch->mirror, silo))) {
         return NULL;
     }
 
@@ -199,7 +198,7 @@ static struct build *add_claimed(struct claim_merge *merge, const struct claimed
 }
 
 /* Sets has_claims if the silo has a claim from another record. Applies that claim if the service settles. */
-static void merge_claim_of_silo(void *data, const struct registry_silo *silo)
+static void merge_claim_of_silo(void *data, const struct mirror_silo *silo)
 {
     struct claim_merge *merge = data;
     struct lineup *lineup = &merge->edit->lineup;
@@ -225,7 +224,7 @@ static void merge_all_claims(struct claim_merge *merge)
 {
     const struct draft *draft = merge->edit->draft;
     const qvt_slice name = merge->edit->owner.name;
-    const struct version_set *first = version_family_first(&draft->batch->registry->index, name, 0);
+    const struct version_set *first = version_family_first(&draft->batch->mirror->index, name, 0);
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
         version_set_visit_silos(set, merge_claim_of_silo, merge);
     }
@@ -238,7 +237,7 @@ static void merge_all_claims(struct claim_merge *merge)
 }
 
 /* Whether a silo shows that the service had a record before this one. `silo` may be NULL. */
-static bool shows_lost_record(struct lineup_edit *edit, const struct registry_silo *silo)
+static bool shows_lost_record(struct lineup_edit *edit, const struct mirror_silo *silo)
 {
     const struct batch *batch = edit->draft->batch;
     const int64_t created_us = timestamp_us(edit->service.created_at);
@@ -287,7 +286,7 @@ static bool has_newer_claims(const struct lineup *lineup)
 }
 
 /* Most registrations merge only their own silo's claim, because thousands of silos may come back at once. */
-qvt_status service_settle(struct lineup_edit *edit, const struct registry_silo *silo, bool *is_done)
+qvt_status service_settle(struct lineup_edit *edit, const struct mirror_silo *silo, bool *is_done)
 {
     struct lineup *lineup = &edit->lineup;
     const struct draft *draft = edit->draft;

@@ -30,7 +30,7 @@ enum { WHY_MAX = 1024 };
 
 static bool has_room_for(const struct draft *draft, const type_state_message *state)
 {
-    return state->actor_type[0] != '\0' || registry_has_room_for_state(draft->batch->registry);
+    return state->actor_type[0] != '\0' || mirror_has_room_for_state(draft->batch->mirror);
 }
 
 static bool has_steps(const struct batch *batch, qvt_slice actor_type)
@@ -44,7 +44,7 @@ static qvt_slice current_of(const struct draft *draft, qvt_slice actor_type, con
     if (state->current_version[0] != '\0' || type_state_is_open(state)) {
         return qvt_slice_text(type_state_current(state));
     }
-    return registry_version_before(draft->batch->registry, actor_type, qvt_slice_make(NULL, 0));
+    return mirror_version_before(draft->batch->mirror, actor_type, qvt_slice_make(NULL, 0));
 }
 
 /* ---- types join ---- */
@@ -61,7 +61,7 @@ static bool may_join(const struct rollout_draft *edit, const struct silo_view_ve
     }
 
     bool goes_on = is_open && version_order(offer->text, state->target_version) == 0;
-    return (goes_on || rollout_brings_version(batch->registry, edit->rollout, state, offer)) &&
+    return (goes_on || rollout_brings_version(batch->mirror, edit->rollout, state, offer)) &&
            rollout_find_type(edit->rollout, offer->actor_type) == NULL;
 }
 
@@ -70,12 +70,12 @@ static qvt_status add_offer(struct rollout_draft *edit, const struct silo_view_v
     const type_state_message *state = draft_type_state(edit->draft, offer->actor_type);
     qvt_slice from = qvt_slice_text(type_state_current(state));
     if (from.len == 0 && !type_state_is_open(state)) {
-        from = registry_version_before(edit->draft->batch->registry, offer->actor_type, offer->text);
+        from = mirror_version_before(edit->draft->batch->mirror, offer->actor_type, offer->text);
     }
     return rollout_start_type(edit, offer, from);
 }
 
-qvt_status type_rollout_join(struct rollout_draft *edit, const struct registry_silo *silo)
+qvt_status type_rollout_join(struct rollout_draft *edit, const struct mirror_silo *silo)
 {
     qvt_slice versions = silo->versions;
     struct silo_view_version offer;
@@ -89,7 +89,7 @@ qvt_status type_rollout_join(struct rollout_draft *edit, const struct registry_s
 
 /* The open rollout that brings the silo's build, as for rollout_brings_silo; NULL: there is none.
  * The silo need not be in the mirror yet. */
-static struct image *find_rollout_of(const struct draft *draft, const struct registry_silo *silo)
+static struct image *find_rollout_of(const struct draft *draft, const struct mirror_silo *silo)
 {
     struct image *found = NULL;
     qvt_slice versions = silo->versions;
@@ -115,7 +115,7 @@ static struct image *find_rollout_of(const struct draft *draft, const struct reg
         }
     }
 
-    return found != NULL && rollout_matches_silo(draft->batch->registry, image_message(found), silo) ? found : NULL;
+    return found != NULL && rollout_matches_silo(draft->batch->mirror, image_message(found), silo) ? found : NULL;
 }
 
 /* Whether the rollout takes all new versions of a build. `image` may be NULL. */
@@ -125,7 +125,7 @@ static bool is_for_whole_build(const struct image *image)
 }
 
 /* Adds the silo's new versions to the open rollout, and puts the rollout if that changed it. */
-static qvt_status extend_rollout(struct rollout_draft *edit, struct image *image, const struct registry_silo *silo)
+static qvt_status extend_rollout(struct rollout_draft *edit, struct image *image, const struct mirror_silo *silo)
 {
     QVT_TRY(rollout_draft_open(edit, image));
     size_t before = edit->rollout->n_actor_types;
@@ -155,7 +155,7 @@ static qvt_status extend_rollout(struct rollout_draft *edit, struct image *image
 /* A silo, and what its versions ask for. */
 struct release {
     struct draft *draft;
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     bool is_late;                  /* the silo registered earlier */
     struct silo_view_version lead; /* a type with the version that most of its new types have */
     qvt_slice policy;              /* the type whose policy applies; empty: the silo starts nothing */
@@ -173,7 +173,7 @@ static bool is_foreign(struct release *release, uint64_t number)
     if (release->asked != number) {
         release->asked = number;
         release->is_foreign =
-            rollout_is_foreign_to(batch->registry, image_message(batch_rollout(batch, number)), release->silo);
+            rollout_is_foreign_to(batch->mirror, image_message(batch_rollout(batch, number)), release->silo);
     }
     return release->is_foreign;
 }
@@ -193,7 +193,7 @@ static bool starts_rollout(struct release *release, const struct silo_view_versi
         version_compare_texts(offer->text, current) == 0 ||
         (is_open && (version_order(offer->text, state.target_version) == 0 || is_foreign(release, state.rollout))) ||
         type_state_has_rolled_back(&state, offer->text) ||
-        !silo_may_succeed(draft->batch->registry, release->silo, offer, current)) {
+        !silo_may_succeed(draft->batch->mirror, release->silo, offer, current)) {
         return false;
     }
 
@@ -212,7 +212,7 @@ static bool starts_rollout(struct release *release, const struct silo_view_versi
     return build != NULL && build_starts(build, &edit.lineup);
 }
 
-static bool is_unstarted_program(const struct registry_silo *silo)
+static bool is_unstarted_program(const struct mirror_silo *silo)
 {
     return silo->status == SILO_STATUS_JOINING && silo_wraps_program(silo);
 }
@@ -234,7 +234,7 @@ static bool may_replace(const struct release *release, uint64_t number)
         qvt_slice actor_type = qvt_slice_text(open->actor_types[i]->actor_type);
         bool may_offer;
         if (release->is_late) {
-            may_offer = registry_silo_semver(release->draft->batch->registry, release->silo, actor_type) != NULL;
+            may_offer = mirror_silo_semver(release->draft->batch->mirror, release->silo, actor_type) != NULL;
         } else {
             may_offer = caller_matches_type(release->draft->caller, ROLE_SILO, actor_type);
         }
@@ -376,14 +376,14 @@ static bool succeeds_target(const struct release *release, const struct image *o
 {
     const rollout_message *rollout = open == NULL ? NULL : image_message(open);
     return rollout != NULL && rollout->automatic &&
-           rollout_brings_sibling(release->draft->batch->registry, rollout, release->silo);
+           rollout_brings_sibling(release->draft->batch->mirror, rollout, release->silo);
 }
 
 /* Starts or extends the rollout that the silo's build asks for. *event stays as it is if nothing follows. */
 static qvt_status start_or_extend(struct release *release, uint32_t *event)
 {
     struct draft *draft = release->draft;
-    const struct registry_silo *silo = release->silo;
+    const struct mirror_silo *silo = release->silo;
     struct image *open = find_rollout_of(draft, silo);
     size_t puts = draft->change.put_count;
 
@@ -417,8 +417,7 @@ static qvt_status start_or_extend(struct release *release, uint32_t *event)
     return status;
 }
 
-static qvt_status roll_out_build_of(struct draft *draft, const struct registry_silo *silo, bool is_late,
-                                    uint32_t *event)
+static qvt_status roll_out_build_of(struct draft *draft, const struct mirror_silo *silo, bool is_late, uint32_t *event)
 {
     struct release release = {.draft = draft, .silo = silo, .is_late = is_late, .starters = BUF_INIT};
     qvt_status status = start_or_extend(&release, event);
@@ -468,7 +467,7 @@ static qvt_status give_current(struct draft *draft, const struct silo_view_versi
 }
 
 /* Calls give_current for all types of the silo, and puts one audit entry. */
-static qvt_status give_currents(struct draft *draft, const struct registry_silo *silo)
+static qvt_status give_currents(struct draft *draft, const struct mirror_silo *silo)
 {
     const struct image *open = find_rollout_of(draft, silo);
     bool is_in_rollout = is_for_whole_build(open) && !((const rollout_message *)image_message(open))->automatic;
@@ -498,37 +497,37 @@ static bool may_change_rollouts(const struct draft *draft)
 }
 
 /* Whether the change brings the silo's versions, or lets a silo take actors that could not before. */
-static bool brings_build(const struct draft *draft, uint32_t event, const struct registry_silo *silo)
+static bool brings_build(const struct draft *draft, uint32_t event, const struct mirror_silo *silo)
 {
     if (event != CHANGE_EVENT_SILO_UPDATED) {
         return event == CHANGE_EVENT_SILO_REGISTERED || event == CHANGE_EVENT_SILO_VERSIONS_REGISTERED;
     }
 
-    const struct registry_silo *before = batch_silo(draft->batch, silo->id);
+    const struct mirror_silo *before = batch_silo(draft->batch, silo->id);
     const bool has_started = silo->status == SILO_STATUS_ACTIVE && is_unstarted_program(before);
     return silo_is_schedulable(silo) && (has_started || !silo_is_schedulable(before));
 }
 
 /* Whether the states of its actor types decide about the silo. They do if it has no service, or while its service
  * cannot get a record. */
-static bool is_ruled_by_types(const struct draft *draft, const struct registry_silo *silo)
+static bool is_ruled_by_types(const struct draft *draft, const struct mirror_silo *silo)
 {
     return !silo->has_service || draft->batch->format < RECORD_FORMAT_SERVICES ||
            (draft_service(draft, silo_view_build(silo).service) == NULL &&
-            registry_holds_service_back(draft->batch->registry, silo));
+            mirror_holds_service_back(draft->batch->mirror, silo));
 }
 
 /* Whether any policy or rollout could react to a build. If not, a registration need not look at each of its types. */
 static bool may_matter(const struct batch *batch)
 {
-    return batch->sets_policy || batch->has_rollouts || registry_follows_builds(batch->registry);
+    return batch->sets_policy || batch->has_rollouts || mirror_follows_builds(batch->mirror);
 }
 
 /* A change that counts a crash has put a rollout already. Its silo has the same versions as before, so nothing
  * follows. */
 qvt_status type_rollouts_on_commit(struct draft *draft, uint32_t event)
 {
-    const struct registry_silo *silo = draft->change.put_count == 0 ? NULL : image_silo(draft->change.puts[0]);
+    const struct mirror_silo *silo = draft->change.put_count == 0 ? NULL : image_silo(draft->change.puts[0]);
     if (silo == NULL || !brings_build(draft, event, silo) || draft->batch->format < RECORD_FORMAT_AUTO_ROLLOUTS ||
         draft_has_rollout(draft) || !may_matter(draft->batch) || !is_ruled_by_types(draft, silo)) {
         return QVT_OK;
@@ -540,7 +539,7 @@ qvt_status type_rollouts_on_commit(struct draft *draft, uint32_t event)
     return give_currents(draft, silo);
 }
 
-bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo)
+bool silo_awaits_rollout(struct draft *draft, const struct mirror_silo *silo)
 {
     struct release release = {.draft = draft, .silo = silo};
     if (!is_ruled_by_types(draft, silo)) {
@@ -560,14 +559,14 @@ bool silo_awaits_rollout(struct draft *draft, const struct registry_silo *silo)
 /* Undoes one rollout. If none is to be undone, makes the version before current for each type that was reverted. */
 static qvt_status handle_gone_versions(struct draft *draft, uint32_t *event)
 {
-    const struct registry *registry = draft->batch->registry;
-    const struct record *record = records_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    const struct mirror *mirror = draft->batch->mirror;
+    const struct record *record = records_after(mirror, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
     struct lineup_edit edit;
     if (draft->witness == NULL || draft->witness->clocks == NULL || draft->witness->clocks->count == 0) {
         return QVT_OK;
     }
 
-    for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes &&
+    for (; record != NULL && record->type_state != NULL && draft->bytes < mirror->limits.bulk_bytes &&
            *event != CHANGE_EVENT_ROLLOUT_ROLLED_BACK;
          record = record->next[0]) {
         lineup_edit_type(&edit, draft, image_message(record->image));
@@ -578,17 +577,17 @@ static qvt_status handle_gone_versions(struct draft *draft, uint32_t *event)
 
 qvt_status types_catch_up(struct draft *draft, uint32_t *event)
 {
-    const struct registry *registry = draft->batch->registry;
-    const struct registry_silo *silo;
+    const struct mirror *mirror = draft->batch->mirror;
+    const struct mirror_silo *silo;
     size_t cursor = 0;
     if (!may_change_rollouts(draft)) {
         return QVT_OK;
     }
 
     QVT_TRY(handle_gone_versions(draft, event));
-    const bool follows = registry_follows_builds(registry);
+    const bool follows = mirror_follows_builds(mirror);
     while (follows && draft->change.put_count == 0 &&
-           (silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
+           (silo = mirror_next_build(mirror, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
         *event = CHANGE_EVENT_CURRENT_VERSIONS_NOTED;
         if (is_ruled_by_types(draft, silo)) {
             QVT_TRY(roll_out_build_of(draft, silo, true, event));

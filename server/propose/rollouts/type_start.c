@@ -62,7 +62,7 @@ static qvt_status find_from(const struct rollout_draft *edit, const rollout_mess
     if (current[0] != '\0') {
         *from = qvt_slice_text(current);
     } else if (from->len == 0) {
-        *from = registry_version_before(edit->draft->batch->registry, offer.actor_type, offer.text);
+        *from = mirror_version_before(edit->draft->batch->mirror, offer.actor_type, offer.text);
     }
     return QVT_OK;
 }
@@ -70,7 +70,7 @@ static qvt_status find_from(const struct rollout_draft *edit, const rollout_mess
 static bool is_unknown(const struct rollout_draft *edit, const rollout_type_message *type)
 {
     return type->from_version[0] == '\0' && state_of(edit, type)->actor_type[0] == '\0' &&
-           registry_candidate_count(edit->draft->batch->registry, qvt_slice_text(type->actor_type)) == 0;
+           mirror_candidate_count(edit->draft->batch->mirror, qvt_slice_text(type->actor_type)) == 0;
 }
 
 /* Refuses a type that no silo has, if its name looks mistyped. That is so if a known name differs only in case. If the
@@ -84,7 +84,7 @@ static qvt_status check_name(const struct rollout_draft *edit, const rollout_mes
     size_t cursor = 0, len = strlen(actor_type);
     bool has_others = false;
     qvt_slice known;
-    while (registry_next_type(edit->draft->batch->registry, &cursor, &known)) {
+    while (mirror_next_type(edit->draft->batch->mirror, &cursor, &known)) {
         has_others = true;
         if ((len == known.len || !knows_some) &&
             strncasecmp(actor_type, (const char *)known.data, min_size(len, known.len)) == 0) {
@@ -150,7 +150,7 @@ static bool is_repeated(const struct rollout_draft *edit, const rollout_message 
             }
             has_some = true;
         } else if (state->current_version[0] != '\0' || type_state_is_open(state) || type->from_version[0] != '\0' ||
-                   registry_version_before(batch->registry, offer.actor_type, offer.text).len > 0) {
+                   mirror_version_before(batch->mirror, offer.actor_type, offer.text).len > 0) {
             return false;
         }
     }
@@ -172,7 +172,7 @@ static qvt_status add_named(struct rollout_draft *edit, const start_request *req
     qvt_slice from;
     QVT_TRY(find_from(edit, asked, i, &from));
     bool is_unchanged = from.len == 0 && !type_state_is_open(state) &&
-                        !rollout_brings_version(edit->draft->batch->registry, asked, state, &offer);
+                        !rollout_brings_version(edit->draft->batch->mirror, asked, state, &offer);
     if (is_unchanged) {
         return QVT_OK;
     }
@@ -184,9 +184,9 @@ static qvt_status add_named(struct rollout_draft *edit, const start_request *req
 static qvt_status check_companions(const struct rollout_draft *edit, const rollout_type_message *type)
 {
     const struct draft *draft = edit->draft;
-    const struct registry_silo *silo;
+    const struct mirror_silo *silo;
     size_t cursor = 0;
-    while ((silo = registry_next_build(draft->batch->registry, qvt_slice_text(type->actor_type), &cursor)) != NULL) {
+    while ((silo = mirror_next_build(draft->batch->mirror, qvt_slice_text(type->actor_type), &cursor)) != NULL) {
         qvt_slice versions = silo->versions;
         qvt_slice actor_type;
         while (silo_view_next_type(&versions, &actor_type)) {
@@ -198,12 +198,12 @@ static qvt_status check_companions(const struct rollout_draft *edit, const rollo
 
 static qvt_status add_builds(struct rollout_draft *edit, const rollout_message *asked)
 {
-    const struct registry *registry = edit->draft->batch->registry;
-    const struct registry_silo *silo;
+    const struct mirror *mirror = edit->draft->batch->mirror;
+    const struct mirror_silo *silo;
     size_t cursor = 0;
     bool is_known = false;
-    while ((silo = registry_next_build(registry, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
-        if (rollout_brings_silo(registry, asked, silo) && rollout_brings_silo(registry, edit->rollout, silo)) {
+    while ((silo = mirror_next_build(mirror, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
+        if (rollout_brings_silo(mirror, asked, silo) && rollout_brings_silo(mirror, edit->rollout, silo)) {
             is_known = true;
             QVT_TRY(type_rollout_join(edit, silo));
         }

@@ -33,23 +33,23 @@ static enum type_reach choose_reach(const struct batch *batch, bool may_overflow
  * changed, are left for the next command. */
 qvt_status propose_shares(struct draft *draft, const struct command *command, struct proposal *out)
 {
-    const struct registry *registry = draft->batch->registry;
-    const struct record *record = records_after(registry, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
+    const struct mirror *mirror = draft->batch->mirror;
+    const struct record *record = records_after(mirror, RECORD_KIND_ACTOR_TYPE, qvt_slice_make(NULL, 0));
     const enum type_reach reach = choose_reach(draft->batch, command->may_overflow);
     /* An earlier change of the batch may bring a silo of a retired type, and so may silos that return after a loss. */
     const bool may_delete = draft->batch->change_count == 0 && !draft->batch->awaits_silos;
 
     struct lineup_edit edit;
-    for (; record != NULL && record->type_state != NULL && draft->bytes < registry->limits.bulk_bytes &&
-           draft->change.delete_count < registry->limits.bulk_silos;
+    for (; record != NULL && record->type_state != NULL && draft->bytes < mirror->limits.bulk_bytes &&
+           draft->change.delete_count < mirror->limits.bulk_silos;
          record = record->next[0]) {
-        const struct registry_type_state *state = &record->type_state->view;
+        const struct mirror_type_state *state = &record->type_state->view;
         if (batch_has_overlay(draft->batch, RECORD_KIND_ACTOR_TYPE, state->actor_type)) {
             continue;
         }
 
-        const struct type_shares shares = registry_type_shares(registry, state, reach);
-        if (may_delete && type_state_expires_us(registry, state) <= draft->now_us) {
+        const struct type_shares shares = mirror_type_shares(mirror, state, reach);
+        if (may_delete && type_state_expires_us(mirror, state) <= draft->now_us) {
             QVT_TRY(draft_delete(draft, RECORD_KIND_ACTOR_TYPE, state->actor_type));
         } else if (type_shares_have_changed(&shares, image_message(state->image))) {
             lineup_edit_type(&edit, draft, image_message(state->image));
@@ -61,7 +61,7 @@ qvt_status propose_shares(struct draft *draft, const struct command *command, st
     return draft_commit(draft, CHANGE_EVENT_SHARES_CHANGED, out);
 }
 
-static qvt_status put_version(struct draft *draft, const struct registry_type_state *state, qvt_slice version)
+static qvt_status put_version(struct draft *draft, const struct mirror_type_state *state, qvt_slice version)
 {
     type_state_message changed = *(const type_state_message *)image_message(state->image);
     changed.current_version = draft_text(draft, version);
@@ -74,16 +74,16 @@ static qvt_status put_version(struct draft *draft, const struct registry_type_st
 qvt_status propose_change_current(struct draft *draft, const struct command *command, struct proposal *out)
 {
     const struct current_change *asked = &command->change_current;
-    const struct registry *registry = draft->batch->registry;
-    const struct registry_type_state *state = registry_type_state(registry, asked->actor_type);
+    const struct mirror *mirror = draft->batch->mirror;
+    const struct mirror_type_state *state = mirror_type_state(mirror, asked->actor_type);
     bool is_as_seen = state != NULL && state->mod_revision == asked->mod_revision && state->placement.current != NULL &&
                       !batch_has_overlay(draft->batch, RECORD_KIND_ACTOR_TYPE, asked->actor_type);
-    if (!is_as_seen || registry_version_is_offered(registry, asked->actor_type, state->placement.current)) {
+    if (!is_as_seen || mirror_version_is_offered(mirror, asked->actor_type, state->placement.current)) {
         draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;
     }
 
-    qvt_slice next = registry_next_current(registry, state);
+    qvt_slice next = mirror_next_current(mirror, state);
     if (next.len > 0) {
         draft->change.who = qvt_slice_text("qvtd");
         draft->change.why = qvt_slice_text("no silo has offered the current version for 10 minutes");
@@ -161,7 +161,7 @@ static void raise_floor(const struct draft *draft, type_state_message *state, qv
     struct semver current;
     if (semver_read(&current, version)) {
         uint32_t writes =
-            registry_version_facts(draft->batch->registry, qvt_slice_text(state->actor_type), &current).schema.writes;
+            mirror_version_facts(draft->batch->mirror, qvt_slice_text(state->actor_type), &current).schema.writes;
         state->state_floor = max_u32(state->state_floor, writes);
     }
 }

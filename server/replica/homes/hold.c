@@ -1,4 +1,4 @@
-/* How long the hold of homes lasts (registry_homes_are_on_hold).
+/* How long the hold of homes lasts (mirror_homes_are_on_hold).
  *
  * The hold protects silos whose slots the store has lost. It lasts one lease time from the beginning of the history.
  * If this replica saw the cluster begin and no silo has claimed a slot, the time counts from when the store began.
@@ -14,13 +14,13 @@
 void hold_before_unload(struct replica *replica, bool is_load)
 {
     struct hold *hold = &replica->hold;
-    const struct registry *registry = replica->registry;
+    const struct mirror *mirror = replica->mirror;
     int64_t over_us = replica_now_us(replica) + last_leases_longest_us(replica);
 
-    if (registry_has_holders(registry)) {
+    if (mirror_has_holders(mirror)) {
         hold->holders_over_us = later_of(hold->holders_over_us, over_us);
     }
-    if (is_load && registry_head(registry)->revision > 0 && !registry_is_deleted(registry)) {
+    if (is_load && mirror_head(mirror)->revision > 0 && !mirror_is_deleted(mirror)) {
         hold->unseen_over_us = later_of(hold->unseen_over_us, over_us);
     }
 }
@@ -29,7 +29,7 @@ void hold_on_load(struct replica *replica)
 {
     struct hold *hold = &replica->hold;
     hold->is_new = false;
-    if (registry_is_deleted(replica->registry)) {
+    if (mirror_is_deleted(replica->mirror)) {
         hold->unseen_over_us = replica->last_leases.others_over_us;
     }
 }
@@ -68,11 +68,11 @@ bool hold_has_earlier_holders(const struct replica *replica)
     return replica->hold.holders_over_us > replica_now_us(replica);
 }
 
-qvt_status hold_check_renewal(const struct replica *replica, const struct registry_silo *silo, qvt_error *error)
+qvt_status hold_check_renewal(const struct replica *replica, const struct mirror_silo *silo, qvt_error *error)
 {
     /* The answer would name the lost history, and the lease would outlast the hold of the new one. */
-    if (registry_silo_homed(silo) != HOMED_NOT &&
-        store_renewed_elsewhere(replica->log, registry_head(replica->registry)->store_id)) {
+    if (mirror_silo_homed(silo) != HOMED_NOT &&
+        store_renewed_elsewhere(replica->log, mirror_head(replica->mirror)->store_id)) {
         replica_refusal(error, "BEHIND", "the store lost data, and this replica has not loaded it again yet");
         return QVT_UNAVAILABLE;
     }
@@ -92,7 +92,7 @@ bool replica_is_history_young(const struct replica *replica)
 int64_t replica_hold_left_us(const struct replica *replica)
 {
     int64_t over_us = replica->last_leases.others_over_us;
-    if (replica->hold.is_new && !registry_has_holders(replica->registry)) {
+    if (replica->hold.is_new && !mirror_has_holders(replica->mirror)) {
         over_us = earlier_of(over_us, later_of(replica->hold.store_over_us, replica_earlier_leases_over_us(replica)));
     }
     return later_of(over_us - replica_now_us(replica), 0);

@@ -82,7 +82,7 @@ static void update_move_time(struct move_time *timed, const struct home_slot *sl
     timed->seen = *slot;
 }
 
-static bool has_moves(const struct registry_homes *homes)
+static bool has_moves(const struct mirror_homes *homes)
 {
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         if (homes->slots[i].target != 0) {
@@ -94,7 +94,7 @@ static bool has_moves(const struct registry_homes *homes)
 
 /* Compares the slots with those of the last call. Marks moves as overdue, and fills homes->scene.rests. Lowers *due_us
  * to the moment when time alone changes the result. NO_MEMORY. */
-static qvt_status move_times_update(struct move_times *times, struct registry_homes *homes, int64_t overdue_us,
+static qvt_status move_times_update(struct move_times *times, struct mirror_homes *homes, int64_t overdue_us,
                                     int64_t now_us, int64_t *due_us)
 {
     bool is_needed = has_moves(homes);
@@ -139,15 +139,15 @@ static void wait_at_least(struct last_leases *leases, int64_t over_us)
  * since the silo registered. */
 int64_t last_leases_longest_us(const struct replica *replica)
 {
-    const struct registry *registry = replica->registry;
+    const struct mirror *mirror = replica->mirror;
     uint32_t longest_ms = replica->limits.home_lease_ms;
-    const struct registry_silo *silo = NULL;
-    if (registry_has_homes(registry)) {
-        silo = registry_silo_after(registry, qvt_slice_make(NULL, 0));
+    const struct mirror_silo *silo = NULL;
+    if (mirror_has_homes(mirror)) {
+        silo = mirror_silo_after(mirror, qvt_slice_make(NULL, 0));
     }
 
-    for (; silo != NULL; silo = registry_silo_next(silo)) {
-        if (silo->lease_ttl_ms > longest_ms && !silo->is_lease_over && registry_silo_homed(silo) != HOMED_NOT) {
+    for (; silo != NULL; silo = mirror_silo_next(silo)) {
+        if (silo->lease_ttl_ms > longest_ms && !silo->is_lease_over && mirror_silo_homed(silo) != HOMED_NOT) {
             longest_ms = silo->lease_ttl_ms;
         }
     }
@@ -180,7 +180,7 @@ static void last_leases_put(struct last_leases *leases, struct last_lease lease,
 
 /* Returns when the silo's lease ends at the latest. If the store is not shared, every renewal came here, so the live
  * silo knows that exactly. */
-static int64_t lease_end_us(const struct replica *replica, const struct registry_silo *silo)
+static int64_t lease_end_us(const struct replica *replica, const struct mirror_silo *silo)
 {
     if (!store_is_shared(replica->store)) {
         const struct live_silo *live = live_silos_find(&replica->live_silos, silo->incarnation);
@@ -193,8 +193,8 @@ static int64_t lease_end_us(const struct replica *replica, const struct registry
 
 /* Records the last lease of a silo with homes, when a change ends its incarnation. Its live silo still exists. `now` is
  * NULL if the record is deleted. */
-static void last_leases_record_end(struct replica *replica, const struct registry_silo *before,
-                                   const struct registry_silo *now)
+static void last_leases_record_end(struct replica *replica, const struct mirror_silo *before,
+                                   const struct mirror_silo *now)
 {
     struct last_leases *leases = &replica->last_leases;
     bool is_same = now != NULL && now->incarnation == before->incarnation;
@@ -214,14 +214,14 @@ static void last_leases_record_end(struct replica *replica, const struct registr
 
 /* Ends the leases of the predecessors whose processes are known to have ended. If the silo is JOINING, they last a
  * moment longer. Otherwise the slots would go to other silos, and come back when it is ACTIVE. */
-static void last_leases_end_predecessors(struct replica *replica, const struct registry_silo *silo)
+static void last_leases_end_predecessors(struct replica *replica, const struct mirror_silo *silo)
 {
     int64_t now_us = replica_now_us(replica);
     int64_t longest_us = silo->status == SILO_STATUS_JOINING ? SUCCESSOR_WAIT_US : 0;
 
     qvt_slice rest = image_value(silo->image);
     struct silo_predecessor predecessor;
-    while (registry_silo_homed(silo) != HOMED_NOT && silo_view_next_predecessor(&rest, &predecessor)) {
+    while (mirror_silo_homed(silo) != HOMED_NOT && silo_view_next_predecessor(&rest, &predecessor)) {
         if (predecessor.has_ended) {
             int64_t wait_us = earlier_of(longest_us, replica_last_lease_left_us(replica, predecessor.incarnation));
             last_leases_put(&replica->last_leases, (struct last_lease){predecessor.incarnation, now_us + wait_us},
@@ -240,7 +240,7 @@ int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incar
 {
     const struct last_leases *leases = &replica->last_leases;
     const struct last_lease *seen = (const void *)leases->seen.data;
-    const struct registry_silo *silo = registry_silo_with(replica->registry, incarnation);
+    const struct mirror_silo *silo = mirror_silo_with(replica->mirror, incarnation);
     if (silo != NULL && silo->is_lease_over) {
         return 0;
     }
@@ -258,7 +258,7 @@ int64_t replica_last_lease_left_us(const struct replica *replica, uint64_t incar
 
 struct planned_type {
     struct replica *replica;
-    struct registry_homes *planned; /* while its command is pending; else NULL */
+    struct mirror_homes *planned; /* while its command is pending; else NULL */
     struct move_times times;
     struct home_joins joins;
     struct home_pace pace;
@@ -335,7 +335,7 @@ static qvt_status list_types(struct replica *replica)
 {
     const struct image *cursor = NULL;
     qvt_slice name;
-    while (registry_next_homed_type(replica->registry, &cursor, &name)) {
+    while (mirror_next_homed_type(replica->mirror, &cursor, &name)) {
         if (table_find(&replica->planner.types, table_hash(name, 0), has_name, &name) == NULL) {
             QVT_TRY(add_type(replica, name));
         }
@@ -358,13 +358,13 @@ void planner_begin(struct replica *replica)
     struct planner *planner = &replica->planner;
     outdate_all(replica);
     last_leases_begin(replica);
-    planner->must_list = registry_has_homes(replica->registry);
+    planner->must_list = mirror_has_homes(replica->mirror);
     planner->is_hold_new = true;
     planner->due_us = 0;
 }
 
 /* Asks for new plans for the silo's types. Returns whether the planner knows any of them. */
-static bool outdate_types(struct replica *replica, const struct registry_silo *silo)
+static bool outdate_types(struct replica *replica, const struct mirror_silo *silo)
 {
     bool knows = false;
     qvt_slice versions = silo->versions;
@@ -375,16 +375,16 @@ static bool outdate_types(struct replica *replica, const struct registry_silo *s
     return knows;
 }
 
-void planner_on_silo(struct replica *replica, const struct registry_silo *before, const struct registry_silo *now)
+void planner_on_silo(struct replica *replica, const struct mirror_silo *before, const struct mirror_silo *now)
 {
-    if (!registry_has_homes(replica->registry)) {
+    if (!mirror_has_homes(replica->mirror)) {
         return;
     }
 
     /* An older tracker registers a holder again without its wish for homes, so the names of its types count too. */
     if (before != NULL) {
         bool has_planned_type = outdate_types(replica, before);
-        if (has_planned_type || registry_silo_homed(before) != HOMED_NOT) {
+        if (has_planned_type || mirror_silo_homed(before) != HOMED_NOT) {
             last_leases_record_end(replica, before, now);
         }
     }
@@ -443,7 +443,7 @@ static int64_t again_us(const struct replica *replica, qvt_status status)
 static void on_planned(void *data, const struct replica_outcome *outcome)
 {
     struct planned_type *type = data;
-    registry_homes_free(type->planned);
+    mirror_homes_free(type->planned);
     type->planned = NULL;
     plan_at(type, again_us(type->replica, outcome->status));
     replica_wake(type->replica);
@@ -469,7 +469,7 @@ static void find_gone(struct planned_type *type, struct home_scene *scene)
 
 /* Makes the plan, and submits it if it changes something. The type then owns *homes, which is set to NULL. `rule` may
  * be NULL. */
-static qvt_status submit_plan(struct planned_type *type, struct registry_homes **homes, replica_home_rule rule,
+static qvt_status submit_plan(struct planned_type *type, struct mirror_homes **homes, replica_home_rule rule,
                               void *data)
 {
     struct replica *replica = type->replica;
@@ -510,8 +510,8 @@ static qvt_status submit_plan(struct planned_type *type, struct registry_homes *
 static void plan_type(struct planned_type *type, replica_home_rule rule, void *data)
 {
     struct replica *replica = type->replica;
-    struct registry_homes *homes = NULL;
-    qvt_status status = registry_homes_new(&homes, replica->registry, name_of(type));
+    struct mirror_homes *homes = NULL;
+    qvt_status status = mirror_homes_new(&homes, replica->mirror, name_of(type));
     if (status == QVT_NOT_FOUND) {
         table_remove(&replica->planner.types, table_hash(name_of(type), 0), type);
         free_type(type);
@@ -527,13 +527,13 @@ static void plan_type(struct planned_type *type, replica_home_rule rule, void *d
         type->due_us = again_us(replica, status);
     }
 
-    registry_homes_free(homes);
+    mirror_homes_free(homes);
 }
 
 bool replica_may_plan_homes(const struct replica *replica)
 {
     return replica->phase == REPLICA_READY && !replica_is_degraded(replica) && replica->batch == NULL &&
-           !replica->confirming && !registry_homes_are_on_hold(replica->registry);
+           !replica->confirming && !mirror_homes_are_on_hold(replica->mirror);
 }
 
 void replica_plan_homes(struct replica *replica, qvt_slice actor_type, replica_home_rule rule, void *data)
@@ -638,7 +638,7 @@ void planner_turn(struct replica *replica)
 
     if (planner->must_list && list_types(replica) != QVT_OK) {
         planner->due_us = again_us(replica, QVT_NO_MEMORY);
-    } else if (registry_has_homes(replica->registry) && registry_homes_are_on_hold(replica->registry)) {
+    } else if (mirror_has_homes(replica->mirror) && mirror_homes_are_on_hold(replica->mirror)) {
         end_hold_in_time(replica);
     } else {
         plan_due_types(planner, replica_now_us(replica));

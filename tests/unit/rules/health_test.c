@@ -19,7 +19,7 @@ static void the_score_weighs_processor_memory_and_latency(void)
 
 static void a_bad_score_marks_at_once_and_good_ones_in_a_row_clear(void)
 {
-    const struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    const struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     const struct health good = health_make(0, 0, 0);
     const struct health bad = health_make(100, 100, 1000);
     const struct health unknown = {.known = false};

@@ -4,7 +4,7 @@
 
 #include "tests/support/suite.h"
 
-static const struct registry_limits limits = {.dead_silos = 2, .dead_us = 100, .dead_cordoned = 3};
+static const struct cluster_limits limits = {.dead_silos = 2, .dead_us = 100, .dead_cordoned = 3};
 
 static void dead_silos_go_when_they_are_too_many_or_too_old(void)
 {

@@ -53,7 +53,7 @@ qvt_test(client_unreachable_test SOURCES unreachable_test.c LINK test_support qv
 foreach(test IN ITEMS host local_memory)
     qvt_repeat_without_memory(client_${test}_test)
 endforeach()
-qvt_test(client_same_answer_test SOURCES same_answer_test.c LINK test_support qvt_client registry_scene)
+qvt_test(client_same_answer_test SOURCES same_answer_test.c LINK test_support qvt_client mirror_scene)
 
 # 16 threads on 100 000 actors: the same program as the fast test, told so.
 qvt_test(client_activity_test SOURCES activity_test.c LINK test_support qvt_client m)

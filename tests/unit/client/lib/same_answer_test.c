@@ -1,4 +1,4 @@
-/* Same question, same position: same answer. A registry makes changes at random; the cached cluster is told each in
+/* Same question, same position: same answer. A mirror makes changes at random; the cached cluster is told each in
  * the bytes a watch brings; both are asked the same. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -93,7 +93,7 @@ static void register_silo(struct scene *scene, const char *id)
 
 static void set_condition(struct scene *scene, const char *id, enum command_kind kind)
 {
-    const struct registry_silo *silo = scene_silo(scene, id);
+    const struct mirror_silo *silo = scene_silo(scene, id);
     if (silo != NULL) {
         struct silo_condition condition = {qvt_slice_text(id), silo->incarnation, pick(2) == 0};
         struct command command = {.kind = kind, .conditions = {&condition, 1}};
@@ -166,14 +166,14 @@ static void change_something(struct scene *scene)
     }
 }
 
-/* What the registry changed since, as a watch tells it. */
+/* What the mirror changed since, as a watch tells it. */
 static uint64_t follow(struct cached_cluster *cached, const struct scene *scene, uint64_t seen)
 {
     static struct arena arena;
     arena_init(&arena, DECODE_MEMORY_MAX);
     static struct decode_list states;
-    while (seen < registry_head(scene->registry)->revision) {
-        struct change *change = registry_change(scene->registry, ++seen);
+    while (seen < mirror_head(scene->mirror)->revision) {
+        struct change *change = mirror_change(scene->mirror, ++seen);
         struct buf bytes = BUF_INIT;
         qvt_change told;
         CU_ASSERT_PTR_NOT_NULL_FATAL(change);
@@ -237,18 +237,18 @@ static void tell_error(char *out, size_t size, const qvt_error *error)
 
 static int by_id(const void *a, const void *b)
 {
-    const struct registry_host *const *left = a, *const *right = b;
+    const struct mirror_host *const *left = a, *const *right = b;
     return qvt_slice_compare((*left)->silo->id, (*right)->silo->id);
 }
 
 /* The tracker's way, as server/api answers. */
-static void ask_registry(const struct registry *registry, const qvt_find_request *request, char *out, size_t size)
+static void ask_mirror(const struct mirror *mirror, const qvt_find_request *request, char *out, size_t size)
 {
     static struct placement_candidate candidates[HOSTS_MAX];
-    static struct registry_host hosts[HOSTS_MAX];
+    static struct mirror_host hosts[HOSTS_MAX];
     static uint32_t order[HOSTS_MAX];
     static enum proto_drop_reason drops[HOSTS_MAX];
-    const struct registry_host *sorted[HOSTS_MAX];
+    const struct mirror_host *sorted[HOSTS_MAX];
     struct placement_rules rules;
     struct placement_asked asked;
     qvt_error error;
@@ -267,19 +267,19 @@ static void ask_registry(const struct registry *registry, const qvt_find_request
         .has_no_older = request->has_no_older,
         .no_older = request->no_older,
     };
-    const struct registry_type_state *known = registry_type_state(registry, wanted.actor_type);
-    uint32_t count = registry_candidate_count(registry, wanted.actor_type);
+    const struct mirror_type_state *known = mirror_type_state(mirror, wanted.actor_type);
+    uint32_t count = mirror_candidate_count(mirror, wanted.actor_type);
     CU_ASSERT_FATAL(count <= HOSTS_MAX);
-    (void)registry_policy_for(registry, wanted.actor_type, &rules);
+    (void)mirror_policy_for(mirror, wanted.actor_type, &rules);
     out[0] = '\0';
     if (placement_request_read(&asked, &wanted, &rules, known == NULL ? NULL : &known->placement, &error) != QVT_OK) {
         tell_error(out, size, &error);
         return;
     }
-    registry_candidates(registry, wanted.actor_type, candidates, hosts);
+    mirror_candidates(mirror, wanted.actor_type, candidates, hosts);
     placement_answer(&asked.question, candidates, count, order, drops, &chosen, &empty);
     for (uint32_t i = 0; i < chosen; i++) {
-        const struct registry_host *host = &hosts[order[i]];
+        const struct mirror_host *host = &hosts[order[i]];
         char version[160];
         snprintf(version, sizeof version, "%.*s%s%s", (int)host->version->text.len,
                  (const char *)host->version->text.data, host->silo->suspect ? "?" : "",
@@ -391,7 +391,7 @@ static void compare_answers(unsigned cases)
             seen = follow(&cached, &scene, seen);
         }
         ask_at_random(&request);
-        ask_registry(scene.registry, &request, theirs, sizeof theirs);
+        ask_mirror(scene.mirror, &request, theirs, sizeof theirs);
         ask_cached_cluster(&cached, &request, ours, sizeof ours);
         if (i % CASES_A_CHANGE == 0) {
             compare_picks(&cached, request);

@@ -310,7 +310,7 @@ static void where_others_write_too_only_the_store_knows_which_clusters_there_are
         api_turn(first);
     }
     CU_ASSERT_EQUAL(call.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(registry_head(replica_registry(cluster_find(first, "default")->replica))->revision, 2);
+    CU_ASSERT_EQUAL(mirror_head(replica_mirror(cluster_find(first, "default")->replica))->revision, 2);
     fake_call_deinit(&call);
     api_close(late, ignore_closed, NULL);
     fixture_close(&fixture);

@@ -23,9 +23,9 @@ static void on_ready(void *data, const qvt_error *error)
     fixture->ready++;
 }
 
-void fixture_open(struct fixture *fixture, const struct registry_limits *limits)
+void fixture_open(struct fixture *fixture, const struct cluster_limits *limits)
 {
-    static const struct registry_limits DEFAULTS = REGISTRY_LIMITS_DEFAULT;
+    static const struct cluster_limits DEFAULTS = CLUSTER_LIMITS_DEFAULT;
     memset(fixture, 0, sizeof(*fixture));
     virtual_clock_init(&fixture->clock, INT64_C(1700000000000000));
     fixture->seed = 1;

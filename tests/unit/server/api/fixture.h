@@ -21,7 +21,7 @@ struct fixture {
 };
 
 /* limits may be NULL. */
-void fixture_open(struct fixture *fixture, const struct registry_limits *limits);
+void fixture_open(struct fixture *fixture, const struct cluster_limits *limits);
 void fixture_close(struct fixture *fixture);
 
 /* Turns as long as the API asks for one. */

@@ -42,7 +42,7 @@ static bool open_api(void)
     const struct api_options options = {
         .store = fixture.store,
         .entropy = &entropy,
-        .limits = REGISTRY_LIMITS_DEFAULT,
+        .limits = CLUSTER_LIMITS_DEFAULT,
         .clusters_max = 10,
         .page_size_max = 1000,
         .message_bytes_max = 4 << 20,

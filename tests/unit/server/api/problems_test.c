@@ -37,7 +37,7 @@ static uint32_t count_joining(void)
 
 static void joining_silo_is_a_problem_after_a_minute_and_until_it_is_active(void)
 {
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.lease_default_ms = limits.lease_max_ms;
     fixture_open(&fixture, &limits);
     register_as_joining();

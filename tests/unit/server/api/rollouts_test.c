@@ -22,7 +22,7 @@ static char *text(const char *value)
 /* Silos send no heartbeats here, so their leases are long. */
 static void open_api(void)
 {
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.lease_default_ms = limits.lease_max_ms = 24 * 60 * MINUTE_MS;
     fixture_open(&fixture, &limits);
 }
@@ -76,10 +76,10 @@ static void control(Quark__Version__V1__RolloutAction action)
     fake_call_deinit(&call);
 }
 
-static const struct registry_type_state *type_state(void)
+static const struct mirror_type_state *type_state(void)
 {
     const struct cluster *cluster = cluster_find(fixture.api, "default");
-    return registry_type_state(replica_registry(cluster->replica), qvt_slice_text("Order"));
+    return mirror_type_state(replica_mirror(cluster->replica), qvt_slice_text("Order"));
 }
 
 static void each_step_begins_when_the_one_before_is_over(void)
@@ -151,8 +151,8 @@ static void states_of_retired_types_make_room_and_a_rollback_stays_for_30_days(v
 {
     for (int is_rolled_back = 0; is_rolled_back < 2; is_rolled_back++) {
         retire_type(is_rolled_back);
-        replica_registry(cluster_find(fixture.api, "default")->replica)->bytes_by_kind[RECORD_KIND_ACTOR_TYPE] += 100u
-                                                                                                                  << 20;
+        replica_mirror(cluster_find(fixture.api, "default")->replica)->bytes_by_kind[RECORD_KIND_ACTOR_TYPE] += 100u
+                                                                                                                << 20;
         fixture_advance_ms(&fixture, MINUTE_MS);
         CU_ASSERT_EQUAL(type_state() != NULL, is_rolled_back);
         fixture_advance_ms(&fixture, (int64_t)30 * 24 * 60 * MINUTE_MS);
@@ -169,8 +169,7 @@ static void put_enum(uint32_t kind, uint32_t record_field, const char *key, uint
     CU_ASSERT_EQUAL_FATAL(image_new(&image, kind, record_field, qvt_slice_text(key),
                                     qvt_slice_make(encoded, sizeof encoded), (struct image_origin){1, 0}),
                           QVT_OK);
-    CU_ASSERT_EQUAL(registry_put_record(replica_registry(cluster_find(fixture.api, "default")->replica), image),
-                    QVT_OK);
+    CU_ASSERT_EQUAL(mirror_put_record(replica_mirror(cluster_find(fixture.api, "default")->replica), image), QVT_OK);
     image_unref(image);
 }
 
@@ -206,8 +205,7 @@ static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(voi
 static const rollout_message *last_rollout(void)
 {
     const struct cluster *cluster = cluster_find(fixture.api, "default");
-    return image_message(
-        registry_last_rollout(replica_registry(cluster->replica), owner_type(qvt_slice_text("Order"))));
+    return image_message(mirror_last_rollout(replica_mirror(cluster->replica), owner_type(qvt_slice_text("Order"))));
 }
 
 static bool is(enum proto_rollout_state state, uint32_t step)
@@ -391,8 +389,8 @@ static void release_without_current_silos(struct served before)
     beat("old", "1.0.0", before);
     (void)fixture_register_in_service(&fixture, "", "orders", "new", "Order", "2.0.0");
     serve(60, BUSY, (struct served){.ok = 50, .failed = 50});
-    const struct registry *registry = replica_registry(cluster_find(fixture.api, "default")->replica);
-    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(registry, 2)), ROLLOUT_STATE_ROLLED_BACK);
+    const struct mirror *mirror = replica_mirror(cluster_find(fixture.api, "default")->replica);
+    CU_ASSERT_EQUAL(rollout_state_of(mirror_rollout(mirror, 2)), ROLLOUT_STATE_ROLLED_BACK);
     fixture_close(&fixture);
 }
 
@@ -423,8 +421,8 @@ static void release_after_a_build_has_left(struct served current, struct served 
         fixture_advance_ms(&fixture, 5000);
         beat("new", "2.0.0", target);
     }
-    const struct registry *registry = replica_registry(cluster_find(fixture.api, "default")->replica);
-    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(registry, 2)), ROLLOUT_STATE_ROLLED_BACK);
+    const struct mirror *mirror = replica_mirror(cluster_find(fixture.api, "default")->replica);
+    CU_ASSERT_EQUAL(rollout_state_of(mirror_rollout(mirror, 2)), ROLLOUT_STATE_ROLLED_BACK);
     fixture_close(&fixture);
 }
 

@@ -37,8 +37,8 @@ static void each_cluster_has_its_turn_when_it_is_due(void)
     open_clusters();
     fixture_advance_ms(&fixture, 60000);
     for (size_t i = 0; i < CLUSTERS; i++) {
-        const struct registry *registry = replica_registry(fixture.api->clusters[i]->replica);
-        CU_ASSERT_EQUAL(registry_counts(registry)->silos_by_status[SILO_STATUS_DEAD], 1);
+        const struct mirror *mirror = replica_mirror(fixture.api->clusters[i]->replica);
+        CU_ASSERT_EQUAL(mirror_counts(mirror)->silos_by_status[SILO_STATUS_DEAD], 1);
     }
     fixture_close(&fixture);
 }

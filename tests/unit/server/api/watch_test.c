@@ -72,7 +72,7 @@ static void a_full_sink_keeps_its_watcher_behind_and_loses_nothing(void)
 
 static void a_watcher_that_the_history_has_left_behind_walks_again(void)
 {
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     struct fake_watch watch = {.room = 2};
     limits.history_changes = 3;
     fixture_open(&fixture, &limits);
@@ -307,13 +307,13 @@ static void resuming_in_the_history_skips_the_walk(void)
 
 static void what_is_too_old_is_walked_though_nothing_changed_since(void)
 {
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     struct fake_watch young = {.room = 100};
     struct fake_watch old = {.room = 100};
     limits.lease_default_ms = limits.lease_max_ms = 86400000;
     fixture_open(&fixture, &limits);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
-    struct position first = *registry_head(replica_registry(cluster_find(fixture.api, "default")->replica));
+    struct position first = *mirror_head(replica_mirror(cluster_find(fixture.api, "default")->replica));
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
     fixture_advance_ms(&fixture, limits.history_us / 1000);
@@ -334,7 +334,7 @@ static struct position third_position(void)
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
-    struct position position = *registry_head(replica_registry(cluster_find(fixture.api, "default")->replica));
+    struct position position = *mirror_head(replica_mirror(cluster_find(fixture.api, "default")->replica));
     fixture_close(&fixture);
     return position;
 }

@@ -84,7 +84,7 @@ static void demand_decodes_by_the_schema(void)
     demand_init(&demand, world.replica, world.store, "one");
     demand_restart(&demand);
     world_advance_ms(&world, 250);
-    demand_record(&demand, replica_registry(world.replica), &question,
+    demand_record(&demand, replica_mirror(world.replica), &question,
                   &(struct demand_report){.who.name = qvt_slice_text("web"), .finds = 3}, demand_now_us(&demand));
     expect_told(&demand.exchange, "Demand",
                 "since_us: 1769731200000000 lost_us: 1769731200000000 questions { actor_type: \"Order\" "

@@ -2,7 +2,7 @@ foreach(path IN ITEMS
         conflict decisions history many memory rejections version_set walk
         rollouts/type_state)
     cmake_path(GET path FILENAME module)
-    qvt_test(server_mirror_${module}_test SOURCES ${path}_test.c LINK registry_scene test_support)
+    qvt_test(server_mirror_${module}_test SOURCES ${path}_test.c LINK mirror_scene test_support)
 endforeach()
 
 target_link_libraries(server_mirror_decisions_test PRIVATE test_alloc)

@@ -31,9 +31,9 @@ static void offer_again(const char *silo_id)
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
 }
 
-static bool conflict(const char *silo_id, struct registry_conflict *out)
+static bool conflict(const char *silo_id, struct mirror_conflict *out)
 {
-    return registry_conflict(registry_silo(scene.registry, qvt_slice_text(silo_id)), out);
+    return mirror_conflict(mirror_silo(scene.mirror, qvt_slice_text(silo_id)), out);
 }
 
 /* ---- one address ---- */
@@ -47,7 +47,7 @@ static void a_newcomer_displaces_the_silo_at_its_address_in_the_same_change(void
     EXPECT_TEXT(scene_find(&scene, "Order", "2.0.0"), "new");
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
     EXPECT_SLICE(image_key(scene.last.image), "new");
-    const struct registry_silo *old = scene_silo(&scene, "old");
+    const struct mirror_silo *old = scene_silo(&scene, "old");
     CU_ASSERT(old->status == SILO_STATUS_ACTIVE && old->scheduling == SCHEDULING_DRAINING && old->suspect);
     EXPECT_SLICE(old->displaced_by, "new");
     scene_deinit(&scene);
@@ -55,7 +55,7 @@ static void a_newcomer_displaces_the_silo_at_its_address_in_the_same_change(void
 
 static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
 {
-    struct registry_conflict found;
+    struct mirror_conflict found;
     scene_init(&scene);
     arrive("old", 1, "Host.", 5000, "1.0.0");
     (void)scene_update(&scene, "old", "scheduling", SCHEDULING_STAGED);
@@ -66,9 +66,9 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "old");
     CU_ASSERT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_STAGED);
     CU_ASSERT_FATAL(conflict("old", &found));
-    CU_ASSERT(found.kind == REGISTRY_CONFLICT_ADDRESS && found.should_log);
+    CU_ASSERT(found.kind == MIRROR_CONFLICT_ADDRESS && found.should_log);
     EXPECT_SLICE(found.other.id, "new");
-    EXPECT_SLICE(registry_shares_address(scene_silo(&scene, "new")), "old");
+    EXPECT_SLICE(mirror_shares_address(scene_silo(&scene, "new")), "old");
     offer_again("old");
     CU_ASSERT_PTR_NULL(scene.last.change);
     /* Another change of the record is no news. */
@@ -125,7 +125,7 @@ static void silos_of_one_batch_see_each_other(void)
     struct batch *batch;
     qvt_error error;
     scene_init(&scene);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (int i = 0; i < 2; i++) {
         struct proposal proposal;
         given_silo(&given[i], i == 0 ? "old" : "new");
@@ -138,7 +138,7 @@ static void silos_of_one_batch_see_each_other(void)
     size_t count;
     struct change *const *changes = batch_changes(batch, &count);
     for (size_t i = 0; i < count; i++) {
-        CU_ASSERT_EQUAL_FATAL(registry_apply(scene.registry, changes[i], scene.now_us), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(mirror_apply(scene.mirror, changes[i], scene.now_us), QVT_OK);
     }
     batch_free(batch);
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "new");
@@ -165,14 +165,14 @@ static void a_silo_that_moves_displaces_and_is_displaced_no_more(void)
 
 static void a_process_that_comes_back_contests_the_id(void)
 {
-    struct registry_conflict found;
+    struct mirror_conflict found;
     scene_init(&scene);
     arrive("s", 1, "10.0.0.1", 5000, "1.0.0");
     arrive("s", 2, "10.0.0.2", 5000, "1.0.0");
     CU_ASSERT_FALSE(conflict("s", &found));
     arrive("s", 3, "10.0.0.1", 5000, "1.0.0");
     CU_ASSERT_FATAL(conflict("s", &found));
-    CU_ASSERT(found.kind == REGISTRY_CONFLICT_ID && found.should_log);
+    CU_ASSERT(found.kind == MIRROR_CONFLICT_ID && found.should_log);
     EXPECT_SLICE(found.silo->address, "10.0.0.1");
     EXPECT_SLICE(found.other.address, "10.0.0.2");
     for (uint8_t turn = 0; turn < 9; turn++) {
@@ -190,7 +190,7 @@ static void a_process_that_comes_back_contests_the_id(void)
 
 static void processes_at_one_address_are_told_apart_by_their_instance(void)
 {
-    struct registry_conflict found;
+    struct mirror_conflict found;
     scene_init(&scene);
     arrive("s", 1, "10.0.0.1", 5000, "1.0.0");
     arrive("s", 2, "10.0.0.1", 5000, "1.0.0");
@@ -205,7 +205,7 @@ static void processes_at_one_address_are_told_apart_by_their_instance(void)
 static void a_silo_that_is_deployed_anew_contests_nothing(void)
 {
     static const char *const addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.1", "10.0.0.3"};
-    struct registry_conflict found;
+    struct mirror_conflict found;
     scene_init(&scene);
     for (uint8_t i = 0; i < 4; i++) {
         arrive("s", (uint8_t)(i + 1), addresses[i], 5000, "1.0.0");
@@ -224,7 +224,7 @@ static void a_silo_that_is_deployed_anew_contests_nothing(void)
 static void more_than_two_processes_contest_an_id_too(void)
 {
     static const char *const addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3"};
-    struct registry_conflict found;
+    struct mirror_conflict found;
     scene_init(&scene);
     for (uint8_t i = 0; i < 5; i++) {
         arrive("s", (uint8_t)(i + 1), addresses[i % 3], 5000, "1.0.0");

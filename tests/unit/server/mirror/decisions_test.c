@@ -101,19 +101,19 @@ static void begin_empty(struct scene *store)
 /* The records of the scene under another store id: a dump, or the mirror of a tracker that sees nothing more. */
 static void copy(struct scene *out, struct scene *scene)
 {
-    struct position head = *registry_head(scene->registry);
-    struct image *image = registry_record_after(scene->registry, 0, qvt_slice_make(NULL, 0));
+    struct position head = *mirror_head(scene->mirror);
+    struct image *image = mirror_record_after(scene->mirror, 0, qvt_slice_make(NULL, 0));
     scene_init(out);
-    for (; image != NULL; image = registry_record_after(scene->registry, image_kind(image), image_key(image))) {
+    for (; image != NULL; image = mirror_record_after(scene->mirror, image_kind(image), image_key(image))) {
         struct image *own;
         CU_ASSERT_EQUAL_FATAL(image_new(&own, image_kind(image), image_field(image), image_key(image),
                                         image_value(image), image_origin(image)),
                               QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(registry_load_record(out->registry, own), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(mirror_load_record(out->mirror, own), QVT_OK);
         image_unref(own);
     }
     position_make_store_id(head.store_id, &scene->entropy);
-    CU_ASSERT_EQUAL_FATAL(registry_load_end(out->registry, &head), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_load_end(out->mirror, &head), QVT_OK);
 }
 
 /* Returns how many commands it took. */
@@ -137,8 +137,8 @@ static unsigned put_back(struct decisions *decisions, struct scene *store)
 static void meet(struct scene *tracker, struct scene *store, bool was_emptied)
 {
     struct decisions decisions = {.rollout_count = 0};
-    CU_ASSERT_EQUAL(
-        decisions_compare(&decisions, tracker->registry, store->registry, was_emptied ? EMPTIED : FAIL_OVER), QVT_OK);
+    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker->mirror, store->mirror, was_emptied ? EMPTIED : FAIL_OVER),
+                    QVT_OK);
     scene_deinit(tracker);
     (void)put_back(&decisions, store);
     decisions_deinit(&decisions);
@@ -157,8 +157,8 @@ static unsigned count_entries(const struct scene *store, enum proto_change_event
 {
     unsigned count = 0;
     uint64_t number = 0;
-    struct image *entry = registry_record_after(store->registry, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
-    for (; entry != NULL; entry = registry_record_after(store->registry, RECORD_KIND_AUDIT, image_key(entry))) {
+    struct image *entry = mirror_record_after(store->mirror, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
+    for (; entry != NULL; entry = mirror_record_after(store->mirror, RECORD_KIND_AUDIT, image_key(entry))) {
         CU_ASSERT_EQUAL(audit_view(entry).number, ++number);
         count += audit_view(entry).event == (uint32_t)event ? 1 : 0;
     }
@@ -170,8 +170,8 @@ static void expect_silo(const struct scene *store, const char *expected)
 {
     static const char *const NAMES[] = {"-", "SCHEDULABLE", "STAGED", "CORDONED", "DRAINING"};
     char found[64];
-    const struct registry_silo *silo = scene_silo(store, "s");
-    const struct registry_drain last = registry_drain(store->registry, qvt_slice_text("s"));
+    const struct mirror_silo *silo = scene_silo(store, "s");
+    const struct mirror_drain last = mirror_drain(store->mirror, qvt_slice_text("s"));
     (void)snprintf(found, sizeof found, "%s %s", NAMES[silo == NULL ? 0 : silo->scheduling],
                    last.image == NULL ? "-" : drain_phase_name(last.phase));
     EXPECT_TEXT(found, expected);
@@ -220,7 +220,7 @@ static void begin_with_approvals(struct scene *scene)
 static bool lacks_approval(const struct scene *store)
 {
     return rollout_lacks_approval(
-        image_message(registry_last_rollout(store->registry, owner_type(qvt_slice_text("Order")))));
+        image_message(mirror_last_rollout(store->mirror, owner_type(qvt_slice_text("Order")))));
 }
 
 static void an_approval_comes_back_only_for_its_own_step(void)
@@ -265,7 +265,7 @@ static void the_rollback_of_a_completed_rollout_comes_back(void)
     control(&tracker, ACTION(ROLL_BACK));
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 1, current 1.0.0");
-    CU_ASSERT_EQUAL(registry_type_state(store.registry, qvt_slice_text("Order"))->placement.rolled_back_count, 1);
+    CU_ASSERT_EQUAL(mirror_type_state(store.mirror, qvt_slice_text("Order"))->placement.rolled_back_count, 1);
     scene_deinit(&store);
 }
 
@@ -343,7 +343,7 @@ static void a_rollout_whose_number_was_given_again_gets_the_next_one(void)
     start(&store, "Cart", NULL, "3.0.0");
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#2 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
-    CU_ASSERT_EQUAL(registry_type_state(store.registry, qvt_slice_text("Order"))->placement.rollout, 2);
+    CU_ASSERT_EQUAL(mirror_type_state(store.mirror, qvt_slice_text("Order"))->placement.rollout, 2);
     meet(&twin, &store, false);
     scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 1.0.0");
     scene_expect_rollout(&store, "Cart", "#1 RUNNING, step 0, current 1.0.0, target 3.0.0 at 10%");
@@ -364,7 +364,7 @@ static void a_later_start_goes_on_from_the_version_before_a_lost_rollback(void)
     scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     scene_expect_rollout(&store, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 3.0.0 at 10%");
     EXPECT_TEXT(
-        ((const type_state_message *)image_message(registry_type_state(store.registry, qvt_slice_text("Cart"))->image))
+        ((const type_state_message *)image_message(mirror_type_state(store.mirror, qvt_slice_text("Cart"))->image))
             ->short_version,
         "");
     scene_deinit(&store);
@@ -383,7 +383,7 @@ static void deploy(struct scene *scene, const char *build)
 
 static const service_message *orders_in(const struct scene *scene)
 {
-    return registry_service(scene->registry, qvt_slice_text("orders"))->message;
+    return mirror_service(scene->mirror, qvt_slice_text("orders"))->message;
 }
 
 /* The rejection comes back into one store, and a second fail-over loses it again. */
@@ -406,7 +406,7 @@ static void lose_rejection_twice(bool keeps_start)
     const build_message *last = orders_in(&store)->builds[orders_in(&store)->n_builds - 1];
     EXPECT_TEXT(last->build_id, "bad");
     CU_ASSERT_EQUAL((int)last->standing, STANDING_REJECTED);
-    const rollout_message *open = image_message(registry_rollout(store.registry, orders_in(&store)->rollout));
+    const rollout_message *open = image_message(mirror_rollout(store.mirror, orders_in(&store)->rollout));
     EXPECT_TEXT(open->target_build->build_id, "next");
     scene_deinit(&store);
 }
@@ -435,7 +435,7 @@ static void a_replacement_comes_back_with_the_target_of_each_type(void)
     CU_ASSERT_EQUAL(scene_register(later(&tracker), "fix", 3, "Order=2.0.1 Cart=1.2.0"), QVT_OK);
     start_build(&tracker, "2.0.1");
     meet(&tracker, &store, false);
-    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), ROLLOUT_STATE_REPLACED);
+    CU_ASSERT_EQUAL(rollout_state_of(mirror_rollout(store.mirror, 1)), ROLLOUT_STATE_REPLACED);
     scene_expect_rollout(&store, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 1.2.0 at 1%");
     scene_deinit(&store);
 }
@@ -464,9 +464,8 @@ static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
     control(&tracker, ACTION(ROLL_BACK));
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 2.0.0");
-    CU_ASSERT_EQUAL(
-        rollout_state_of(registry_record_after(store.registry, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
-        ROLLOUT_STATE_COMPLETED);
+    CU_ASSERT_EQUAL(rollout_state_of(mirror_record_after(store.mirror, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
+                    ROLLOUT_STATE_COMPLETED);
     scene_deinit(&store);
 }
 
@@ -486,7 +485,7 @@ static void a_policy_that_was_put_back_outlasts_a_fail_over(void)
     copy(&standby, &store);
     meet(&tracker, &store, true);
     meet(&store, &standby, false);
-    CU_ASSERT_PTR_NOT_NULL(registry_policy(standby.registry, qvt_slice_text("")));
+    CU_ASSERT_PTR_NOT_NULL(mirror_policy(standby.mirror, qvt_slice_text("")));
     scene_deinit(&standby);
 }
 
@@ -502,7 +501,7 @@ static void a_crash_counts_once_if_it_comes_back_with_its_rollout(void)
     for (uint8_t crashes = 1; crashes <= 2; crashes++) {
         CU_ASSERT_EQUAL(scene_register(later(&store), "new", (uint8_t)(2 + crashes), "Order=2.0.0"), QVT_OK);
         const rollout_message *rollout =
-            image_message(registry_last_rollout(store.registry, owner_type(qvt_slice_text("Order"))));
+            image_message(mirror_last_rollout(store.mirror, owner_type(qvt_slice_text("Order"))));
         CU_ASSERT_EQUAL(rollout->crashes->count, crashes);
     }
     scene_deinit(&store);
@@ -518,10 +517,10 @@ static void decisions_outlast_a_second_loss_before_they_are_back(void)
     copy(&second, &tracker);
     control(&tracker, ACTION(ROLL_BACK));
     drain(&tracker, false);
-    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, first.registry, FAIL_OVER), QVT_OK);
+    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, first.mirror, FAIL_OVER), QVT_OK);
     schedule(&first, SCHEDULING_CORDONED);
     decisions_on_change(&decisions, first.last.change);
-    CU_ASSERT_EQUAL(decisions_compare(&decisions, first.registry, second.registry, FAIL_OVER), QVT_OK);
+    CU_ASSERT_EQUAL(decisions_compare(&decisions, first.mirror, second.mirror, FAIL_OVER), QVT_OK);
     (void)put_back(&decisions, &second);
     scene_expect_rollout(&second, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     expect_silo(&second, "DRAINING ANNOUNCED");
@@ -599,7 +598,7 @@ static void a_drain_holds_for_the_next_registration_unless_it_names_another_inst
         register_as(&store, CASES[i].instance);
         CU_ASSERT_PTR_EQUAL(store.last.image, scene_silo(&store, "s")->image);
         expect_silo(&store, CASES[i].expected);
-        CU_ASSERT_EQUAL(registry_awaited_until_us(store.registry), 0);
+        CU_ASSERT_EQUAL(mirror_awaited_until_us(store.mirror), 0);
         scene_deinit(&store);
     }
 }
@@ -644,7 +643,7 @@ static void a_drain_whose_silo_has_not_come_back_delays_no_other(void)
         request.careful = request.force = true;
         const struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = &request}};
         CU_ASSERT_EQUAL(scene_run(&store, &command), QVT_OK);
-        CU_ASSERT_EQUAL(registry_drain(store.registry, qvt_slice_text("other")).phase, DRAIN_PHASE_ANNOUNCED);
+        CU_ASSERT_EQUAL(mirror_drain(store.mirror, qvt_slice_text("other")).phase, DRAIN_PHASE_ANNOUNCED);
         scene_deinit(&store);
     }
 }
@@ -655,11 +654,11 @@ static void a_drain_is_lost_after_a_lease_time_and_not_before(void)
     const struct command end = {.kind = COMMAND_END_AWAITED_DRAINS};
     lose_drain(&store, false);
     const struct drain_step step = {qvt_slice_text("s"),
-                                    registry_drain(store.registry, qvt_slice_text("s")).incarnation,
+                                    mirror_drain(store.mirror, qvt_slice_text("s")).incarnation,
                                     DRAIN_PHASE_ANNOUNCED,
                                     DRAIN_PHASE_LOST,
                                     0,
-                                    registry_drain(store.registry, qvt_slice_text("s")).announced_revision};
+                                    mirror_drain(store.mirror, qvt_slice_text("s")).announced_revision};
     const struct command steps = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&step, 1}};
     store.now_us += (int64_t)store.limits.lease_default_ms * 1000 - 1;
     CU_ASSERT_EQUAL(scene_run(&store, &steps), QVT_OK);
@@ -700,7 +699,7 @@ static void a_silo_is_ready_again_only_with_the_same_versions(void)
         begin(&tracker);
         CU_ASSERT_EQUAL(scene_run(later(&tracker), &ready), QVT_OK);
         begin_empty(&store);
-        CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, EMPTIED), QVT_OK);
+        CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, EMPTIED), QVT_OK);
         CU_ASSERT_FALSE(decisions_are_waiting(&decisions));
         CU_ASSERT_EQUAL(scene_register(later(&store), "s", 1, is_same ? TYPES : "Order=2.0.0"), QVT_OK);
         decisions_on_change(&decisions, store.last.change);
@@ -724,14 +723,14 @@ static void many_cordons_come_back_in_several_changes(void)
         CU_ASSERT_EQUAL(scene_update(later(&tracker), silo_id, "scheduling", SCHEDULING_CORDONED), QVT_OK);
     }
     scene_init(&store);
-    registry_free(store.registry);
+    mirror_free(store.mirror);
     store.seed++;
     store.limits.bulk_bytes = 1;
-    CU_ASSERT_EQUAL_FATAL(registry_new(&store.registry, &store.limits), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_new(&store.mirror, &store.limits), QVT_OK);
     register_as(&store, 1);
-    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, EMPTIED), QVT_OK);
+    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, EMPTIED), QVT_OK);
     CU_ASSERT_EQUAL(put_back(&decisions, &store), 3);
-    CU_ASSERT_EQUAL(registry_counts(store.registry)->dead_cordoned, 3);
+    CU_ASSERT_EQUAL(mirror_counts(store.mirror)->dead_cordoned, 3);
     CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 3);
     decisions_deinit(&decisions);
     scene_deinit(&tracker);
@@ -750,11 +749,11 @@ static void a_comparison_without_memory_can_be_repeated(void)
         control(&tracker, ACTION(ROLL_BACK));
         drain(&tracker, false);
         alloc_fail_at(nth);
-        qvt_status status = decisions_compare(&decisions, tracker.registry, store.registry, FAIL_OVER);
+        qvt_status status = decisions_compare(&decisions, tracker.mirror, store.mirror, FAIL_OVER);
         failed = alloc_failed();
         alloc_fail_at(0);
         CU_ASSERT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
-        CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, FAIL_OVER), QVT_OK);
+        CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, FAIL_OVER), QVT_OK);
         (void)put_back(&decisions, &store);
         scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
         expect_silo(&store, "DRAINING ANNOUNCED");

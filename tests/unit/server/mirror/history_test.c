@@ -14,69 +14,69 @@ static qvt_status run_conditions(struct scene *scene, enum command_kind kind, co
 {
     struct silo_condition conditions[64];
     for (size_t i = 0; i < count; i++) {
-        const struct registry_silo *silo = scene_silo(scene, ids[i]);
+        const struct mirror_silo *silo = scene_silo(scene, ids[i]);
         conditions[i] = (struct silo_condition){qvt_slice_text(ids[i]), silo == NULL ? 0 : silo->incarnation, value};
     }
     struct command command = {.kind = kind, .conditions = {conditions, count}};
     return scene_run(scene, &command);
 }
 
-static void restart(struct scene *scene, const struct registry_limits *limits)
+static void restart(struct scene *scene, const struct cluster_limits *limits)
 {
-    registry_free(scene->registry);
+    mirror_free(scene->mirror);
     scene->limits = *limits;
-    CU_ASSERT_EQUAL_FATAL(registry_new(&scene->registry, limits), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene->mirror, limits), QVT_OK);
 }
 
 static void a_position_resumes_while_its_next_change_is_kept(void)
 {
     struct scene scene;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.history_changes = 3;
     scene_init(&scene);
     restart(&scene, &limits);
     struct position seen[6];
     for (int i = 0; i < 6; i++) {
         (void)scene_register(&scene, "a", (uint8_t)(i + 1), "");
-        seen[i] = *registry_head(scene.registry);
+        seen[i] = *mirror_head(scene.mirror);
     }
-    CU_ASSERT_EQUAL(registry_history_first(scene.registry), 4);
-    CU_ASSERT_EQUAL(registry_resume(scene.registry, &seen[1]), RESUME_WALK);
-    CU_ASSERT_EQUAL(registry_resume(scene.registry, &seen[2]), RESUME_LIVE);
-    CU_ASSERT_EQUAL(registry_resume(scene.registry, &seen[5]), RESUME_LIVE);
+    CU_ASSERT_EQUAL(mirror_history_first(scene.mirror), 4);
+    CU_ASSERT_EQUAL(mirror_resume(scene.mirror, &seen[1]), RESUME_WALK);
+    CU_ASSERT_EQUAL(mirror_resume(scene.mirror, &seen[2]), RESUME_LIVE);
+    CU_ASSERT_EQUAL(mirror_resume(scene.mirror, &seen[5]), RESUME_LIVE);
     seen[3].token ^= 1;
-    CU_ASSERT_EQUAL(registry_resume(scene.registry, &seen[3]), RESUME_LOST);
+    CU_ASSERT_EQUAL(mirror_resume(scene.mirror, &seen[3]), RESUME_LOST);
     scene_deinit(&scene);
 }
 
 static void history_is_bounded_by_age_and_bytes(void)
 {
     struct scene scene;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
     scene.now_us += limits.history_us + 1;
     (void)scene_register(&scene, "c", 1, "");
-    CU_ASSERT_EQUAL(registry_history_first(scene.registry), 3);
+    CU_ASSERT_EQUAL(mirror_history_first(scene.mirror), 3);
     limits.history_bytes = 2000;
     restart(&scene, &limits);
     for (uint8_t i = 1; i < 60; i++) {
         (void)scene_register(&scene, "a", i, "");
     }
-    uint64_t first = registry_history_first(scene.registry);
+    uint64_t first = mirror_history_first(scene.mirror);
     CU_ASSERT(first > 40 && first < 59);
-    CU_ASSERT_PTR_NULL(registry_change(scene.registry, first - 1));
-    CU_ASSERT_PTR_NOT_NULL(registry_change(scene.registry, first));
+    CU_ASSERT_PTR_NULL(mirror_change(scene.mirror, first - 1));
+    CU_ASSERT_PTR_NOT_NULL(mirror_change(scene.mirror, first));
     scene_deinit(&scene);
 }
 
-static void walk(struct registry_walk *cursor, char *out, size_t most)
+static void walk(struct mirror_walk *cursor, char *out, size_t most)
 {
-    struct registry_step step;
+    struct mirror_step step;
     size_t len = 0;
     out[0] = 0;
-    for (size_t i = 0; i < most && registry_walk_next(cursor, &step); i++) {
+    for (size_t i = 0; i < most && mirror_walk_next(cursor, &step); i++) {
         qvt_slice key = step.image != NULL ? image_key(step.image) : step.removed_key;
         len += (size_t)snprintf(out + len, 256 - len, "%s%s%.*s", len == 0 ? "" : " ", step.image == NULL ? "-" : "",
                                 (int)key.len, (const char *)key.data);
@@ -107,49 +107,49 @@ static void set_policy(struct scene *scene, const char *actor_type)
 static void a_walk_visits_records_in_order_and_changed_ones_again(void)
 {
     struct scene scene;
-    struct registry_walk *cursor;
+    struct mirror_walk *cursor;
     char seen[256];
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
     (void)scene_register(&scene, "c", 1, "");
     (void)scene_update(&scene, "a", "port", 1);
-    CU_ASSERT_EQUAL(registry_walk_begin(scene.registry, &cursor), QVT_OK);
-    CU_ASSERT_EQUAL(registry_walk_position(cursor)->revision, 4);
+    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &cursor), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_walk_position(cursor)->revision, 4);
     walk(cursor, seen, 1);
     EXPECT_TEXT(seen, "b");
     (void)scene_update(&scene, "b", "port", 1);
     (void)scene_update(&scene, "c", "port", 1);
     walk(cursor, seen, 10);
     EXPECT_TEXT(seen, "a b c");
-    registry_walk_end(cursor);
+    mirror_walk_end(cursor);
     scene_deinit(&scene);
 }
 
 static void a_walk_tells_of_records_deleted_after_it_began(void)
 {
     struct scene scene;
-    struct registry_walk *early;
-    struct registry_walk *late;
+    struct mirror_walk *early;
+    struct mirror_walk *late;
     char seen[256];
     scene_init(&scene);
     set_policy(&scene, "P");
     set_policy(&scene, "Q");
-    CU_ASSERT_EQUAL(registry_walk_begin(scene.registry, &early), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &early), QVT_OK);
     delete_policy(&scene, "P");
-    CU_ASSERT_EQUAL(registry_walk_begin(scene.registry, &late), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &late), QVT_OK);
     (void)scene_register(&scene, "a", 1, "");
     set_policy(&scene, "P");
     walk(late, seen, 10);
     EXPECT_TEXT(seen, "Q a P");
-    registry_walk_end(late);
+    mirror_walk_end(late);
     walk(early, seen, 10);
     EXPECT_TEXT(seen, "Q -P a P");
-    registry_walk_end(early);
-    CU_ASSERT_EQUAL(registry_walk_begin(scene.registry, &late), QVT_OK);
+    mirror_walk_end(early);
+    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &late), QVT_OK);
     walk(late, seen, 10);
     EXPECT_TEXT(seen, "Q a P");
-    registry_walk_end(late);
+    mirror_walk_end(late);
     scene_deinit(&scene);
 }
 
@@ -165,7 +165,7 @@ static void expiry_makes_many_silos_dead_in_one_change(void)
     CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
     CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_EXPIRED);
     CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->silos_by_status[SILO_STATUS_DEAD], 3);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos_by_status[SILO_STATUS_DEAD], 3);
     CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
@@ -188,7 +188,7 @@ static void bulk_changes_stop_at_their_limits(void)
 {
     static const char *const ids[] = {"a", "b", "c"};
     struct scene scene;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.bulk_silos = 2;
     scene_init(&scene);
     restart(&scene, &limits);
@@ -221,7 +221,7 @@ static void bulk_changes_are_never_longer_than_their_bytes(void)
 {
     static const char *const ids[] = {"a", "b", "c", "d"};
     struct scene scene;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     scene_init(&scene);
     for (size_t i = 0; i < 4; i++) {
         (void)scene_register(&scene, ids[i], 1, "Order=1.0.0 Cart=1.0.0 Invoice=1.0.0");
@@ -252,12 +252,12 @@ static void suspect_and_unhealthy_are_committed_facts(void)
     CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 1, true), QVT_OK);
     CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_SUSPECT);
     EXPECT_TEXT(scene_find(&scene, "Order", ""), "b");
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->suspect, 1);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->suspect, 1);
     (void)run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 1, false);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->suspect, 0);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->suspect, 0);
     CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_SET_HEALTH, ids, 2, true), QVT_OK);
     CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_HEALTH);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->unhealthy, 2);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->unhealthy, 2);
     (void)scene_register(&scene, "a", 2, "Order=1");
     CU_ASSERT_FALSE(scene_silo(&scene, "a")->unhealthy);
     scene_deinit(&scene);
@@ -272,7 +272,7 @@ static qvt_status purge(struct scene *scene)
 static void dead_records_go_after_seven_days_and_oldest_first_above_a_thousand(void)
 {
     struct scene scene;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.dead_silos = 2;
     scene_init(&scene);
     restart(&scene, &limits);
@@ -291,8 +291,8 @@ static void dead_records_go_after_seven_days_and_oldest_first_above_a_thousand(v
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene.now_us += limits.dead_us;
     CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->silos, 0);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->actor_types, 0);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos, 0);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->actor_types, 0);
     scene.now_us -= 2 * limits.dead_us;
     (void)scene_register(&scene, "a", 1, "");
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->incarnation, last + 1);
@@ -314,33 +314,33 @@ static void a_dead_silo_stays_on_record_until_operators_lift_what_they_set(void)
 {
     static const char *const ids[] = {"a", "b", "c"};
     struct scene scene;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.dead_silos = 0;
     limits.dead_cordoned = 2;
     scene_init(&scene);
     restart(&scene, &limits);
     given_dead_cordoned(&scene, ids, 2);
     (void)scene_register(&scene, "x", 1, "");
-    CU_ASSERT_FALSE(registry_must_purge(scene.registry, scene.now_us + 2 * limits.dead_us));
+    CU_ASSERT_FALSE(mirror_must_purge(scene.mirror, scene.now_us + 2 * limits.dead_us));
     (void)scene_unregister(&scene, "x");
-    CU_ASSERT_TRUE(registry_must_purge(scene.registry, scene.now_us));
+    CU_ASSERT_TRUE(mirror_must_purge(scene.mirror, scene.now_us));
     scene.now_us += 2 * limits.dead_us;
     CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "x"));
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->dead_cordoned, 2);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->dead_cordoned, 2);
     (void)scene_register(&scene, "a", 2, "");
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_CORDONED);
     (void)scene_update(&scene, "b", "scheduling", SCHEDULING_SCHEDULABLE);
-    CU_ASSERT_TRUE(registry_must_purge(scene.registry, scene.now_us));
+    CU_ASSERT_TRUE(mirror_must_purge(scene.mirror, scene.now_us));
     CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "b"));
     (void)scene_unregister(&scene, "a");
     given_dead_cordoned(&scene, ids + 1, 2);
-    CU_ASSERT_TRUE(registry_must_purge(scene.registry, scene.now_us));
+    CU_ASSERT_TRUE(mirror_must_purge(scene.mirror, scene.now_us));
     CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "a"));
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->silos, 2);
-    CU_ASSERT_FALSE(registry_must_purge(scene.registry, scene.now_us));
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos, 2);
+    CU_ASSERT_FALSE(mirror_must_purge(scene.mirror, scene.now_us));
     scene_deinit(&scene);
 }
 
@@ -352,12 +352,12 @@ static void a_pause_is_one_change_with_its_suspects(void)
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
     CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_PAUSE_EXPIRY, ids, 1, true), QVT_OK);
-    CU_ASSERT_TRUE(registry_counts(scene.registry)->expiry_paused);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->expiry_paused_since_us, scene.now_us);
+    CU_ASSERT_TRUE(mirror_counts(scene.mirror)->expiry_paused);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->expiry_paused_since_us, scene.now_us);
     CU_ASSERT_TRUE(scene_silo(&scene, "a")->suspect);
     CU_ASSERT_FALSE(scene_silo(&scene, "b")->suspect);
     CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_RESUME_EXPIRY, ids, 0, true), QVT_OK);
-    CU_ASSERT_FALSE(registry_counts(scene.registry)->expiry_paused);
+    CU_ASSERT_FALSE(mirror_counts(scene.mirror)->expiry_paused);
     scene_deinit(&scene);
 }
 
@@ -404,7 +404,7 @@ static void an_encoded_change_is_the_contracts_message(void)
     Quark__Version__V1__Change *change = quark__version__v1__change__unpack(NULL, bytes.len, bytes.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(change);
     CU_ASSERT_EQUAL(change->position->revision, 1);
-    CU_ASSERT_EQUAL(change->position->token, registry_head(scene.registry)->token);
+    CU_ASSERT_EQUAL(change->position->token, mirror_head(scene.mirror)->token);
     CU_ASSERT_EQUAL(change->event, QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SILO_REGISTERED);
     CU_ASSERT_EQUAL(change->time->seconds, scene.now_us / 1000000);
     CU_ASSERT_EQUAL_FATAL(change->n_puts, 1);

@@ -1,4 +1,4 @@
-/* What reads of many silos rely on: groups and the order of all silos hold the same silos as the registry, whatever happens,
+/* What reads of many silos rely on: groups and the order of all silos hold the same silos as the mirror, whatever happens,
  * and a pin keeps them as they were. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,19 +46,19 @@ static void change_something(void)
 
 static int compare_silos(const void *a, const void *b)
 {
-    uintptr_t left = (uintptr_t) * (const struct registry_silo *const *)a;
-    uintptr_t right = (uintptr_t) * (const struct registry_silo *const *)b;
+    uintptr_t left = (uintptr_t) * (const struct mirror_silo *const *)a;
+    uintptr_t right = (uintptr_t) * (const struct mirror_silo *const *)b;
     return (left > right) - (left < right);
 }
 
 static void check_everyone(void)
 {
-    const struct registry_silo **silos = NULL;
+    const struct mirror_silo **silos = NULL;
     size_t count = 0;
     size_t i = 0;
-    CU_ASSERT_EQUAL_FATAL(registry_all_silos(scene.registry, qvt_slice_text("silo-2"), &silos, &count), QVT_OK);
-    const struct registry_silo *silo = registry_silo_after(scene.registry, qvt_slice_text("silo-2"));
-    for (; silo != NULL; silo = registry_silo_next(silo)) {
+    CU_ASSERT_EQUAL_FATAL(mirror_all_silos(scene.mirror, qvt_slice_text("silo-2"), &silos, &count), QVT_OK);
+    const struct mirror_silo *silo = mirror_silo_after(scene.mirror, qvt_slice_text("silo-2"));
+    for (; silo != NULL; silo = mirror_silo_next(silo)) {
         CU_ASSERT_TRUE_FATAL(i < count && silos[i] == silo);
         i++;
     }
@@ -67,10 +67,10 @@ static void check_everyone(void)
 }
 
 /* Each group has its silos in order, and describes all of them. */
-static uint32_t take_group(const struct registry_group *group, const struct placement_candidate *candidate,
-                           const struct registry_silo **out)
+static uint32_t take_group(const struct mirror_group *group, const struct placement_candidate *candidate,
+                           const struct mirror_silo **out)
 {
-    uint32_t count = registry_group_silos(group, UINT32_MAX, out);
+    uint32_t count = mirror_group_silos(group, UINT32_MAX, out);
     CU_ASSERT_EQUAL(count, group->count);
     CU_ASSERT_TRUE(qvt_slice_equal(out[0]->id, candidate->silo_id));
     for (uint32_t i = 0; i < count; i++) {
@@ -86,19 +86,19 @@ static uint32_t take_group(const struct registry_group *group, const struct plac
 static void check_groups(const char *actor_type)
 {
     qvt_slice type = qvt_slice_text(actor_type);
-    uint32_t count = registry_candidate_count(scene.registry, type);
-    uint32_t group_count = registry_group_count(scene.registry, type);
+    uint32_t count = mirror_candidate_count(scene.mirror, type);
+    uint32_t group_count = mirror_group_count(scene.mirror, type);
     struct placement_candidate *candidates = calloc(count + 1, sizeof(*candidates));
-    struct registry_host *hosts = calloc(count + 1, sizeof(*hosts));
-    struct registry_group *groups = calloc(group_count + 1, sizeof(*groups));
-    const struct registry_silo **expected = calloc(count + 1, sizeof(*expected));
-    const struct registry_silo **grouped = calloc(count + 1, sizeof(*grouped));
+    struct mirror_host *hosts = calloc(count + 1, sizeof(*hosts));
+    struct mirror_group *groups = calloc(group_count + 1, sizeof(*groups));
+    const struct mirror_silo **expected = calloc(count + 1, sizeof(*expected));
+    const struct mirror_silo **grouped = calloc(count + 1, sizeof(*grouped));
     uint32_t taken = 0;
-    registry_candidates(scene.registry, type, candidates, hosts);
+    mirror_candidates(scene.mirror, type, candidates, hosts);
     for (uint32_t i = 0; i < count; i++) {
         expected[i] = hosts[i].silo;
     }
-    registry_groups(scene.registry, type, candidates, groups);
+    mirror_groups(scene.mirror, type, candidates, groups);
     for (uint32_t i = 0; i < group_count; i++) {
         taken += take_group(&groups[i], &candidates[i], grouped + taken);
     }
@@ -125,8 +125,8 @@ static void groups_and_order_follow_every_change(void)
             check_groups("B");
         }
     }
-    CU_ASSERT_TRUE(registry_group_count(scene.registry, qvt_slice_text("A")) < 50);
-    CU_ASSERT_TRUE(registry_candidate_count(scene.registry, qvt_slice_text("A")) > 1000);
+    CU_ASSERT_TRUE(mirror_group_count(scene.mirror, qvt_slice_text("A")) < 50);
+    CU_ASSERT_TRUE(mirror_candidate_count(scene.mirror, qvt_slice_text("A")) > 1000);
     scene_deinit(&scene);
 }
 
@@ -139,21 +139,21 @@ static void register_without_memory(void)
     given_silo(&given, id_of(roll(IDS)));
     given_types(&given, pick_types());
     struct command command = command_register(&given);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     if (batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error) == QVT_OK &&
         proposal.change != NULL) {
         alloc_fail_at(1 + (unsigned long)roll(12));
-        qvt_status status = registry_apply(scene.registry, proposal.change, scene.now_us);
+        qvt_status status = mirror_apply(scene.mirror, proposal.change, scene.now_us);
         alloc_fail_at(0);
         if (status != QVT_OK) {
-            CU_ASSERT_EQUAL_FATAL(registry_apply(scene.registry, proposal.change, scene.now_us), QVT_OK);
+            CU_ASSERT_EQUAL_FATAL(mirror_apply(scene.mirror, proposal.change, scene.now_us), QVT_OK);
         }
     }
     batch_free(batch);
     proposal_deinit(&proposal);
 }
 
-/* If there is no memory for the order of the silos, the change is made without it. The registry orders them again when there are
+/* If there is no memory for the order of the silos, the change is made without it. The mirror orders them again when there are
  * more silos. */
 static void changes_without_memory_lose_no_silo(void)
 {
@@ -167,44 +167,44 @@ static void changes_without_memory_lose_no_silo(void)
             check_groups("B");
         }
     }
-    CU_ASSERT_TRUE(registry_candidate_count(scene.registry, qvt_slice_text("A")) > 500);
+    CU_ASSERT_TRUE(mirror_candidate_count(scene.mirror, qvt_slice_text("A")) > 500);
     scene_deinit(&scene);
 }
 
 static void a_pin_keeps_silos_as_they_were(void)
 {
-    struct registry_read_view *first = NULL;
-    struct registry_read_view *second = NULL;
+    struct mirror_read_view *first = NULL;
+    struct mirror_read_view *second = NULL;
     scene_init(&scene);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
-    const struct registry_silo *before = scene_silo(&scene, "a");
-    CU_ASSERT_EQUAL_FATAL(registry_read_view_new(&first, scene.registry), QVT_OK);
+    const struct mirror_silo *before = scene_silo(&scene, "a");
+    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&first, scene.mirror), QVT_OK);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 2, "A=2.0.0"), QVT_OK);
-    const struct registry_silo *after = scene_silo(&scene, "a");
-    CU_ASSERT_EQUAL_FATAL(registry_read_view_new(&second, scene.registry), QVT_OK);
+    const struct mirror_silo *after = scene_silo(&scene, "a");
+    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&second, scene.mirror), QVT_OK);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
-    CU_ASSERT_FALSE(registry_silo_is_current(before));
+    CU_ASSERT_FALSE(mirror_silo_is_current(before));
     CU_ASSERT_TRUE(qvt_slice_equal(before->id, qvt_slice_text("a")));
     CU_ASSERT_TRUE(before->incarnation < after->incarnation);
-    registry_read_view_free(first);
+    mirror_read_view_free(first);
     CU_ASSERT_EQUAL(after->status, SILO_STATUS_ACTIVE);
     CU_ASSERT_TRUE(qvt_slice_equal(after->id, qvt_slice_text("a")));
-    registry_read_view_free(second);
+    mirror_read_view_free(second);
     scene_deinit(&scene);
 }
 
-static void a_pin_keeps_the_registry(void)
+static void a_pin_keeps_the_mirror(void)
 {
-    struct registry_read_view *pin = NULL;
+    struct mirror_read_view *pin = NULL;
     scene_init(&scene);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
-    const struct registry_silo *silo = scene_silo(&scene, "a");
-    CU_ASSERT_EQUAL_FATAL(registry_read_view_new(&pin, scene.registry), QVT_OK);
+    const struct mirror_silo *silo = scene_silo(&scene, "a");
+    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&pin, scene.mirror), QVT_OK);
     scene_deinit(&scene);
     CU_ASSERT_TRUE(qvt_slice_equal(silo->id, qvt_slice_text("a")));
-    registry_read_view_free(pin);
+    mirror_read_view_free(pin);
 }
 
 SUITE_MAIN("server/mirror/many", SUITE_CASE(groups_and_order_follow_every_change),
            SUITE_CASE(changes_without_memory_lose_no_silo), SUITE_CASE(a_pin_keeps_silos_as_they_were),
-           SUITE_CASE(a_pin_keeps_the_registry))
+           SUITE_CASE(a_pin_keeps_the_mirror))

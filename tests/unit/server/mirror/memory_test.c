@@ -8,19 +8,19 @@
 #include "tests/support/suite.h"
 #include "tests/unit/server/propose/rollouts/rollout_scene.h"
 
-/* Proposes, then applies to a registry with an open walk; the failing allocation is in one of them. */
+/* Proposes, then applies to a mirror with an open walk; the failing allocation is in one of them. */
 static qvt_status propose_and_apply(struct scene *scene, const struct command *command)
 {
     struct batch *batch = NULL;
     struct proposal proposal = {.change = NULL};
     uint64_t seed = 3;
     struct entropy entropy = entropy_seeded(&seed);
-    qvt_status status = batch_new(&batch, scene->registry);
+    qvt_status status = batch_new(&batch, scene->mirror);
     if (status == QVT_OK) {
         status = batch_propose(batch, command, scene->now_us, &entropy, &proposal, &scene->error);
     }
     if (status == QVT_OK) {
-        status = registry_apply(scene->registry, proposal.change, scene->now_us);
+        status = mirror_apply(scene->mirror, proposal.change, scene->now_us);
     }
     batch_free(batch);
     proposal_deinit(&proposal);
@@ -30,7 +30,7 @@ static qvt_status propose_and_apply(struct scene *scene, const struct command *c
 static void sweep(struct scene *scene, const struct command *command)
 {
     uint64_t revision = scene_revision(scene);
-    struct registry_counts counts = *registry_counts(scene->registry);
+    struct mirror_counts counts = *mirror_counts(scene->mirror);
     qvt_status status = QVT_NO_MEMORY;
     for (unsigned long nth = 1; status != QVT_OK; nth++) {
         alloc_fail_at(nth);
@@ -40,7 +40,7 @@ static void sweep(struct scene *scene, const struct command *command)
         CU_ASSERT_EQUAL_FATAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
         if (failed) {
             CU_ASSERT_EQUAL(scene_revision(scene), revision);
-            CU_ASSERT_EQUAL(memcmp(registry_counts(scene->registry), &counts, sizeof counts), 0);
+            CU_ASSERT_EQUAL(memcmp(mirror_counts(scene->mirror), &counts, sizeof counts), 0);
         }
     }
     CU_ASSERT_EQUAL(scene_revision(scene), revision + 1);
@@ -78,14 +78,14 @@ static void homes_come_and_go_with_every_failing_allocation(void)
     given_silo(&given, "b");
     given_types(&given, "A=1");
     sweep(&scene, &command);
-    CU_ASSERT_PTR_NULL(registry_record_after(scene.registry, RECORD_KIND_HOMES, qvt_slice_text("")));
+    CU_ASSERT_PTR_NULL(mirror_record_after(scene.mirror, RECORD_KIND_HOMES, qvt_slice_text("")));
     scene_deinit(&scene);
 }
 
 static void bulk_commands_survive_every_failing_allocation(void)
 {
     struct scene scene;
-    struct registry_walk *walk;
+    struct mirror_walk *walk;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "A=1");
     (void)scene_register(&scene, "b", 1, "A=1");
@@ -93,12 +93,12 @@ static void bulk_commands_survive_every_failing_allocation(void)
                                           {qvt_slice_text("b"), scene_silo(&scene, "b")->incarnation, true}};
     struct command command = {.kind = COMMAND_EXPIRE, .conditions = {conditions, 2}};
     sweep(&scene, &command);
-    CU_ASSERT_EQUAL(registry_walk_begin(scene.registry, &walk), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &walk), QVT_OK);
     scene.now_us += scene.limits.dead_us;
     command = (struct command){.kind = COMMAND_PURGE};
     sweep(&scene, &command);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->silos, 0);
-    registry_walk_end(walk);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos, 0);
+    mirror_walk_end(walk);
     scene_deinit(&scene);
 }
 

@@ -61,7 +61,7 @@ static void put_back_after(struct store_loss loss)
     struct decisions decisions = {.rollout_count = 0};
     bool is_whole = false;
     const struct command command = {.kind = COMMAND_PUT_BACK, .put_back = {&decisions, &is_whole}};
-    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.registry, store.registry, loss), QVT_OK);
+    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, loss), QVT_OK);
     CU_ASSERT_EQUAL(scene_run(later(&store), &command), QVT_OK);
     decisions_deinit(&decisions);
 }
@@ -78,8 +78,8 @@ struct expected_service {
 
 static void end_expecting(struct expected_service expected)
 {
-    CU_ASSERT_EQUAL(rollout_state_of(registry_rollout(store.registry, 1)), expected.first_rollout);
-    const service_message *service = registry_service(store.registry, qvt_slice_text("orders"))->message;
+    CU_ASSERT_EQUAL(rollout_state_of(mirror_rollout(store.mirror, 1)), expected.first_rollout);
+    const service_message *service = mirror_service(store.mirror, qvt_slice_text("orders"))->message;
     const build_message *bad = service->builds[service->n_builds - 1];
     EXPECT_TEXT(service->builds[0]->build_id, "a");
     EXPECT_TEXT(bad->build_id, "bad");
@@ -112,9 +112,9 @@ static void a_rollback_that_came_back_after_a_step_outlasts_a_second_fail_over(v
     scene_deinit(&store);
     take_a_step_late(&store);
     put_back_after((struct store_loss){.was_emptied = false});
-    struct registry *knows_rollback = store.registry;
-    store.registry = tracker.registry;
-    tracker.registry = knows_rollback;
+    struct mirror *knows_rollback = store.mirror;
+    store.mirror = tracker.mirror;
+    tracker.mirror = knows_rollback;
     scene_deinit(&store);
     take_a_step_late(&store);
     put_back_after((struct store_loss){.was_emptied = false});
@@ -206,8 +206,7 @@ struct expected_versions {
 
 static void expect_type(const char *actor_type, struct expected_versions expected)
 {
-    const type_state_message *state =
-        image_message(registry_type_state(store.registry, qvt_slice_text(actor_type))->image);
+    const type_state_message *state = image_message(mirror_type_state(store.mirror, qvt_slice_text(actor_type))->image);
     EXPECT_TEXT(type_state_current(state), expected.current);
     EXPECT_TEXT(type_state_is_open(state) ? state->target_version : "", expected.target);
     CU_ASSERT(state->n_rolled_back_versions <= 1);

@@ -19,7 +19,7 @@ static const struct version_set *join_set(const char *silo_id, const char *types
     given.silo.build_id = text("one");
     const struct command command = command_register(&given);
     CU_ASSERT_FATAL(scene_run(&scene, &command) == QVT_OK);
-    return silo_find_set(scene.registry, scene_silo(&scene, silo_id));
+    return silo_find_set(scene.mirror, scene_silo(&scene, silo_id));
 }
 
 static void silos_share_a_set_although_their_records_differ_in_other_things(void)

@@ -13,7 +13,7 @@ enum { STEPS = 4000, IDS = 12, WATCHERS = 3, KEYS = 2 * IDS + 4 };
 
 /* A watcher that walks, then follows live changes, and keeps what it was told. */
 struct watcher {
-    struct registry_walk *walk; /* NULL: live */
+    struct mirror_walk *walk; /* NULL: live */
     struct position at;
     uint64_t known[KEYS]; /* the revision of each record it knows; 0: none */
 };
@@ -115,7 +115,7 @@ static void act(struct model *model)
 
 static void check_log(struct model *model)
 {
-    const struct position *head = registry_head(model->scene.registry);
+    const struct position *head = mirror_head(model->scene.mirror);
     const struct change *change = model->scene.last.change;
     CU_ASSERT_EQUAL(head->revision, model->revision + (change != NULL ? 1 : 0));
     model->revision = head->revision;
@@ -130,7 +130,7 @@ static void check_silos(struct model *model)
     uint32_t by_status[SILO_STATUS_DEAD + 1] = {0};
     uint64_t highest = model->last_incarnation;
     for (size_t i = 0; i < IDS; i++) {
-        const struct registry_silo *silo = scene_silo(&model->scene, id_of(i));
+        const struct mirror_silo *silo = scene_silo(&model->scene, id_of(i));
         if (silo == NULL) {
             continue;
         }
@@ -145,7 +145,7 @@ static void check_silos(struct model *model)
         by_status[silo->status]++;
     }
     model->last_incarnation = highest;
-    const struct registry_counts *counts = registry_counts(model->scene.registry);
+    const struct mirror_counts *counts = mirror_counts(model->scene.mirror);
     CU_ASSERT_EQUAL(memcmp(by_status, counts->silos_by_status, sizeof by_status), 0);
 }
 
@@ -157,44 +157,43 @@ static void check_index(struct model *model)
     for (size_t t = 0; t < 4; t++) {
         qvt_slice type = qvt_slice_text(types[t]);
         struct placement_candidate candidates[IDS];
-        struct registry_host hosts[IDS];
+        struct mirror_host hosts[IDS];
         uint32_t expected = 0;
         for (size_t i = 0; i < IDS; i++) {
-            const struct registry_silo *silo = scene_silo(&model->scene, id_of(i));
+            const struct mirror_silo *silo = scene_silo(&model->scene, id_of(i));
             qvt_slice info;
-            expected += silo != NULL && registry_silo_version(silo, type, &info) ? 1u : 0u;
+            expected += silo != NULL && mirror_silo_version(silo, type, &info) ? 1u : 0u;
         }
-        CU_ASSERT_EQUAL_FATAL(registry_candidate_count(model->scene.registry, type), expected);
-        registry_candidates(model->scene.registry, type, candidates, hosts);
+        CU_ASSERT_EQUAL_FATAL(mirror_candidate_count(model->scene.mirror, type), expected);
+        mirror_candidates(model->scene.mirror, type, candidates, hosts);
         for (uint32_t i = 0; i < expected; i++) {
-            CU_ASSERT_PTR_EQUAL(hosts[i].silo, registry_silo(model->scene.registry, candidates[i].silo_id));
-            CU_ASSERT_PTR_EQUAL(candidates[i].version,
-                                registry_silo_semver(model->scene.registry, hosts[i].silo, type));
+            CU_ASSERT_PTR_EQUAL(hosts[i].silo, mirror_silo(model->scene.mirror, candidates[i].silo_id));
+            CU_ASSERT_PTR_EQUAL(candidates[i].version, mirror_silo_semver(model->scene.mirror, hosts[i].silo, type));
         }
         known += expected > 0 ? 1u : 0u;
     }
-    CU_ASSERT_EQUAL(registry_counts(model->scene.registry)->actor_types, known);
+    CU_ASSERT_EQUAL(mirror_counts(model->scene.mirror)->actor_types, known);
 }
 
 static void check_order(struct model *model)
 {
-    const struct registry_silo *silo = registry_silo_after(model->scene.registry, qvt_slice_make(NULL, 0));
+    const struct mirror_silo *silo = mirror_silo_after(model->scene.mirror, qvt_slice_make(NULL, 0));
     qvt_slice before = {NULL, 0};
     uint32_t count = 0;
-    for (; silo != NULL; silo = registry_silo_next(silo)) {
+    for (; silo != NULL; silo = mirror_silo_next(silo)) {
         CU_ASSERT(qvt_slice_compare(before, silo->id) < 0);
-        CU_ASSERT_PTR_EQUAL(registry_silo_after(model->scene.registry, before), silo);
+        CU_ASSERT_PTR_EQUAL(mirror_silo_after(model->scene.mirror, before), silo);
         before = silo->id;
         count++;
     }
-    CU_ASSERT_EQUAL(count, registry_counts(model->scene.registry)->silos);
+    CU_ASSERT_EQUAL(count, mirror_counts(model->scene.mirror)->silos);
 }
 
 static void restart_watcher(struct model *model, struct watcher *watcher)
 {
-    registry_walk_end(watcher->walk);
+    mirror_walk_end(watcher->walk);
     memset(watcher->known, 0, sizeof watcher->known);
-    CU_ASSERT_EQUAL_FATAL(registry_walk_begin(model->scene.registry, &watcher->walk), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_walk_begin(model->scene.mirror, &watcher->walk), QVT_OK);
 }
 
 static void hear(struct watcher *watcher, const struct image *image)
@@ -206,10 +205,10 @@ static void hear(struct watcher *watcher, const struct image *image)
 
 static void step_walk(struct model *model, struct watcher *watcher)
 {
-    struct registry_step step;
-    if (!registry_walk_next(watcher->walk, &step)) {
-        watcher->at = *registry_head(model->scene.registry);
-        registry_walk_end(watcher->walk);
+    struct mirror_step step;
+    if (!mirror_walk_next(watcher->walk, &step)) {
+        watcher->at = *mirror_head(model->scene.mirror);
+        mirror_walk_end(watcher->walk);
         watcher->walk = NULL;
     } else if (step.image != NULL) {
         hear(watcher, step.image);
@@ -220,7 +219,7 @@ static void step_walk(struct model *model, struct watcher *watcher)
 
 static void step_live(struct model *model, struct watcher *watcher)
 {
-    const struct change *change = registry_change(model->scene.registry, watcher->at.revision + 1);
+    const struct change *change = mirror_change(model->scene.mirror, watcher->at.revision + 1);
     CU_ASSERT_PTR_NOT_NULL_FATAL(change);
     CU_ASSERT_EQUAL(change->previous_token, watcher->at.token);
     for (size_t i = 0; i < change->put_count; i++) {
@@ -240,7 +239,7 @@ static void watch(struct model *model, struct watcher *watcher, uint64_t steps)
         if (watcher->walk != NULL) {
             step_walk(model, watcher);
         } else if (watcher->at.revision < model->revision) {
-            if (registry_resume(model->scene.registry, &watcher->at) == RESUME_LIVE) {
+            if (mirror_resume(model->scene.mirror, &watcher->at) == RESUME_LIVE) {
                 step_live(model, watcher);
             } else {
                 restart_watcher(model, watcher);
@@ -252,31 +251,31 @@ static void watch(struct model *model, struct watcher *watcher, uint64_t steps)
 /* One that has caught up knows every record, at its present revision, and no other. */
 static void check_watcher(struct model *model, struct watcher *watcher)
 {
-    struct registry_walk *all;
-    struct registry_step step;
+    struct mirror_walk *all;
+    struct mirror_step step;
     uint64_t present[KEYS] = {0};
     watch(model, watcher, 100000);
     CU_ASSERT_PTR_NULL(watcher->walk);
-    CU_ASSERT_EQUAL_FATAL(registry_walk_begin(model->scene.registry, &all), QVT_OK);
-    while (registry_walk_next(all, &step)) {
+    CU_ASSERT_EQUAL_FATAL(mirror_walk_begin(model->scene.mirror, &all), QVT_OK);
+    while (mirror_walk_next(all, &step)) {
         if (step.image != NULL) {
             present[key_index(image_kind(step.image), image_key(step.image))] = image_origin(step.image).revision;
         }
     }
-    registry_walk_end(all);
+    mirror_walk_end(all);
     CU_ASSERT_EQUAL(memcmp(present, watcher->known, sizeof present), 0);
 }
 
-static void whatever_happens_the_registry_stays_consistent(void)
+static void whatever_happens_the_mirror_stays_consistent(void)
 {
     static struct model model;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.history_changes = 50;
     limits.dead_silos = 2;
     memset(&model, 0, sizeof model);
     scene_init(&model.scene);
-    registry_free(model.scene.registry);
-    CU_ASSERT_EQUAL_FATAL(registry_new(&model.scene.registry, &limits), QVT_OK);
+    mirror_free(model.scene.mirror);
+    CU_ASSERT_EQUAL_FATAL(mirror_new(&model.scene.mirror, &limits), QVT_OK);
     model.dice_state = suite_seed();
     model.dice = entropy_seeded(&model.dice_state);
     for (size_t i = 0; i < WATCHERS; i++) {
@@ -298,18 +297,18 @@ static void whatever_happens_the_registry_stays_consistent(void)
         }
     }
     for (size_t i = 0; i < WATCHERS; i++) {
-        registry_walk_end(model.watchers[i].walk);
+        mirror_walk_end(model.watchers[i].walk);
     }
     scene_deinit(&model.scene);
 }
 
-/* Records and history of one registry, loaded into another in any order, make the same registry. */
-static void a_loaded_registry_is_the_same(void)
+/* Records and history of one mirror, loaded into another in any order, make the same mirror. */
+static void a_loaded_mirror_is_the_same(void)
 {
     static struct model model;
-    struct registry *loaded;
-    struct registry_walk *walk;
-    struct registry_step step;
+    struct mirror *loaded;
+    struct mirror_walk *walk;
+    struct mirror_step step;
     memset(&model, 0, sizeof model);
     scene_init(&model.scene);
     model.dice_state = suite_seed();
@@ -317,38 +316,37 @@ static void a_loaded_registry_is_the_same(void)
     for (int i = 0; i < 500; i++) {
         act(&model);
     }
-    CU_ASSERT_EQUAL_FATAL(registry_new(&loaded, &model.scene.limits), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(registry_walk_begin(model.scene.registry, &walk), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_new(&loaded, &model.scene.limits), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_walk_begin(model.scene.mirror, &walk), QVT_OK);
     struct image *images[KEYS];
     size_t count = 0;
-    while (registry_walk_next(walk, &step)) {
+    while (mirror_walk_next(walk, &step)) {
         images[count++] = step.image;
     }
-    registry_walk_end(walk);
+    mirror_walk_end(walk);
     for (size_t i = count; i-- > 0;) {
-        CU_ASSERT_EQUAL(registry_load_record(loaded, images[i]), QVT_OK);
+        CU_ASSERT_EQUAL(mirror_load_record(loaded, images[i]), QVT_OK);
     }
-    uint64_t first = registry_history_first(model.scene.registry);
-    for (uint64_t r = first; r <= registry_head(model.scene.registry)->revision; r++) {
-        CU_ASSERT_EQUAL(registry_load_change(loaded, registry_change(model.scene.registry, r)), QVT_OK);
+    uint64_t first = mirror_history_first(model.scene.mirror);
+    for (uint64_t r = first; r <= mirror_head(model.scene.mirror)->revision; r++) {
+        CU_ASSERT_EQUAL(mirror_load_change(loaded, mirror_change(model.scene.mirror, r)), QVT_OK);
     }
-    CU_ASSERT_EQUAL(registry_load_end(loaded, registry_head(model.scene.registry)), QVT_OK);
-    CU_ASSERT_EQUAL(
-        memcmp(registry_counts(loaded), registry_counts(model.scene.registry), sizeof(struct registry_counts)), 0);
-    CU_ASSERT_EQUAL(registry_history_first(loaded), first);
-    CU_ASSERT_EQUAL_FATAL(registry_walk_begin(loaded, &walk), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_load_end(loaded, mirror_head(model.scene.mirror)), QVT_OK);
+    CU_ASSERT_EQUAL(memcmp(mirror_counts(loaded), mirror_counts(model.scene.mirror), sizeof(struct mirror_counts)), 0);
+    CU_ASSERT_EQUAL(mirror_history_first(loaded), first);
+    CU_ASSERT_EQUAL_FATAL(mirror_walk_begin(loaded, &walk), QVT_OK);
     uint64_t before = 0;
-    for (size_t i = 0; registry_walk_next(walk, &step); i++) {
+    for (size_t i = 0; mirror_walk_next(walk, &step); i++) {
         CU_ASSERT(image_origin(step.image).revision >= before);
         before = image_origin(step.image).revision;
         CU_ASSERT(i < count);
     }
-    registry_walk_end(walk);
-    struct registry *original = model.scene.registry;
-    model.scene.registry = loaded;
+    mirror_walk_end(walk);
+    struct mirror *original = model.scene.mirror;
+    model.scene.mirror = loaded;
     (void)scene_register(&model.scene, "fresh", 1, "");
     CU_ASSERT(scene_silo(&model.scene, "fresh")->incarnation > model.last_incarnation);
-    registry_free(original);
+    mirror_free(original);
     scene_deinit(&model.scene);
 }
 
@@ -365,7 +363,7 @@ static void put_type(struct buf *value, const char *actor_type)
     CU_ASSERT_EQUAL(wire_close(value, entry), QVT_OK);
 }
 
-static void load_dead_as(struct registry *registry, const char *id, int number, int64_t dead_since_us)
+static void load_dead_as(struct mirror *mirror, const char *id, int number, int64_t dead_since_us)
 {
     struct buf value = BUF_INIT;
     struct image *image = NULL;
@@ -379,16 +377,16 @@ static void load_dead_as(struct registry *registry, const char *id, int number, 
     struct image_origin origin = {(uint64_t)number + 1, dead_since_us};
     CU_ASSERT_EQUAL_FATAL(
         image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text(id), buf_slice(&value), origin), QVT_OK);
-    CU_ASSERT_EQUAL(registry_load_record(registry, image), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_load_record(mirror, image), QVT_OK);
     image_unref(image);
     buf_deinit(&value);
 }
 
-static void load_dead(struct registry *registry, int number, int64_t dead_since_us)
+static void load_dead(struct mirror *mirror, int number, int64_t dead_since_us)
 {
     char id[16];
     snprintf(id, sizeof id, "s%d", number);
-    load_dead_as(registry, id, number, dead_since_us);
+    load_dead_as(mirror, id, number, dead_since_us);
 }
 
 static qvt_status register_named(struct scene *scene, const char *silo_id, const char *region_id, const char *zone_id)
@@ -408,8 +406,8 @@ static void names_that_an_earlier_version_took_stay_valid(void)
     struct scene scene;
     const struct position head = {.store_id = "0123456789abcdef0123456789abcdef", .revision = 1, .token = 1};
     scene_init(&scene);
-    load_dead_as(scene.registry, "\"old\"", 0, scene.now_us);
-    CU_ASSERT_EQUAL(registry_load_end(scene.registry, &head), QVT_OK);
+    load_dead_as(scene.mirror, "\"old\"", 0, scene.now_us);
+    CU_ASSERT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
     CU_ASSERT_EQUAL(register_named(&scene, "\"old\"", "\"us\"", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "silo.region_id");
     CU_ASSERT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-2 "), QVT_INVALID_ARGUMENT);
@@ -449,20 +447,20 @@ static void of_many_dead_silos_the_first_to_die_is_purged_first(void)
     const struct position head = {.store_id = "0123456789abcdef0123456789abcdef", .revision = DEAD, .token = 1};
     const struct command purge = {.kind = COMMAND_PURGE};
     scene_init(&scene);
-    registry_free(scene.registry);
+    mirror_free(scene.mirror);
     scene.limits.dead_silos = DEAD - 1;
-    CU_ASSERT_EQUAL_FATAL(registry_new(&scene.registry, &scene.limits), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
     for (int i = 0; i < DEAD; i++) {
-        load_dead(scene.registry, i, scene.now_us - DEAD + (int64_t)(i + 1) * STEP % DEAD);
+        load_dead(scene.mirror, i, scene.now_us - DEAD + (int64_t)(i + 1) * STEP % DEAD);
     }
-    CU_ASSERT_EQUAL(registry_load_end(scene.registry, &head), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
     CU_ASSERT_EQUAL(scene_run(&scene, &purge), QVT_OK);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->silos, DEAD - 1);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos, DEAD - 1);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "s49999"));
     scene_deinit(&scene);
 }
 
-SUITE_MAIN("server/mirror/walk", SUITE_CASE(whatever_happens_the_registry_stays_consistent),
-           SUITE_CASE(a_loaded_registry_is_the_same), SUITE_CASE(names_that_an_earlier_version_took_stay_valid),
+SUITE_MAIN("server/mirror/walk", SUITE_CASE(whatever_happens_the_mirror_stays_consistent),
+           SUITE_CASE(a_loaded_mirror_is_the_same), SUITE_CASE(names_that_an_earlier_version_took_stay_valid),
            SUITE_CASE(a_silo_that_registers_again_keeps_its_names_without_a_record),
            SUITE_CASE(of_many_dead_silos_the_first_to_die_is_purged_first))

@@ -1,6 +1,6 @@
-# Requests, questions and rules for whatever keeps a registry; the scene keeps one alone. Other suites use them too.
-qvt_library(registry_rules SOURCES questions.c requests.c seed_rules.c LINK qvt_propose test_support dep::cunit)
-qvt_library(registry_scene SOURCES rollouts/rollout_scene.c scene.c LINK registry_rules)
+# Requests, questions and rules for whatever keeps a mirror; the scene keeps one alone. Other suites use them too.
+qvt_library(mirror_rules SOURCES questions.c requests.c seed_rules.c LINK qvt_propose test_support dep::cunit)
+qvt_library(mirror_scene SOURCES rollouts/rollout_scene.c scene.c LINK mirror_rules)
 
 foreach(path IN ITEMS
         register request_check seed upgrade_records write
@@ -8,5 +8,5 @@ foreach(path IN ITEMS
         homes/homes
         rollouts/readiness rollouts/rollout rollouts/service rollouts/settling rollouts/type_rollout)
     cmake_path(GET path FILENAME module)
-    qvt_test(server_propose_${module}_test SOURCES ${path}_test.c LINK registry_scene test_support)
+    qvt_test(server_propose_${module}_test SOURCES ${path}_test.c LINK mirror_scene test_support)
 endforeach()

@@ -13,10 +13,10 @@ static void append_id(char *out, size_t cap, qvt_slice id)
     snprintf(out + len, cap - len, "%s%.*s", len == 0 ? "" : " ", (int)id.len, (const char *)id.data);
 }
 
-void ask_find(const struct registry *registry, const char *actor_type, const char *version, char *out, size_t cap)
+void ask_find(const struct mirror *mirror, const char *actor_type, const char *version, char *out, size_t cap)
 {
     static struct placement_candidate candidates[HOSTS_MAX];
-    static struct registry_host hosts[HOSTS_MAX];
+    static struct mirror_host hosts[HOSTS_MAX];
     static uint32_t order[HOSTS_MAX];
     static enum proto_drop_reason drops[HOSTS_MAX];
     struct placement_question question = {.mode = COMPATIBILITY_MODE_STRICT};
@@ -25,13 +25,13 @@ void ask_find(const struct registry *registry, const char *actor_type, const cha
     uint32_t chosen = 0;
     enum proto_empty_reason empty;
     qvt_slice type = qvt_slice_text(actor_type);
-    uint32_t count = registry_candidate_count(registry, type);
+    uint32_t count = mirror_candidate_count(mirror, type);
     CU_ASSERT_FATAL(count <= HOSTS_MAX);
     if (version[0] != 0) {
         CU_ASSERT_EQUAL_FATAL(semver_parse(&wanted, qvt_slice_text(version), &why), QVT_OK);
         question.version = &wanted;
     }
-    registry_candidates(registry, type, candidates, hosts);
+    mirror_candidates(mirror, type, candidates, hosts);
     placement_answer(&question, candidates, count, order, drops, &chosen, &empty);
     out[0] = 0;
     for (uint32_t i = 0; i < chosen; i++) {
@@ -39,11 +39,11 @@ void ask_find(const struct registry *registry, const char *actor_type, const cha
     }
 }
 
-void ask_capable(const struct registry *registry, char *out, size_t cap)
+void ask_capable(const struct mirror *mirror, char *out, size_t cap)
 {
-    const struct registry_silo *silo = registry_capable_after(registry, qvt_slice_make(NULL, 0));
+    const struct mirror_silo *silo = mirror_capable_after(mirror, qvt_slice_make(NULL, 0));
     out[0] = 0;
-    for (; silo != NULL; silo = registry_capable_next(silo)) {
+    for (; silo != NULL; silo = mirror_capable_next(silo)) {
         append_id(out, cap, silo->id);
     }
 }

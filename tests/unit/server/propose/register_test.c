@@ -62,7 +62,7 @@ static void rule_2_unknown_silo_gets_a_new_one_when_held_came_from_this_store(vo
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "other", 9, "");
-    const char *ours = registry_head(scene.registry)->store_id;
+    const char *ours = mirror_head(scene.mirror)->store_id;
     CU_ASSERT_EQUAL(register_held(&scene, 1, 77, ours), QVT_OK);
     CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), incarnation_of(&scene, "other") + 1);
     scene_deinit(&scene);
@@ -113,9 +113,9 @@ static void two_silos_of_one_batch_never_share_an_incarnation(void)
     struct batch *batch;
     struct given_silo given[2];
     struct proposal proposals[2];
-    struct registry_silo silos[2];
+    struct mirror_silo silos[2];
     scene_init(&scene);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (size_t i = 0; i < 2; i++) {
         given_silo(&given[i], i == 0 ? "a" : "b");
         given_held(&given[i], 77, elsewhere);
@@ -195,7 +195,7 @@ static void rule_7_a_superseded_process_is_refused_for_ever(void)
     (void)scene_register(&scene, "a", 1, "");
     uint64_t first = incarnation_of(&scene, "a");
     (void)scene_register(&scene, "a", 2, "");
-    const char *ours = registry_head(scene.registry)->store_id;
+    const char *ours = mirror_head(scene.mirror)->store_id;
     CU_ASSERT_EQUAL(register_held(&scene, 1, first, ours), QVT_ABORTED);
     EXPECT_TEXT(scene.error.reason, "SUPERSEDED");
     CU_ASSERT_EQUAL(scene_revision(&scene), 2);
@@ -455,11 +455,11 @@ static void limits_refuse_the_one_too_many(void)
 {
     struct scene scene;
     scene_init(&scene);
-    registry_free(scene.registry);
+    mirror_free(scene.mirror);
     scene.limits.silos = 2;
     scene.limits.silo_types = 2;
     scene.limits.labels = 1;
-    CU_ASSERT_EQUAL(registry_new(&scene.registry, &scene.limits), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1 B=1"), QVT_OK);
     CU_ASSERT_EQUAL(scene_register(&scene, "b", 1, ""), QVT_OK);
     CU_ASSERT_EQUAL(scene_register(&scene, "c", 1, ""), QVT_RESOURCE_EXHAUSTED);
@@ -483,12 +483,12 @@ static void the_first_registration_creates_the_cluster_at_revision_1(void)
 {
     struct scene scene;
     scene_init(&scene);
-    EXPECT_TEXT(registry_head(scene.registry)->store_id, "");
+    EXPECT_TEXT(mirror_head(scene.mirror)->store_id, "");
     (void)scene_unregister(&scene, "nobody");
     CU_ASSERT_EQUAL(scene_revision(&scene), 0);
     (void)scene_register(&scene, "a", 1, "");
     CU_ASSERT_EQUAL(scene_revision(&scene), 1);
-    CU_ASSERT_EQUAL(strlen(registry_head(scene.registry)->store_id), STORE_ID_LEN);
+    CU_ASSERT_EQUAL(strlen(mirror_head(scene.mirror)->store_id), STORE_ID_LEN);
     CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_REGISTERED);
     scene_deinit(&scene);
 }

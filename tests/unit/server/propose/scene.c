@@ -10,29 +10,29 @@
 
 void scene_init(struct scene *scene)
 {
-    *scene = (struct scene){.limits = REGISTRY_LIMITS_DEFAULT, .now_us = SCENE_BEGIN_US, .seed = 7};
+    *scene = (struct scene){.limits = CLUSTER_LIMITS_DEFAULT, .now_us = SCENE_BEGIN_US, .seed = 7};
     scene->entropy = entropy_seeded(&scene->seed);
-    CU_ASSERT_EQUAL_FATAL(registry_new(&scene->registry, &scene->limits), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene->mirror, &scene->limits), QVT_OK);
 }
 
 void scene_deinit(struct scene *scene)
 {
     proposal_deinit(&scene->last);
-    registry_free(scene->registry);
+    mirror_free(scene->mirror);
 }
 
 qvt_status scene_run(struct scene *scene, const struct command *command)
 {
     struct batch *batch;
     proposal_deinit(&scene->last);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene->registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene->mirror), QVT_OK);
     if (scene->is_recovering) {
         batch_set_recovering(batch);
     }
     qvt_status status = batch_propose(batch, command, scene->now_us, &scene->entropy, &scene->last, &scene->error);
     CU_ASSERT_EQUAL(status, scene->error.status);
     if (scene->last.change != NULL) {
-        CU_ASSERT_EQUAL_FATAL(registry_apply(scene->registry, scene->last.change, scene->now_us), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(mirror_apply(scene->mirror, scene->last.change, scene->now_us), QVT_OK);
     }
     batch_free(batch);
     return status;
@@ -89,18 +89,18 @@ qvt_status scene_update(struct scene *scene, const char *silo_id, const char *pa
     return scene_run(scene, &command);
 }
 
-const struct registry_silo *scene_silo(const struct scene *scene, const char *silo_id)
+const struct mirror_silo *scene_silo(const struct scene *scene, const char *silo_id)
 {
-    return registry_silo(scene->registry, qvt_slice_text(silo_id));
+    return mirror_silo(scene->mirror, qvt_slice_text(silo_id));
 }
 
 uint64_t scene_revision(const struct scene *scene)
 {
-    return registry_head(scene->registry)->revision;
+    return mirror_head(scene->mirror)->revision;
 }
 
 const char *scene_find(struct scene *scene, const char *actor_type, const char *version)
 {
-    ask_find(scene->registry, actor_type, version, scene->found, sizeof scene->found);
+    ask_find(scene->mirror, actor_type, version, scene->found, sizeof scene->found);
     return scene->found;
 }

@@ -1,4 +1,4 @@
-/* A registry on virtual time in which one command after the other is proposed and applied. */
+/* A mirror on virtual time in which one command after the other is proposed and applied. */
 #ifndef QVT_TESTS_UNIT_SERVER_PROPOSE_SCENE_H
 #define QVT_TESTS_UNIT_SERVER_PROPOSE_SCENE_H
 
@@ -7,8 +7,8 @@
 #include "tests/unit/server/propose/requests.h"
 
 struct scene {
-    struct registry *registry;
-    struct registry_limits limits;
+    struct mirror *mirror;
+    struct cluster_limits limits;
     int64_t now_us;
     uint64_t seed;
     struct entropy entropy;
@@ -31,7 +31,7 @@ qvt_status scene_unregister(struct scene *scene, const char *silo_id);
 qvt_status scene_versions(struct scene *scene, const char *silo_id, const char *types);
 qvt_status scene_update(struct scene *scene, const char *silo_id, const char *path, int value);
 
-const struct registry_silo *scene_silo(const struct scene *scene, const char *silo_id);
+const struct mirror_silo *scene_silo(const struct scene *scene, const char *silo_id);
 uint64_t scene_revision(const struct scene *scene);
 
 /* The ids that a find with this type and version ("": none) answers, best first, as `a b c`. Borrowed. */

@@ -10,19 +10,19 @@
 
 static void (*open_world)(struct seed_world *world);
 static struct seed_world world;
-static const struct registry *registry; /* after settle */
+static const struct mirror *mirror; /* after settle */
 static char answer[512];
 
 static void begin(void)
 {
-    registry = NULL;
+    mirror = NULL;
     open_world(&world);
 }
 
 static void settle(void)
 {
-    registry = world.settle(world.data);
-    CU_ASSERT_PTR_NOT_NULL_FATAL(registry);
+    mirror = world.settle(world.data);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(mirror);
 }
 
 static void end(void)
@@ -50,9 +50,9 @@ static qvt_status set_versions(const char *silo_id, const char *types, qvt_error
     return world.run(world.data, &command, error);
 }
 
-static const struct registry_silo *silo(const char *silo_id)
+static const struct mirror_silo *silo(const char *silo_id)
 {
-    const struct registry_silo *found = registry_silo(registry, qvt_slice_text(silo_id));
+    const struct mirror_silo *found = mirror_silo(mirror, qvt_slice_text(silo_id));
     CU_ASSERT_PTR_NOT_NULL_FATAL(found);
     return found;
 }
@@ -60,12 +60,12 @@ static const struct registry_silo *silo(const char *silo_id)
 static bool has_type(const char *silo_id, const char *actor_type)
 {
     qvt_slice info;
-    return registry_silo_version(silo(silo_id), qvt_slice_text(actor_type), &info);
+    return mirror_silo_version(silo(silo_id), qvt_slice_text(actor_type), &info);
 }
 
 static const char *find(const char *actor_type, const char *version)
 {
-    ask_find(registry, actor_type, version, answer, sizeof answer);
+    ask_find(mirror, actor_type, version, answer, sizeof answer);
     return answer;
 }
 
@@ -77,7 +77,7 @@ static void register_updates_membership(void)
     CU_ASSERT_EQUAL(silo("silo-1")->status, SILO_STATUS_ACTIVE);
     EXPECT_SLICE(silo("silo-1")->address, "silo-1");
     CU_ASSERT_EQUAL(silo("silo-1")->port, 5000);
-    CU_ASSERT_PTR_NULL(registry_silo(registry, qvt_slice_text("silo-2")));
+    CU_ASSERT_PTR_NULL(mirror_silo(mirror, qvt_slice_text("silo-2")));
     end();
 }
 
@@ -110,7 +110,7 @@ static void list_has_only_silos_with_versions(void)
     given("silo-3", 3, "CartActor=1.0.0");
     given("silo-4", 4, "");
     settle();
-    ask_capable(registry, answer, sizeof answer);
+    ask_capable(mirror, answer, sizeof answer);
     EXPECT_TEXT(answer, "silo-1 silo-3");
     end();
 }
@@ -147,11 +147,11 @@ static void type_version_is_known_after_registration(void)
     given("silo-1", 1, "");
     CU_ASSERT_EQUAL(set_versions("silo-1", "OrderActor=2.1.0", &error), QVT_OK);
     settle();
-    const struct semver *version = registry_silo_semver(registry, silo("silo-1"), qvt_slice_text("OrderActor"));
+    const struct semver *version = mirror_silo_semver(mirror, silo("silo-1"), qvt_slice_text("OrderActor"));
     CU_ASSERT_PTR_NOT_NULL_FATAL(version);
     CU_ASSERT_EQUAL(version->part[0], 2);
     CU_ASSERT_EQUAL(version->part[1], 1);
-    CU_ASSERT_PTR_NULL(registry_silo_semver(registry, silo("silo-1"), qvt_slice_text("CartActor")));
+    CU_ASSERT_PTR_NULL(mirror_silo_semver(mirror, silo("silo-1"), qvt_slice_text("CartActor")));
     end();
 }
 

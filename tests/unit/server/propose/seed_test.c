@@ -1,4 +1,4 @@
-/* The basic rules on the registry alone. */
+/* The basic rules on the mirror alone. */
 #include "tests/unit/server/propose/scene.h"
 #include "tests/unit/server/propose/seed_rules.h"
 
@@ -10,9 +10,9 @@ static qvt_status run(void *data, const struct command *command, qvt_error *erro
     return status;
 }
 
-static const struct registry *settle(void *data)
+static const struct mirror *settle(void *data)
 {
-    return ((const struct scene *)data)->registry;
+    return ((const struct scene *)data)->mirror;
 }
 
 static void close_scene(void *data)

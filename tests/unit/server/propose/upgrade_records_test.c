@@ -13,7 +13,7 @@ static void a_batch_that_lacks_upgrades_names_the_command_that_allows_them(void)
     struct batch *batch;
     struct draft draft;
     scene_init(&scene);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     draft_init(&draft, batch, scene.now_us, &scene.entropy, &scene.error);
     qvt_error_clear(&scene.error);
     CU_ASSERT_EQUAL(draft_put(&draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("a"), NULL), QVT_OK);
@@ -48,7 +48,7 @@ static size_t restore(bool lacks_upgrades)
         CU_ASSERT_EQUAL_FATAL(images_put(&lost.records, image), QVT_OK);
         image_unref(image);
     }
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     if (lacks_upgrades) {
         batch_limit_format(batch, RECORD_FORMAT_SILOS);
     }

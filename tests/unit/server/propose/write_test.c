@@ -50,7 +50,7 @@ static void etag_is_the_text_of_the_records_last_change(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
-    const struct position *head = registry_head(scene.registry);
+    const struct position *head = mirror_head(scene.mirror);
     position_format(expected, head->revision, head->token);
     EXPECT_SLICE(scene_silo(&scene, "b")->etag, expected);
     CU_ASSERT_EQUAL(scene_silo(&scene, "b")->mod_revision, 2);
@@ -105,11 +105,11 @@ static void a_request_is_known_longer_than_its_change_is_kept(void)
 {
     struct scene scene;
     struct update update;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.history_changes = 1;
     scene_init(&scene);
-    registry_free(scene.registry);
-    CU_ASSERT_EQUAL_FATAL(registry_new(&scene.registry, &limits), QVT_OK);
+    mirror_free(scene.mirror);
+    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene.mirror, &limits), QVT_OK);
     (void)scene_register(&scene, "a", 1, "");
     given_update(&update, "a", "port");
     update.silo.port = 6000;
@@ -126,11 +126,11 @@ static void a_request_whose_change_is_kept_is_known(void)
 {
     struct scene scene;
     struct update update;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.history_us *= 6;
     scene_init(&scene);
-    registry_free(scene.registry);
-    CU_ASSERT_EQUAL_FATAL(registry_new(&scene.registry, &limits), QVT_OK);
+    mirror_free(scene.mirror);
+    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene.mirror, &limits), QVT_OK);
     (void)scene_register(&scene, "a", 1, "");
     given_update(&update, "a", "port");
     update.silo.port = 6000;
@@ -138,7 +138,7 @@ static void a_request_whose_change_is_kept_is_known(void)
     CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
     scene.now_us += limits.history_us / 2;
     (void)scene_update(&scene, "a", "port", 7000);
-    CU_ASSERT_EQUAL(registry_history_first(scene.registry), 1);
+    CU_ASSERT_EQUAL(mirror_history_first(scene.mirror), 1);
     CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 7000);
@@ -432,9 +432,9 @@ static void a_silo_with_the_longest_record_allowed_can_leave(void)
     size_t bytes = image_value(scene_silo(&scene, "a")->image).len;
     scene_deinit(&scene);
     scene_init(&scene);
-    registry_free(scene.registry);
+    mirror_free(scene.mirror);
     scene.limits.registration_bytes = (uint32_t)bytes;
-    CU_ASSERT_EQUAL_FATAL(registry_new(&scene.registry, &scene.limits), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
     CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
@@ -452,12 +452,12 @@ static void labels_are_replaced_and_can_be_emptied(void)
     given_label(&given, "disk", "");
     struct command command = command_register(&given);
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
-    CU_ASSERT_TRUE(registry_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack=7")));
-    CU_ASSERT_TRUE(registry_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("disk")));
-    CU_ASSERT_FALSE(registry_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack=8")));
+    CU_ASSERT_TRUE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack=7")));
+    CU_ASSERT_TRUE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("disk")));
+    CU_ASSERT_FALSE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack=8")));
     given_update(&update, "a", "labels");
     CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
-    CU_ASSERT_FALSE(registry_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack")));
+    CU_ASSERT_FALSE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack")));
     scene_deinit(&scene);
 }
 
@@ -497,8 +497,8 @@ static void versions_are_replaced_and_everything_else_untouched(void)
     CU_ASSERT_EQUAL(scene_versions(&scene, "a", "Order=2.0.0"), QVT_OK);
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_STAGED);
     CU_ASSERT_EQUAL(scene_silo(&scene, "a")->type_count, 1);
-    CU_ASSERT_EQUAL(registry_candidate_count(scene.registry, qvt_slice_text("Cart")), 0);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->actor_types, 1);
+    CU_ASSERT_EQUAL(mirror_candidate_count(scene.mirror, qvt_slice_text("Cart")), 0);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->actor_types, 1);
     CU_ASSERT_EQUAL(scene.last.change->previous_type_count, 2);
     EXPECT_SLICE(scene.last.change->previous_types[0], "Cart");
     CU_ASSERT_EQUAL(scene_versions(&scene, "nobody", "Order=2.0.0"), QVT_NOT_FOUND);
@@ -537,7 +537,7 @@ static qvt_status delete_policy(struct scene *scene, const char *actor_type)
 static struct placement_rules rules_of(const struct scene *scene, const char *actor_type)
 {
     struct placement_rules rules;
-    (void)registry_policy_for(scene->registry, qvt_slice_text(actor_type), &rules);
+    (void)mirror_policy_for(scene->mirror, qvt_slice_text(actor_type), &rules);
     return rules;
 }
 
@@ -546,7 +546,7 @@ static void a_types_own_policy_rules_over_the_clusters_default(void)
     struct scene scene;
     struct placement_rules rules;
     scene_init(&scene);
-    CU_ASSERT_PTR_NULL(registry_policy_for(scene.registry, qvt_slice_text("Order"), &rules));
+    CU_ASSERT_PTR_NULL(mirror_policy_for(scene.mirror, qvt_slice_text("Order"), &rules));
     CU_ASSERT_EQUAL(rules.mode, COMPATIBILITY_MODE_STRICT);
     CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "", ""), QVT_OK);
     CU_ASSERT_EQUAL(scene_revision(&scene), 1);
@@ -556,7 +556,7 @@ static void a_types_own_policy_rules_over_the_clusters_default(void)
     CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_RANGE);
     EXPECT_SLICE(rules_of(&scene, "Order").range, "^1.2");
     CU_ASSERT_EQUAL(rules_of(&scene, "Cart").mode, COMPATIBILITY_MODE_MINOR);
-    CU_ASSERT_EQUAL(registry_counts(scene.registry)->policies, 2);
+    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->policies, 2);
     CU_ASSERT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
     CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MINOR);
     CU_ASSERT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
@@ -573,7 +573,7 @@ static void what_a_types_policy_leaves_open_follows_the_clusters_default(void)
     CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_STRICT);
     CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MAJOR, "", ""), QVT_OK);
     CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MAJOR);
-    const struct registry_policy *policy = registry_policy_for(scene.registry, qvt_slice_text("Order"), &rules);
+    const struct mirror_policy *policy = mirror_policy_for(scene.mirror, qvt_slice_text("Order"), &rules);
     EXPECT_SLICE(policy->actor_type, "Order");
     CU_ASSERT_EQUAL(policy->mod_revision, 1);
     CU_ASSERT_EQUAL(policy->rules.mode, COMPATIBILITY_MODE_UNSPECIFIED);
@@ -591,7 +591,7 @@ static void only_active_silos_are_listed_with_their_capabilities(void)
     (void)scene_register(&scene, "d", 4, "Order=1.0.0");
     CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN), QVT_OK);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "c"), QVT_OK);
-    ask_capable(scene.registry, ids, sizeof ids);
+    ask_capable(scene.mirror, ids, sizeof ids);
     EXPECT_TEXT(ids, "b d");
     scene_deinit(&scene);
 }
@@ -610,7 +610,7 @@ static void policies_are_checked_and_etag_guarded(void)
     CU_ASSERT_PTR_NULL(scene.last.change);
     CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_MAJOR, "", "1.0000000000000000"), QVT_ABORTED);
     EXPECT_TEXT(scene.error.reason, "ETAG_MISMATCH");
-    CU_ASSERT_EQUAL(registry_policy(scene.registry, qvt_slice_text("Order"))->rules.mode, COMPATIBILITY_MODE_PATCH);
+    CU_ASSERT_EQUAL(mirror_policy(scene.mirror, qvt_slice_text("Order"))->rules.mode, COMPATIBILITY_MODE_PATCH);
     scene_deinit(&scene);
 }
 
@@ -666,7 +666,7 @@ static void a_range_inherited_within_one_batch_stays(void)
     policy.mode = QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_RANGE;
     const struct command commands[] = {{.kind = COMMAND_SET_POLICY, .set_policy = &set},
                                        {.kind = COMMAND_DELETE_POLICY, .delete_policy = &delete}};
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (size_t i = 0; i < 2; i++) {
         CU_ASSERT_EQUAL(batch_propose(batch, &commands[i], scene.now_us, &scene.entropy, &proposal, &scene.error),
                         i == 0 ? QVT_OK : QVT_FAILED_PRECONDITION);

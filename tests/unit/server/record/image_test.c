@@ -12,7 +12,7 @@
 
 static unsigned parsed;
 
-/* The linker sends the registry's calls here. */
+/* The linker sends the mirror's calls here. */
 ProtobufCMessage *real_unpack(const ProtobufCMessageDescriptor *type, ProtobufCAllocator *allocator, size_t len,
                               const uint8_t *data) __asm__("__real_protobuf_c_message_unpack");
 ProtobufCMessage *count_unpack(const ProtobufCMessageDescriptor *type, ProtobufCAllocator *allocator, size_t len,
@@ -54,9 +54,9 @@ static void records_that_were_just_encoded_are_not_parsed(void)
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     CU_ASSERT_EQUAL(scene_update(&scene, "new1", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
-    expect_message_encodes_as_value(registry_last_rollout(scene.registry, owner_type(qvt_slice_text("Order"))));
-    expect_message_encodes_as_value(registry_type_state(scene.registry, qvt_slice_text("Order"))->image);
-    expect_message_encodes_as_value(registry_drain(scene.registry, qvt_slice_text("new1")).image);
+    expect_message_encodes_as_value(mirror_last_rollout(scene.mirror, owner_type(qvt_slice_text("Order"))));
+    expect_message_encodes_as_value(mirror_type_state(scene.mirror, qvt_slice_text("Order"))->image);
+    expect_message_encodes_as_value(mirror_drain(scene.mirror, qvt_slice_text("new1")).image);
     CU_ASSERT_EQUAL(parsed, 0);
     scene_deinit(&scene);
 }
@@ -94,7 +94,7 @@ static void record_of_homes_keeps_its_slots(void)
     buf_deinit(&value);
 }
 
-static void registry_refuses_damaged_records(void)
+static void mirror_refuses_damaged_records(void)
 {
     static const uint32_t kinds[] = {RECORD_KIND_POLICY, RECORD_KIND_SETTING,    RECORD_KIND_ROLLOUT,
                                      RECORD_KIND_DRAIN,  RECORD_KIND_ACTOR_TYPE, RECORD_KIND_HOMES};
@@ -102,7 +102,7 @@ static void registry_refuses_damaged_records(void)
     scene_init(&scene);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         struct image *image = read_image(kinds[i], qvt_slice_text("\x0a\x7f"));
-        CU_ASSERT_EQUAL(registry_load_record(scene.registry, image), QVT_DATA_LOSS);
+        CU_ASSERT_EQUAL(mirror_load_record(scene.mirror, image), QVT_DATA_LOSS);
         image_unref(image);
     }
     scene_deinit(&scene);
@@ -110,4 +110,4 @@ static void registry_refuses_damaged_records(void)
 
 SUITE_MAIN("server/record/image", SUITE_CASE(records_that_were_just_encoded_are_not_parsed),
            SUITE_CASE(record_from_the_store_is_parsed_once_and_keeps_unknown_fields),
-           SUITE_CASE(record_of_homes_keeps_its_slots), SUITE_CASE(registry_refuses_damaged_records))
+           SUITE_CASE(record_of_homes_keeps_its_slots), SUITE_CASE(mirror_refuses_damaged_records))

@@ -1,6 +1,6 @@
 #include "tests/unit/server/record/old_reader.h"
 
-static void read_varint(struct registry_silo *out, const struct wire_field *field)
+static void read_varint(struct mirror_silo *out, const struct wire_field *field)
 {
     switch (field->number) {
     case SILO_INFO_FIELD_INCARNATION: out->incarnation = field->value; break;
@@ -25,7 +25,7 @@ static qvt_slice extend(qvt_slice entries, qvt_slice entry)
     return qvt_slice_make(begin, (size_t)(entry.data - begin) + entry.len);
 }
 
-static void read_bytes(struct registry_silo *out, const struct wire_field *field)
+static void read_bytes(struct mirror_silo *out, const struct wire_field *field)
 {
     switch (field->number) {
     case SILO_INFO_FIELD_INSTANCE_ID: out->instance_id = field->bytes; break;
@@ -132,7 +132,7 @@ static enum proto_homed find_homed(qvt_slice versions)
 }
 
 /* Sets the members that follow from the record's fields. */
-static void complete(struct registry_silo *silo)
+static void complete(struct mirror_silo *silo)
 {
     silo->address_hash = silo_address_hash(silo->address, silo->port);
     silo->operator_scheduling = incarnation_operator_scheduling(silo->scheduling, silo->operator_scheduling);
@@ -143,9 +143,9 @@ static void complete(struct registry_silo *silo)
     }
 }
 
-qvt_status old_reader_parse(struct registry_silo *out, struct image *image)
+qvt_status old_reader_parse(struct mirror_silo *out, struct image *image)
 {
-    *out = (struct registry_silo){.image = image, .id = image_key(image)};
+    *out = (struct mirror_silo){.image = image, .id = image_key(image)};
     qvt_slice rest = image_value(image);
     struct wire_field field;
     while (wire_next(&rest, &field)) {

@@ -5,7 +5,7 @@
 
 #include "server/record/silo_view.h"
 
-qvt_status old_reader_parse(struct registry_silo *out, struct image *image);
+qvt_status old_reader_parse(struct mirror_silo *out, struct image *image);
 bool old_reader_next_version(qvt_slice *rest, struct silo_view_version *out);
 
 #endif

@@ -122,7 +122,7 @@ static void compare_version(const struct silo_view_version *now, const struct si
 }
 
 /* In an irregular AssemblyVersionInfo, the old reader breaks the rules of protobuf. The last test shows that case. */
-static void compare_versions(const struct registry_silo *now, const struct registry_silo *old)
+static void compare_versions(const struct mirror_silo *now, const struct mirror_silo *old)
 {
     qvt_slice entries = now->versions, rest = now->versions, old_rest = old->versions, name, info;
     struct silo_view_version version, old_version;
@@ -146,7 +146,7 @@ static void compare_versions(const struct registry_silo *now, const struct regis
     }
 }
 
-static void compare_views(const struct registry_silo *now, const struct registry_silo *old)
+static void compare_views(const struct mirror_silo *now, const struct mirror_silo *old)
 {
     EXPECT_SAME_SLICE(id);
     EXPECT_SAME_SLICE(instance_id);
@@ -190,7 +190,7 @@ static bool compare_readers(qvt_slice record)
     CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("a"), record, origin),
                           QVT_OK);
 
-    struct registry_silo now, old;
+    struct mirror_silo now, old;
     const qvt_status status = old_reader_parse(&old, image);
     CU_ASSERT_EQUAL_FATAL(silo_view_parse(&now, image), status);
     if (status == QVT_OK) {

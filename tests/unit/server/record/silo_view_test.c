@@ -94,7 +94,7 @@ static struct new_silo roll_image(const struct given_silo *given, struct texts *
     };
 }
 
-static void expect_versions(const struct registry_silo *view, const struct map *versions)
+static void expect_versions(const struct mirror_silo *view, const struct map *versions)
 {
     qvt_slice rest = view->versions, names = view->versions, name;
     struct silo_view_version version;
@@ -112,7 +112,7 @@ static void expect_versions(const struct registry_silo *view, const struct map *
     CU_ASSERT_FALSE(silo_view_next_type(&names, &name));
 }
 
-static void expect_view(const struct registry_silo *view, const struct new_silo *silo)
+static void expect_view(const struct mirror_silo *view, const struct new_silo *silo)
 {
     const struct incarnation *incarnation = &silo->incarnation;
     EXPECT_SLICE(view->id, silo->asked->silo_id);
@@ -165,7 +165,7 @@ static void the_view_of_a_record_says_what_was_encoded(void)
     buf_deinit(&bytes);
 }
 
-/* ---- what the registry does with the record ---- */
+/* ---- what the mirror does with the record ---- */
 
 /* Proposes a silo whose first type has this fingerprint. */
 static qvt_status propose_silo(struct scene *scene, struct batch *batch, const char *silo_id, const char *types,
@@ -190,7 +190,7 @@ static void apply_all(struct scene *scene, struct batch *batch)
     size_t count;
     struct change *const *changes = batch_changes(batch, &count);
     for (size_t i = 0; i < count; i++) {
-        CU_ASSERT_EQUAL_FATAL(registry_apply(scene->registry, changes[i], scene->now_us), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(mirror_apply(scene->mirror, changes[i], scene->now_us), QVT_OK);
     }
     batch_free(batch);
 }
@@ -209,7 +209,7 @@ static void a_batch_sees_the_versions_of_its_own_silos(void)
     scene_init(&scene);
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
 
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     CU_ASSERT_EQUAL(propose_silo(&scene, batch, "a", "Order=v1.0 Cart=1", 7), QVT_OK);
     CU_ASSERT_EQUAL(propose_silo(&scene, batch, "b", "Order=v1.0 Cart=1", 7), QVT_OK);
     CU_ASSERT_EQUAL(propose_silo(&scene, batch, "c", "Order=1.0", 8), QVT_FAILED_PRECONDITION);
@@ -217,7 +217,7 @@ static void a_batch_sees_the_versions_of_its_own_silos(void)
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0"), "a b");
     EXPECT_TEXT(scene_find(&scene, "Cart", "1"), "a b");
 
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     CU_ASSERT_EQUAL(propose_silo(&scene, batch, "a", "Order=2.0", 8), QVT_OK);
     CU_ASSERT_EQUAL_FATAL(scene.last.change->previous_type_count, 2);
     EXPECT_SLICE(scene.last.change->previous_types[0], "Cart");
@@ -227,7 +227,7 @@ static void a_batch_sees_the_versions_of_its_own_silos(void)
     scene_deinit(&scene);
 }
 
-static void a_view_outlives_its_batch_and_its_registry(void)
+static void a_view_outlives_its_batch_and_its_mirror(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -253,6 +253,5 @@ static void a_record_that_is_no_silo_info_has_no_view(void)
 }
 
 SUITE_MAIN("server/record/silo_view", SUITE_CASE(the_view_of_a_record_says_what_was_encoded),
-           SUITE_CASE(a_view_outlives_its_batch_and_its_registry),
-           SUITE_CASE(a_record_that_is_no_silo_info_has_no_view),
+           SUITE_CASE(a_view_outlives_its_batch_and_its_mirror), SUITE_CASE(a_record_that_is_no_silo_info_has_no_view),
            SUITE_CASE(a_batch_sees_the_versions_of_its_own_silos))

@@ -77,7 +77,7 @@ static void submit(int i)
 
 static uint64_t revision(struct replica *replica)
 {
-    return registry_head(replica_registry(replica))->revision;
+    return mirror_head(replica_mirror(replica))->revision;
 }
 
 static void commands_of_one_turn_share_one_append(void)
@@ -153,9 +153,9 @@ static void the_mirror_does_not_show_what_is_not_committed(void)
     submit(0);
     replica_turn(pair.replica);
     CU_ASSERT_EQUAL(revision(pair.replica), 0);
-    CU_ASSERT_PTR_NULL(registry_silo(replica_registry(pair.replica), qvt_slice_text("s0")));
+    CU_ASSERT_PTR_NULL(mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0")));
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_PTR_NOT_NULL(registry_silo(replica_registry(pair.replica), qvt_slice_text("s0")));
+    CU_ASSERT_PTR_NOT_NULL(mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0")));
     end_pair();
 }
 
@@ -187,8 +187,8 @@ static void what_another_replica_commits_is_followed(void)
     submit(0);
     replica_turn(pair.replica);
     CU_ASSERT_EQUAL(revision(pair.world.replica), 2);
-    CU_ASSERT_TRUE(position_equal(registry_head(replica_registry(pair.replica)),
-                                  registry_head(replica_registry(pair.world.replica))));
+    CU_ASSERT_TRUE(
+        position_equal(mirror_head(replica_mirror(pair.replica)), mirror_head(replica_mirror(pair.world.replica))));
     end_pair();
 }
 
@@ -340,7 +340,7 @@ static void a_read_waits_two_seconds_for_a_position_that_does_not_come(void)
     submit(0);
     replica_turn(pair.replica);
     pair.held.base.shared = true;
-    struct position ahead = *registry_head(replica_registry(pair.replica));
+    struct position ahead = *mirror_head(replica_mirror(pair.replica));
     ahead.revision += 1000;
     replica_sync(pair.replica, &ahead, on_sync_refused, &is_refused);
     virtual_clock_advance_ms(&pair.world.clock, 1999);
@@ -416,7 +416,7 @@ static void a_silo_that_registers_again_before_its_lease_ends_does_not_expire(vo
         }
         CU_ASSERT_EQUAL(pair.answers, 3);
         CU_ASSERT_EQUAL(pair.status[0], QVT_OK);
-        const struct registry_silo *silo = registry_silo(replica_registry(pair.replica), qvt_slice_text("s0"));
+        const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
         CU_ASSERT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
         end_pair();
     }
@@ -457,7 +457,7 @@ static void a_silo_expires_whose_registration_is_heard_of_late(void)
         virtual_clock_advance_ms(&pair.world.clock, 500);
         replica_turn(pair.replica);
     }
-    const struct registry_silo *silo = registry_silo(replica_registry(pair.replica), qvt_slice_text("s0"));
+    const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
     CU_ASSERT_EQUAL(silo->status, SILO_STATUS_DEAD);
     end_pair();
 }
@@ -484,7 +484,7 @@ static void silos_that_expired_long_ago_do_not_prolong_a_pause(void)
         virtual_clock_advance_ms(&pair.world.clock, 500);
         replica_turn(pair.replica);
     }
-    CU_ASSERT_FALSE(registry_counts(replica_registry(pair.replica))->expiry_paused);
+    CU_ASSERT_FALSE(mirror_counts(replica_mirror(pair.replica))->expiry_paused);
     end_pair();
 }
 
@@ -499,7 +499,7 @@ static void a_clock_put_forward_keeps_history_and_requests(void)
     CU_ASSERT_EQUAL(world_register(&world, "b", 1, 600000), QVT_OK);
     set_scheduling(&world, SCHEDULING_CORDONED, "x");
     CU_ASSERT_EQUAL(world_silo(&world, "a")->scheduling, SCHEDULING_SCHEDULABLE);
-    CU_ASSERT_EQUAL(registry_history_first(replica_registry(world.replica)), 1);
+    CU_ASSERT_EQUAL(mirror_history_first(replica_mirror(world.replica)), 1);
     world_deinit(&world);
 }
 
@@ -652,7 +652,7 @@ static void a_renewal_in_time_beats_an_expiry_on_its_way(void)
     replica_turn(pair.replica);
     CU_ASSERT_EQUAL(pair.held.last_change_count, 1);
     held_store_release(&pair.held, HELD_PASS);
-    const struct registry_silo *silo = registry_silo(replica_registry(pair.replica), qvt_slice_text("s0"));
+    const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
     CU_ASSERT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
     end_pair();
 }

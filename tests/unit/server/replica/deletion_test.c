@@ -75,13 +75,13 @@ static void silos_register_again_while_the_old_ones_are_freed(void)
 /* It tells the tracker the incarnation that it had, and keeps it. */
 static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
 {
-    struct registry_read_view *pin = NULL;
+    struct mirror_read_view *pin = NULL;
     struct given_silo given;
     given_silos();
     uint64_t before = world_silo(&world, "s7")->incarnation;
     char store_id[64];
-    (void)snprintf(store_id, sizeof(store_id), "%s", registry_head(replica_registry(world.replica))->store_id);
-    CU_ASSERT_EQUAL_FATAL(registry_read_view_new(&pin, replica_registry(world.replica)), QVT_OK);
+    (void)snprintf(store_id, sizeof(store_id), "%s", mirror_head(replica_mirror(world.replica))->store_id);
+    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
     delete_cluster();
     given_silo(&given, "s7");
     given_instance(&given, 1);
@@ -91,7 +91,7 @@ static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
     world_settle(&world);
     CU_ASSERT_EQUAL_FATAL(world.status, QVT_OK);
     CU_ASSERT_EQUAL(world_silo(&world, "s7")->incarnation, before);
-    registry_read_view_free(pin);
+    mirror_read_view_free(pin);
     world_advance_ms(&world, 5000);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
     CU_ASSERT_EQUAL(replica_lease_count(world.replica), 1);
@@ -101,12 +101,12 @@ static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
 
 static void a_long_read_keeps_the_silos_of_the_deleted_cluster(void)
 {
-    struct registry_read_view *pin = NULL;
-    const struct registry_silo **silos = NULL;
+    struct mirror_read_view *pin = NULL;
+    const struct mirror_silo **silos = NULL;
     size_t count = 0;
     given_silos();
-    CU_ASSERT_EQUAL_FATAL(registry_read_view_new(&pin, replica_registry(world.replica)), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(registry_all_silos(replica_registry(world.replica), qvt_slice_make(NULL, 0), &silos, &count),
+    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(mirror_all_silos(replica_mirror(world.replica), qvt_slice_make(NULL, 0), &silos, &count),
                           QVT_OK);
     delete_cluster();
     world_advance_ms(&world, 5000);
@@ -115,7 +115,7 @@ static void a_long_read_keeps_the_silos_of_the_deleted_cluster(void)
     for (size_t i = 0; i < count; i++) {
         CU_ASSERT_EQUAL(silos[i]->type_count, 1);
     }
-    registry_read_view_free(pin);
+    mirror_read_view_free(pin);
     world_advance_ms(&world, 5000);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
     free(silos);

@@ -87,7 +87,7 @@ static void ten_with_two_killed_both_expire(void)
 static void silos_that_were_judged_together_expire_in_several_changes(void)
 {
     struct world world;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.bulk_silos = 2;
     world_init_limits(&world, &limits);
     for (int i = 0; i < 50; i++) {
@@ -136,16 +136,16 @@ static void the_pause_ends_when_they_come_back(void)
 static uint32_t offered(const struct world *world)
 {
     struct placement_candidate candidates[16];
-    struct registry_host hosts[16];
+    struct mirror_host hosts[16];
     enum proto_drop_reason drops[16];
     uint32_t order[16];
     uint32_t chosen = 0;
     enum proto_empty_reason empty;
     const struct placement_question question = {.version = NULL};
-    struct registry *registry = replica_registry(world->replica);
-    uint32_t count = registry_candidate_count(registry, qvt_slice_text("Order"));
+    struct mirror *mirror = replica_mirror(world->replica);
+    uint32_t count = mirror_candidate_count(mirror, qvt_slice_text("Order"));
     CU_ASSERT_FATAL(count <= 16);
-    registry_candidates(registry, qvt_slice_text("Order"), candidates, hosts);
+    mirror_candidates(mirror, qvt_slice_text("Order"), candidates, hosts);
     placement_answer(&question, candidates, count, order, drops, &chosen, &empty);
     return chosen;
 }
@@ -324,7 +324,7 @@ static void silos_that_expired_count_in_their_window_until_they_register_again(v
 static void a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_takes(void)
 {
     struct world world;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.bulk_silos = 4;
     world_init_limits(&world, &limits);
     for (int i = 0; i < 40; i++) {
@@ -379,7 +379,7 @@ static void the_rule_needs_three_and_more_than_fifteen_percent(void)
         enum lapse_verdict verdict;
     } rows[] = {{10, 2, LAPSE_EXPIRE}, {3, 3, LAPSE_PAUSE},     {20, 3, LAPSE_EXPIRE},
                 {19, 3, LAPSE_PAUSE},  {100, 15, LAPSE_EXPIRE}, {100, 16, LAPSE_PAUSE}};
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct lapse_counts scene = {.expected = rows[i].expected, .lapsed = rows[i].lapsed};
         CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), rows[i].verdict);
@@ -393,7 +393,7 @@ static void the_rule_needs_three_and_more_than_fifteen_percent(void)
 
 static void a_pause_that_another_began_holds_while_the_others_are_late(void)
 {
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     struct lapse_counts scene = {.expected = 10, .lapsed = 2, .late = 3, .paused = true};
     CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_HOLD);
     scene.late = 0;

@@ -82,7 +82,7 @@ static void a_silo_that_misses_two_heartbeats_is_suspect(void)
 static void one_missed_heartbeat_is_enough_where_that_is_set(void)
 {
     struct world world;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.suspect_missed = 1;
     world_init_limits(&world, &limits);
     (void)world_register(&world, "a", 1, 15000);
@@ -175,7 +175,7 @@ static void many_silos_expire_in_one_change_of_a_thousand(void)
 {
     enum { SILOS = 1500 };
     struct world world;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.preserve_silos = SILOS + 1;
     limits.dead_silos = SILOS;
     world_init_limits(&world, &limits);
@@ -228,7 +228,7 @@ static void a_superseded_heartbeat_is_refused(void)
 static Quark__Version__V1__SiloInfo *get(const struct world *world, const char *silo_id)
 {
     struct buf bytes = BUF_INIT;
-    const struct registry_silo *silo = world_silo(world, silo_id);
+    const struct mirror_silo *silo = world_silo(world, silo_id);
     CU_ASSERT_EQUAL(buf_append_slice(&bytes, image_value(silo->image)), QVT_OK);
     CU_ASSERT_EQUAL(replica_append_heartbeat_fields(world->replica, silo, &bytes), QVT_OK);
     Quark__Version__V1__SiloInfo *info = quark__version__v1__silo_info__unpack(NULL, bytes.len, bytes.data);
@@ -282,7 +282,7 @@ static void the_last_heartbeat_is_one_that_was_heard_or_the_registration(void)
 static void dead_silos_above_the_limit_are_purged_at_once(void)
 {
     struct world world;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.dead_silos = 1;
     world_init_limits(&world, &limits);
     (void)world_register(&world, "a", 1, 15000);
@@ -344,7 +344,7 @@ static void a_dead_silo_that_operators_cordoned_stays_until_they_lift_it(void)
 static void who_died_first_goes_first_after_a_restart_too(void)
 {
     struct world world;
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.dead_silos = 2;
     world_init_limits(&world, &limits);
     for (const char *const *id = (const char *const[]){"a", "b", "c", NULL}; *id != NULL; id++) {

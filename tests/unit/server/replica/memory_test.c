@@ -90,7 +90,7 @@ static void a_second_replica_loads_in_the_end(void)
             world.clock.monotonic_us += 1000000;
             replica_turn(replica);
             CU_ASSERT_EQUAL(replica_ready(replica, NULL), QVT_OK);
-            CU_ASSERT_EQUAL(registry_head(replica_registry(replica))->revision, 1);
+            CU_ASSERT_EQUAL(mirror_head(replica_mirror(replica))->revision, 1);
             world.clock.monotonic_us -= 1000000;
             replica_close(replica, NULL, NULL);
         }

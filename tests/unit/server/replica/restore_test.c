@@ -38,7 +38,7 @@ static void set_mode(struct world *world, enum proto_compatibility_mode mode)
 
 static enum proto_compatibility_mode mode_of(struct replica *replica)
 {
-    const struct registry_policy *policy = registry_policy(replica_registry(replica), qvt_slice_text("Order"));
+    const struct mirror_policy *policy = mirror_policy(replica_mirror(replica), qvt_slice_text("Order"));
     return policy == NULL ? COMPATIBILITY_MODE_UNSPECIFIED : policy->rules.mode;
 }
 
@@ -158,7 +158,7 @@ static void lose_again(struct scene *scene, struct world *third)
     replica_turn(refiller);
     replica_close(refiller, NULL, NULL);
     world_restart(third);
-    CU_ASSERT_TRUE(registry_head(replica_registry(third->replica))->revision > 1);
+    CU_ASSERT_TRUE(mirror_head(replica_mirror(third->replica))->revision > 1);
     held_store_replace(&scene->held, third->store);
 }
 
@@ -177,8 +177,8 @@ static void a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted(
         }
         lose_again(&scene, &third);
         turn_for_2_s(&scene);
-        CU_ASSERT_TRUE(position_equal(registry_head(replica_registry(scene.replica)),
-                                      registry_head(replica_registry(third.replica))));
+        CU_ASSERT_TRUE(
+            position_equal(mirror_head(replica_mirror(scene.replica)), mirror_head(replica_mirror(third.replica))));
         CU_ASSERT_EQUAL(mode_of(third.replica),
                         deleted == NOTHING ? COMPATIBILITY_MODE_PATCH : COMPATIBILITY_MODE_UNSPECIFIED);
         scene_end(&scene);
@@ -225,13 +225,13 @@ static void the_view_follows_policies_of_the_new_history(void)
     struct scene scene;
     scene_lose(&scene, 0);
     turn_for_2_s(&scene);
-    const struct registry *view = replica_view(scene.replica);
-    CU_ASSERT_PTR_NOT_EQUAL_FATAL(view, replica_registry(scene.replica));
-    CU_ASSERT_EQUAL(registry_policy(view, order)->rules.mode, COMPATIBILITY_MODE_PATCH);
+    const struct mirror *view = replica_view(scene.replica);
+    CU_ASSERT_PTR_NOT_EQUAL_FATAL(view, replica_mirror(scene.replica));
+    CU_ASSERT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_PATCH);
     set_mode(&scene.anew, COMPATIBILITY_MODE_MAJOR);
-    CU_ASSERT_EQUAL(registry_policy(view, order)->rules.mode, COMPATIBILITY_MODE_MAJOR);
+    CU_ASSERT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_MAJOR);
     delete_mode(&scene.anew);
-    CU_ASSERT_PTR_NULL(registry_policy(view, order));
+    CU_ASSERT_PTR_NULL(mirror_policy(view, order));
     scene_end(&scene);
 }
 
@@ -266,16 +266,16 @@ static void an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied
     struct given_silo given;
     struct command command;
     scene_begin(&scene, 5 * HOUR_US);
-    const struct registry_silo *silo = world_silo(&scene.lost, "s");
+    const struct mirror_silo *silo = world_silo(&scene.lost, "s");
     let_go(&scene, HELD_PASS);
     given_silo(&given, "s");
     given_instance(&given, 1);
-    given_held(&given, silo->incarnation, registry_head(replica_registry(scene.lost.replica))->store_id);
+    given_held(&given, silo->incarnation, mirror_head(replica_mirror(scene.lost.replica))->store_id);
     command = command_register(&given);
     replica_submit(scene.replica, &command, world_on_outcome, &scene.lost);
     replica_turn(scene.replica);
     CU_ASSERT_EQUAL(scene.lost.status, QVT_OK);
-    silo = registry_silo(replica_registry(scene.replica), qvt_slice_text("s"));
+    silo = mirror_silo(replica_mirror(scene.replica), qvt_slice_text("s"));
     CU_ASSERT_PTR_NOT_NULL_FATAL(silo);
     CU_ASSERT_EQUAL(silo->incarnation, world_silo(&scene.lost, "s")->incarnation);
     scene_end(&scene);
@@ -325,7 +325,7 @@ static bool drain_waits_for_callers(struct scene *scene)
 {
     struct acks acks;
     const int64_t now_us = scene->lost.clock.monotonic_us;
-    const uint64_t revision = registry_head(replica_registry(scene->replica))->revision;
+    const uint64_t revision = mirror_head(replica_mirror(scene->replica))->revision;
     acks_init(&acks, &(struct acks_source){.look = see_no_callers}, scene->replica, &scene->held.base, "one");
     acks_turn(&acks, now_us, true);
     return acks_held_until_us(&acks, revision, now_us, INT64_MIN) > now_us;

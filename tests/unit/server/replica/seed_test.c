@@ -67,7 +67,7 @@ static void open_replica(struct durable *durable)
         .store = durable->scene.store,
         .cluster = "default",
         .entropy = &durable->entropy,
-        .limits = REGISTRY_LIMITS_DEFAULT,
+        .limits = CLUSTER_LIMITS_DEFAULT,
         .observer = {.on_wake = on_wake, .on_ready = on_ready, .data = durable},
     };
     durable->ready = false;
@@ -94,17 +94,17 @@ static qvt_status run(void *data, const struct command *command, qvt_error *erro
     return durable->status;
 }
 
-static const struct registry *restart(void *data)
+static const struct mirror *restart(void *data)
 {
     struct durable *durable = data;
-    struct position before = *registry_head(replica_registry(durable->replica));
+    struct position before = *mirror_head(replica_mirror(durable->replica));
     close_replica(durable);
     scene_restart(&durable->scene);
     open_replica(durable);
-    const struct registry *registry = replica_registry(durable->replica);
+    const struct mirror *mirror = replica_mirror(durable->replica);
     CU_ASSERT_NOT_EQUAL(before.revision, 0);
-    CU_ASSERT_TRUE(position_equal(registry_head(registry), &before));
-    return registry;
+    CU_ASSERT_TRUE(position_equal(mirror_head(mirror), &before));
+    return mirror;
 }
 
 static void close_durable(void *data)

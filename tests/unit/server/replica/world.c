@@ -22,7 +22,7 @@ static void on_change(void *data, struct change *change)
     world->changes++;
     snprintf(world->events + len, sizeof world->events - len, "%s%s", len == 0 ? "" : " ",
              event->name + strlen("CHANGE_EVENT_"));
-    CU_ASSERT_EQUAL(registry_head(replica_registry(world->replica))->revision, change->position.revision);
+    CU_ASSERT_EQUAL(mirror_head(replica_mirror(world->replica))->revision, change->position.revision);
 }
 
 static void open_replica(struct world *world)
@@ -38,7 +38,7 @@ static void open_replica(struct world *world)
     world_settle(world);
 }
 
-void world_init_limits(struct world *world, const struct registry_limits *limits)
+void world_init_limits(struct world *world, const struct cluster_limits *limits)
 {
     *world = (struct world){.seed = 11, .limits = *limits};
     virtual_clock_init(&world->clock, WORLD_BEGIN_US);
@@ -49,7 +49,7 @@ void world_init_limits(struct world *world, const struct registry_limits *limits
 
 void world_init(struct world *world)
 {
-    struct registry_limits limits = REGISTRY_LIMITS_DEFAULT;
+    struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     world_init_limits(world, &limits);
 }
 
@@ -204,12 +204,12 @@ qvt_status world_beat(struct world *world, const char *silo_id, double cpu_perce
     return world->status;
 }
 
-const struct registry_silo *world_silo(const struct world *world, const char *silo_id)
+const struct mirror_silo *world_silo(const struct world *world, const char *silo_id)
 {
-    return registry_silo(replica_registry(world->replica), qvt_slice_text(silo_id));
+    return mirror_silo(replica_mirror(world->replica), qvt_slice_text(silo_id));
 }
 
-const struct registry_counts *world_counts(const struct world *world)
+const struct mirror_counts *world_counts(const struct world *world)
 {
-    return registry_counts(replica_registry(world->replica));
+    return mirror_counts(replica_mirror(world->replica));
 }

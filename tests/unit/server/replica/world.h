@@ -13,7 +13,7 @@ struct world {
     struct entropy entropy;
     struct store *store;
     struct replica *replica;
-    struct registry_limits limits;
+    struct cluster_limits limits;
     bool woken;
     uint64_t changes;  /* told by on_change */
     char events[8192]; /* their events: "SILO_REGISTERED SILO_EXPIRED …" */
@@ -25,7 +25,7 @@ struct world {
 };
 
 void world_init(struct world *world);
-void world_init_limits(struct world *world, const struct registry_limits *limits);
+void world_init_limits(struct world *world, const struct cluster_limits *limits);
 void world_deinit(struct world *world);
 
 /* Another replica takes the place of this one; the store stays. */
@@ -46,8 +46,8 @@ qvt_status world_unregister(struct world *world, const char *silo_id);
 /* cpu_percent < 0: without health. */
 qvt_status world_beat(struct world *world, const char *silo_id, double cpu_percent);
 
-const struct registry_silo *world_silo(const struct world *world, const char *silo_id);
-const struct registry_counts *world_counts(const struct world *world);
+const struct mirror_silo *world_silo(const struct world *world, const char *silo_id);
+const struct mirror_counts *world_counts(const struct world *world);
 
 /* For replica_submit. */
 void world_on_outcome(void *data, const struct replica_outcome *outcome);

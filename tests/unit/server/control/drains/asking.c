@@ -78,7 +78,7 @@ void asking_put(struct asking *asking, uint32_t kind, uint32_t field, qvt_slice 
     uint8_t value[1024];
     struct image *image;
     struct change *change;
-    const struct position *head = registry_head(asking->scene.registry);
+    const struct position *head = mirror_head(asking->scene.mirror);
     struct change draft = {.position = *head, .previous_token = head->token, .puts = &image, .put_count = 1};
     draft.position.revision++;
     draft.position.token++;
@@ -87,7 +87,7 @@ void asking_put(struct asking *asking, uint32_t kind, uint32_t field, qvt_slice 
     const struct image_origin origin = {.revision = draft.position.revision};
     CU_ASSERT_EQUAL_FATAL(image_new(&image, kind, field, key, packed, origin), QVT_OK);
     CU_ASSERT_EQUAL_FATAL(change_new(&change, &draft), QVT_OK);
-    CU_ASSERT_EQUAL(registry_apply(asking->scene.registry, change, asking->scene.now_us), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_apply(asking->scene.mirror, change, asking->scene.now_us), QVT_OK);
     change_unref(change);
     image_unref(image);
 }
@@ -152,7 +152,7 @@ void asking_ask(struct asking *asking, const char *questions)
             .mode = mode_of(parts[3]),
         };
         const struct demand_report report = read_report(parts[0]);
-        demand_record(&asking->demand, asking->scene.registry, &asked, &report, demand_now_us(&asking->demand));
+        demand_record(&asking->demand, asking->scene.mirror, &asked, &report, demand_now_us(&asking->demand));
     }
 }
 

@@ -1,4 +1,4 @@
-/* A registry, and a demand on virtual time, for tests that ask for versions. */
+/* A mirror, and a demand on virtual time, for tests that ask for versions. */
 #ifndef QVT_TESTS_UNIT_SERVER_CONTROL_DRAINS_ASKING_H
 #define QVT_TESTS_UNIT_SERVER_CONTROL_DRAINS_ASKING_H
 

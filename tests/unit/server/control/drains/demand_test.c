@@ -141,7 +141,7 @@ static void a_type_that_no_silo_may_have_is_not_kept(void)
     memset(name, 'x', sizeof name);
     const struct demand_question question = {.actor_type = qvt_slice_make(name, sizeof name)};
     asking_open(&asking);
-    demand_record(&asking.demand, asking.scene.registry, &question,
+    demand_record(&asking.demand, asking.scene.mirror, &question,
                   &(struct demand_report){.who.name = qvt_slice_text("web"), .finds = 1},
                   demand_now_us(&asking.demand));
     CU_ASSERT_TRUE(has_rest(&asking.demand, ""));
@@ -176,7 +176,7 @@ static void tell(struct demand *from, struct demand *to)
         CU_ASSERT_NOT_EQUAL(value.len, 0);
     }
     const struct store_value heard = {.replica = "other", .value = buf_slice(&value)};
-    demand_apply_others(to, asking.scene.registry, &heard, from == NULL ? 0 : 1);
+    demand_apply_others(to, asking.scene.mirror, &heard, from == NULL ? 0 : 1);
     buf_deinit(&value);
 }
 
@@ -247,7 +247,7 @@ static void trackers_tell_each_other_who_is_idle_who_looks_and_which_silo_asks(v
 
     const struct demand_asker *who = &only_caller(&second, "Stock")->who;
     CU_ASSERT_TRUE(qvt_slice_equal(who->silo_id, qvt_slice_text("front-1")));
-    CU_ASSERT_EQUAL(who->build, registry_silo_build_key(scene_silo(&asking.scene, "front-1")));
+    CU_ASSERT_EQUAL(who->build, mirror_silo_build_key(scene_silo(&asking.scene, "front-1")));
     CU_ASSERT_FALSE(who->is_verified);
     demand_deinit(&second);
     asking_close(&asking);

@@ -21,14 +21,14 @@ static void begin(void)
 /* The need of the silo's build. */
 static struct build_need need_of(const char *silo_id, const char *doubt)
 {
-    const struct registry_silo *silo = scene_silo(&asking.scene, silo_id);
-    const struct registry_service *service = build_service(registry_silo_build(asking.scene.registry, silo));
-    const struct needs_scene scene = {asking.scene.registry, &asking.demand, demand_now_us(&asking.demand), doubt};
+    const struct mirror_silo *silo = scene_silo(&asking.scene, silo_id);
+    const struct mirror_service *service = build_service(mirror_silo_build(asking.scene.mirror, silo));
+    const struct needs_scene scene = {asking.scene.mirror, &asking.demand, demand_now_us(&asking.demand), doubt};
 
     struct needs needs;
     needs_init(&needs);
     needs_begin(&needs, &scene);
-    const struct build_need need = needs_of_build(&needs, service, 0, registry_silo_build_key(silo));
+    const struct build_need need = needs_of_build(&needs, service, 0, mirror_silo_build_key(silo));
     needs_deinit(&needs);
     return need;
 }

@@ -66,7 +66,7 @@ static const char *judge(struct stop_plan plan, const char *stops)
         CU_ASSERT_FATAL(plan.silo_count < IDS_MAX);
         ids[plan.silo_count++] = qvt_slice_text(name);
     }
-    plan.registry = asking.scene.registry;
+    plan.mirror = asking.scene.mirror;
     plan.demand = &asking.demand;
     plan.wall_us = demand_now_us(&asking.demand);
     plan.silo_ids = ids;
@@ -334,7 +334,7 @@ static void what_if_questions_follow_the_shares(void)
     share.basis_points = 5000;
     EXPECT_TEXT(judge(with_share, ""), "SAFE");
     EXPECT_TEXT(judge(with_share, ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-target");
-    const struct semver *current = registry_type_state(asking.scene.registry, share.actor_type)->placement.current;
+    const struct semver *current = mirror_type_state(asking.scene.mirror, share.actor_type)->placement.current;
     const struct stop_added added = {share.actor_type, {.version = current, .status = SILO_STATUS_ACTIVE}};
     EXPECT_TEXT(judge((struct stop_plan){.added = &added, .added_count = 1}, ALL_OLD),
                 "DEGRADED: DEGRADED Order 1.0.0 (1 of 6 silos left) half");
@@ -355,7 +355,7 @@ static void after_a_rollback_only_good_versions_replace_the_current_one(void)
 
 static void pass_step(void)
 {
-    const struct image *image = registry_last_rollout(asking.scene.registry, owner_type(qvt_slice_text("Order")));
+    const struct image *image = mirror_last_rollout(asking.scene.mirror, owner_type(qvt_slice_text("Order")));
     Quark__Version__V1__Rollout rollout = *(const Quark__Version__V1__Rollout *)image_message(image);
     Quark__Version__V1__StepState step;
     char key[ROLLOUT_KEY_MAX];

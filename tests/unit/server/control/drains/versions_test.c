@@ -16,7 +16,7 @@ static const char *show(const char *actor_type)
     static const char *const STATES[] = {"any", "CURRENT", "RAMPING", "IN_USE", "RETIRABLE", "UNKNOWN"};
     static char out[1024];
     struct versions versions = {
-        .registry = asking.scene.registry, .demand = &asking.demand, .wall_us = demand_now_us(&asking.demand)};
+        .mirror = asking.scene.mirror, .demand = &asking.demand, .wall_us = demand_now_us(&asking.demand)};
     CU_ASSERT_EQUAL_FATAL(versions_read(&versions, qvt_slice_text(actor_type)), QVT_OK);
     size_t len = 0;
     out[0] = '\0';
@@ -111,8 +111,7 @@ static uint32_t count_unserved(enum proto_empty_reason reason)
 {
     struct caller_troubles troubles;
     CU_ASSERT_EQUAL(
-        versions_count_troubles(&troubles, asking.scene.registry, &asking.demand, demand_now_us(&asking.demand)),
-        QVT_OK);
+        versions_count_troubles(&troubles, asking.scene.mirror, &asking.demand, demand_now_us(&asking.demand)), QVT_OK);
     return troubles.unserved[reason];
 }
 

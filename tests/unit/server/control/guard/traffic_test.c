@@ -272,7 +272,7 @@ static void control(Quark__Version__V1__RolloutAction action)
 
 static bool read_recording(enum recording_kind kind)
 {
-    const rollout_message *rollout = image_message(registry_rollout(replica_registry(world.replica), 1));
+    const rollout_message *rollout = image_message(mirror_rollout(replica_mirror(world.replica), 1));
     return recordings_read(&recordings, rollout, NULL, kind, &recorded);
 }
 

@@ -1,4 +1,4 @@
-/* What the registry reads from an ActorTypeState. */
+/* What the mirror reads from an ActorTypeState. */
 #include <stdlib.h>
 
 #include <CUnit/CUnit.h>
@@ -15,8 +15,8 @@ static qvt_status apply(struct scene *scene, const char *actor_type, struct imag
     struct change *change;
     struct change_key gone = {RECORD_KIND_ACTOR_TYPE, qvt_slice_text(actor_type)};
     struct change draft = {
-        .position = *registry_head(scene->registry),
-        .previous_token = registry_head(scene->registry)->token,
+        .position = *mirror_head(scene->mirror),
+        .previous_token = mirror_head(scene->mirror)->token,
         .puts = &image,
         .put_count = image != NULL,
         .deletes = &gone,
@@ -25,7 +25,7 @@ static qvt_status apply(struct scene *scene, const char *actor_type, struct imag
     draft.position.revision++;
     draft.position.token++;
     CU_ASSERT_EQUAL_FATAL(change_new(&change, &draft), QVT_OK);
-    qvt_status status = registry_apply(scene->registry, change, scene->now_us);
+    qvt_status status = mirror_apply(scene->mirror, change, scene->now_us);
     change_unref(change);
     return status;
 }
@@ -46,9 +46,9 @@ static qvt_status put_state(struct scene *scene, const Quark__Version__V1__Actor
     return status;
 }
 
-static const struct registry_type_state *state_of(const struct scene *scene, const char *actor_type)
+static const struct mirror_type_state *state_of(const struct scene *scene, const char *actor_type)
 {
-    return registry_type_state(scene->registry, qvt_slice_text(actor_type));
+    return mirror_type_state(scene->mirror, qvt_slice_text(actor_type));
 }
 
 static bool was_rolled_back(const struct scene *scene, const char *actor_type, const char *text)
@@ -56,7 +56,7 @@ static bool was_rolled_back(const struct scene *scene, const char *actor_type, c
     const char *why;
     struct semver version;
     CU_ASSERT_EQUAL_FATAL(semver_parse(&version, qvt_slice_text(text), &why), QVT_OK);
-    return registry_type_was_rolled_back(state_of(scene, actor_type), &version);
+    return mirror_type_was_rolled_back(state_of(scene, actor_type), &version);
 }
 
 static void a_state_is_read_with_all_its_versions(void)
@@ -71,7 +71,7 @@ static void a_state_is_read_with_all_its_versions(void)
     state.mod_revision = 1, state.etag = text("e");
     scene_init(&scene);
     CU_ASSERT_EQUAL(put_state(&scene, &state), QVT_OK);
-    const struct registry_type_state *read = state_of(&scene, "Order");
+    const struct mirror_type_state *read = state_of(&scene, "Order");
     CU_ASSERT_PTR_NOT_NULL_FATAL(read);
     EXPECT_SLICE(read->actor_type, "Order");
     EXPECT_SLICE(read->current_version, "1.4");
@@ -142,11 +142,11 @@ static void a_type_that_had_no_silos_gets_the_size_of_its_rollout_again(void)
     CU_ASSERT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "old2"), QVT_OK);
     CU_ASSERT_EQUAL(scene_run(&scene, &shares), QVT_OK);
-    CU_ASSERT_EQUAL(registry_type_size(scene.registry, state_of(&scene, "Order")), 0);
+    CU_ASSERT_EQUAL(mirror_type_size(scene.mirror, state_of(&scene, "Order")), 0);
     CU_ASSERT_EQUAL(scene_register(&scene, "old1", 1, "Order=1.0.0"), QVT_OK);
     CU_ASSERT_EQUAL(scene_register(&scene, "new1", 1, "Order=2.0.0"), QVT_OK);
     CU_ASSERT_EQUAL(scene_run(&scene, &shares), QVT_OK);
-    CU_ASSERT_EQUAL(registry_type_size(scene.registry, state_of(&scene, "Order")), 2);
+    CU_ASSERT_EQUAL(mirror_type_size(scene.mirror, state_of(&scene, "Order")), 2);
     scene_deinit(&scene);
 }
 

@@ -7,9 +7,9 @@
 #include "tests/support/suite.h"
 #include "tests/unit/server/propose/scene.h"
 
-static struct registry_drain drain_of(const struct scene *scene, const char *silo_id)
+static struct mirror_drain drain_of(const struct scene *scene, const char *silo_id)
 {
-    return registry_drain(scene->registry, qvt_slice_text(silo_id));
+    return mirror_drain(scene->mirror, qvt_slice_text(silo_id));
 }
 
 static void expect_phase(const struct scene *scene, const char *silo_id, const char *phase)
@@ -35,9 +35,8 @@ static qvt_status schedule(struct scene *scene, const char *silo_id, enum proto_
 
 static qvt_status drain_with(struct scene *scene, Quark__Version__V1__DrainSiloRequest *request, bool forced)
 {
-    const struct command command = {
-        .kind = COMMAND_DRAIN_SILO,
-        .drain_silo = {request, forced, {NULL, 0}, registry_offers_revision(scene->registry)}};
+    const struct command command = {.kind = COMMAND_DRAIN_SILO,
+                                    .drain_silo = {request, forced, {NULL, 0}, mirror_offers_revision(scene->mirror)}};
     return scene_run(scene, &command);
 }
 
@@ -65,7 +64,7 @@ static void step(struct scene *scene, const char *silo_id, enum proto_drain_phas
                                     drain_of(scene, silo_id).incarnation,
                                     from,
                                     to,
-                                    registry_offers_revision(scene->registry),
+                                    mirror_offers_revision(scene->mirror),
                                     drain_of(scene, silo_id).announced_revision};
     const struct command command = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&step, 1}};
     CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
@@ -80,7 +79,7 @@ static void an_update_that_drains_a_silo_keeps_its_record_in_the_same_change(voi
     CU_ASSERT_EQUAL(scene_revision(&scene), revision + 1);
     CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_SILO);
     CU_ASSERT_TRUE(scene.last.change->ack_wanted);
-    struct registry_drain drain = drain_of(&scene, "silo1");
+    struct mirror_drain drain = drain_of(&scene, "silo1");
     expect_phase(&scene, "silo1", "ANNOUNCED");
     CU_ASSERT_EQUAL(drain.incarnation, scene_silo(&scene, "silo1")->incarnation);
     CU_ASSERT_EQUAL(drain.announced_revision, revision + 1);
@@ -160,7 +159,7 @@ static void careful_drains_need_a_new_check_when_the_silos_have_changed(void)
     begin(&scene, 20);
     quark__version__v1__drain_silo_request__init(&request);
     request.careful = true;
-    uint64_t checked = registry_offers_revision(scene.registry);
+    uint64_t checked = mirror_offers_revision(scene.mirror);
     struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {&request, false, {NULL, 0}, checked}};
     CU_ASSERT_EQUAL(scene_unregister(&scene, "silo20"), QVT_OK);
     for (int i = 1; i <= 2; i++) {
@@ -172,7 +171,7 @@ static void careful_drains_need_a_new_check_when_the_silos_have_changed(void)
     for (int i = 0; i < 2; i++) {
         qvt_slice silo_id = qvt_slice_text(i == 0 ? "silo1" : "silo2");
         steps[i] = (struct drain_step){silo_id,
-                                       registry_drain(scene.registry, silo_id).incarnation,
+                                       mirror_drain(scene.mirror, silo_id).incarnation,
                                        DRAIN_PHASE_QUEUED,
                                        DRAIN_PHASE_ANNOUNCED,
                                        checked,
@@ -182,7 +181,7 @@ static void careful_drains_need_a_new_check_when_the_silos_have_changed(void)
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
     expect_phase(&scene, "silo1", "QUEUED");
     /* There is room for both, but each was checked while the other one served. */
-    steps[0].offers_revision = steps[1].offers_revision = registry_offers_revision(scene.registry);
+    steps[0].offers_revision = steps[1].offers_revision = mirror_offers_revision(scene.mirror);
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
     expect_phase(&scene, "silo1", "ANNOUNCED");
     expect_phase(&scene, "silo2", "QUEUED");
@@ -287,7 +286,7 @@ static void a_late_step_of_a_cancelled_drain_leaves_the_next_drain_alone(void)
     struct scene scene;
     begin(&scene, 2);
     CU_ASSERT_EQUAL(drain(&scene, "silo1", false), QVT_OK);
-    const struct registry_drain first = drain_of(&scene, "silo1");
+    const struct mirror_drain first = drain_of(&scene, "silo1");
     const struct drain_step late = {
         qvt_slice_text("silo1"), first.incarnation, DRAIN_PHASE_ANNOUNCED, DRAIN_PHASE_UNREACHABLE, 0,
         first.announced_revision};

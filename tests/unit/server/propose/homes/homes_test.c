@@ -29,7 +29,7 @@ static uint64_t give_slot(struct scene *scene, uint64_t holder)
                                  .planned_homes = {qvt_slice_text("A"), slots, &is_outdated, false}};
     slots[0] = (struct home_slot){.holder = holder, .term = HOME_TERM_NEW};
     CU_ASSERT_EQUAL(scene_run(scene, &plan), QVT_OK);
-    CU_ASSERT_EQUAL(registry_home(scene->registry, qvt_slice_text("A"), 0, &slots[0]), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_home(scene->mirror, qvt_slice_text("A"), 0, &slots[0]), QVT_OK);
     return slots[0].term;
 }
 
@@ -46,7 +46,7 @@ static void a_move_gets_a_higher_term_than_a_new_holder_of_the_same_plan(void)
     end_hold(&scene);
     slots[0] = (struct home_slot){.holder = 1, .term = HOME_TERM_NEW, .target = 2, .target_term = HOME_TERM_NEW};
     CU_ASSERT_EQUAL(scene_run(&scene, &plan), QVT_OK);
-    CU_ASSERT_EQUAL(registry_home(scene.registry, qvt_slice_text("A"), 0, &slots[0]), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_home(scene.mirror, qvt_slice_text("A"), 0, &slots[0]), QVT_OK);
     CU_ASSERT(slots[0].target_term > slots[0].term);
     CU_ASSERT(give_slot(&scene, 1) > slots[0].target_term);
     scene_deinit(&scene);
@@ -62,7 +62,7 @@ static void silos_of_one_batch_do_not_mix_either(void)
         struct scene scene;
         struct batch *batch;
         scene_init(&scene);
-        CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+        CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
         for (unsigned i = 0; i < 2; i++) {
             const struct command command = command_register(&given[i ^ first]);
             qvt_status status = batch_propose(batch, &command, scene.now_us, &scene.entropy, &scene.last, &scene.error);
@@ -87,7 +87,7 @@ static void terms_grow_after_the_records_were_deleted_and_the_clock_was_set_back
     CU_ASSERT(term > 0);
     CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     CU_ASSERT_EQUAL(scene_register(&scene, "b", 1, "A=1"), QVT_OK);
-    CU_ASSERT(!registry_has_homes(scene.registry) && !registry_homes_are_on_hold(scene.registry));
+    CU_ASSERT(!mirror_has_homes(scene.mirror) && !mirror_homes_are_on_hold(scene.mirror));
     CU_ASSERT_EQUAL(scene_unregister(&scene, "b"), QVT_OK);
     scene.now_us -= INT64_C(86400000000);
     register_given(&scene, &given);

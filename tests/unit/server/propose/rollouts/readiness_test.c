@@ -182,7 +182,7 @@ static void target_whose_states_turn_out_unreadable_gets_no_actors(void)
 
 static void change_current(struct scene *scene)
 {
-    const struct registry_type_state *state = registry_type_state(scene->registry, qvt_slice_text("Order"));
+    const struct mirror_type_state *state = mirror_type_state(scene->mirror, qvt_slice_text("Order"));
     const struct command command = {.kind = COMMAND_CHANGE_CURRENT,
                                     .change_current = {qvt_slice_text("Order"), state->mod_revision}};
     CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
@@ -215,24 +215,24 @@ static void orphaned_type_gets_the_highest_version_that_may_be_current(void)
 static void expect_counts(const struct scene *scene, const struct semver *version)
 {
     struct placement_candidate candidates[32];
-    struct registry_host hosts[32];
-    uint32_t count = registry_candidate_count(scene->registry, qvt_slice_text("Order"));
+    struct mirror_host hosts[32];
+    uint32_t count = mirror_candidate_count(scene->mirror, qvt_slice_text("Order"));
     uint32_t eligible = 0;
     CU_ASSERT_FATAL(count <= 32);
-    registry_candidates(scene->registry, qvt_slice_text("Order"), candidates, hosts);
+    mirror_candidates(scene->mirror, qvt_slice_text("Order"), candidates, hosts);
     for (uint32_t i = 0; i < count; i++) {
-        const struct registry_silo *silo = hosts[i].silo;
+        const struct mirror_silo *silo = hosts[i].silo;
         bool is_eligible =
             silo->status == SILO_STATUS_ACTIVE && silo->scheduling <= SCHEDULING_SCHEDULABLE && !silo->suspect;
         eligible += is_eligible && semver_compare(candidates[i].version, version) == 0 ? 1 : 0;
     }
-    struct version_facts facts = registry_version_facts(scene->registry, qvt_slice_text("Order"), version);
+    struct version_facts facts = mirror_version_facts(scene->mirror, qvt_slice_text("Order"), version);
     CU_ASSERT_EQUAL(facts.silos.eligible, eligible);
 }
 
 static void change_silo(struct scene *scene, const char *id, unsigned choice)
 {
-    const struct registry_silo *silo = scene_silo(scene, id);
+    const struct mirror_silo *silo = scene_silo(scene, id);
     const struct silo_condition condition = {qvt_slice_text(id), silo == NULL ? 0 : silo->incarnation, choice % 2 == 0};
     const struct command suspect = {.kind = COMMAND_SET_SUSPECT, .conditions = {&condition, 1}};
     switch (choice / 2) {
@@ -279,11 +279,11 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
         CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     }
     unsigned count = 0;
-    struct image *image = registry_record_after(scene.registry, RECORD_KIND_ROLLOUT, qvt_slice_text(""));
+    struct image *image = mirror_record_after(scene.mirror, RECORD_KIND_ROLLOUT, qvt_slice_text(""));
     snprintf(id, sizeof id, "%020d", 1);
     EXPECT_SLICE(image_key(image), id);
     for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT; count++) {
-        image = registry_record_after(scene.registry, RECORD_KIND_ROLLOUT, image_key(image));
+        image = mirror_record_after(scene.mirror, RECORD_KIND_ROLLOUT, image_key(image));
     }
     CU_ASSERT_EQUAL(count, 101);
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);

@@ -98,7 +98,7 @@ void scene_move(struct scene *scene, const char *actor_type, const struct compar
     struct rollout_type_evidence types[4] = {{.verdict.move = VERDICT_STAYS}};
     struct rollout_evidence evidence = {.types = types};
     const struct rollout_witness witness = {.evidence = tell_evidence, .data = &evidence};
-    const struct image *image = registry_last_rollout(scene->registry, owner_type(qvt_slice_text(actor_type)));
+    const struct image *image = mirror_last_rollout(scene->mirror, owner_type(qvt_slice_text(actor_type)));
     struct command command = {.kind = COMMAND_MOVE_ROLLOUT, .witness = &witness};
     CU_ASSERT_PTR_NOT_NULL_FATAL(image);
     command.move_rollout.number = strtoull((const char *)image_key(image).data, NULL, 10);
@@ -113,8 +113,8 @@ void scene_expect_rollout(const struct scene *scene, const char *actor_type, con
 {
     static const char *const STATES[] = {"?", "RUNNING", "PAUSED", "FROZEN", "COMPLETED", "ROLLED_BACK", "REPLACED"};
     char found[256], target[96] = "", state_floor[32] = "";
-    const struct registry_type_state *state = registry_type_state(scene->registry, qvt_slice_text(actor_type));
-    const struct image *image = registry_last_rollout(scene->registry, owner_type(qvt_slice_text(actor_type)));
+    const struct mirror_type_state *state = mirror_type_state(scene->mirror, qvt_slice_text(actor_type));
+    const struct image *image = mirror_last_rollout(scene->mirror, owner_type(qvt_slice_text(actor_type)));
     CU_ASSERT_PTR_NOT_NULL_FATAL(image);
     CU_ASSERT_PTR_NOT_NULL_FATAL(state);
     const Quark__Version__V1__Rollout *rollout = image_message(image);

@@ -81,7 +81,7 @@ static void one_refused_type_refuses_the_whole_rollout(void)
     start.type[1].actor_type = text("Order");
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "rollout.actor_types[1].actor_type");
-    CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Order")));
+    CU_ASSERT_PTR_NULL(mirror_type_state(scene.mirror, qvt_slice_text("Order")));
     scene_deinit(&scene);
 }
 
@@ -177,11 +177,11 @@ static void completed_rollout_can_be_rolled_back_until_the_next_one(void)
     CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     const struct semver two = {.part = {2}};
-    const struct registry_type_state *state = registry_type_state(scene.registry, qvt_slice_text("Order"));
-    CU_ASSERT_TRUE(registry_type_was_rolled_back(state, &two));
+    const struct mirror_type_state *state = mirror_type_state(scene.mirror, qvt_slice_text("Order"));
+    CU_ASSERT_TRUE(mirror_type_was_rolled_back(state, &two));
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    state = registry_type_state(scene.registry, qvt_slice_text("Order"));
-    CU_ASSERT_FALSE(registry_type_was_rolled_back(state, &two));
+    state = mirror_type_state(scene.mirror, qvt_slice_text("Order"));
+    CU_ASSERT_FALSE(mirror_type_was_rolled_back(state, &two));
     scene_deinit(&scene);
 }
 
@@ -214,7 +214,7 @@ static bool lacks_votes(const struct scene *scene, const rollout_message *rollou
                                               .votes = {.endpoints = table, .count = 1},
                                               .types = &type};
     struct rollout_view view;
-    CU_ASSERT_EQUAL(rollout_view_init(&view, scene->registry, rollout, &evidence), QVT_OK);
+    CU_ASSERT_EQUAL(rollout_view_init(&view, scene->mirror, rollout, &evidence), QVT_OK);
     rollout_view_deinit(&view);
     return view.question.lacks_votes;
 }

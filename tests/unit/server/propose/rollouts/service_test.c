@@ -50,7 +50,7 @@ static void end(const char *build, int first, int last)
 
 static const service_message *orders(void)
 {
-    const struct registry_service *service = registry_service(scene.registry, qvt_slice_text("orders"));
+    const struct mirror_service *service = mirror_service(scene.mirror, qvt_slice_text("orders"));
     CU_ASSERT_PTR_NOT_NULL_FATAL(service);
     return service->message;
 }
@@ -70,7 +70,7 @@ static void expect_builds(const char *expected)
 
 static const rollout_message *last_rollout(void)
 {
-    const struct image *image = registry_last_rollout(scene.registry, owner_service(qvt_slice_text("orders")));
+    const struct image *image = mirror_last_rollout(scene.mirror, owner_service(qvt_slice_text("orders")));
     CU_ASSERT_PTR_NOT_NULL_FATAL(image);
     return image_message(image);
 }
@@ -201,7 +201,7 @@ static void silos_that_stop_before_their_successors_start_keep_the_size(void)
     catch_up(NULL);
     add("b", 1, 4);
     expect_builds("proven a: 819 slots, untried target b: 205 slots");
-    CU_ASSERT_FATAL(registry_owner_lineup(&lineup, scene.registry, owner_service(qvt_slice_text("orders"))));
+    CU_ASSERT_FATAL(mirror_owner_lineup(&lineup, scene.mirror, owner_service(qvt_slice_text("orders"))));
     CU_ASSERT_EQUAL(shares_needed(lineup.size, 10000), 8);
     build_tick(lineup.builds, &lineup, MINUTE_US);
     lineup.size--; /* one more silo stops, so the time begins again */
@@ -412,7 +412,7 @@ static void a_service_has_no_effect_beside_an_older_orleans_package(void)
     const struct command command = command_register(&given);
     CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
     add("b", 1, 1);
-    CU_ASSERT_FALSE(registry_has_services(scene.registry));
+    CU_ASSERT_FALSE(mirror_has_services(scene.mirror));
     end("old", 1, 1);
     catch_up(NULL);
     expect_builds("proven b: 1024 slots");
@@ -455,11 +455,11 @@ static void a_lost_service_also_settles_if_its_record_is_made_later(void)
     given_instance(&given, 1);
     given_held(&given, (uint64_t)(scene.now_us - 10 * MINUTE_US), "0123456789abcdef0123456789abcdef");
     const struct command command = command_register(&given);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     batch_set_recovering(batch);
     CU_ASSERT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error),
                           QVT_OK);
-    CU_ASSERT_EQUAL(registry_apply(scene.registry, proposal.change, scene.now_us), QVT_OK);
+    CU_ASSERT_EQUAL(mirror_apply(scene.mirror, proposal.change, scene.now_us), QVT_OK);
     proposal_deinit(&proposal);
     batch_free(batch);
     catch_up(NULL);
@@ -476,14 +476,14 @@ static void the_changes_of_one_batch_see_each_others_silos(void)
     name_silo(&given[0], "b1", "b", "Order=1.0.0");
     name_silo(&given[1], "b2", "b", "Order=1.0.0");
     name_silo(&given[2], "b1", "a", "Order=1.0.0");
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (size_t i = 0; i < 3; i++) {
         const struct command command = command_register(&given[i]);
         CU_ASSERT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposals[i], &scene.error),
                               QVT_OK);
     }
     for (size_t i = 0; i < 3; i++) {
-        CU_ASSERT_EQUAL(registry_apply(scene.registry, proposals[i].change, scene.now_us), QVT_OK);
+        CU_ASSERT_EQUAL(mirror_apply(scene.mirror, proposals[i].change, scene.now_us), QVT_OK);
         proposal_deinit(&proposals[i]);
     }
     batch_free(batch);

@@ -36,8 +36,8 @@ static void beat(const char *id)
 {
     struct buf wire = BUF_INIT;
     struct process *process = process_of(id);
-    registry_encode_claim(scene.registry, scene_silo(&scene, id), &(struct encoder){.out = &wire},
-                          HEARTBEAT_RESPONSE_FIELD_CLAIM);
+    mirror_encode_claim(scene.mirror, scene_silo(&scene, id), &(struct encoder){.out = &wire},
+                        HEARTBEAT_RESPONSE_FIELD_CLAIM);
     if (wire.len > 0) {
         forget(process);
         process->answer = quark__version__v1__heartbeat_response__unpack(NULL, wire.len, wire.data);
@@ -113,7 +113,7 @@ static void lose_store(void)
 
 static const service_message *orders(void)
 {
-    return registry_service(scene.registry, qvt_slice_text("orders"))->message;
+    return mirror_service(scene.mirror, qvt_slice_text("orders"))->message;
 }
 
 static const char *standings(void)
@@ -353,10 +353,10 @@ static void a_claim_does_not_count_against_the_size_of_an_update(void)
     begin_with_lost_rollback();
     scene.is_recovering = true;
     join("b1");
-    const struct registry_silo *silo = scene_silo(&scene, "b1");
+    const struct mirror_silo *silo = scene_silo(&scene, "b1");
     CU_ASSERT_TRUE_FATAL(silo->has_claim);
 
-    scene.registry->limits.registration_bytes = (uint32_t)image_value(silo->image).len;
+    scene.mirror->limits.registration_bytes = (uint32_t)image_value(silo->image).len;
     CU_ASSERT_EQUAL(scene_versions(&scene, "b1", "Order=1.0.0-longer.than.before"), QVT_OK);
     end();
 }

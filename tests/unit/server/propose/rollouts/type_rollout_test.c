@@ -13,7 +13,7 @@ static struct start start;
 
 static const rollout_message *rollout_at(uint64_t number)
 {
-    const struct image *image = registry_rollout(scene.registry, number);
+    const struct image *image = mirror_rollout(scene.mirror, number);
     CU_ASSERT_PTR_NOT_NULL_FATAL(image);
     return image_message(image);
 }
@@ -33,7 +33,7 @@ static void expect_types(uint64_t number, const char *expected)
 
 static void expect_current(const char *actor_type, const char *version)
 {
-    const struct registry_type_state *state = registry_type_state(scene.registry, qvt_slice_text(actor_type));
+    const struct mirror_type_state *state = mirror_type_state(scene.mirror, qvt_slice_text(actor_type));
     CU_ASSERT_PTR_NOT_NULL_FATAL(state);
     CU_ASSERT(qvt_slice_equal(state->current_version, qvt_slice_text(version)));
 }
@@ -61,7 +61,7 @@ static void catch_up(void)
 static void expect_nothing_new(uint64_t next_number)
 {
     catch_up();
-    CU_ASSERT_PTR_NULL(registry_rollout(scene.registry, next_number));
+    CU_ASSERT_PTR_NULL(mirror_rollout(scene.mirror, next_number));
 }
 
 static void control(int action)
@@ -126,7 +126,7 @@ static void an_unchanged_type_stays_out_when_the_old_silos_are_gone(void)
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_register_many(&scene, "old", 4, NEW_BUILD);
     add("new1", NEW_BUILD);
-    CU_ASSERT_PTR_NULL(registry_last_rollout(scene.registry, owner_type(qvt_slice_text("Lib"))));
+    CU_ASSERT_PTR_NULL(mirror_last_rollout(scene.mirror, owner_type(qvt_slice_text("Lib"))));
     scene_deinit(&scene);
 }
 
@@ -141,7 +141,7 @@ static void a_repeated_start_changes_nothing_until_the_rollout_is_rolled_back(vo
     for (int step = 0; step <= 2; step++) {
         CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
         CU_ASSERT_PTR_NULL(scene.last.change);
-        CU_ASSERT_PTR_EQUAL(scene.last.image, registry_rollout(scene.registry, 1));
+        CU_ASSERT_PTR_EQUAL(scene.last.image, mirror_rollout(scene.mirror, 1));
         control(step < 2 ? ACTION(ADVANCE) : ACTION(ROLL_BACK));
     }
     CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
@@ -179,7 +179,7 @@ static void a_replacement_by_hand_frees_the_types_that_it_does_not_take(void)
     start.request.request_id = text("once");
     for (int i = 0; i < 2; i++) {
         CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-        CU_ASSERT_PTR_EQUAL(scene.last.image, registry_rollout(scene.registry, 2));
+        CU_ASSERT_PTR_EQUAL(scene.last.image, mirror_rollout(scene.mirror, 2));
     }
     scene_expect_rollout(&scene, "Order", "#2 RUNNING, step 0, current 1.0.0, target 2.0.1 at 1%");
     scene_expect_rollout(&scene, "Cart", "#1 REPLACED, step 0, current 1.4.0");
@@ -268,7 +268,7 @@ static void only_types_with_steps_and_only_schedulable_silos_count(void)
     expect_current("Order", "1.0.0");
     CU_ASSERT_EQUAL(scene_update(&scene, "new", "scheduling", SCHEDULING_SCHEDULABLE), QVT_OK);
     expect_types(1, "Order 1.0.0 to 2.0.0");
-    CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Cart")));
+    CU_ASSERT_PTR_NULL(mirror_type_state(scene.mirror, qvt_slice_text("Cart")));
     scene_deinit(&scene);
 }
 
@@ -283,7 +283,7 @@ static void the_next_release_replaces_an_open_rollout_and_a_frozen_target_counts
     scene_expect_rollout(&scene, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 1.1.0 at 1%");
     scene_move(&scene, "Order", &finding);
     add("c", "Order=2.0.2 Cart=1.1.0");
-    const struct placement_state *order = &registry_type_state(scene.registry, qvt_slice_text("Order"))->placement;
+    const struct placement_state *order = &mirror_type_state(scene.mirror, qvt_slice_text("Order"))->placement;
     CU_ASSERT_FATAL(order->rollout == 3 && order->rolled_back_count == 1);
     CU_ASSERT_EQUAL(check_ready("b"), QVT_FAILED_PRECONDITION);
     CU_ASSERT_PTR_NOT_NULL(strstr(scene.error.message, "2.0.1 was rolled back"));
@@ -304,8 +304,7 @@ static void a_replaced_version_that_takes_the_overflow_starts_nothing_and_is_not
     CU_ASSERT_EQUAL(scene_unregister(&scene, "old3"), QVT_OK);
     control(ACTION(ROLL_BACK));
     CU_ASSERT_EQUAL(scene_run(&scene, &shares), QVT_OK);
-    CU_ASSERT_EQUAL(registry_type_state(scene.registry, qvt_slice_text("Order"))->placement.rollout,
-                    PLACEMENT_OVERFLOW);
+    CU_ASSERT_EQUAL(mirror_type_state(scene.mirror, qvt_slice_text("Order"))->placement.rollout, PLACEMENT_OVERFLOW);
     CU_ASSERT_EQUAL(check_ready("new1"), QVT_FAILED_PRECONDITION);
     expect_nothing_new(4);
     scene_deinit(&scene);
@@ -376,7 +375,7 @@ static size_t register_two_in_one_batch(bool is_recovering)
 {
     struct batch *batch = NULL;
     size_t count = 0;
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.registry), QVT_OK);
+    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     if (is_recovering) {
         batch_set_recovering(batch);
     }
@@ -409,11 +408,11 @@ static void a_higher_version_gets_no_actors_while_the_current_one_may_be_lost(vo
     scene.is_recovering = true;
     CU_ASSERT_EQUAL(scene_set_steps(&scene, "", 100), QVT_OK);
     add("old", "Order=1.0.0 Lib=1.0.0");
-    CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Order")));
+    CU_ASSERT_PTR_NULL(mirror_type_state(scene.mirror, qvt_slice_text("Order")));
     scene_register_many(&scene, "new", 2, "Order=1.1.0 Lib=1.0.0");
     expect_current("Order", "1.0.0");
-    CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Order"))->placement.target);
-    CU_ASSERT_PTR_NULL(registry_type_state(scene.registry, qvt_slice_text("Lib")));
+    CU_ASSERT_PTR_NULL(mirror_type_state(scene.mirror, qvt_slice_text("Order"))->placement.target);
+    CU_ASSERT_PTR_NULL(mirror_type_state(scene.mirror, qvt_slice_text("Lib")));
     expect_nothing_new(1);
 
     scene.is_recovering = false;
