@@ -31,7 +31,7 @@ enum moved_user moved_users_add_request(struct moved_users *users, const struct 
     const enum moved_user user = classify_user(users, request);
     struct moved_slot *slot = &users->slots[request->slot];
 
-    slot->was_on_old_silo |= request->has_broken_pin || (request->is_pinned && request->side == SIDE_CURRENT);
-    slot->has_target_cookie |= users->have_pins_ended && request->sets_cookie && request->side == SIDE_TARGET;
+    slot->was_on_old_silo |= request->has_broken_pin || (request->is_pinned && request->side == VOTES_FOR_CURRENT);
+    slot->has_target_cookie |= users->have_pins_ended && request->sets_cookie && request->side == VOTES_FOR_TARGET;
     return user;
 }

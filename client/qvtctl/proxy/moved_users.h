@@ -20,7 +20,7 @@ void moved_users_apply_plan(struct moved_users *users, const struct proxy_plan *
 
 struct moved_request {
     uint16_t slot;
-    enum side side;
+    enum voted_build side;
     bool is_pinned;
     bool has_broken_pin;
     bool sets_cookie; /* the answer sets a cookie of the program, or its header */

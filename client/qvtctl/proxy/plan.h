@@ -22,8 +22,8 @@ enum pin_rule {
     PINS_HOLD
 };
 
-/* The build for which a server's answers vote. Without a rollout, all silos have SIDE_CURRENT. */
-enum side { SIDE_NONE, SIDE_CURRENT, SIDE_TARGET };
+/* The build for which a server's answers vote. Without a rollout, all silos have VOTES_FOR_CURRENT. */
+enum voted_build { VOTES_FOR_NONE, VOTES_FOR_CURRENT, VOTES_FOR_TARGET };
 
 struct proxy_plan {
     qvt_answer answer;    /* names the snapshot that the routes came from */
@@ -59,7 +59,7 @@ struct proxy_plan {
         uint64_t build;                 /* as known_silo.build */
         uint64_t tag;                   /* 48 bits that stand for the silo in pins; 0 without pins */
         bool is_starting, is_taken_out; /* as in the message ProxiedCalls */
-        enum side side;
+        enum voted_build side;
         enum pin_rule pins;
         bool takes_pins;     /* neither `pins` nor a drain has ended the server's pins */
         bool has_ended_pins; /* a rollout has turned PINS_HOLD into PINS_FOLLOW_BUILD */

@@ -145,9 +145,9 @@ static void plan_votes(struct proxy_plan *plan, const struct known *known, const
     plan->rollout = known->rollout.is_for_testers ? 0 : known->rollout.number;
     for (uint16_t i = 0; i < plan->server_count && servers[i].silo != NULL; i++) {
         if (plan->rollout != 0 && servers[i].silo->build == known->rollout.target_key) {
-            plan->servers[i].side = SIDE_TARGET;
+            plan->servers[i].side = VOTES_FOR_TARGET;
         } else if (plan->rollout == 0 || servers[i].silo->grade == GRADE_CURRENT) {
-            plan->servers[i].side = SIDE_CURRENT;
+            plan->servers[i].side = VOTES_FOR_CURRENT;
         }
     }
 

@@ -61,7 +61,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct voter *vo
     calls->uncompared = describe_calls(memory, &entry->uncompared);
     calls->excused = describe_calls(memory, &entry->excused);
     calls->placed = entry->placed;
-    calls->warming = entry->side == SIDE_TARGET && voter_is_warming(voter, &entry->process);
+    calls->warming = entry->side == VOTES_FOR_TARGET && voter_is_warming(voter, &entry->process);
 
     calls->takes_pins = entry->takes_pins;
     calls->connected = entry->takes_pins && entry->is_connected;

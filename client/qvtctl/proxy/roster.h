@@ -8,7 +8,7 @@
 
 struct roster_entry {
     uint64_t incarnation; /* 0 for the fallback, or if the silo has another server now */
-    enum side side;
+    enum voted_build side;
     enum health health;
     bool is_silent;                 /* as in choice_server */
     uint16_t check_status;          /* the HTTP status of the answer to the last check, or 0 */

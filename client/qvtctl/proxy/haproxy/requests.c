@@ -140,7 +140,7 @@ static struct vote vote_of(const struct attempt *attempt, bool is_failure)
 static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entry, const struct attempt *attempt,
                                 bool is_failure)
 {
-    if (attempt->path == NULL || entry->side == SIDE_NONE || is_tester(attempt) || attempt->ending[1] == 'C' ||
+    if (attempt->path == NULL || entry->side == VOTES_FOR_NONE || is_tester(attempt) || attempt->ending[1] == 'C' ||
         is_ended_by(attempt, "K") || (attempt->answer_ms < 0 && !is_failure)) {
         return VOTER_TIMED;
     }
@@ -154,7 +154,7 @@ static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entr
                                           .has_id = attempt->has_id && !has_voted,
                                           .has_token = attempt->has_token && !has_voted,
                                           .is_of_earlier_user = is_left_out || has_moved,
-                                          .is_target = entry->side == SIDE_TARGET,
+                                          .is_target = entry->side == VOTES_FOR_TARGET,
                                           .id_hash = (uint32_t)attempt->id_hash,
                                           .process = &entry->process};
     if (is_left_out) {
