@@ -122,7 +122,7 @@ static qvt_slice packed(const ProtobufCMessage *message)
 static void expect_silo(const silo_info *silo, const struct silo_info_maps *maps, qvt_slice expected)
 {
     struct buf out = BUF_INIT;
-    CU_ASSERT_EQUAL(silo_info_encode(&out, silo, maps), QVT_OK);
+    EXPECT_EQUAL(silo_info_encode(&out, silo, maps), QVT_OK);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&out), expected));
     buf_deinit(&out);
 }
@@ -157,7 +157,7 @@ static void other_kinds_of_fields_have_the_bytes_of_protobuf_c(void)
         Golden__V1__Ledger input;
         ledger_copy_input(&input, ledger);
         ledger->total = 0;
-        CU_ASSERT_EQUAL(ledger_encode(&out, &input), QVT_OK);
+        EXPECT_EQUAL(ledger_encode(&out, &input), QVT_OK);
         CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&out), packed(&ledger->base)));
         buf_deinit(&out);
         arena_deinit(&arena);
@@ -269,7 +269,7 @@ static void check_no_memory(silo_info *silo)
         qvt_status status = silo_info_encode(&out, silo, &no_writers);
         failed = alloc_failed();
         alloc_fail_at(0);
-        CU_ASSERT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
         buf_deinit(&out);
     }
 }

@@ -24,8 +24,13 @@ static void numbers_and_lists_keep_their_values(void)
 
     struct ledger_fields read;
     CU_ASSERT(ledger_read(&read, qvt_slice_make(bytes, golden__v1__ledger__pack(&ledger, bytes))));
-    CU_ASSERT(read.hash == UINT64_MAX && read.total == -10 && read.has_rate && read.rate == 0.25);
-    CU_ASSERT(read.lines.count == 2 && read.names.count == 0 && !read.has_seal);
+    EXPECT_EQUAL(read.hash, UINT64_MAX);
+    EXPECT_EQUAL(read.total, -10);
+    CU_ASSERT(read.has_rate);
+    EXPECT_EQUAL(read.rate, 0.25);
+    EXPECT_EQUAL(read.lines.count, 2);
+    EXPECT_EQUAL(read.names.count, 0);
+    CU_ASSERT_FALSE(read.has_seal);
 
     int64_t sum = 0;
     for (qvt_slice rest = read.lines.bytes, element; ledger_next_lines(&rest, &element);) {
@@ -33,7 +38,7 @@ static void numbers_and_lists_keep_their_values(void)
         CU_ASSERT(ledger_line_read(&read_line, element));
         sum += read_line.amount;
     }
-    CU_ASSERT_EQUAL(sum, -10);
+    EXPECT_EQUAL(sum, -10);
 }
 
 static void the_last_member_of_a_oneof_counts(void)

@@ -209,7 +209,7 @@ static void on_tree(qvt_rpc_client_call *call, qvt_slice message, void *data)
     (void)call;
     tree.leaf.name.funcs.decode = read_text;
     tree.leaf.name.arg = world;
-    CU_ASSERT_EQUAL(golden_v1_library_client_read_find(message, &tree, NULL), QVT_OK);
+    EXPECT_EQUAL(golden_v1_library_client_read_find(message, &tree, NULL), QVT_OK);
     CU_ASSERT_TRUE(tree.has_leaf);
     world->answers++;
 }
@@ -219,8 +219,8 @@ static void on_scalars(qvt_rpc_client_call *call, qvt_slice message, void *data)
     struct world *world = data;
     golden_v1_Scalars scalars = golden_v1_Scalars_init_zero;
     (void)call;
-    CU_ASSERT_EQUAL(golden_v1_library_client_read_spread(message, &scalars, NULL), QVT_OK);
-    CU_ASSERT_FATAL(world->answers < ANSWERS_MAX);
+    EXPECT_EQUAL(golden_v1_library_client_read_spread(message, &scalars, NULL), QVT_OK);
+    EXPECT_COMPARE_FATAL(world->answers, <, ANSWERS_MAX);
     world->numbers[world->answers++] = scalars.an_int32;
 }
 
@@ -231,7 +231,7 @@ static void on_lists(qvt_rpc_client_call *call, qvt_slice message, void *data)
     (void)call;
     lists.int32s.funcs.decode = read_number;
     lists.int32s.arg = world;
-    CU_ASSERT_EQUAL(golden_v1_library_client_read_collect(message, &lists, NULL), QVT_OK);
+    EXPECT_EQUAL(golden_v1_library_client_read_collect(message, &lists, NULL), QVT_OK);
     world->answers++;
 }
 
@@ -239,8 +239,8 @@ static void on_choice(qvt_rpc_client_call *call, qvt_slice message, void *data)
 {
     struct world *world = data;
     golden_v1_Choice choice = golden_v1_Choice_init_zero;
-    CU_ASSERT_EQUAL(golden_v1_library_client_read_talk(message, &choice, NULL), QVT_OK);
-    CU_ASSERT_FATAL(world->answers < ANSWERS_MAX);
+    EXPECT_EQUAL(golden_v1_library_client_read_talk(message, &choice, NULL), QVT_OK);
+    EXPECT_COMPARE_FATAL(world->answers, <, ANSWERS_MAX);
     world->numbers[world->answers++] = (int32_t)choice.value.number;
     if (world->answers == 2) {
         qvt_rpc_client_call_half_close(call);
@@ -257,10 +257,10 @@ static void a_unary_call_goes_through_both_stubs(void)
     start(&world);
     request.shelf.funcs.encode = write_text;
     request.shelf.arg = shelf;
-    CU_ASSERT_EQUAL(golden_v1_library_client_find(&call, world.channel, &request, NULL, &callbacks, &world), QVT_OK);
+    EXPECT_EQUAL(golden_v1_library_client_find(&call, world.channel, &request, NULL, &callbacks, &world), QVT_OK);
     qvt_rpc_runtime_run(world.runtime);
-    CU_ASSERT_EQUAL(world.status, QVT_OK);
-    CU_ASSERT_EQUAL(world.answers, 1);
+    EXPECT_EQUAL(world.status, QVT_OK);
+    EXPECT_EQUAL(world.answers, 1);
     EXPECT_TEXT(world.name, "fiction");
     stop(&world);
 }
@@ -273,11 +273,11 @@ static void a_server_streams_its_answers(void)
     golden_v1_Lists request = golden_v1_Lists_init_zero;
     start(&world);
     request.int32s.funcs.encode = write_123;
-    CU_ASSERT_EQUAL(golden_v1_library_client_spread(&call, world.channel, &request, NULL, &callbacks, &world), QVT_OK);
+    EXPECT_EQUAL(golden_v1_library_client_spread(&call, world.channel, &request, NULL, &callbacks, &world), QVT_OK);
     qvt_rpc_runtime_run(world.runtime);
-    CU_ASSERT_EQUAL(world.status, QVT_OK);
-    CU_ASSERT_EQUAL(world.answers, 3);
-    CU_ASSERT_EQUAL(world.numbers[2], 3);
+    EXPECT_EQUAL(world.status, QVT_OK);
+    EXPECT_EQUAL(world.answers, 3);
+    EXPECT_EQUAL(world.numbers[2], 3);
     stop(&world);
 }
 
@@ -287,17 +287,17 @@ static void a_client_streams_its_requests(void)
     struct world world;
     qvt_rpc_client_call *call;
     start(&world);
-    CU_ASSERT_EQUAL(golden_v1_library_client_collect(&call, world.channel, NULL, &callbacks, &world), QVT_OK);
+    EXPECT_EQUAL(golden_v1_library_client_collect(&call, world.channel, NULL, &callbacks, &world), QVT_OK);
     for (int32_t i = 1; i <= 4; i++) {
         golden_v1_Scalars request = golden_v1_Scalars_init_zero;
         request.an_int32 = i;
-        CU_ASSERT_EQUAL(golden_v1_library_client_send_collect(call, &request), QVT_OK);
+        EXPECT_EQUAL(golden_v1_library_client_send_collect(call, &request), QVT_OK);
     }
     qvt_rpc_client_call_half_close(call);
     qvt_rpc_runtime_run(world.runtime);
-    CU_ASSERT_EQUAL(world.status, QVT_OK);
-    CU_ASSERT_EQUAL(world.begins, 1);
-    CU_ASSERT_EQUAL(world.numbers[0], 10);
+    EXPECT_EQUAL(world.status, QVT_OK);
+    EXPECT_EQUAL(world.begins, 1);
+    EXPECT_EQUAL(world.numbers[0], 10);
     stop(&world);
 }
 
@@ -310,13 +310,13 @@ static void both_sides_stream(void)
     start(&world);
     request.which_value = golden_v1_Choice_number_tag;
     request.value.number = 41;
-    CU_ASSERT_EQUAL(golden_v1_library_client_talk(&call, world.channel, NULL, &callbacks, &world), QVT_OK);
-    CU_ASSERT_EQUAL(golden_v1_library_client_send_talk(call, &request), QVT_OK);
-    CU_ASSERT_EQUAL(golden_v1_library_client_send_talk(call, &request), QVT_OK);
+    EXPECT_EQUAL(golden_v1_library_client_talk(&call, world.channel, NULL, &callbacks, &world), QVT_OK);
+    EXPECT_EQUAL(golden_v1_library_client_send_talk(call, &request), QVT_OK);
+    EXPECT_EQUAL(golden_v1_library_client_send_talk(call, &request), QVT_OK);
     qvt_rpc_runtime_run(world.runtime);
-    CU_ASSERT_EQUAL(world.status, QVT_OK);
-    CU_ASSERT_EQUAL(world.numbers[0], 42);
-    CU_ASSERT_EQUAL(world.numbers[1], 42);
+    EXPECT_EQUAL(world.status, QVT_OK);
+    EXPECT_EQUAL(world.numbers[0], 42);
+    EXPECT_EQUAL(world.numbers[1], 42);
     stop(&world);
 }
 
@@ -336,10 +336,10 @@ static void what_is_no_request_never_reaches_the_handler(void)
 {
     struct world world;
     start(&world);
-    CU_ASSERT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_FIND]), QVT_INTERNAL);
-    CU_ASSERT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_SPREAD]), QVT_INTERNAL);
-    CU_ASSERT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_COLLECT]), QVT_INTERNAL);
-    CU_ASSERT_EQUAL(world.sum, 0);
+    EXPECT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_FIND]), QVT_INTERNAL);
+    EXPECT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_SPREAD]), QVT_INTERNAL);
+    EXPECT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_COLLECT]), QVT_INTERNAL);
+    EXPECT_EQUAL(world.sum, 0);
     stop(&world);
 }
 
@@ -347,8 +347,8 @@ static void a_stream_handler_may_end_the_call_itself(void)
 {
     struct world world;
     start(&world);
-    CU_ASSERT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_TALK]), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(world.invalids, 1);
+    EXPECT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_TALK]), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(world.invalids, 1);
     stop(&world);
 }
 
@@ -356,7 +356,7 @@ static void a_method_without_handler_is_unimplemented(void)
 {
     struct world world;
     start(&world);
-    CU_ASSERT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_MAKE]), QVT_UNIMPLEMENTED);
+    EXPECT_EQUAL(send_garbage(&world, &golden_v1_library_methods[GOLDEN_V1_LIBRARY_MAKE]), QVT_UNIMPLEMENTED);
     stop(&world);
 }
 
@@ -368,8 +368,8 @@ static void a_request_that_cannot_be_encoded_is_not_sent(void)
     golden_v1_FindRequest request = golden_v1_FindRequest_init_zero;
     start(&world);
     request.shelf.funcs.encode = write_nothing;
-    CU_ASSERT_EQUAL(golden_v1_library_client_find(&call, world.channel, &request, NULL, &callbacks, &world),
-                    QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(golden_v1_library_client_find(&call, world.channel, &request, NULL, &callbacks, &world),
+                 QVT_INVALID_ARGUMENT);
     stop(&world);
 }
 
@@ -377,23 +377,23 @@ static void what_is_no_response_is_internal(void)
 {
     golden_v1_Tree tree = golden_v1_Tree_init_zero;
     qvt_error error;
-    CU_ASSERT_EQUAL(golden_v1_library_client_read_find(qvt_slice_text("\xff"), &tree, &error), QVT_INTERNAL);
+    EXPECT_EQUAL(golden_v1_library_client_read_find(qvt_slice_text("\xff"), &tree, &error), QVT_INTERNAL);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "golden.v1.Tree"));
 }
 
 static void services_are_described(void)
 {
     EXPECT_TEXT(golden_v1_library.name, "golden.v1.Library");
-    CU_ASSERT_EQUAL(golden_v1_library.method_count, GOLDEN_V1_LIBRARY_METHOD_COUNT);
+    EXPECT_EQUAL(golden_v1_library.method_count, GOLDEN_V1_LIBRARY_METHOD_COUNT);
     EXPECT_TEXT(golden_v1_library.methods[GOLDEN_V1_LIBRARY_PUT_LEAF].path, "/golden.v1.Library/PutLeaf");
     EXPECT_TEXT(golden_v1_library.methods[GOLDEN_V1_LIBRARY_PUT_LEAF].response_type, "google.protobuf.Empty");
-    CU_ASSERT_EQUAL(golden_v1_library.methods[GOLDEN_V1_LIBRARY_PUT_LEAF].idempotency, QVT_RPC_IDEMPOTENT);
-    CU_ASSERT_EQUAL(golden_v1_library.methods[GOLDEN_V1_LIBRARY_TALK].kind, QVT_RPC_BIDI_STREAMING);
-    CU_ASSERT_EQUAL(golden_v1_library.methods[GOLDEN_V1_LIBRARY_COLLECT].kind, QVT_RPC_CLIENT_STREAMING);
-    CU_ASSERT_EQUAL(golden_v1_library.methods[GOLDEN_V1_LIBRARY_SPREAD].kind, QVT_RPC_SERVER_STREAMING);
-    CU_ASSERT_EQUAL(golden_v1_idle.method_count, 0);
+    EXPECT_EQUAL(golden_v1_library.methods[GOLDEN_V1_LIBRARY_PUT_LEAF].idempotency, QVT_RPC_IDEMPOTENT);
+    EXPECT_EQUAL(golden_v1_library.methods[GOLDEN_V1_LIBRARY_TALK].kind, QVT_RPC_BIDI_STREAMING);
+    EXPECT_EQUAL(golden_v1_library.methods[GOLDEN_V1_LIBRARY_COLLECT].kind, QVT_RPC_CLIENT_STREAMING);
+    EXPECT_EQUAL(golden_v1_library.methods[GOLDEN_V1_LIBRARY_SPREAD].kind, QVT_RPC_SERVER_STREAMING);
+    EXPECT_EQUAL(golden_v1_idle.method_count, 0);
     for (uint32_t i = 0; i < golden_v1_library.method_count; i++) {
-        CU_ASSERT_EQUAL(golden_v1_library.methods[i].index, i);
+        EXPECT_EQUAL(golden_v1_library.methods[i].index, i);
     }
 }
 

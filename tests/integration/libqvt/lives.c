@@ -108,7 +108,7 @@ static void begin(struct life *life)
     memset(life, 0, sizeof *life);
     options.on_freed = on_freed;
     options.data = life;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&life->client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&life->client, &options, NULL), QVT_OK);
 }
 
 /* --- the ways to end */
@@ -118,9 +118,9 @@ static void end_at_rest(struct life *life)
     qvt_silo_options silo = who("silo-1");
     qvt_find_request request = question(false);
     qvt_find_result *result = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(life->client, &silo, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, life->client, &request, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_find_result_count(result), 1);
+    EXPECT_EQUAL_FATAL(qvt_client_register(life->client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, life->client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_find_result_count(result), 1);
     qvt_find_result_free(result);
     qvt_client_free(life->client);
 }
@@ -129,13 +129,13 @@ static void end_with_calls_in_flight(struct life *life)
 {
     qvt_silo_options silo = who("silo-2");
     qvt_find_request request = question(true);
-    CU_ASSERT_EQUAL(qvt_client_register_async(life->client, &silo, NULL, on_written, life), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register_async(life->client, &silo, NULL, on_written, life), QVT_OK);
     for (unsigned i = 0; i < CALLS; i++) {
-        CU_ASSERT_EQUAL(qvt_client_find_async(life->client, &request, NULL, on_found, life), QVT_OK);
+        EXPECT_EQUAL(qvt_client_find_async(life->client, &request, NULL, on_found, life), QVT_OK);
     }
     qvt_client_free(life->client);
-    CU_ASSERT_EQUAL(atomic_load(&life->ends), CALLS + 1);
-    CU_ASSERT_EQUAL(atomic_load(&life->other), 0);
+    EXPECT_EQUAL(atomic_load(&life->ends), CALLS + 1);
+    EXPECT_EQUAL(atomic_load(&life->other), 0);
 }
 
 static void free_the_client(void *data, qvt_find_result *result, const qvt_error *error)
@@ -148,11 +148,11 @@ static void free_the_client(void *data, qvt_find_result *result, const qvt_error
 static void end_in_a_callback(struct life *life)
 {
     qvt_find_request request = question(true);
-    CU_ASSERT_EQUAL(qvt_client_find_async(life->client, &request, NULL, free_the_client, life), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(life->client, &request, NULL, free_the_client, life), QVT_OK);
     while (atomic_load(&life->frees) == 0) {
         (void)sched_yield();
     }
-    CU_ASSERT_EQUAL(atomic_load(&life->ends), 1);
+    EXPECT_EQUAL(atomic_load(&life->ends), 1);
 }
 
 static void close_the_watch(void *data, const qvt_position *position)
@@ -175,12 +175,12 @@ static void end_after_a_watch_that_closed_itself(struct life *life)
     options.on_walk_end = close_the_watch;
     options.on_closed = on_closed;
     options.data = life;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&life->watch, life->client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_watch(&life->watch, life->client, &options, NULL), QVT_OK);
     while (atomic_load(&life->closes) == 0) {
         (void)sched_yield();
     }
     qvt_client_free(life->client);
-    CU_ASSERT_EQUAL(atomic_load(&life->closes), 1);
+    EXPECT_EQUAL(atomic_load(&life->closes), 1);
 }
 
 static void live(unsigned number)
@@ -213,9 +213,9 @@ static void a_thousand_lives_leave_nothing_behind(void)
     struct trace after = read_trace();
     printf("\n    fds %zu, %zu; threads %zu, %zu; bytes %zu, %zu  ", before.fds, after.fds, before.threads,
            after.threads, before.bytes, after.bytes);
-    CU_ASSERT_EQUAL(after.fds, before.fds);
-    CU_ASSERT_EQUAL(after.threads, before.threads);
-    CU_ASSERT(after.bytes <= before.bytes + LEFT_BEHIND_MAX);
+    EXPECT_EQUAL(after.fds, before.fds);
+    EXPECT_EQUAL(after.threads, before.threads);
+    EXPECT_COMPARE(after.bytes, <=, before.bytes + LEFT_BEHIND_MAX);
 }
 
 /* --- threads */
@@ -224,7 +224,7 @@ static void use_a_watch(qvt_client *client)
 {
     qvt_watch *watch = NULL;
     qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
     qvt_watch_close(watch);
 }
 
@@ -255,9 +255,9 @@ static void thirty_two_threads_share_a_client(void)
     struct life life;
     qvt_silo_options silo = who("silo-1");
     begin(&life);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(life.client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(life.client, &silo, NULL), QVT_OK);
     for (unsigned i = 0; i < THREADS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, share, life.client), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, share, life.client), 0);
     }
     for (unsigned i = 0; i < THREADS; i++) {
         void *failures = life.client;
@@ -310,23 +310,23 @@ static void failure_that_the_caller_does_not_take_is_logged_once(void)
     qvt_error error;
 
     life.client = &options;
-    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &life, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_silo_start(&silo, &life, NULL), QVT_INVALID_ARGUMENT);
     CU_ASSERT(logged_once(&errors, "silo is missing"));
 
     life.silo = &silo_options;
     silo_options.port = 0;
-    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &life, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_silo_start(&silo, &life, NULL), QVT_INVALID_ARGUMENT);
     CU_ASSERT(logged_once(&errors, "silo refused"));
 
     options.token_file = "qvt_0123456789abcdef_5ec2e7";
-    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &life, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_silo_start(&silo, &life, NULL), QVT_INVALID_ARGUMENT);
     CU_ASSERT(logged_once(&errors, "cannot read qvt_0123456789abcdef_***:"));
-    CU_ASSERT_EQUAL(qvt_client_new(&client, &options, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_new(&client, &options, NULL), QVT_INVALID_ARGUMENT);
     CU_ASSERT(logged_once(&errors, "client not made"));
 
-    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &life, &error), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(qvt_client_new(&client, &options, &error), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(errors.count, 0);
+    EXPECT_EQUAL(qvt_silo_start(&silo, &life, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_new(&client, &options, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(errors.count, 0);
 }
 
 /* --- fork */
@@ -372,16 +372,17 @@ static void forked_child_is_refused_and_makes_its_own(void)
     qvt_find_request request = question(true);
     qvt_find_result *result = NULL;
     begin(&life);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(life.client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(life.client, &silo, NULL), QVT_OK);
     pid_t child = fork();
     if (child == 0) {
         _exit(live_in_the_child(&life) ? 0 : 1);
     }
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
-    CU_ASSERT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, life.client, &request, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_find_result_count(result), 1);
-    CU_ASSERT_STRING_EQUAL(qvt_find_result_silo(result, 0)->silo_id, "silo-1");
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
+    CU_ASSERT(WIFEXITED(status));
+    EXPECT_EQUAL(WEXITSTATUS(status), 0);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, life.client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_find_result_count(result), 1);
+    EXPECT_TEXT(qvt_find_result_silo(result, 0)->silo_id, "silo-1");
     qvt_find_result_free(result);
     qvt_client_free(life.client);
 }
@@ -421,7 +422,7 @@ static bool has_a_silo_of_its_own(qvt_silo *before)
 static int status_of(pid_t child)
 {
     int status = -1;
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
     return status;
 }
 
@@ -438,9 +439,10 @@ static void expect_signal_ends_a_child(void)
             pause();
         }
     }
-    CU_ASSERT_EQUAL(kill(child, SIGTERM), 0);
+    EXPECT_EQUAL(kill(child, SIGTERM), 0);
     int status = status_of(child);
-    CU_ASSERT_TRUE(WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM);
+    CU_ASSERT(WIFSIGNALED(status));
+    EXPECT_EQUAL(WTERMSIG(status), SIGTERM);
 #endif
 }
 
@@ -456,8 +458,9 @@ static void forked_child_is_no_silo(void)
         _exit(has_a_silo_of_its_own(silo) ? 0 : 1);
     }
     int status = status_of(child);
-    CU_ASSERT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0);
-    CU_ASSERT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
+    CU_ASSERT(WIFEXITED(status));
+    EXPECT_EQUAL(WEXITSTATUS(status), 0);
+    EXPECT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
     CU_ASSERT_TRUE(report.is_unregistered);
@@ -485,7 +488,7 @@ static void silo_has_ended_in_a_child_and_says_why_once(void)
     qvt_silo *silo;
     life.client = &options;
     life.silo = &silo_options;
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
 
     const pid_t child = fork();
     if (child == 0) {
@@ -496,10 +499,10 @@ static void silo_has_ended_in_a_child_and_says_why_once(void)
         _exit(has_ended && logged_once(&errors, "after fork or daemon") ? 0 : 1);
     }
 
-    CU_ASSERT_EQUAL(status_of(child), 0);
+    EXPECT_EQUAL(status_of(child), 0);
     CU_ASSERT_TRUE(qvt_silo_may_activate(silo));
     qvt_silo_free(silo);
-    CU_ASSERT_EQUAL(errors.count, 0);
+    EXPECT_EQUAL(errors.count, 0);
 }
 
 SUITE_MAIN("libqvt/lives", SUITE_CASE(a_thousand_lives_leave_nothing_behind),

@@ -133,7 +133,7 @@ static void watch_system_calls(void)
     memset(&action, 0, sizeof action);
     action.sa_sigaction = on_trap;
     action.sa_flags = SA_SIGINFO;
-    CU_ASSERT_EQUAL_FATAL(sigaction(SIGSYS, &action, NULL), 0);
+    EXPECT_EQUAL_FATAL(sigaction(SIGSYS, &action, NULL), 0);
 }
 
 /* --- readers */
@@ -219,7 +219,7 @@ static qvt_client *connect_to_tracker(void)
 {
     qvt_client *client = NULL;
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
     return client;
 }
 
@@ -235,7 +235,7 @@ static void register_host(unsigned number)
     silo.versions = &version;
     silo.version_count = 1;
     hosts[number] = connect_to_tracker();
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(hosts[number], &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(hosts[number], &silo, NULL), QVT_OK);
 }
 
 struct answers {
@@ -283,25 +283,26 @@ static unsigned change_all_the_time(struct reader readers[READERS])
         char build[16];
         snprintf(build, sizeof build, "%u", i);
         const qvt_actor_version version = {.actor_type = TYPE, .version = "2.1.0", .build_id = build};
-        CU_ASSERT_EQUAL_FATAL(qvt_client_set_versions_async(hosts[i % HOSTS], &version, 1, NULL, on_set, &answers),
-                              QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_set_versions_async(hosts[i % HOSTS], &version, 1, NULL, on_set, &answers),
+                           QVT_OK);
         pause_and_find();
         /* A busy machine is slower than the changes, and the last ones would time out. */
         await_answers(&answers, i, OPEN_MAX);
     }
     await_answers(&answers, i, 0);
-    CU_ASSERT_EQUAL(atomic_load(&answers.refused), 0);
+    EXPECT_EQUAL(atomic_load(&answers.refused), 0);
     return i;
 }
 
 static void judge(const struct reader *reader)
 {
     CU_ASSERT_TRUE(reader->is_locked_up);
-    CU_ASSERT(reader->control_allocations == 1 && reader->control_calls == 1);
-    CU_ASSERT(reader->finds >= FINDS_MIN);
-    CU_ASSERT_EQUAL(reader->wrong, 0);
-    CU_ASSERT_EQUAL(reader->allocations, 0);
-    CU_ASSERT_EQUAL(reader->system_calls, 0);
+    EXPECT_EQUAL(reader->control_allocations, 1);
+    EXPECT_EQUAL(reader->control_calls, 1);
+    EXPECT_COMPARE(reader->finds, >=, FINDS_MIN);
+    EXPECT_EQUAL(reader->wrong, 0);
+    EXPECT_EQUAL(reader->allocations, 0);
+    EXPECT_EQUAL(reader->system_calls, 0);
     if (reader->system_calls > 0) {
         printf("\n    system call %d, last of %u  ", reader->last_system_call, reader->system_calls);
     }
@@ -319,7 +320,7 @@ static void finds_allocate_nothing_and_call_no_system(void)
     }
     while (!find()) {}
     for (unsigned i = 0; i < READERS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&readers[i].thread, NULL, read_on, &readers[i]), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&readers[i].thread, NULL, read_on, &readers[i]), 0);
     }
     while (atomic_load(&ready) < READERS) {
         pause_and_find();

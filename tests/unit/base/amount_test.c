@@ -17,15 +17,17 @@ static void durations_are_read_as_people_and_other_tools_write_them(void)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         uint64_t ms = 77;
         CU_ASSERT(amount_read_duration(cases[i].text, &ms));
-        CU_ASSERT_EQUAL(ms, cases[i].ms);
+        EXPECT_EQUAL(ms, cases[i].ms);
     }
 }
 
 static void a_very_short_duration_is_not_0(void)
 {
     uint64_t ms = 0;
-    CU_ASSERT(amount_read_duration("0.0001s", &ms) && ms == 1);
-    CU_ASSERT(amount_read_duration("0.1ns", &ms) && ms == 1);
+    CU_ASSERT(amount_read_duration("0.0001s", &ms));
+    EXPECT_EQUAL(ms, 1);
+    CU_ASSERT(amount_read_duration("0.1ns", &ms));
+    EXPECT_EQUAL(ms, 1);
 }
 
 static void anything_else_is_no_duration(void)
@@ -51,7 +53,7 @@ static void shares_are_read_and_shown_in_percent(void)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         uint32_t basis_points = 77;
         CU_ASSERT(amount_read_share(cases[i].text, &basis_points));
-        CU_ASSERT_EQUAL(basis_points, cases[i].basis_points);
+        EXPECT_EQUAL(basis_points, cases[i].basis_points);
         EXPECT_TEXT(AMOUNT_PERCENT(basis_points), cases[i].shown);
     }
 }

@@ -15,7 +15,7 @@ static void memory_is_aligned_for_any_type(void)
     for (size_t size = 0; size < 100; size++) {
         void *memory = arena_alloc(&arena, size);
         CU_ASSERT_PTR_NOT_NULL_FATAL(memory);
-        CU_ASSERT_EQUAL((uintptr_t)memory % _Alignof(max_align_t), 0);
+        EXPECT_EQUAL((uintptr_t)memory % _Alignof(max_align_t), 0);
         if (memory != NULL) {
             memset(memory, 0xa5, size);
         }
@@ -37,7 +37,8 @@ static void allocations_do_not_overlap(void)
         }
     }
     for (int i = 0; i < COUNT; i++) {
-        CU_ASSERT(memory[i][0] == (i & 0xff) && memory[i][SIZE - 1] == (i & 0xff));
+        EXPECT_EQUAL(memory[i][0], (i & 0xff));
+        EXPECT_EQUAL(memory[i][SIZE - 1], (i & 0xff));
     }
     arena_deinit(&arena);
 }
@@ -48,7 +49,7 @@ static void cap_bounds_what_is_handed_out_between_resets(void)
     arena_init(&arena, 1024);
     CU_ASSERT_PTR_NOT_NULL(arena_alloc(&arena, 1000));
     CU_ASSERT_PTR_NULL(arena_alloc(&arena, 100));
-    CU_ASSERT(arena.used <= arena.cap);
+    EXPECT_COMPARE(arena.used, <=, arena.cap);
     arena_reset(&arena);
     CU_ASSERT_PTR_NOT_NULL(arena_alloc(&arena, 1024));
     CU_ASSERT_PTR_NULL(arena_alloc(&arena, 1));
@@ -82,7 +83,7 @@ static void recycled_arena_does_not_malloc(void)
     }
     alloc_fail_at(0);
     use_once(&arena);
-    CU_ASSERT_EQUAL(alloc_count(), 0);
+    EXPECT_EQUAL(alloc_count(), 0);
     arena_deinit(&arena);
 }
 
@@ -94,7 +95,7 @@ static void reset_keeps_no_chunk_over_64_kib(void)
     arena_reset(&arena);
     alloc_fail_at(0);
     CU_ASSERT_PTR_NOT_NULL(arena_alloc(&arena, 16));
-    CU_ASSERT_EQUAL(alloc_count(), 1);
+    EXPECT_EQUAL(alloc_count(), 1);
     arena_deinit(&arena);
 }
 
@@ -106,7 +107,7 @@ static void large_allocation_leaves_room_of_the_current_chunk_in_use(void)
     CU_ASSERT_PTR_NOT_NULL(arena_alloc(&arena, 1 << 20));
     alloc_fail_at(0);
     CU_ASSERT_PTR_NOT_NULL(arena_alloc(&arena, 16));
-    CU_ASSERT_EQUAL(alloc_count(), 0);
+    EXPECT_EQUAL(alloc_count(), 0);
     arena_deinit(&arena);
 }
 
@@ -116,7 +117,7 @@ static void out_of_memory_gives_null_and_leaves_the_arena_usable(void)
     arena_init(&arena, 1 << 20);
     alloc_fail_at(1);
     CU_ASSERT_PTR_NULL(arena_alloc(&arena, 16));
-    CU_ASSERT_EQUAL(arena.used, 0);
+    EXPECT_EQUAL(arena.used, 0);
     CU_ASSERT_PTR_NOT_NULL(arena_alloc(&arena, 16));
     arena_deinit(&arena);
 }

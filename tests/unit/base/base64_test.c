@@ -28,10 +28,10 @@ static void encodes_with_and_without_padding(void)
 {
     for (size_t i = 0; i < VECTORS; i++) {
         struct buf out = BUF_INIT;
-        CU_ASSERT_EQUAL(base64_encode(&out, qvt_slice_text(vectors[i].plain)), QVT_OK);
+        EXPECT_EQUAL(base64_encode(&out, qvt_slice_text(vectors[i].plain)), QVT_OK);
         EXPECT_SLICE(buf_slice(&out), vectors[i].encoded);
         buf_clear(&out);
-        CU_ASSERT_EQUAL(base64_encode_padded(&out, qvt_slice_text(vectors[i].plain)), QVT_OK);
+        EXPECT_EQUAL(base64_encode_padded(&out, qvt_slice_text(vectors[i].plain)), QVT_OK);
         EXPECT_SLICE(buf_slice(&out), vectors[i].padded);
         buf_deinit(&out);
     }
@@ -41,9 +41,9 @@ static void decodes_with_and_without_padding(void)
 {
     for (size_t i = 0; i < VECTORS; i++) {
         struct buf out = BUF_INIT;
-        CU_ASSERT_EQUAL(base64_decode(&out, qvt_slice_text(vectors[i].encoded)), QVT_OK);
-        CU_ASSERT_EQUAL(base64_decode(&out, qvt_slice_text(vectors[i].padded)), QVT_OK);
-        CU_ASSERT_EQUAL(out.len, 2 * strlen(vectors[i].plain));
+        EXPECT_EQUAL(base64_decode(&out, qvt_slice_text(vectors[i].encoded)), QVT_OK);
+        EXPECT_EQUAL(base64_decode(&out, qvt_slice_text(vectors[i].padded)), QVT_OK);
+        EXPECT_EQUAL(out.len, 2 * strlen(vectors[i].plain));
         out.len /= 2;
         EXPECT_SLICE(buf_slice(&out), vectors[i].plain);
         buf_deinit(&out);
@@ -73,8 +73,8 @@ static void every_byte_survives(void)
     for (size_t len = 0; len <= sizeof(bytes); len++) {
         struct buf text = BUF_INIT;
         struct buf back = BUF_INIT;
-        CU_ASSERT_EQUAL(base64_encode(&text, qvt_slice_make(bytes, len)), QVT_OK);
-        CU_ASSERT_EQUAL(base64_decode(&back, buf_slice(&text)), QVT_OK);
+        EXPECT_EQUAL(base64_encode(&text, qvt_slice_make(bytes, len)), QVT_OK);
+        EXPECT_EQUAL(base64_decode(&back, buf_slice(&text)), QVT_OK);
         CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&back), qvt_slice_make(bytes, len)));
         buf_deinit(&text);
         buf_deinit(&back);
@@ -86,9 +86,9 @@ static void what_is_not_base64_leaves_the_output_alone(void)
     const char *const bad[] = {"Z",    "Zm9vY", "Zm9v=", "Z===",     "=",     "==",       "====",    "Zg=",
                                "Z g=", "Zm-_",  "=Zg=",  "Zg==Zg==", "Zm 9v", "Zm9v====", "Zm9\xc3", "Zm9v\n"};
     struct buf out = BUF_INIT;
-    CU_ASSERT_EQUAL_FATAL(buf_append_text(&out, "kept"), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_append_text(&out, "kept"), QVT_OK);
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        CU_ASSERT_EQUAL(base64_decode(&out, qvt_slice_text(bad[i])), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(base64_decode(&out, qvt_slice_text(bad[i])), QVT_INVALID_ARGUMENT);
         EXPECT_SLICE(buf_slice(&out), "kept");
     }
     buf_deinit(&out);
@@ -98,11 +98,11 @@ static void without_memory_both_say_so(void)
 {
     struct buf out = BUF_INIT;
     alloc_fail_at(1);
-    CU_ASSERT_EQUAL(base64_encode(&out, qvt_slice_text("foobar")), QVT_NO_MEMORY);
+    EXPECT_EQUAL(base64_encode(&out, qvt_slice_text("foobar")), QVT_NO_MEMORY);
     alloc_fail_at(1);
-    CU_ASSERT_EQUAL(base64_decode(&out, qvt_slice_text("Zm9v")), QVT_NO_MEMORY);
+    EXPECT_EQUAL(base64_decode(&out, qvt_slice_text("Zm9v")), QVT_NO_MEMORY);
     alloc_fail_at(0);
-    CU_ASSERT_EQUAL(out.len, 0);
+    EXPECT_EQUAL(out.len, 0);
 }
 
 SUITE_MAIN("base/base64", SUITE_CASE(encodes_with_and_without_padding), SUITE_CASE(decodes_with_and_without_padding),

@@ -25,7 +25,7 @@ static void fail_in_child(int error_output)
 static void failed_assertion_ends_the_process_and_says_where(void)
 {
     int ends[2];
-    CU_ASSERT_EQUAL_FATAL(pipe(ends), 0);
+    EXPECT_EQUAL_FATAL(pipe(ends), 0);
     (void)fflush(NULL);
     pid_t child = fork();
     if (child == 0) {
@@ -40,8 +40,9 @@ static void failed_assertion_ends_the_process_and_says_where(void)
     }
     (void)close(ends[0]);
     int status = 0;
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
-    CU_ASSERT(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
+    CU_ASSERT(WIFSIGNALED(status));
+    EXPECT_EQUAL(WTERMSIG(status), SIGABRT);
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "check_test.c"));
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "1 + 1 == 3"));
 }
@@ -56,9 +57,9 @@ static qvt_status try_twice(qvt_status first, bool *reached)
 static void try_returns_the_first_status_that_is_not_ok(void)
 {
     bool reached = false;
-    CU_ASSERT_EQUAL(try_twice(QVT_NOT_FOUND, &reached), QVT_NOT_FOUND);
+    EXPECT_EQUAL(try_twice(QVT_NOT_FOUND, &reached), QVT_NOT_FOUND);
     CU_ASSERT_FALSE(reached);
-    CU_ASSERT_EQUAL(try_twice(QVT_OK, &reached), QVT_OK);
+    EXPECT_EQUAL(try_twice(QVT_OK, &reached), QVT_OK);
     CU_ASSERT_TRUE(reached);
 }
 

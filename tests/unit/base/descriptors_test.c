@@ -17,7 +17,7 @@ static int in_a_child(int (*run)(void))
     if (child == 0) {
         _exit(run());
     }
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
@@ -36,7 +36,7 @@ static int close_and_prepare(void)
 
 static void closed_standard_streams_are_opened_and_nothing_else(void)
 {
-    CU_ASSERT_EQUAL(in_a_child(close_and_prepare), 0);
+    EXPECT_EQUAL(in_a_child(close_and_prepare), 0);
 }
 
 static int prepare_with_few(void)
@@ -51,7 +51,7 @@ static int prepare_with_few(void)
 
 static void too_few_are_unavailable(void)
 {
-    CU_ASSERT_EQUAL(in_a_child(prepare_with_few), 0);
+    EXPECT_EQUAL(in_a_child(prepare_with_few), 0);
 }
 
 SUITE_MAIN("base/descriptors", SUITE_CASE(closed_standard_streams_are_opened_and_nothing_else),

@@ -15,7 +15,7 @@ static void seeded_sequence_is_splitmix64(void)
     uint64_t state = 1234567;
     struct entropy entropy = entropy_seeded(&state);
     for (size_t i = 0; i < sizeof(expected) / sizeof(expected[0]); i++) {
-        CU_ASSERT_EQUAL(entropy_u64(&entropy), expected[i]);
+        EXPECT_EQUAL(entropy_u64(&entropy), expected[i]);
     }
 }
 
@@ -29,7 +29,7 @@ static void same_seed_gives_the_same_bytes(void)
     unsigned char b[29];
     entropy_fill(&first, a, sizeof(a));
     entropy_fill(&second, b, sizeof(b));
-    CU_ASSERT_EQUAL(memcmp(a, b, sizeof(a)), 0);
+    EXPECT_EQUAL(memcmp(a, b, sizeof(a)), 0);
 }
 
 static void fill_writes_exactly_the_length_asked(void)
@@ -39,7 +39,8 @@ static void fill_writes_exactly_the_length_asked(void)
     unsigned char out[16];
     memset(out, 0x5a, sizeof(out));
     entropy_fill(&entropy, out, 11);
-    CU_ASSERT(out[11] == 0x5a && out[15] == 0x5a);
+    EXPECT_EQUAL(out[11], 0x5a);
+    EXPECT_EQUAL(out[15], 0x5a);
     entropy_fill(&entropy, out, 0);
 }
 
@@ -49,7 +50,7 @@ static void kernel_bytes_differ_between_calls(void)
     unsigned char b[64] = {0};
     entropy_fill(entropy_system(), a, sizeof(a));
     entropy_fill(entropy_system(), b, sizeof(b));
-    CU_ASSERT_NOT_EQUAL(memcmp(a, b, sizeof(a)), 0);
+    EXPECT_COMPARE(memcmp(a, b, sizeof(a)), !=, 0);
 }
 
 SUITE_MAIN("base/entropy", SUITE_CASE(seeded_sequence_is_splitmix64), SUITE_CASE(same_seed_gives_the_same_bytes),

@@ -28,7 +28,9 @@ static void other_characters_and_short_texts_are_refused(void)
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         CU_ASSERT_FALSE(hex_read(bytes, sizeof bytes, qvt_slice_text(bad[i])));
     }
-    CU_ASSERT(hex_read(bytes, sizeof bytes, qvt_slice_text("00ffg")) && bytes[0] == 0 && bytes[1] == 0xff);
+    CU_ASSERT(hex_read(bytes, sizeof bytes, qvt_slice_text("00ffg")));
+    EXPECT_EQUAL(bytes[0], 0);
+    EXPECT_EQUAL(bytes[1], 0xff);
 }
 
 SUITE_MAIN("base/hex", SUITE_CASE(every_byte_and_number_survives),

@@ -21,7 +21,7 @@ static void expect_values(const struct list *head, const char *expected)
     for (struct list *node = head->prev; node != head && back < sizeof(text); node = node->prev) {
         back++;
     }
-    CU_ASSERT_EQUAL(back, len);
+    EXPECT_EQUAL(back, len);
 }
 
 static void push_back_appends_and_push_front_prepends(void)

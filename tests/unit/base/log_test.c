@@ -21,7 +21,7 @@ struct sink {
 static void keep(void *data, enum log_level level, qvt_slice line)
 {
     struct sink *sink = data;
-    CU_ASSERT_FATAL(line.len < sizeof(sink->line));
+    EXPECT_COMPARE_FATAL(line.len, <, sizeof(sink->line));
     memcpy(sink->line, line.data, line.len);
     sink->line[line.len] = '\0';
     sink->len = line.len;
@@ -42,7 +42,7 @@ static void text_is_key_value_pairs_on_one_line(void)
     log_write(&log, LOG_WARN, "silo registered", log_text("silo", "a:1/b"), log_uint("port", 7070),
               log_int("delta", -3));
     EXPECT_TEXT(sink.line, "level=warn event=\"silo registered\" silo=a:1/b port=7070 delta=-3");
-    CU_ASSERT_EQUAL(sink.level, LOG_WARN);
+    EXPECT_EQUAL(sink.level, LOG_WARN);
 }
 
 static void json_is_one_object_on_one_line(void)
@@ -74,9 +74,9 @@ static void events_below_the_level_are_dropped(void)
     struct sink sink;
     struct log log = log_to(&sink, LOG_TEXT);
     log_event(&log, LOG_DEBUG, "noise", NULL, 0);
-    CU_ASSERT_EQUAL(sink.count, 0);
+    EXPECT_EQUAL(sink.count, 0);
     log_event(&log, LOG_ERROR, "trouble", NULL, 0);
-    CU_ASSERT_EQUAL(sink.count, 1);
+    EXPECT_EQUAL(sink.count, 1);
 }
 
 /* How many bytes the event writes to stdout and stderr. */
@@ -84,11 +84,16 @@ static long count_printed(const struct log *log)
 {
     FILE *caught = tmpfile();
     const int out = dup(STDOUT_FILENO), err = dup(STDERR_FILENO);
-    CU_ASSERT_FATAL(caught != NULL && out >= 0 && err >= 0 && fflush(NULL) == 0);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(caught);
+    EXPECT_COMPARE_FATAL(out, >=, 0);
+    EXPECT_COMPARE_FATAL(err, >=, 0);
+    EXPECT_EQUAL_FATAL(fflush(NULL), 0);
     bool is_caught = dup2(fileno(caught), STDOUT_FILENO) >= 0 && dup2(fileno(caught), STDERR_FILENO) >= 0;
     log_event(log, LOG_ERROR, "trouble", NULL, 0);
     (void)fflush(NULL);
-    CU_ASSERT_FATAL(dup2(out, STDOUT_FILENO) >= 0 && dup2(err, STDERR_FILENO) >= 0 && is_caught);
+    EXPECT_COMPARE_FATAL(dup2(out, STDOUT_FILENO), >=, 0);
+    EXPECT_COMPARE_FATAL(dup2(err, STDERR_FILENO), >=, 0);
+    CU_ASSERT_FATAL(is_caught);
     long printed = lseek(fileno(caught), 0, SEEK_END);
     (void)close(out);
     (void)close(err);
@@ -99,10 +104,10 @@ static long count_printed(const struct log *log)
 static void no_log_and_no_sink_are_silent(void)
 {
     struct log log = {.level = LOG_DEBUG, .data = stderr};
-    CU_ASSERT_EQUAL(count_printed(NULL), 0);
-    CU_ASSERT_EQUAL(count_printed(&log), 0);
+    EXPECT_EQUAL(count_printed(NULL), 0);
+    EXPECT_EQUAL(count_printed(&log), 0);
     log.sink = log_sink_file;
-    CU_ASSERT_EQUAL(count_printed(&log), sizeof "level=error event=trouble\n" - 1);
+    EXPECT_EQUAL(count_printed(&log), sizeof "level=error event=trouble\n" - 1);
 }
 
 static void peer_data_is_escaped(void)
@@ -133,7 +138,7 @@ static void values_over_256_bytes_are_cut_at_a_character(void)
     static const char euro[3] = {'\xe2', '\x82', '\xac'};
     memcpy(value + 254, euro, sizeof(euro));
     log_write(&log, LOG_INFO, "e", log_slice("v", qvt_slice_make(value, sizeof(value))));
-    CU_ASSERT_EQUAL(sink.len, strlen("level=info event=e v=\"\"") + 254 + strlen("…"));
+    EXPECT_EQUAL(sink.len, strlen("level=info event=e v=\"\"") + 254 + strlen("…"));
     CU_ASSERT_PTR_NOT_NULL(strstr(sink.line, "xxx…\""));
 }
 
@@ -149,7 +154,7 @@ static void line_over_2_kib_is_cut_between_fields_and_says_so(void)
             fields[i] = log_slice("v", qvt_slice_make(value, sizeof(value)));
         }
         log_event(&log, LOG_INFO, "e", fields, 8);
-        CU_ASSERT(sink.len <= 2048);
+        EXPECT_COMPARE(sink.len, <=, 2048);
         const char *tail = format == LOG_JSON ? "\",\"cut\":true}" : "\" cut=true";
         EXPECT_TEXT(sink.line + sink.len - strlen(tail), tail);
         CU_ASSERT_TRUE(utf8_is_printable(qvt_slice_text(sink.line)));
@@ -174,10 +179,13 @@ static void floods_get_one_line_a_second_that_counts_the_rest(void)
 {
     struct log_pace pace = {.next_ms = 0};
     uint64_t others = 9;
-    CU_ASSERT(log_pace_allows(&pace, 5, &others) && others == 0);
+    CU_ASSERT(log_pace_allows(&pace, 5, &others));
+    EXPECT_EQUAL(others, 0);
     CU_ASSERT(!log_pace_allows(&pace, 5, &others) && !log_pace_allows(&pace, 1004, &others));
-    CU_ASSERT(log_pace_allows(&pace, 1005, &others) && others == 2);
-    CU_ASSERT(log_pace_allows(&pace, 2005, &others) && others == 0);
+    CU_ASSERT(log_pace_allows(&pace, 1005, &others));
+    EXPECT_EQUAL(others, 2);
+    CU_ASSERT(log_pace_allows(&pace, 2005, &others));
+    EXPECT_EQUAL(others, 0);
 }
 
 SUITE_MAIN("base/log", SUITE_CASE(text_is_key_value_pairs_on_one_line), SUITE_CASE(json_is_one_object_on_one_line),

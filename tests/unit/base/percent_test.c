@@ -8,7 +8,7 @@
 static void only_printable_ascii_but_percent_stays(void)
 {
     struct buf out = BUF_INIT;
-    CU_ASSERT_EQUAL(percent_encode(&out, qvt_slice_text("~ A%\n\x7f\xc3\xa9")), QVT_OK);
+    EXPECT_EQUAL(percent_encode(&out, qvt_slice_text("~ A%\n\x7f\xc3\xa9")), QVT_OK);
     EXPECT_SLICE(buf_slice(&out), "~ A%25%0A%7F%C3%A9");
     buf_deinit(&out);
 }
@@ -22,7 +22,7 @@ static void blanks_at_the_ends_are_encoded(void)
     } cases[] = {{" a b ", "%20a b%20"}, {"  a  ", "%20 a %20"}, {" ", "%20"}, {"a b", "a b"}, {"", ""}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct buf out = BUF_INIT;
-        CU_ASSERT_EQUAL(percent_encode(&out, qvt_slice_text(cases[i].text)), QVT_OK);
+        EXPECT_EQUAL(percent_encode(&out, qvt_slice_text(cases[i].text)), QVT_OK);
         EXPECT_SLICE(buf_slice(&out), cases[i].encoded);
         buf_deinit(&out);
     }
@@ -34,8 +34,8 @@ static void every_byte_survives(void)
         uint8_t byte = (uint8_t)i;
         struct buf text = BUF_INIT;
         struct buf back = BUF_INIT;
-        CU_ASSERT_EQUAL(percent_encode(&text, qvt_slice_make(&byte, 1)), QVT_OK);
-        CU_ASSERT_EQUAL(percent_decode(&back, buf_slice(&text)), QVT_OK);
+        EXPECT_EQUAL(percent_encode(&text, qvt_slice_make(&byte, 1)), QVT_OK);
+        EXPECT_EQUAL(percent_decode(&back, buf_slice(&text)), QVT_OK);
         CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&back), qvt_slice_make(&byte, 1)));
         buf_deinit(&text);
         buf_deinit(&back);
@@ -50,7 +50,7 @@ static void decoding_takes_anything(void)
     } cases[] = {{"%41%6a%6A", "Ajj"}, {"%", "%"}, {"%4", "%4"}, {"%4g%zz", "%4g%zz"}, {"%%41", "%A"}, {"", ""}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct buf out = BUF_INIT;
-        CU_ASSERT_EQUAL(percent_decode(&out, qvt_slice_text(cases[i].text)), QVT_OK);
+        EXPECT_EQUAL(percent_decode(&out, qvt_slice_text(cases[i].text)), QVT_OK);
         EXPECT_SLICE(buf_slice(&out), cases[i].decoded);
         buf_deinit(&out);
     }
@@ -73,9 +73,9 @@ static void urls_are_decoded_strictly(void)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct buf out = BUF_INIT;
         qvt_status status = percent_decode_text(&out, qvt_slice_text(cases[i].text), cases[i].plus);
-        CU_ASSERT_EQUAL(status, cases[i].decoded == NULL ? QVT_INVALID_ARGUMENT : QVT_OK);
+        EXPECT_EQUAL(status, cases[i].decoded == NULL ? QVT_INVALID_ARGUMENT : QVT_OK);
         if (status == QVT_OK) {
-            CU_ASSERT_STRING_EQUAL((const char *)out.data, cases[i].decoded);
+            EXPECT_TEXT((const char *)out.data, cases[i].decoded);
         }
         buf_deinit(&out);
     }
@@ -85,9 +85,9 @@ static void without_memory_both_say_so(void)
 {
     struct buf out = BUF_INIT;
     alloc_fail_at(1);
-    CU_ASSERT_EQUAL(percent_encode(&out, qvt_slice_text("a")), QVT_NO_MEMORY);
+    EXPECT_EQUAL(percent_encode(&out, qvt_slice_text("a")), QVT_NO_MEMORY);
     alloc_fail_at(1);
-    CU_ASSERT_EQUAL(percent_decode(&out, qvt_slice_text("a")), QVT_NO_MEMORY);
+    EXPECT_EQUAL(percent_decode(&out, qvt_slice_text("a")), QVT_NO_MEMORY);
     alloc_fail_at(0);
 }
 

@@ -45,7 +45,7 @@ static void wait_lasts_until_the_moment_although_signals_come(void)
     setitimer(ITIMER_REAL, &(struct itimerval){{0, 2000}, {0, 2000}}, NULL);
     int64_t until_us = now_us() + 50000;
     CU_ASSERT_FALSE(wait_until(&semaphore, until_us));
-    CU_ASSERT(now_us() >= until_us);
+    EXPECT_COMPARE(now_us(), >=, until_us);
     setitimer(ITIMER_REAL, &(struct itimerval){{0, 0}, {0, 0}}, NULL);
     sem_destroy(&semaphore);
 }
@@ -83,11 +83,11 @@ static void thread_has_a_large_stack_where_the_default_is_small(void)
     size_t bytes = 0;
     pthread_attr_init(&small);
     pthread_attr_setstacksize(&small, 128 * 1024);
-    CU_ASSERT_FATAL(pthread_setattr_default_np(&small) == 0);
+    EXPECT_EQUAL_FATAL(pthread_setattr_default_np(&small), 0);
     pthread_attr_destroy(&small);
     CU_ASSERT_FATAL(portable_thread_start(&thread, measure_stack, &bytes));
     pthread_join(thread, NULL);
-    CU_ASSERT(bytes >= 2 * 1024 * 1024);
+    EXPECT_COMPARE(bytes, >=, 2 * 1024 * 1024);
 }
 
 /* The test of the stack runs first, because glibc would give it the large stack of an earlier thread. */

@@ -15,8 +15,8 @@ static qvt_status read_content(char out[CAP], const char *content, size_t len)
 {
     char path[] = "/tmp/qvt_secret_XXXXXX";
     int file = mkstemp(path);
-    CU_ASSERT_FATAL(file >= 0);
-    CU_ASSERT_EQUAL(write(file, content, len), (ssize_t)len);
+    EXPECT_COMPARE_FATAL(file, >=, 0);
+    EXPECT_EQUAL(write(file, content, len), (ssize_t)len);
     close(file);
     qvt_status status = secret_file_read(out, CAP, path);
     unlink(path);
@@ -29,21 +29,21 @@ static void only_the_first_line_is_the_secret(void)
                                            "\r\n\nseven77\n"};
     char out[CAP];
     for (size_t i = 0; i < sizeof(contents) / sizeof(contents[0]); i++) {
-        CU_ASSERT_EQUAL(read_content(out, contents[i], strlen(contents[i])), QVT_OK);
+        EXPECT_EQUAL(read_content(out, contents[i], strlen(contents[i])), QVT_OK);
         EXPECT_TEXT(out, "seven77");
     }
-    CU_ASSERT_EQUAL(read_content(out, " a b \0c", 7), QVT_OK);
+    EXPECT_EQUAL(read_content(out, " a b \0c", 7), QVT_OK);
     EXPECT_TEXT(out, " a b ");
 }
 
 static void byte_order_marks_and_utf16_are_no_part_of_the_secret(void)
 {
     char out[CAP];
-    CU_ASSERT_EQUAL(read_content(out, "\xef\xbb\xbfpw1\r\n", 8), QVT_OK);
+    EXPECT_EQUAL(read_content(out, "\xef\xbb\xbfpw1\r\n", 8), QVT_OK);
     EXPECT_TEXT(out, "pw1");
-    CU_ASSERT_EQUAL(read_content(out, "\xff\xfep\0w\0\xe9\0\r\0\n\0", 12), QVT_OK);
+    EXPECT_EQUAL(read_content(out, "\xff\xfep\0w\0\xe9\0\r\0\n\0", 12), QVT_OK);
     EXPECT_TEXT(out, "pw\xc3\xa9");
-    CU_ASSERT_EQUAL(read_content(out, "\xff\xfep\0w", 5), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(read_content(out, "\xff\xfep\0w", 5), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(out, "");
 }
 
@@ -52,7 +52,7 @@ static void empty_and_long_lines_are_refused_and_wiped(void)
     static const char *const contents[] = {"", "\n", "\r\n", "eight888", "eight888\n", "much longer than that"};
     for (size_t i = 0; i < sizeof(contents) / sizeof(contents[0]); i++) {
         char out[CAP] = "before";
-        CU_ASSERT_EQUAL(read_content(out, contents[i], strlen(contents[i])), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(read_content(out, contents[i], strlen(contents[i])), QVT_INVALID_ARGUMENT);
         EXPECT_TEXT(out, "");
         CU_ASSERT_PTR_NULL(memchr(out, 'h', sizeof(out)));
     }
@@ -70,10 +70,10 @@ static void a_password_that_looks_odd_is_kept_and_told(void)
 static void what_cannot_be_read_says_why(void)
 {
     char out[CAP] = "before";
-    CU_ASSERT_EQUAL(secret_file_read(out, CAP, "/nonexistent/secret"), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(errno, ENOENT);
+    EXPECT_EQUAL(secret_file_read(out, CAP, "/nonexistent/secret"), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(errno, ENOENT);
     EXPECT_TEXT(out, "");
-    CU_ASSERT_EQUAL(secret_file_read(out, CAP, "/"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(secret_file_read(out, CAP, "/"), QVT_INVALID_ARGUMENT);
 }
 
 SUITE_MAIN("base/secret_file", SUITE_CASE(only_the_first_line_is_the_secret),

@@ -77,9 +77,9 @@ static void wiped_memory_holds_nothing(void)
     static const char ZEROS[8];
     char memory[] = "xhunter2x";
     secrets_wipe(memory + 1, 7);
-    CU_ASSERT_EQUAL(memcmp(memory + 1, ZEROS, 7), 0);
-    CU_ASSERT_EQUAL(memory[0], 'x');
-    CU_ASSERT_EQUAL(memory[8], 'x');
+    EXPECT_EQUAL(memcmp(memory + 1, ZEROS, 7), 0);
+    EXPECT_EQUAL(memory[0], 'x');
+    EXPECT_EQUAL(memory[8], 'x');
     secrets_wipe(NULL, 0);
 }
 

@@ -9,22 +9,22 @@
 static void values_0_to_16_are_grpcs_own(void)
 {
     for (int code = 0; code <= 16; code++) {
-        CU_ASSERT_EQUAL(qvt_status_from_grpc(code), (qvt_status)code);
-        CU_ASSERT_EQUAL(qvt_status_to_grpc((qvt_status)code), code);
+        EXPECT_EQUAL(qvt_status_from_grpc(code), (qvt_status)code);
+        EXPECT_EQUAL(qvt_status_to_grpc((qvt_status)code), code);
     }
 }
 
 static void code_outside_grpcs_list_is_unknown(void)
 {
-    CU_ASSERT_EQUAL(qvt_status_from_grpc(-1), QVT_UNKNOWN);
-    CU_ASSERT_EQUAL(qvt_status_from_grpc(17), QVT_UNKNOWN);
-    CU_ASSERT_EQUAL(qvt_status_from_grpc(4294967296L), QVT_UNKNOWN);
+    EXPECT_EQUAL(qvt_status_from_grpc(-1), QVT_UNKNOWN);
+    EXPECT_EQUAL(qvt_status_from_grpc(17), QVT_UNKNOWN);
+    EXPECT_EQUAL(qvt_status_from_grpc(4294967296L), QVT_UNKNOWN);
 }
 
 static void out_of_memory_travels_as_resource_exhausted(void)
 {
-    CU_ASSERT_EQUAL(qvt_status_to_grpc(QVT_NO_MEMORY), 8);
-    CU_ASSERT_EQUAL(qvt_status_to_http(QVT_NO_MEMORY), 503);
+    EXPECT_EQUAL(qvt_status_to_grpc(QVT_NO_MEMORY), 8);
+    EXPECT_EQUAL(qvt_status_to_http(QVT_NO_MEMORY), 503);
 }
 
 static void names_are_grpcs(void)
@@ -38,7 +38,7 @@ static void http_codes_are_those_of_google_rpc_code(void)
 {
     static const int expected[] = {200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401};
     for (int code = 0; code <= 16; code++) {
-        CU_ASSERT_EQUAL(qvt_status_to_http((qvt_status)code), expected[code]);
+        EXPECT_EQUAL(qvt_status_to_http((qvt_status)code), expected[code]);
     }
 }
 
@@ -49,8 +49,8 @@ static void value_outside_the_list_still_has_words(void)
     memcpy(&status, &outside, sizeof(status));
     CU_ASSERT_PTR_NOT_NULL(qvt_status_text(status));
     EXPECT_TEXT(qvt_status_name(status), "UNKNOWN");
-    CU_ASSERT_EQUAL(qvt_status_to_grpc(status), 2);
-    CU_ASSERT_EQUAL(qvt_status_to_http(status), 500);
+    EXPECT_EQUAL(qvt_status_to_grpc(status), 2);
+    EXPECT_EQUAL(qvt_status_to_http(status), 500);
 }
 
 SUITE_MAIN("base/status", SUITE_CASE(values_0_to_16_are_grpcs_own), SUITE_CASE(code_outside_grpcs_list_is_unknown),

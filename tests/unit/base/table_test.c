@@ -28,14 +28,14 @@ static void the_table_finds_what_was_added_and_not_what_was_removed(void)
             table_remove(&table, hash, &items[i]);
             count--;
         } else {
-            CU_ASSERT_EQUAL(table_reserve(&table, 1), QVT_OK);
+            EXPECT_EQUAL(table_reserve(&table, 1), QVT_OK);
             table_add(&table, hash, &items[i]);
             count++;
         }
         inside[i] = !inside[i];
         size_t probe = (size_t)(entropy_u64(&dice) % ITEMS);
-        CU_ASSERT_EQUAL(table_find(&table, probe % 40, is_item, &items[probe]) != NULL, inside[probe]);
-        CU_ASSERT_EQUAL(table.count, count);
+        EXPECT_EQUAL(table_find(&table, probe % 40, is_item, &items[probe]) != NULL, inside[probe]);
+        EXPECT_EQUAL(table.count, count);
     }
     table_deinit(&table);
 }
@@ -53,12 +53,12 @@ static void names_that_differ_only_at_their_end_are_found_near_their_first_slot(
     size_t distance = 0;
     for (int i = 0; i < NAMES; i++) {
         (void)snprintf(names[i], sizeof names[i], "customer-%06d", i);
-        CU_ASSERT_EQUAL_FATAL(table_add_named(&table, names[i], names[i]), QVT_OK);
+        EXPECT_EQUAL_FATAL(table_add_named(&table, names[i], names[i]), QVT_OK);
     }
     for (size_t i = 0; i < table.capacity; i++) {
         distance += table.slots[i].item == NULL ? 0 : (i - table.slots[i].hash) % table.capacity;
     }
-    CU_ASSERT(distance < NAMES);
+    EXPECT_COMPARE(distance, <, NAMES);
     CU_ASSERT_PTR_EQUAL(table_find_named(&table, name_of, "customer-000007"), names[7]);
     table_remove_named(&table, "customer-000007", names[7]);
     CU_ASSERT_PTR_NULL(table_find_named(&table, name_of, "customer-000007"));

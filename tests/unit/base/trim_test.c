@@ -43,7 +43,7 @@ static void a_list_is_cut_at_commas_and_blanks(void)
         char text[64];
         const char *out[3];
         snprintf(text, sizeof(text), "%s", lists[i]);
-        CU_ASSERT_EQUAL_FATAL(trim_list(text, out, 3), 2);
+        EXPECT_EQUAL_FATAL(trim_list(text, out, 3), 2);
         EXPECT_TEXT(out[0], "a:1");
         EXPECT_TEXT(out[1], "b:2");
     }
@@ -53,8 +53,8 @@ static void a_list_fills_no_more_than_there_is_room(void)
 {
     char text[] = "a,b,c", empty[] = " , \"\" ";
     const char *out[2];
-    CU_ASSERT_EQUAL(trim_list(text, out, 2), 2);
-    CU_ASSERT_EQUAL(trim_list(empty, out, 2), 0);
+    EXPECT_EQUAL(trim_list(text, out, 2), 2);
+    EXPECT_EQUAL(trim_list(empty, out, 2), 0);
 }
 
 static void a_switch_has_several_words(void)

@@ -8,28 +8,28 @@
 
 static void each_edit_is_one_typo(void)
 {
-    CU_ASSERT_EQUAL(typos_count("version", "version"), 0);
-    CU_ASSERT_EQUAL(typos_count("versions", "version"), 1);
-    CU_ASSERT_EQUAL(typos_count("verion", "version"), 1);
-    CU_ASSERT_EQUAL(typos_count("verzion", "version"), 1);
-    CU_ASSERT_EQUAL(typos_count("versoin", "version"), 1);
-    CU_ASSERT_EQUAL(typos_count("leaseTTL", "leaseTtl"), 0);
+    EXPECT_EQUAL(typos_count("version", "version"), 0);
+    EXPECT_EQUAL(typos_count("versions", "version"), 1);
+    EXPECT_EQUAL(typos_count("verion", "version"), 1);
+    EXPECT_EQUAL(typos_count("verzion", "version"), 1);
+    EXPECT_EQUAL(typos_count("versoin", "version"), 1);
+    EXPECT_EQUAL(typos_count("leaseTTL", "leaseTtl"), 0);
 }
 
 static void a_third_of_the_letters_may_be_wrong(void)
 {
-    CU_ASSERT_EQUAL(typos_count("abcdXX", "abcdef"), 2);
-    CU_ASSERT_EQUAL(typos_count("abcXXX", "abcdef"), TYPOS_TOO_MANY);
-    CU_ASSERT_EQUAL(typos_count("", "port"), TYPOS_TOO_MANY);
-    CU_ASSERT_EQUAL(typos_count(NULL, "port"), TYPOS_TOO_MANY);
+    EXPECT_EQUAL(typos_count("abcdXX", "abcdef"), 2);
+    EXPECT_EQUAL(typos_count("abcXXX", "abcdef"), TYPOS_TOO_MANY);
+    EXPECT_EQUAL(typos_count("", "port"), TYPOS_TOO_MANY);
+    EXPECT_EQUAL(typos_count(NULL, "port"), TYPOS_TOO_MANY);
 }
 
 static void a_very_long_word_is_far_from_a_short_name(void)
 {
     char typed[1000] = "";
     memset(typed, 'p', sizeof typed - 1);
-    CU_ASSERT_EQUAL(typos_count(typed, "port"), TYPOS_TOO_MANY);
-    CU_ASSERT_EQUAL(typos_count(typed, typed), 0);
+    EXPECT_EQUAL(typos_count(typed, "port"), TYPOS_TOO_MANY);
+    EXPECT_EQUAL(typos_count(typed, typed), 0);
 }
 
 static void the_first_of_equally_near_names_wins(void)

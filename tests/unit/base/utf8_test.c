@@ -67,23 +67,23 @@ static void cut_never_splits_a_character(void)
     qvt_slice text = qvt_slice_text("a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80z");
     static const size_t expected[] = {0, 1, 1, 3, 3, 3, 6, 6, 6, 6, 10, 11, 11};
     for (size_t max = 0; max < sizeof(expected) / sizeof(expected[0]); max++) {
-        CU_ASSERT_EQUAL(utf8_cut(text, max), expected[max]);
+        EXPECT_EQUAL(utf8_cut(text, max), expected[max]);
     }
 }
 
 static void cut_of_invalid_text_stays_within_max(void)
 {
-    CU_ASSERT_EQUAL(utf8_cut(qvt_slice_text("\x80\x80\x80\x80\x80\x80"), 5), 5);
-    CU_ASSERT_EQUAL(utf8_cut(qvt_slice_text("\xff\xff\xff"), 2), 2);
+    EXPECT_EQUAL(utf8_cut(qvt_slice_text("\x80\x80\x80\x80\x80\x80"), 5), 5);
+    EXPECT_EQUAL(utf8_cut(qvt_slice_text("\xff\xff\xff"), 2), 2);
 }
 
 static void printable_len_is_that_of_the_first_character(void)
 {
-    CU_ASSERT_EQUAL(utf8_printable_len(qvt_slice_text("ab")), 1);
-    CU_ASSERT_EQUAL(utf8_printable_len(qvt_slice_text("\xf0\x9f\x98\x80z")), 4);
-    CU_ASSERT_EQUAL(utf8_printable_len(qvt_slice_text("\n")), 0);
-    CU_ASSERT_EQUAL(utf8_printable_len(qvt_slice_text("\xe2\x82")), 0);
-    CU_ASSERT_EQUAL(utf8_printable_len(qvt_slice_make(NULL, 0)), 0);
+    EXPECT_EQUAL(utf8_printable_len(qvt_slice_text("ab")), 1);
+    EXPECT_EQUAL(utf8_printable_len(qvt_slice_text("\xf0\x9f\x98\x80z")), 4);
+    EXPECT_EQUAL(utf8_printable_len(qvt_slice_text("\n")), 0);
+    EXPECT_EQUAL(utf8_printable_len(qvt_slice_text("\xe2\x82")), 0);
+    EXPECT_EQUAL(utf8_printable_len(qvt_slice_make(NULL, 0)), 0);
 }
 
 static void escape_stops_before_what_does_not_fit(void)
@@ -122,8 +122,8 @@ static void one_byte_that_does_not_show_is_found_at_every_place(void)
         for (size_t place = 0; place < 19; place++) {
             char text[] = "a text of 19 bytes.";
             text[place] = (char)byte;
-            CU_ASSERT_EQUAL(utf8_is_printable(qvt_slice_make(text, 19)), byte >= 0x20 && byte < 0x7f);
-            CU_ASSERT_EQUAL(utf8_is_valid(qvt_slice_make(text, 19)), byte < 0x80);
+            EXPECT_EQUAL(utf8_is_printable(qvt_slice_make(text, 19)), byte >= 0x20 && byte < 0x7f);
+            EXPECT_EQUAL(utf8_is_valid(qvt_slice_make(text, 19)), byte < 0x80);
         }
     }
 }
@@ -135,7 +135,7 @@ static void a_byte_beyond_ascii_is_found_at_every_place_and_length(void)
         for (size_t place = 0; place < sizeof text; place++) {
             memset(text, 0x7f, sizeof text);
             text[place] = 0x80;
-            CU_ASSERT_EQUAL(utf8_is_ascii(qvt_slice_make(text, len)), place >= len);
+            EXPECT_EQUAL(utf8_is_ascii(qvt_slice_make(text, len)), place >= len);
         }
     }
 }
@@ -155,11 +155,11 @@ static void formatted_text_is_cut_between_characters(void)
 
 static void a_word_for_a_shell_is_quoted_if_it_has_special_characters(void)
 {
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("7f3a9c1+5d8f-rc.1")), "7f3a9c1+5d8f-rc.1");
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("x; rm $HOME")), "'x; rm $HOME'");
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("it's")), "'it'\\''s'");
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("größe")), "'größe'");
-    CU_ASSERT_STRING_EQUAL(UTF8_WORD(qvt_slice_text("")), "''");
+    EXPECT_TEXT(UTF8_WORD(qvt_slice_text("7f3a9c1+5d8f-rc.1")), "7f3a9c1+5d8f-rc.1");
+    EXPECT_TEXT(UTF8_WORD(qvt_slice_text("x; rm $HOME")), "'x; rm $HOME'");
+    EXPECT_TEXT(UTF8_WORD(qvt_slice_text("it's")), "'it'\\''s'");
+    EXPECT_TEXT(UTF8_WORD(qvt_slice_text("größe")), "'größe'");
+    EXPECT_TEXT(UTF8_WORD(qvt_slice_text("")), "''");
 }
 
 SUITE_MAIN("base/utf8", SUITE_CASE(a_word_for_a_shell_is_quoted_if_it_has_special_characters),

@@ -10,28 +10,32 @@ static void fields_read_back_as_written_and_cut_ones_are_none(void)
 {
     struct buf bytes = BUF_INIT;
     struct wire_field field;
-    CU_ASSERT_EQUAL(wire_put_varint(&bytes, 1, UINT64_MAX), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_fixed64(&bytes, 300, 0x0123456789ABCDEFu), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_bytes(&bytes, 16, qvt_slice_text("hello")), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_uint(&bytes, 17, 0), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(&bytes, 17, qvt_slice_text("")), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_time_us(&bytes, 18, -1), QVT_OK);
+    EXPECT_EQUAL(wire_put_varint(&bytes, 1, UINT64_MAX), QVT_OK);
+    EXPECT_EQUAL(wire_put_fixed64(&bytes, 300, 0x0123456789ABCDEFu), QVT_OK);
+    EXPECT_EQUAL(wire_put_bytes(&bytes, 16, qvt_slice_text("hello")), QVT_OK);
+    EXPECT_EQUAL(wire_put_uint(&bytes, 17, 0), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&bytes, 17, qvt_slice_text("")), QVT_OK);
+    EXPECT_EQUAL(wire_put_time_us(&bytes, 18, -1), QVT_OK);
     qvt_slice rest = buf_slice(&bytes);
     CU_ASSERT_TRUE(wire_next(&rest, &field));
-    CU_ASSERT(field.number == 1 && field.type == WIRE_VARINT && field.value == UINT64_MAX);
+    EXPECT_EQUAL(field.number, 1);
+    EXPECT_EQUAL(field.type, WIRE_VARINT);
+    EXPECT_EQUAL(field.value, UINT64_MAX);
     CU_ASSERT_TRUE(wire_next(&rest, &field));
-    CU_ASSERT(field.number == 300 && field.type == WIRE_FIXED64 && field.value == 0x0123456789ABCDEFu);
+    EXPECT_EQUAL(field.number, 300);
+    EXPECT_EQUAL(field.type, WIRE_FIXED64);
+    EXPECT_EQUAL(field.value, 0x0123456789ABCDEFu);
     CU_ASSERT_TRUE(wire_next(&rest, &field));
-    CU_ASSERT_EQUAL(field.raw.len, 2 + 1 + 5);
+    EXPECT_EQUAL(field.raw.len, 2 + 1 + 5);
     EXPECT_SLICE(field.bytes, "hello");
     CU_ASSERT_TRUE(wire_next(&rest, &field));
-    CU_ASSERT_EQUAL(wire_read_time_us(field.bytes), -1);
+    EXPECT_EQUAL(wire_read_time_us(field.bytes), -1);
     CU_ASSERT_FALSE(wire_next(&rest, &field));
-    CU_ASSERT_EQUAL(rest.len, 0);
+    EXPECT_EQUAL(rest.len, 0);
     for (size_t len = 1; len < 11; len++) {
         rest = qvt_slice_make(bytes.data, len);
         CU_ASSERT_FALSE(wire_next(&rest, &field));
-        CU_ASSERT_EQUAL(rest.len, len);
+        EXPECT_EQUAL(rest.len, len);
     }
     buf_deinit(&bytes);
 }
@@ -45,19 +49,19 @@ static void an_opened_message_gets_its_length_when_it_is_closed(void)
         struct buf content = BUF_INIT;
         size_t outer = 0;
         size_t inner = 0;
-        CU_ASSERT_EQUAL(buf_reserve(&content, lengths[i] + 1), QVT_OK);
+        EXPECT_EQUAL(buf_reserve(&content, lengths[i] + 1), QVT_OK);
         memset(content.data, 'x', lengths[i] + 1);
         content.len = lengths[i];
-        CU_ASSERT_EQUAL(wire_open(&opened, 1, &outer), QVT_OK);
-        CU_ASSERT_EQUAL(wire_open(&opened, 1000, &inner), QVT_OK);
-        CU_ASSERT_EQUAL(buf_append_slice(&opened, buf_slice(&content)), QVT_OK);
-        CU_ASSERT_EQUAL(wire_close(&opened, inner), QVT_OK);
-        CU_ASSERT_EQUAL(wire_close(&opened, outer), QVT_OK);
-        CU_ASSERT_EQUAL(wire_put_bytes(&whole, 1000, buf_slice(&content)), QVT_OK);
+        EXPECT_EQUAL(wire_open(&opened, 1, &outer), QVT_OK);
+        EXPECT_EQUAL(wire_open(&opened, 1000, &inner), QVT_OK);
+        EXPECT_EQUAL(buf_append_slice(&opened, buf_slice(&content)), QVT_OK);
+        EXPECT_EQUAL(wire_close(&opened, inner), QVT_OK);
+        EXPECT_EQUAL(wire_close(&opened, outer), QVT_OK);
+        EXPECT_EQUAL(wire_put_bytes(&whole, 1000, buf_slice(&content)), QVT_OK);
         qvt_slice rest = buf_slice(&opened);
         struct wire_field field;
         CU_ASSERT_TRUE(wire_next(&rest, &field));
-        CU_ASSERT_EQUAL(rest.len, 0);
+        EXPECT_EQUAL(rest.len, 0);
         CU_ASSERT_TRUE(qvt_slice_equal(field.bytes, buf_slice(&whole)));
         buf_deinit(&opened);
         buf_deinit(&whole);
@@ -73,10 +77,11 @@ static void every_wire_type_but_groups_is_read(void)
     struct wire_field field;
     for (uint32_t number = 1; number <= 4; number++) {
         CU_ASSERT_TRUE(wire_next(&rest, &field));
-        CU_ASSERT(field.number == number && field.type == types[number - 1]);
-        CU_ASSERT_EQUAL(field.value, number < 4 ? 1 : 0);
+        EXPECT_EQUAL(field.number, number);
+        EXPECT_EQUAL(field.type, types[number - 1]);
+        EXPECT_EQUAL(field.value, number < 4 ? 1 : 0);
     }
-    CU_ASSERT_EQUAL(rest.len, 0);
+    EXPECT_EQUAL(rest.len, 0);
 }
 
 /* Stored records and request hashes depend on it. */
@@ -86,8 +91,8 @@ static void of_a_number_over_64_bits_the_lower_64_count(void)
     qvt_slice rest = qvt_slice_make(bytes, 11);
     struct wire_field field;
     CU_ASSERT_TRUE(wire_next(&rest, &field));
-    CU_ASSERT_EQUAL(field.value, INT64_MAX);
-    CU_ASSERT_EQUAL(rest.len, 0);
+    EXPECT_EQUAL(field.value, INT64_MAX);
+    EXPECT_EQUAL(rest.len, 0);
 }
 
 static void what_is_no_field_is_refused(void)
@@ -116,7 +121,7 @@ static void what_is_no_field_is_refused(void)
         qvt_slice rest = qvt_slice_make(bad[i].bytes, bad[i].len);
         struct wire_field field;
         CU_ASSERT_FALSE(wire_next(&rest, &field));
-        CU_ASSERT_EQUAL(rest.len, bad[i].len);
+        EXPECT_EQUAL(rest.len, bad[i].len);
     }
 }
 
@@ -138,20 +143,20 @@ static void writers_report_that_memory_is_out(void)
         struct buf out = BUF_INIT;
         alloc_fail_at(nth++);
         qvt_status status = put_message(&out);
-        CU_ASSERT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
         buf_deinit(&out);
     } while (alloc_failed());
     alloc_fail_at(0);
-    CU_ASSERT_TRUE(nth > 2);
+    EXPECT_COMPARE(nth, >, 2);
 }
 
 static void time_that_overflows_by_its_nanos_is_zero(void)
 {
     for (int64_t sign = -1; sign <= 1; sign += 2) {
         struct buf time = BUF_INIT;
-        CU_ASSERT_EQUAL(wire_put_varint(&time, 1, (uint64_t)(sign * (INT64_MAX / 1000000 - 1))), QVT_OK);
-        CU_ASSERT_EQUAL(wire_put_varint(&time, 2, (uint64_t)(sign * INT32_MAX)), QVT_OK);
-        CU_ASSERT_EQUAL(wire_read_time_us(buf_slice(&time)), 0);
+        EXPECT_EQUAL(wire_put_varint(&time, 1, (uint64_t)(sign * (INT64_MAX / 1000000 - 1))), QVT_OK);
+        EXPECT_EQUAL(wire_put_varint(&time, 2, (uint64_t)(sign * INT32_MAX)), QVT_OK);
+        EXPECT_EQUAL(wire_read_time_us(buf_slice(&time)), 0);
         buf_deinit(&time);
     }
 }

@@ -53,7 +53,7 @@ static bool is_taken(const struct sample *sample)
 {
     uint8_t wire[512];
     size_t size = google__protobuf__compiler__code_generator_request__get_packed_size(&sample->request);
-    CU_ASSERT_FATAL(size <= sizeof(wire));
+    EXPECT_COMPARE_FATAL(size, <=, sizeof(wire));
     (void)google__protobuf__compiler__code_generator_request__pack(&sample->request, wire);
     request_message *request = request_read(qvt_slice_make(wire, size));
     bool taken = request != NULL;
@@ -140,19 +140,19 @@ static bool is_taken_with_depth(unsigned depth)
 {
     static const uint8_t name[] = {1 << 3 | 2, 1, 'M'};
     struct buf wire = BUF_INIT;
-    CU_ASSERT_EQUAL_FATAL(buf_append(&wire, name, sizeof name), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_append(&wire, name, sizeof name), QVT_OK);
     for (unsigned i = 0; i < depth + 1; i++) {
         uint8_t tag = i + 1 < depth ? 3 << 3 | 2 : i + 1 == depth ? 4 << 3 | 2 : 15 << 3 | 2;
         struct buf outer = BUF_INIT;
         size_t len = wire.len;
-        CU_ASSERT_EQUAL_FATAL(buf_append(&outer, name, sizeof name), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(buf_append_byte(&outer, tag), QVT_OK);
+        EXPECT_EQUAL_FATAL(buf_append(&outer, name, sizeof name), QVT_OK);
+        EXPECT_EQUAL_FATAL(buf_append_byte(&outer, tag), QVT_OK);
         if (len >= 128) {
-            CU_ASSERT_EQUAL_FATAL(buf_append_byte(&outer, (uint8_t)(len | 128)), QVT_OK);
+            EXPECT_EQUAL_FATAL(buf_append_byte(&outer, (uint8_t)(len | 128)), QVT_OK);
             len >>= 7;
         }
-        CU_ASSERT_EQUAL_FATAL(buf_append_byte(&outer, (uint8_t)len), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(buf_append_slice(&outer, buf_slice(&wire)), QVT_OK);
+        EXPECT_EQUAL_FATAL(buf_append_byte(&outer, (uint8_t)len), QVT_OK);
+        EXPECT_EQUAL_FATAL(buf_append_slice(&outer, buf_slice(&wire)), QVT_OK);
         buf_deinit(&wire);
         wire = outer;
     }

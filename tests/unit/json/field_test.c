@@ -47,10 +47,10 @@ static void repeated_fields_grow_behind_those_of_a_body(void)
     struct harness harness;
     ProtobufCMessage *message = NULL;
     harness_init(&harness);
-    CU_ASSERT_EQUAL_FATAL(harness_read(&harness, &golden_v1_find_request_json_type, body, &message), QVT_OK);
-    CU_ASSERT_EQUAL(json_message_set(&harness.reader, &golden_v1_find_request_json_type, message, "tags", "7"), QVT_OK);
+    EXPECT_EQUAL_FATAL(harness_read(&harness, &golden_v1_find_request_json_type, body, &message), QVT_OK);
+    EXPECT_EQUAL(json_message_set(&harness.reader, &golden_v1_find_request_json_type, message, "tags", "7"), QVT_OK);
     const Golden__V1__FindRequest *request = (const Golden__V1__FindRequest *)message;
-    CU_ASSERT_EQUAL_FATAL(request->n_tags, 7);
+    EXPECT_EQUAL_FATAL(request->n_tags, 7);
     for (size_t i = 0; i < request->n_tags; i++) {
         const char expected[] = {(char)('1' + i), '\0'};
         EXPECT_TEXT(request->tags[i], expected);
@@ -131,8 +131,8 @@ static void bindings_call_the_handler(void)
     uint64_t seen = 0;
     request.book = 42;
     binding->dispatch(&handlers, &seen, &carrier.unary, &request.base);
-    CU_ASSERT_EQUAL(seen, 42);
-    CU_ASSERT_EQUAL(carrier.replies, 1);
+    EXPECT_EQUAL(seen, 42);
+    EXPECT_EQUAL(carrier.replies, 1);
     EXPECT_TEXT(binding->request->descriptor->name, "golden.v1.FindRequest");
     EXPECT_TEXT(binding->response->descriptor->name, "golden.v1.Tree");
     EXPECT_TEXT(binding->method->path, "/golden.v1.Library/Find");
@@ -145,7 +145,7 @@ static void a_missing_handler_is_unimplemented(void)
     Golden__V1__FindRequest request;
     golden__v1__find_request__init(&request);
     golden_v1_library_bindings[GOLDEN_V1_LIBRARY_FIND].dispatch(&handlers, NULL, &carrier.unary, &request.base);
-    CU_ASSERT_EQUAL(carrier.status, QVT_UNIMPLEMENTED);
+    EXPECT_EQUAL(carrier.status, QVT_UNIMPLEMENTED);
     CU_ASSERT_PTR_NULL(golden_v1_library_bindings[GOLDEN_V1_LIBRARY_TALK].dispatch);
 }
 

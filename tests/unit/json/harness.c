@@ -60,7 +60,7 @@ static void expect_written(const struct json_message_type *type, const ProtobufC
     json_writer_init(&writer, &out);
     writer.types = harness_types;
     json_message_write(&writer, type, message);
-    CU_ASSERT_EQUAL(writer.status, QVT_OK);
+    EXPECT_EQUAL(writer.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&out), written);
     buf_deinit(&out);
 }
@@ -91,8 +91,8 @@ void harness_expect_error(const struct json_message_type *type, const char *text
     ProtobufCMessage *message;
     char said[QVT_ERROR_MESSAGE_MAX + QVT_ERROR_FIELD_MAX + 2];
     harness_init(&harness);
-    CU_ASSERT_EQUAL(harness_read(&harness, type, text, &message), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(harness.error.status, QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(harness_read(&harness, type, text, &message), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(harness.error.status, QVT_INVALID_ARGUMENT);
     describe(&harness.error, said, sizeof(said));
     said[strlen(said) < strlen(error) ? strlen(said) : strlen(error)] = '\0';
     EXPECT_TEXT(said, error);

@@ -58,8 +58,8 @@ static void text_is_copied_once(void)
     memset(text, 'a', sizeof(text));
     memcpy(text, "{\"siloId\":\"", 11);
     strcpy(text + sizeof(text) - 3, "\"}");
-    CU_ASSERT_EQUAL(harness_read(&harness, silo, text, &message), QVT_OK);
-    CU_ASSERT_TRUE(harness.arena.used < sizeof(text) + 1000);
+    EXPECT_EQUAL(harness_read(&harness, silo, text, &message), QVT_OK);
+    EXPECT_COMPARE(harness.arena.used, <, sizeof(text) + 1000);
     harness_deinit(&harness);
 }
 
@@ -97,7 +97,7 @@ static void unknown_fields_are_ignored_when_asked(void)
     ProtobufCMessage *message;
     harness_init(&harness);
     harness.reader.ignore_unknown = true;
-    CU_ASSERT_EQUAL(harness_read(&harness, silo, "{\"x\": [1, {\"y\": null}], \"siloId\": \"a\"}", &message), QVT_OK);
+    EXPECT_EQUAL(harness_read(&harness, silo, "{\"x\": [1, {\"y\": null}], \"siloId\": \"a\"}", &message), QVT_OK);
     harness_deinit(&harness);
 }
 
@@ -261,7 +261,7 @@ static void expect_nesting(size_t depth, qvt_status expected)
     char *text = nest(depth, "{\"left\":", "{}", "}");
     CU_ASSERT_PTR_NOT_NULL_FATAL(text);
     harness_init(&harness);
-    CU_ASSERT_EQUAL(harness_read(&harness, &golden_v1_tree_json_type, text, &message), expected);
+    EXPECT_EQUAL(harness_read(&harness, &golden_v1_tree_json_type, text, &message), expected);
     harness_deinit(&harness);
     free(text);
 }
@@ -284,7 +284,7 @@ static void brackets_beyond_the_budget_are_refused(void)
     memcpy(text, "[0,", 3);
     harness_init(&harness);
     harness.arena.cap = 8 << 20;
-    CU_ASSERT_EQUAL(harness_read(&harness, silo, text, &message), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(harness_read(&harness, silo, text, &message), QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(harness.error.message, "the JSON text has too many values");
     harness_deinit(&harness);
     free(text);
@@ -341,9 +341,9 @@ static void memory_that_is_refused_is_resource_exhausted(void)
         harness.arena.cap = cap;
         status = harness_read(&harness, silo, rich, &message);
         CU_ASSERT_TRUE(status == QVT_OK || status == QVT_RESOURCE_EXHAUSTED);
-        CU_ASSERT_EQUAL(harness.error.status, status);
+        EXPECT_EQUAL(harness.error.status, status);
         harness_deinit(&harness);
-        CU_ASSERT_FATAL(cap < 65536);
+        EXPECT_COMPARE_FATAL(cap, <, 65536);
     }
 }
 
@@ -353,7 +353,7 @@ static void text_cut_anywhere_is_refused(void)
         struct harness harness;
         struct json_value *tree = NULL;
         harness_init(&harness);
-        CU_ASSERT_EQUAL(json_reader_parse(&harness.reader, qvt_slice_make(rich, len), &tree), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(json_reader_parse(&harness.reader, qvt_slice_make(rich, len), &tree), QVT_INVALID_ARGUMENT);
         CU_ASSERT_PTR_NULL(tree);
         harness_deinit(&harness);
     }
@@ -368,7 +368,7 @@ static void every_allocation_may_fail(void)
         harness_init(&harness);
         alloc_fail_at(nth++);
         qvt_status status = harness_read(&harness, silo, rich, &message);
-        CU_ASSERT_EQUAL(status == QVT_OK, !alloc_failed());
+        EXPECT_EQUAL(status == QVT_OK, !alloc_failed());
         harness_deinit(&harness);
     } while (alloc_failed());
     alloc_fail_at(0);

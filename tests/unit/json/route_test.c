@@ -113,9 +113,9 @@ static void a_literal_is_preferred_to_a_capture(void)
 
 static void verbs_are_upper_case(void)
 {
-    CU_ASSERT_EQUAL(json_verb_parse("DELETE"), JSON_VERB_DELETE);
-    CU_ASSERT_EQUAL(json_verb_parse("get"), JSON_VERB_COUNT);
-    CU_ASSERT_EQUAL(json_verb_parse("OPTIONS"), JSON_VERB_COUNT);
+    EXPECT_EQUAL(json_verb_parse("DELETE"), JSON_VERB_DELETE);
+    EXPECT_EQUAL(json_verb_parse("get"), JSON_VERB_COUNT);
+    EXPECT_EQUAL(json_verb_parse("OPTIONS"), JSON_VERB_COUNT);
     EXPECT_TEXT(json_verb_name(JSON_VERB_PATCH), "PATCH");
 }
 
@@ -126,7 +126,7 @@ static void every_allocation_may_fail(void)
         struct json_match match;
         alloc_fail_at(nth);
         qvt_status status = json_routes_match(tracker, JSON_VERB_GET, "/v1/silos/a/capabilities", &match);
-        CU_ASSERT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
         if (status == QVT_OK) {
             json_match_deinit(&match);
         }
@@ -147,7 +147,7 @@ static qvt_status append(const char *name, const char *value, void *data)
 static void expect_query(const char *query, qvt_status expected, const char *pairs)
 {
     char text[200] = "";
-    CU_ASSERT_EQUAL(json_query_walk(query, append, text), expected);
+    EXPECT_EQUAL(json_query_walk(query, append, text), expected);
     EXPECT_TEXT(text, pairs);
 }
 

@@ -12,8 +12,8 @@ static void expect_timestamp(int64_t seconds, int32_t nanos, const char *text)
     CU_ASSERT_TRUE(time_text_write_timestamp(seconds, nanos, out));
     EXPECT_TEXT(out, text);
     CU_ASSERT_TRUE(time_text_read_timestamp(text, &seconds_back, &nanos_back));
-    CU_ASSERT_EQUAL(seconds_back, seconds);
-    CU_ASSERT_EQUAL(nanos_back, nanos);
+    EXPECT_EQUAL(seconds_back, seconds);
+    EXPECT_EQUAL(nanos_back, nanos);
 }
 
 static void timestamps_have_0_3_6_or_9_digits_of_a_second(void)
@@ -51,10 +51,10 @@ static void offsets_are_read(void)
     int64_t seconds;
     int32_t nanos;
     CU_ASSERT_TRUE(time_text_read_timestamp("1970-01-01T02:00:00+02:00", &seconds, &nanos));
-    CU_ASSERT_EQUAL(seconds, 0);
+    EXPECT_EQUAL(seconds, 0);
     CU_ASSERT_TRUE(time_text_read_timestamp("1969-12-31T18:30:00.5-05:30", &seconds, &nanos));
-    CU_ASSERT_EQUAL(seconds, 0);
-    CU_ASSERT_EQUAL(nanos, 500000000);
+    EXPECT_EQUAL(seconds, 0);
+    EXPECT_EQUAL(nanos, 500000000);
     CU_ASSERT_FALSE(time_text_read_timestamp("0001-01-01T00:00:00+01:00", &seconds, &nanos));
 }
 
@@ -95,8 +95,8 @@ static void expect_duration(int64_t seconds, int32_t nanos, const char *text)
     CU_ASSERT_TRUE(time_text_write_duration(seconds, nanos, out));
     EXPECT_TEXT(out, text);
     CU_ASSERT_TRUE(time_text_read_duration(text, &seconds_back, &nanos_back));
-    CU_ASSERT_EQUAL(seconds_back, seconds);
-    CU_ASSERT_EQUAL(nanos_back, nanos);
+    EXPECT_EQUAL(seconds_back, seconds);
+    EXPECT_EQUAL(nanos_back, nanos);
 }
 
 static void durations_are_seconds_with_a_sign_for_both_parts(void)

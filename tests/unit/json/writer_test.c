@@ -25,7 +25,7 @@ static void sheet_init(struct sheet *sheet)
 
 static void sheet_expect(struct sheet *sheet, const char *expected)
 {
-    CU_ASSERT_EQUAL(sheet->writer.status, QVT_OK);
+    EXPECT_EQUAL(sheet->writer.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&sheet->out), expected);
     buf_deinit(&sheet->out);
 }
@@ -52,7 +52,7 @@ static void text_that_is_not_utf8_is_not_written(void)
     struct sheet sheet;
     sheet_init(&sheet);
     json_writer_string(&sheet.writer, "\xff");
-    CU_ASSERT_EQUAL(sheet.writer.status, QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(sheet.writer.status, QVT_INVALID_ARGUMENT);
     buf_deinit(&sheet.out);
 }
 
@@ -134,7 +134,7 @@ static void expect_refused(const struct json_message_type *type, const ProtobufC
     struct sheet sheet;
     sheet_init(&sheet);
     json_message_write(&sheet.writer, type, message);
-    CU_ASSERT_EQUAL(sheet.writer.status, QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(sheet.writer.status, QVT_INVALID_ARGUMENT);
     buf_deinit(&sheet.out);
 }
 
@@ -171,8 +171,8 @@ static void the_first_failure_sticks(void)
     alloc_fail_at(0);
     json_writer_string(&sheet.writer, "\xff");
     json_writer_end_object(&sheet.writer);
-    CU_ASSERT_EQUAL(sheet.writer.status, QVT_NO_MEMORY);
-    CU_ASSERT_EQUAL(sheet.out.len, 0);
+    EXPECT_EQUAL(sheet.writer.status, QVT_NO_MEMORY);
+    EXPECT_EQUAL(sheet.out.len, 0);
     buf_deinit(&sheet.out);
 }
 

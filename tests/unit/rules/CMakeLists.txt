@@ -1,6 +1,6 @@
 set(QVT_FOLDER_LABELS arm64)
 
-qvt_library(rules_scene SOURCES rollouts/lineups.c scene.c LINK qvt_guard_rules dep::cunit)
+qvt_library(rules_scene SOURCES rollouts/lineups.c scene.c LINK qvt_guard_rules test_support dep::cunit)
 
 foreach(path IN ITEMS
         address etag health incarnation limits placement placement_combine placement_match placement_rules

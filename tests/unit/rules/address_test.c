@@ -47,14 +47,14 @@ static void an_address_of_any_length_is_read_safely(void)
     char text[ADDRESS_TEXT_MAX + 2];
     char out[ADDRESS_TEXT_MAX];
     memset(text, ':', sizeof text);
-    CU_ASSERT_EQUAL(address_normalize(qvt_slice_make(text, ADDRESS_TEXT_MAX), out), ADDRESS_TEXT_MAX);
-    CU_ASSERT_EQUAL(address_normalize(qvt_slice_make(text, ADDRESS_TEXT_MAX + 1), out), 0);
-    CU_ASSERT_EQUAL(address_normalize(qvt_slice_text("."), out), 1);
-    CU_ASSERT_EQUAL(address_normalize(qvt_slice_text("[]"), out), 2);
+    EXPECT_EQUAL(address_normalize(qvt_slice_make(text, ADDRESS_TEXT_MAX), out), ADDRESS_TEXT_MAX);
+    EXPECT_EQUAL(address_normalize(qvt_slice_make(text, ADDRESS_TEXT_MAX + 1), out), 0);
+    EXPECT_EQUAL(address_normalize(qvt_slice_text("."), out), 1);
+    EXPECT_EQUAL(address_normalize(qvt_slice_text("[]"), out), 2);
     /* The shortest form of the address makes this text longer, and there is no room for it. */
     memset(text, 'z', sizeof text);
     memcpy(text, "::ff02:304%", 11);
-    CU_ASSERT_EQUAL(address_normalize(qvt_slice_make(text, ADDRESS_TEXT_MAX), out), ADDRESS_TEXT_MAX);
+    EXPECT_EQUAL(address_normalize(qvt_slice_make(text, ADDRESS_TEXT_MAX), out), ADDRESS_TEXT_MAX);
 }
 
 static void an_address_that_no_caller_can_reach_has_a_fault(void)
@@ -130,8 +130,8 @@ static void a_silo_that_drains_by_itself_is_not_displaced(void)
     CU_ASSERT(address_is_displaced(SCHEDULING_DRAINING, qvt_slice_text("b")));
     CU_ASSERT_FALSE(address_is_displaced(SCHEDULING_DRAINING, nobody));
     CU_ASSERT_FALSE(address_is_displaced(SCHEDULING_SCHEDULABLE, qvt_slice_text("b")));
-    CU_ASSERT_EQUAL(address_scheduling_after(SCHEDULING_UNSPECIFIED), SCHEDULING_SCHEDULABLE);
-    CU_ASSERT_EQUAL(address_scheduling_after(SCHEDULING_STAGED), SCHEDULING_STAGED);
+    EXPECT_EQUAL(address_scheduling_after(SCHEDULING_UNSPECIFIED), SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(address_scheduling_after(SCHEDULING_STAGED), SCHEDULING_STAGED);
 }
 
 SUITE_MAIN("rules/address", SUITE_CASE(an_address_is_the_same_however_it_is_written),

@@ -65,13 +65,13 @@ static void a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits(void)
         struct incarnation_request claim = claim_of(rows[i].instance_id, rows[i].held);
         claim.held_by_another = rows[i].held_by_another;
         if (rows[i].expected == 0) {
-            CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_ABORTED);
-            CU_ASSERT_STRING_EQUAL(error.reason, "SUPERSEDED");
+            EXPECT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_ABORTED);
+            EXPECT_TEXT(error.reason, "SUPERSEDED");
         } else {
-            CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_OK);
-            CU_ASSERT_EQUAL(got.number, rows[i].expected);
-            CU_ASSERT_EQUAL(got.registered_at_us, rows[i].expected == 50 ? 7 : NOW_US);
-            CU_ASSERT_EQUAL(got.unhealthy, rows[i].expected == 50);
+            EXPECT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_OK);
+            EXPECT_EQUAL(got.number, rows[i].expected);
+            EXPECT_EQUAL(got.registered_at_us, rows[i].expected == 50 ? 7 : NOW_US);
+            EXPECT_EQUAL(got.unhealthy, rows[i].expected == 50);
         }
     }
 }
@@ -79,29 +79,29 @@ static void a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits(void)
 static uint64_t number_of_unknown(const struct incarnation_request *claim)
 {
     struct incarnation got = {.number = 0};
-    CU_ASSERT_EQUAL(incarnation_decide(&got, claim, (struct incarnation){.number = 0}, NULL), QVT_OK);
+    EXPECT_EQUAL(incarnation_decide(&got, claim, (struct incarnation){.number = 0}, NULL), QVT_OK);
     return got.number;
 }
 
 static void an_unknown_silo_keeps_only_what_another_history_gave(void)
 {
     struct incarnation_request claim = claim_of(ours, 40);
-    CU_ASSERT_EQUAL(number_of_unknown(&claim), NEW);
+    EXPECT_EQUAL(number_of_unknown(&claim), NEW);
     claim.held_store_id = "here";
-    CU_ASSERT_EQUAL(number_of_unknown(&claim), NEW);
+    EXPECT_EQUAL(number_of_unknown(&claim), NEW);
     claim.held_store_id = "elsewhere";
-    CU_ASSERT_EQUAL(number_of_unknown(&claim), 40);
+    EXPECT_EQUAL(number_of_unknown(&claim), 40);
     claim.held_by_another = true;
-    CU_ASSERT_EQUAL(number_of_unknown(&claim), NEW);
+    EXPECT_EQUAL(number_of_unknown(&claim), NEW);
 }
 
 static void a_new_number_is_above_all_given_ones_and_not_behind_the_clock(void)
 {
     struct incarnation_request claim = claim_of(ours, 0);
     claim.last_number = NEW - 1;
-    CU_ASSERT_EQUAL(number_of_unknown(&claim), NEW);
+    EXPECT_EQUAL(number_of_unknown(&claim), NEW);
     claim.last_number = NEW;
-    CU_ASSERT_EQUAL(number_of_unknown(&claim), NEW + 1);
+    EXPECT_EQUAL(number_of_unknown(&claim), NEW + 1);
 }
 
 static void a_held_number_may_be_an_hour_ahead_of_the_clock(void)
@@ -110,10 +110,10 @@ static void a_held_number_may_be_an_hour_ahead_of_the_clock(void)
     struct incarnation got;
     struct incarnation_request claim = claim_of(ours, (uint64_t)(NOW_US + HOUR_US));
     const struct incarnation before = known(SILO_STATUS_ACTIVE);
-    CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_OK);
+    EXPECT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_OK);
     claim.held++;
-    CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_STRING_EQUAL(error.field, "held.incarnation");
+    EXPECT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(error.field, "held.incarnation");
 }
 
 /* The tracker gave the number before its clock was set back by two hours. */
@@ -124,8 +124,8 @@ static void a_silo_registers_again_after_the_clock_was_set_back(void)
     before.number = (uint64_t)(NOW_US + 2 * HOUR_US);
     struct incarnation_request claim = claim_of(ours, before.number);
     claim.last_number = before.number;
-    CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.number, before.number + 1);
+    EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
+    EXPECT_EQUAL(got.number, before.number + 1);
 }
 
 static void a_status_only_moves_forward(void)
@@ -133,14 +133,14 @@ static void a_status_only_moves_forward(void)
     struct incarnation got;
     struct incarnation before = known(SILO_STATUS_SHUTTING_DOWN);
     struct incarnation_request claim = claim_of(ours, 0);
-    CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.status, SILO_STATUS_SHUTTING_DOWN);
+    EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
+    EXPECT_EQUAL(got.status, SILO_STATUS_SHUTTING_DOWN);
     before.status = SILO_STATUS_JOINING;
-    CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
+    EXPECT_EQUAL(got.status, SILO_STATUS_ACTIVE);
     claim.status = SILO_STATUS_JOINING;
-    CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.status, SILO_STATUS_JOINING);
+    EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
+    EXPECT_EQUAL(got.status, SILO_STATUS_JOINING);
 }
 
 static void what_operators_set_outlives_a_drain(void)
@@ -151,14 +151,16 @@ static void what_operators_set_outlives_a_drain(void)
     struct incarnation_request claim = claim_of(ours, 0);
     before.scheduling = before.operator_scheduling = SCHEDULING_CORDONED;
     claim.scheduling = SCHEDULING_DRAINING;
-    CU_ASSERT_EQUAL(incarnation_decide(&drained, &claim, before, NULL), QVT_OK);
-    CU_ASSERT(drained.scheduling == SCHEDULING_DRAINING && drained.operator_scheduling == SCHEDULING_CORDONED);
+    EXPECT_EQUAL(incarnation_decide(&drained, &claim, before, NULL), QVT_OK);
+    EXPECT_EQUAL(drained.scheduling, SCHEDULING_DRAINING);
+    EXPECT_EQUAL(drained.operator_scheduling, SCHEDULING_CORDONED);
     claim.instance_id = theirs;
-    CU_ASSERT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
-    CU_ASSERT(next.scheduling == SCHEDULING_CORDONED && next.operator_scheduling == SCHEDULING_CORDONED);
+    EXPECT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
+    EXPECT_EQUAL(next.scheduling, SCHEDULING_CORDONED);
+    EXPECT_EQUAL(next.operator_scheduling, SCHEDULING_CORDONED);
     drained.operator_scheduling = SCHEDULING_UNSPECIFIED;
-    CU_ASSERT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
-    CU_ASSERT(next.scheduling == SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
+    EXPECT_EQUAL(next.scheduling, SCHEDULING_SCHEDULABLE);
 }
 
 static void a_deployer_may_mark_only_a_silo_that_was_never_seen(void)
@@ -167,10 +169,10 @@ static void a_deployer_may_mark_only_a_silo_that_was_never_seen(void)
     struct incarnation_request claim = claim_of(theirs, 0);
     const struct incarnation before = known(SILO_STATUS_ACTIVE);
     claim.scheduling = SCHEDULING_STAGED;
-    CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, (struct incarnation){.number = 0}, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.scheduling, SCHEDULING_STAGED);
-    CU_ASSERT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(got.scheduling, SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(incarnation_decide(&got, &claim, (struct incarnation){.number = 0}, NULL), QVT_OK);
+    EXPECT_EQUAL(got.scheduling, SCHEDULING_STAGED);
+    EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
+    EXPECT_EQUAL(got.scheduling, SCHEDULING_SCHEDULABLE);
 }
 
 static void only_the_current_incarnation_speaks_for_a_silo(void)
@@ -189,12 +191,12 @@ static void only_the_current_incarnation_speaks_for_a_silo(void)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         const struct incarnation current = known(rows[i].status);
         qvt_status status = incarnation_check(current, qvt_slice_text("a"), rows[i].number, rows[i].alive, &error);
-        CU_ASSERT_EQUAL(status == QVT_OK, rows[i].reason == NULL);
+        EXPECT_EQUAL(status == QVT_OK, rows[i].reason == NULL);
         CU_ASSERT(rows[i].reason == NULL || strcmp(error.reason, rows[i].reason) == 0);
     }
-    CU_ASSERT_EQUAL(incarnation_check((struct incarnation){.number = 0}, qvt_slice_text("b"), 0, false, &error),
-                    QVT_NOT_FOUND);
-    CU_ASSERT_STRING_EQUAL(error.reason, "SILO_NOT_FOUND");
+    EXPECT_EQUAL(incarnation_check((struct incarnation){.number = 0}, qvt_slice_text("b"), 0, false, &error),
+                 QVT_NOT_FOUND);
+    EXPECT_TEXT(error.reason, "SILO_NOT_FOUND");
 }
 
 static void an_update_never_moves_a_status_back(void)
@@ -202,9 +204,9 @@ static void an_update_never_moves_a_status_back(void)
     qvt_error error;
     const struct incarnation current = known(SILO_STATUS_ACTIVE);
     const qvt_slice silo_id = qvt_slice_text("a");
-    CU_ASSERT_EQUAL(incarnation_check_status(current, silo_id, SILO_STATUS_ACTIVE, &error), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_check_status(current, silo_id, SILO_STATUS_DEAD, &error), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_check_status(current, silo_id, SILO_STATUS_JOINING, &error), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(incarnation_check_status(current, silo_id, SILO_STATUS_ACTIVE, &error), QVT_OK);
+    EXPECT_EQUAL(incarnation_check_status(current, silo_id, SILO_STATUS_DEAD, &error), QVT_OK);
+    EXPECT_EQUAL(incarnation_check_status(current, silo_id, SILO_STATUS_JOINING, &error), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(error.reason, "STATUS_BACKWARD");
     EXPECT_TEXT(error.message, "silo \"a\" is ACTIVE and cannot become JOINING: a status only moves forward");
 }

@@ -11,7 +11,7 @@ static void expect_refused(const struct placement_question *question, const char
 {
     const char *at = "";
     const char *rule = "";
-    CU_ASSERT_EQUAL(placement_check(question, &at, &rule), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(placement_check(question, &at, &rule), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(at, field);
     EXPECT_TEXT(rule, why);
 }
@@ -57,9 +57,9 @@ static void request_overrides_the_policy(void)
 {
     struct placement_question request = {.mode = COMPATIBILITY_MODE_MAJOR, .selector = SELECTOR_MINIMUM};
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_STRICT, .selector = SELECTOR_LATEST};
-    CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
-    CU_ASSERT_EQUAL(request.mode, COMPATIBILITY_MODE_MAJOR);
-    CU_ASSERT_EQUAL(request.selector, SELECTOR_MINIMUM);
+    EXPECT_EQUAL(combine(&request, policy), QVT_OK);
+    EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_MAJOR);
+    EXPECT_EQUAL(request.selector, SELECTOR_MINIMUM);
 }
 
 static void policy_fills_what_the_request_leaves_open(void)
@@ -67,9 +67,9 @@ static void policy_fills_what_the_request_leaves_open(void)
     struct semver wanted = given_version("1.0.0");
     struct placement_question request = {.version = &wanted};
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_BACKWARD, .selector = SELECTOR_CLOSEST};
-    CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
-    CU_ASSERT_EQUAL(request.mode, COMPATIBILITY_MODE_BACKWARD);
-    CU_ASSERT_EQUAL(request.selector, SELECTOR_CLOSEST);
+    EXPECT_EQUAL(combine(&request, policy), QVT_OK);
+    EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_BACKWARD);
+    EXPECT_EQUAL(request.selector, SELECTOR_CLOSEST);
 }
 
 static void range_of_the_request_beats_mode_and_range_of_the_policy(void)
@@ -78,8 +78,8 @@ static void range_of_the_request_beats_mode_and_range_of_the_policy(void)
     struct range theirs = given_range("^2");
     struct placement_question request = {.range = &mine};
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_BACKWARD, .range = &theirs};
-    CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
-    CU_ASSERT_EQUAL(request.mode, COMPATIBILITY_MODE_RANGE);
+    EXPECT_EQUAL(combine(&request, policy), QVT_OK);
+    EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_RANGE);
     CU_ASSERT_PTR_EQUAL(request.range, &mine);
 }
 
@@ -89,12 +89,12 @@ static void range_of_the_policy_serves_only_the_mode_range(void)
     struct range theirs = given_range("^2");
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_RANGE, .range = &theirs};
     struct placement_question request = {.version = &wanted, .mode = COMPATIBILITY_MODE_STRICT};
-    CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
+    EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     CU_ASSERT_PTR_NULL(request.range);
     struct placement_question open = {.version = &wanted};
-    CU_ASSERT_EQUAL(combine(&open, policy), QVT_OK);
+    EXPECT_EQUAL(combine(&open, policy), QVT_OK);
     CU_ASSERT_PTR_EQUAL(open.range, &theirs);
-    CU_ASSERT_EQUAL(open.mode, COMPATIBILITY_MODE_RANGE);
+    EXPECT_EQUAL(open.mode, COMPATIBILITY_MODE_RANGE);
 }
 
 static void mode_of_the_policy_does_not_touch_a_request_without_version(void)
@@ -102,11 +102,11 @@ static void mode_of_the_policy_does_not_touch_a_request_without_version(void)
     struct range theirs = given_range("^2");
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_RANGE, .range = &theirs};
     struct placement_question request = {.version = NULL};
-    CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
-    CU_ASSERT_EQUAL(request.mode, COMPATIBILITY_MODE_UNSPECIFIED);
+    EXPECT_EQUAL(combine(&request, policy), QVT_OK);
+    EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_UNSPECIFIED);
     CU_ASSERT_PTR_NULL(request.range);
     request.mode = COMPATIBILITY_MODE_RANGE;
-    CU_ASSERT_EQUAL(combine(&request, policy), QVT_OK);
+    EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     CU_ASSERT_PTR_EQUAL(request.range, &theirs);
 }
 
@@ -114,26 +114,25 @@ static void range_with_another_mode_in_one_request_is_refused(void)
 {
     struct range mine = given_range("^1");
     struct placement_question request = {.range = &mine, .mode = COMPATIBILITY_MODE_MINOR};
-    CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_INVALID_ARGUMENT);
     request.mode = COMPATIBILITY_MODE_RANGE;
-    CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_OK);
+    EXPECT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_OK);
 }
 
 static void range_mode_with_a_range_nowhere_is_refused(void)
 {
     struct semver wanted = given_version("1.0.0");
     struct placement_question request = {.version = &wanted};
-    CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.mode = COMPATIBILITY_MODE_RANGE}),
-                    QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(combine(&request, (struct placement_policy){.mode = COMPATIBILITY_MODE_RANGE}), QVT_INVALID_ARGUMENT);
 }
 
 static void closest_of_the_policy_is_all_for_a_request_without_version(void)
 {
     struct placement_question request = {.version = NULL};
-    CU_ASSERT_EQUAL(combine(&request, (struct placement_policy){.selector = SELECTOR_CLOSEST}), QVT_OK);
-    CU_ASSERT_EQUAL(request.selector, SELECTOR_ALL);
+    EXPECT_EQUAL(combine(&request, (struct placement_policy){.selector = SELECTOR_CLOSEST}), QVT_OK);
+    EXPECT_EQUAL(request.selector, SELECTOR_ALL);
     struct placement_question own = {.selector = SELECTOR_CLOSEST};
-    CU_ASSERT_EQUAL(combine(&own, (struct placement_policy){.range = NULL}), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(combine(&own, (struct placement_policy){.range = NULL}), QVT_INVALID_ARGUMENT);
 }
 
 static bool offers_prerelease(uint32_t basis_points, const struct placement_request *request)
@@ -149,7 +148,7 @@ static bool offers_prerelease(uint32_t basis_points, const struct placement_requ
     enum proto_drop_reason drop;
     uint32_t chosen;
     enum proto_empty_reason empty;
-    CU_ASSERT_EQUAL_FATAL(placement_request_read(&asked, request, &rules, NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(placement_request_read(&asked, request, &rules, NULL, NULL), QVT_OK);
     placement_answer(&asked.question, &silo, 1, &order, &drop, &chosen, &empty);
     return chosen == 1;
 }
@@ -168,7 +167,7 @@ static bool combine_no_older(struct placement_request request, struct placement_
 {
     struct placement_asked asked;
     request.actor_type = qvt_slice_text("Order");
-    CU_ASSERT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, NULL, NULL), QVT_OK);
     return asked.question.no_older;
 }
 
@@ -177,7 +176,7 @@ static void no_older_of_the_request_rules_over_the_policys(void)
     const struct placement_rules rules[] = {{.has_no_older = true, .no_older = false},
                                             {.has_no_older = true, .no_older = true}};
     for (int i = 0; i < 2; i++) {
-        CU_ASSERT_EQUAL(combine_no_older((struct placement_request){.has_no_older = false}, rules[i]), i == 1);
+        EXPECT_EQUAL(combine_no_older((struct placement_request){.has_no_older = false}, rules[i]), i == 1);
         CU_ASSERT_TRUE(combine_no_older((struct placement_request){.has_no_older = true, .no_older = true}, rules[i]));
         CU_ASSERT_FALSE(combine_no_older((struct placement_request){.has_no_older = true}, rules[i]));
     }

@@ -22,7 +22,7 @@ static void strict_takes_equal_versions_only(void)
     EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_STRICT), "1.2.3");
     EXPECT_TEXT(scene_find(&scene, "1.2.3.0+build", COMPATIBILITY_MODE_STRICT), "1.2.3");
     EXPECT_TEXT(scene_find(&scene, "1.2.5", COMPATIBILITY_MODE_STRICT), "");
-    CU_ASSERT_EQUAL(scene.drops[3], DROP_REASON_VERSION);
+    EXPECT_EQUAL(scene.drops[3], DROP_REASON_VERSION);
 }
 
 static void strict_is_the_default_for_a_version(void)
@@ -77,7 +77,7 @@ static void range_takes_what_it_contains(void)
     versions_scene(&scene);
     EXPECT_TEXT(scene_find_range(&scene, "~1.2.3 || 2"), "2.0.0 1.2.4 1.2.3");
     EXPECT_TEXT(scene_find_range(&scene, ">5"), "");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
 }
 
 static void range_decides_even_for_an_equal_version(void)
@@ -149,7 +149,7 @@ static void fingerprints_must_match_under_strict_when_both_carry_one(void)
     struct placement_question question = {
         .version = &wanted, .mode = COMPATIBILITY_MODE_STRICT, .fingerprint = 7, .has_fingerprint = true};
     EXPECT_TEXT(scene_ask(&scene, &question), "same without");
-    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_FINGERPRINT);
+    EXPECT_EQUAL(scene.drops[1], DROP_REASON_FINGERPRINT);
     question.fingerprint = 0;
     EXPECT_TEXT(scene_ask(&scene, &question), "other without");
     question.has_fingerprint = false;
@@ -191,16 +191,16 @@ static void prereleases_are_offered_to_callers_that_name_one(void)
     (void)scene_add(&scene, "fourth", "1.2.3.1-alpha");
     EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_MAJOR), "release");
     EXPECT_TEXT(scene_find(&scene, "1.2.0", COMPATIBILITY_MODE_MINOR), "release");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_PRERELEASE);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_PRERELEASE);
     EXPECT_TEXT(scene_find(&scene, "1.2.3-beta", COMPATIBILITY_MODE_PATCH), "beta release fourth next alpha");
     EXPECT_TEXT(scene_find(&scene, "1.2.3-b", COMPATIBILITY_MODE_BACKWARD), "beta release fourth next");
     EXPECT_TEXT(scene_find(&scene, "1.1.0-rc.1", COMPATIBILITY_MODE_MAJOR), "alpha beta release fourth next");
     EXPECT_TEXT(scene_find(&scene, "1.1.0-rc.1", COMPATIBILITY_MODE_PATCH), "");
     EXPECT_TEXT(scene_find(&scene, "1.2.3.0-beta", COMPATIBILITY_MODE_STRICT), "beta");
     EXPECT_TEXT(scene_find_range(&scene, ">=1.2.0"), "release");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_PRERELEASE);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_PRERELEASE);
     EXPECT_TEXT(scene_find_range(&scene, ">=1.2.3-b"), "release beta");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
     EXPECT_TEXT(scene_find_range(&scene, "=1.2.3.1-alpha"), "fourth");
 }
 
@@ -216,8 +216,8 @@ static void prerelease_that_a_ramp_names_is_offered_like_a_release(void)
     (void)scene_add(&scene, "major", "3.0.0-rc.1");
     struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MINOR, .ramp_target = &target};
     EXPECT_TEXT(scene_ask(&scene, &question), "old named");
-    CU_ASSERT_EQUAL(scene.drops[2], DROP_REASON_PRERELEASE);
-    CU_ASSERT_EQUAL(scene.drops[3], DROP_REASON_VERSION);
+    EXPECT_EQUAL(scene.drops[2], DROP_REASON_PRERELEASE);
+    EXPECT_EQUAL(scene.drops[3], DROP_REASON_VERSION);
     question = (struct placement_question){.range = &range, .mode = COMPATIBILITY_MODE_RANGE, .ramp_target = &target};
     EXPECT_TEXT(scene_ask(&scene, &question), "named old");
     question.mode = COMPATIBILITY_MODE_STRICT;
@@ -240,7 +240,7 @@ static void no_older_rules_out_older_versions_beside_every_mode(void)
     (void)scene_add(&scene, "major", "2.0.0");
     struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .no_older = true};
     EXPECT_TEXT(scene_ask(&scene, &question), "equal newer major");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
     question.mode = COMPATIBILITY_MODE_MINOR;
     EXPECT_TEXT(scene_ask(&scene, &question), "equal newer");
     question.mode = COMPATIBILITY_MODE_RANGE;
@@ -255,7 +255,7 @@ static void version_out_of_the_mode_is_dropped_for_that_before_its_prerelease(vo
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "a", "2.0.0-a");
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MINOR), "");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
 }
 
 SUITE_MAIN("rules/placement_match", SUITE_CASE(strict_takes_equal_versions_only),

@@ -11,10 +11,10 @@ static void without_any_policy_the_built_in_rules_hold(void)
     const struct placement_rules *given[] = {NULL, &nothing};
     for (int i = 0; i < 4; i++) {
         struct placement_rules rules = placement_rules_in_force(given[i & 1], given[i >> 1]);
-        CU_ASSERT_EQUAL(rules.mode, COMPATIBILITY_MODE_STRICT);
-        CU_ASSERT_EQUAL(rules.selector, SELECTOR_ALL);
-        CU_ASSERT_EQUAL(rules.range.len, 0);
-        CU_ASSERT_EQUAL(rules.min_ready, 2);
+        EXPECT_EQUAL(rules.mode, COMPATIBILITY_MODE_STRICT);
+        EXPECT_EQUAL(rules.selector, SELECTOR_ALL);
+        EXPECT_EQUAL(rules.range.len, 0);
+        EXPECT_EQUAL(rules.min_ready, 2);
         CU_ASSERT_TRUE(rules.has_min_ready);
     }
 }
@@ -38,16 +38,16 @@ static void what_a_type_leaves_open_comes_from_the_clusters_default(void)
     const struct placement_rules general = everything(COMPATIBILITY_MODE_MAJOR, SELECTOR_LATEST, "^2", 5, "2.0.0-rc.1");
     struct placement_rules own = {.selector = SELECTOR_MINIMUM};
     struct placement_rules rules = placement_rules_in_force(&own, &general);
-    CU_ASSERT_EQUAL(rules.mode, COMPATIBILITY_MODE_MAJOR);
-    CU_ASSERT_EQUAL(rules.selector, SELECTOR_MINIMUM);
+    EXPECT_EQUAL(rules.mode, COMPATIBILITY_MODE_MAJOR);
+    EXPECT_EQUAL(rules.selector, SELECTOR_MINIMUM);
     EXPECT_SLICE(rules.range, "^2");
-    CU_ASSERT_EQUAL(rules.min_ready, 5);
+    EXPECT_EQUAL(rules.min_ready, 5);
     EXPECT_SLICE(rules.ramp_target, "2.0.0-rc.1");
-    CU_ASSERT_EQUAL(rules.ramp_basis_points, 6);
+    EXPECT_EQUAL(rules.ramp_basis_points, 6);
     own = (struct placement_rules){.mode = COMPATIBILITY_MODE_RANGE};
     rules = placement_rules_in_force(&own, &general);
-    CU_ASSERT_EQUAL(rules.mode, COMPATIBILITY_MODE_RANGE);
-    CU_ASSERT_EQUAL(rules.selector, SELECTOR_LATEST);
+    EXPECT_EQUAL(rules.mode, COMPATIBILITY_MODE_RANGE);
+    EXPECT_EQUAL(rules.selector, SELECTOR_LATEST);
     EXPECT_SLICE(rules.range, "^2");
 }
 
@@ -56,13 +56,13 @@ static void what_a_type_sets_stays(void)
     const struct placement_rules general = everything(COMPATIBILITY_MODE_MAJOR, SELECTOR_LATEST, "^2", 5, "2.0.0-rc.1");
     const struct placement_rules own = everything(COMPATIBILITY_MODE_PATCH, SELECTOR_CLOSEST, "^3", 0, "3.0.0");
     struct placement_rules rules = placement_rules_in_force(&own, &general);
-    CU_ASSERT_EQUAL(rules.mode, COMPATIBILITY_MODE_PATCH);
-    CU_ASSERT_EQUAL(rules.selector, SELECTOR_CLOSEST);
+    EXPECT_EQUAL(rules.mode, COMPATIBILITY_MODE_PATCH);
+    EXPECT_EQUAL(rules.selector, SELECTOR_CLOSEST);
     EXPECT_SLICE(rules.range, "^3");
-    CU_ASSERT_EQUAL(rules.min_ready, 0);
+    EXPECT_EQUAL(rules.min_ready, 0);
     CU_ASSERT_TRUE(rules.has_min_ready);
     EXPECT_SLICE(rules.ramp_target, "3.0.0");
-    CU_ASSERT_EQUAL(rules.ramp_basis_points, 1);
+    EXPECT_EQUAL(rules.ramp_basis_points, 1);
 }
 
 static void a_range_without_mode_asks_for_the_mode_range(void)
@@ -70,10 +70,10 @@ static void a_range_without_mode_asks_for_the_mode_range(void)
     const struct placement_rules major = {.mode = COMPATIBILITY_MODE_MAJOR};
     const struct placement_rules ranged = {.range = qvt_slice_text("^2")};
     const struct placement_rules latest = {.selector = SELECTOR_LATEST};
-    CU_ASSERT_EQUAL(placement_rules_in_force(&ranged, NULL).mode, COMPATIBILITY_MODE_RANGE);
-    CU_ASSERT_EQUAL(placement_rules_in_force(&ranged, &major).mode, COMPATIBILITY_MODE_RANGE);
-    CU_ASSERT_EQUAL(placement_rules_in_force(&latest, &ranged).mode, COMPATIBILITY_MODE_RANGE);
-    CU_ASSERT_EQUAL(placement_rules_in_force(&major, &ranged).mode, COMPATIBILITY_MODE_MAJOR);
+    EXPECT_EQUAL(placement_rules_in_force(&ranged, NULL).mode, COMPATIBILITY_MODE_RANGE);
+    EXPECT_EQUAL(placement_rules_in_force(&ranged, &major).mode, COMPATIBILITY_MODE_RANGE);
+    EXPECT_EQUAL(placement_rules_in_force(&latest, &ranged).mode, COMPATIBILITY_MODE_RANGE);
+    EXPECT_EQUAL(placement_rules_in_force(&major, &ranged).mode, COMPATIBILITY_MODE_MAJOR);
 }
 
 static void no_older_is_inherited_unless_it_is_set(void)

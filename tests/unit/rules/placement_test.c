@@ -20,9 +20,9 @@ static void active_and_schedulable_is_eligible(void)
         DROP_REASON_DEAD,        DROP_REASON_CORDONED,    DROP_REASON_DRAINING};
     EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "ok unset");
     for (uint32_t i = 0; i < scene.count; i++) {
-        CU_ASSERT_EQUAL(scene.drops[i], expected[i]);
+        EXPECT_EQUAL(scene.drops[i], expected[i]);
     }
-    CU_ASSERT_EQUAL(scene.empty, EMPTY_REASON_UNSPECIFIED);
+    EXPECT_EQUAL(scene.empty, EMPTY_REASON_UNSPECIFIED);
 }
 
 static void status_drops_before_scheduling_and_version(void)
@@ -32,10 +32,10 @@ static void status_drops_before_scheduling_and_version(void)
     silo->status = SILO_STATUS_DEAD;
     silo->scheduling = SCHEDULING_DRAINING;
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_STRICT), "");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_DEAD);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_DEAD);
     silo->status = SILO_STATUS_ACTIVE;
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_STRICT), "");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_DRAINING);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_DRAINING);
 }
 
 static void staged_answers_only_requests_for_exactly_its_version(void)
@@ -44,12 +44,12 @@ static void staged_answers_only_requests_for_exactly_its_version(void)
     (void)scene_add(&scene, "old", "1.0.0");
     scene_add(&scene, "staged", "1.1.0")->scheduling = SCHEDULING_STAGED;
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MAJOR), "old");
-    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_STAGED);
+    EXPECT_EQUAL(scene.drops[1], DROP_REASON_STAGED);
     EXPECT_TEXT(scene_find(&scene, "1.1.0", COMPATIBILITY_MODE_MAJOR), "staged old");
     EXPECT_TEXT(scene_find(&scene, "1.1+b", COMPATIBILITY_MODE_STRICT), "staged");
     EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "old");
     EXPECT_TEXT(scene_find_range(&scene, "1.1.0"), "");
-    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_STAGED);
+    EXPECT_EQUAL(scene.drops[1], DROP_REASON_STAGED);
 }
 
 static void staged_silo_still_has_to_be_compatible(void)
@@ -60,7 +60,7 @@ static void staged_silo_still_has_to_be_compatible(void)
     struct range range = given_range(">=1.2");
     struct placement_question question = {.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_RANGE};
     EXPECT_TEXT(scene_ask(&scene, &question), "");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
 }
 
 static void unhealthy_silos_come_last(void)
@@ -81,8 +81,8 @@ static void suspect_silos_are_offered_only_if_no_other_can_serve(void)
     (void)scene_add(&scene, "other version", "2.0.0");
     scene_add(&scene, "unhealthy", "1.0.0")->unhealthy = true;
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MINOR), "unhealthy");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_SUSPECT);
-    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_SUSPECT);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_SUSPECT);
+    EXPECT_EQUAL(scene.drops[1], DROP_REASON_SUSPECT);
     scene.silo[3].status = SILO_STATUS_DEAD;
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MINOR), "suspect both");
 }
@@ -134,9 +134,9 @@ static void latest_keeps_only_the_newest_version(void)
     selector_scene(&scene);
     EXPECT_TEXT(scene_select(&scene, "1.5.0", SELECTOR_LATEST), "new");
     EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "new");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_SELECTOR);
-    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_SELECTOR);
-    CU_ASSERT_EQUAL(scene.drops[3], DROP_REASON_UNSPECIFIED);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_SELECTOR);
+    EXPECT_EQUAL(scene.drops[1], DROP_REASON_SELECTOR);
+    EXPECT_EQUAL(scene.drops[3], DROP_REASON_UNSPECIFIED);
 }
 
 static void minimum_keeps_only_the_oldest_version(void)
@@ -200,10 +200,10 @@ static void limit_keeps_the_best(void)
     struct semver wanted = given_version("1.5.0");
     struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .limit = 3};
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b new");
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_LIMIT);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_LIMIT);
     question.limit = 1;
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a");
-    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_LIMIT);
+    EXPECT_EQUAL(scene.drops[1], DROP_REASON_LIMIT);
     question.limit = 99;
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b new old");
 }
@@ -217,9 +217,9 @@ static enum proto_empty_reason why_empty(struct scene *scene, const char *versio
 static void no_silo_at_all_is_an_unknown_type(void)
 {
     struct scene scene = {.count = 0};
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_UNKNOWN_TYPE);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_UNKNOWN_TYPE);
     EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "");
-    CU_ASSERT_EQUAL(scene.empty, EMPTY_REASON_UNKNOWN_TYPE);
+    EXPECT_EQUAL(scene.empty, EMPTY_REASON_UNKNOWN_TYPE);
 }
 
 static void only_other_versions_is_no_compatible_version(void)
@@ -229,7 +229,7 @@ static void only_other_versions_is_no_compatible_version(void)
     (void)scene_add(&scene, "b", "1.0.0-a");
     scene_add(&scene, "c", "3.0.0")->status = SILO_STATUS_DEAD;
     scene_add(&scene, "d", "3.0.0")->scheduling = SCHEDULING_DRAINING;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NO_COMPATIBLE_VERSION);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NO_COMPATIBLE_VERSION);
 }
 
 static void every_compatible_silo_draining_is_all_draining(void)
@@ -237,11 +237,11 @@ static void every_compatible_silo_draining_is_all_draining(void)
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "other", "2.0.0");
     scene_add(&scene, "a", "1.0.0")->scheduling = SCHEDULING_DRAINING;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DRAINING);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DRAINING);
     scene_add(&scene, "b", "1.0.0")->status = SILO_STATUS_DEAD;
     scene_add(&scene, "c", "1.0.0")->scheduling = SCHEDULING_DRAINING;
     scene.silo[3].status = SILO_STATUS_SHUTTING_DOWN;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DRAINING);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DRAINING);
 }
 
 static void every_compatible_silo_staged_is_all_staged(void)
@@ -249,9 +249,9 @@ static void every_compatible_silo_staged_is_all_staged(void)
     struct scene scene = {.count = 0};
     scene_add(&scene, "a", "1.1.0")->scheduling = SCHEDULING_STAGED;
     scene_add(&scene, "b", "1.1.0")->status = SILO_STATUS_DEAD;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_STAGED);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_STAGED);
     EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "");
-    CU_ASSERT_EQUAL(scene.empty, EMPTY_REASON_ALL_STAGED);
+    EXPECT_EQUAL(scene.empty, EMPTY_REASON_ALL_STAGED);
 }
 
 static void every_compatible_silo_dead_is_all_dead(void)
@@ -259,7 +259,7 @@ static void every_compatible_silo_dead_is_all_dead(void)
     struct scene scene = {.count = 0};
     scene_add(&scene, "a", "1.1.0")->status = SILO_STATUS_DEAD;
     (void)scene_add(&scene, "other", "2.0.0");
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DEAD);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DEAD);
 }
 
 static void every_silo_dead_is_all_dead_whatever_their_versions(void)
@@ -267,11 +267,11 @@ static void every_silo_dead_is_all_dead_whatever_their_versions(void)
     struct scene scene = {.count = 0};
     scene_add(&scene, "a", "2.0.0")->status = SILO_STATUS_DEAD;
     scene_add(&scene, "b", "3.0.0")->status = SILO_STATUS_DEAD;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DEAD);
-    CU_ASSERT_EQUAL(scene.drops[0], DROP_REASON_DEAD);
-    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_DEAD);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DEAD);
+    EXPECT_EQUAL(scene.drops[0], DROP_REASON_DEAD);
+    EXPECT_EQUAL(scene.drops[1], DROP_REASON_DEAD);
     (void)scene_add(&scene, "c", "2.0.0");
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NO_COMPATIBLE_VERSION);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NO_COMPATIBLE_VERSION);
 }
 
 static void a_mixture_is_none_eligible(void)
@@ -279,11 +279,11 @@ static void a_mixture_is_none_eligible(void)
     struct scene scene = {.count = 0};
     scene_add(&scene, "a", "1.1.0")->scheduling = SCHEDULING_STAGED;
     scene_add(&scene, "b", "1.1.0")->scheduling = SCHEDULING_DRAINING;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NONE_ELIGIBLE);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NONE_ELIGIBLE);
     scene.silo[0].scheduling = scene.silo[1].scheduling = SCHEDULING_CORDONED;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NONE_ELIGIBLE);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NONE_ELIGIBLE);
     scene.silo[0].status = SILO_STATUS_JOINING;
-    CU_ASSERT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NONE_ELIGIBLE);
+    EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NONE_ELIGIBLE);
 }
 
 SUITE_MAIN("rules/placement", SUITE_CASE(active_and_schedulable_is_eligible),

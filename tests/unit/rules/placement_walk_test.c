@@ -124,9 +124,9 @@ static void answer_does_not_depend_on_the_order_of_candidates(void)
         shuffle(&entropy, &shuffled);
         (void)scene_ask(&shuffled, &asked.question);
         EXPECT_TEXT(shuffled.answer, scene.answer);
-        CU_ASSERT_EQUAL(shuffled.empty, scene.empty);
+        EXPECT_EQUAL(shuffled.empty, scene.empty);
         for (uint32_t i = 0; i < scene.count; i++) {
-            CU_ASSERT_EQUAL(drop_of(&shuffled, scene.silo[i].silo_id), scene.drops[i]);
+            EXPECT_EQUAL(drop_of(&shuffled, scene.silo[i].silo_id), scene.drops[i]);
         }
     }
 }
@@ -142,14 +142,14 @@ static void every_silo_is_either_chosen_once_or_dropped_by_a_rule(void)
         random_scene(&entropy, &scene);
         random_question(&entropy, &asked);
         (void)scene_ask(&scene, &asked.question);
-        CU_ASSERT_FATAL(scene.chosen <= scene.count);
+        EXPECT_COMPARE_FATAL(scene.chosen, <=, scene.count);
         CU_ASSERT(asked.question.limit == 0 || scene.chosen <= asked.question.limit);
-        CU_ASSERT_EQUAL(scene.empty == EMPTY_REASON_UNSPECIFIED, scene.chosen > 0);
+        EXPECT_EQUAL(scene.empty == EMPTY_REASON_UNSPECIFIED, scene.chosen > 0);
         for (uint32_t i = 0; i < scene.chosen; i++) {
             seen[scene.order[i]]++;
         }
         for (uint32_t i = 0; i < scene.count; i++) {
-            CU_ASSERT_EQUAL(seen[i], scene.drops[i] == DROP_REASON_UNSPECIFIED ? 1 : 0);
+            EXPECT_EQUAL(seen[i], scene.drops[i] == DROP_REASON_UNSPECIFIED ? 1 : 0);
         }
     }
 }
@@ -169,8 +169,8 @@ static void limit_cuts_the_unlimited_answer(void)
         asked.question.limit = 1 + below(&entropy, 5);
         (void)scene_ask(&scene, &asked.question);
         uint32_t limit = asked.question.limit;
-        CU_ASSERT_EQUAL_FATAL(scene.chosen, whole.chosen < limit ? whole.chosen : limit);
-        CU_ASSERT_EQUAL(memcmp(scene.order, whole.order, scene.chosen * sizeof(scene.order[0])), 0);
+        EXPECT_EQUAL_FATAL(scene.chosen, whole.chosen < limit ? whole.chosen : limit);
+        EXPECT_EQUAL(memcmp(scene.order, whole.order, scene.chosen * sizeof(scene.order[0])), 0);
     }
 }
 
@@ -184,7 +184,7 @@ static void answering_allocates_nothing(void)
     random_question(&entropy, &asked);
     alloc_fail_at(0);
     placement_answer(&asked.question, scene.silo, scene.count, scene.order, scene.drops, &scene.chosen, &scene.empty);
-    CU_ASSERT_EQUAL(alloc_count(), 0);
+    EXPECT_EQUAL(alloc_count(), 0);
 }
 
 SUITE_MAIN("rules/placement_walk", SUITE_CASE(answer_does_not_depend_on_the_order_of_candidates),

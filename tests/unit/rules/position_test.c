@@ -8,10 +8,11 @@ static void a_position_is_revision_dot_token(void)
 {
     char out[POSITION_TEXT_MAX];
     struct position position;
-    CU_ASSERT_EQUAL(position_format(out, UINT64_MAX, 0xABCu), strlen("18446744073709551615.0000000000000abc"));
+    EXPECT_EQUAL(position_format(out, UINT64_MAX, 0xABCu), strlen("18446744073709551615.0000000000000abc"));
     EXPECT_TEXT(out, "18446744073709551615.0000000000000abc");
-    CU_ASSERT_EQUAL(position_parse(&position, qvt_slice_text(out)), QVT_OK);
-    CU_ASSERT(position.revision == UINT64_MAX && position.token == 0xABCu);
+    EXPECT_EQUAL(position_parse(&position, qvt_slice_text(out)), QVT_OK);
+    EXPECT_EQUAL(position.revision, UINT64_MAX);
+    EXPECT_EQUAL(position.token, 0xABCu);
     static const char *const bad[] = {"",
                                       "1",
                                       "1.",
@@ -22,7 +23,7 @@ static void a_position_is_revision_dot_token(void)
                                       "1.0000000000000abc ",
                                       "-1.0000000000000abc"};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        CU_ASSERT_EQUAL(position_parse(&position, qvt_slice_text(bad[i])), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(position_parse(&position, qvt_slice_text(bad[i])), QVT_INVALID_ARGUMENT);
     }
 }
 
@@ -33,8 +34,10 @@ static void a_store_id_is_32_random_digits(void)
     struct entropy dice = entropy_seeded(&seed);
     position_make_store_id(one, &dice);
     position_make_store_id(other, &dice);
-    CU_ASSERT(strlen(one) == STORE_ID_LEN && strspn(one, "0123456789abcdef") == STORE_ID_LEN);
-    CU_ASSERT(strlen(other) == STORE_ID_LEN && strcmp(one, other) != 0);
+    EXPECT_EQUAL(strlen(one), STORE_ID_LEN);
+    EXPECT_EQUAL(strspn(one, "0123456789abcdef"), STORE_ID_LEN);
+    EXPECT_EQUAL(strlen(other), STORE_ID_LEN);
+    CU_ASSERT(strcmp(one, other) != 0);
 }
 
 /* The history "s" has come to revision 5, whose token is 50. */
@@ -47,29 +50,29 @@ static enum resume resume(const char *store_id, uint64_t revision, uint64_t toke
 static void a_position_resumes_while_its_next_change_is_kept(void)
 {
     static const uint64_t token = 30;
-    CU_ASSERT_EQUAL(resume("s", 5, 50, NULL), RESUME_LIVE);
-    CU_ASSERT_EQUAL(resume("s", 3, 30, &token), RESUME_LIVE);
-    CU_ASSERT_EQUAL(resume("", 3, 30, &token), RESUME_LIVE);
-    CU_ASSERT_EQUAL(resume("s", 3, 30, NULL), RESUME_WALK);
-    CU_ASSERT_EQUAL(resume("s", 6, 60, NULL), RESUME_AHEAD);
+    EXPECT_EQUAL(resume("s", 5, 50, NULL), RESUME_LIVE);
+    EXPECT_EQUAL(resume("s", 3, 30, &token), RESUME_LIVE);
+    EXPECT_EQUAL(resume("", 3, 30, &token), RESUME_LIVE);
+    EXPECT_EQUAL(resume("s", 3, 30, NULL), RESUME_WALK);
+    EXPECT_EQUAL(resume("s", 6, 60, NULL), RESUME_AHEAD);
 }
 
 static void another_token_or_store_is_another_history(void)
 {
     static const uint64_t token = 30;
-    CU_ASSERT_EQUAL(resume("s", 5, 51, NULL), RESUME_LOST);
-    CU_ASSERT_EQUAL(resume("s", 3, 31, &token), RESUME_LOST);
-    CU_ASSERT_EQUAL(resume("t", 3, 30, &token), RESUME_LOST);
-    CU_ASSERT_EQUAL(resume("t", 6, 60, NULL), RESUME_LOST);
+    EXPECT_EQUAL(resume("s", 5, 51, NULL), RESUME_LOST);
+    EXPECT_EQUAL(resume("s", 3, 31, &token), RESUME_LOST);
+    EXPECT_EQUAL(resume("t", 3, 30, &token), RESUME_LOST);
+    EXPECT_EQUAL(resume("t", 6, 60, NULL), RESUME_LOST);
 }
 
 static void the_beginning_resumes_while_the_first_change_is_kept(void)
 {
     static const uint64_t token = 0;
     const struct position nothing = {.revision = 0};
-    CU_ASSERT_EQUAL(resume("t", 0, 7, &token), RESUME_LIVE);
-    CU_ASSERT_EQUAL(resume("s", 0, 0, NULL), RESUME_WALK);
-    CU_ASSERT_EQUAL(resume_after(&nothing, &nothing, NULL), RESUME_LIVE);
+    EXPECT_EQUAL(resume("t", 0, 7, &token), RESUME_LIVE);
+    EXPECT_EQUAL(resume("s", 0, 0, NULL), RESUME_WALK);
+    EXPECT_EQUAL(resume_after(&nothing, &nothing, NULL), RESUME_LIVE);
 }
 
 SUITE_MAIN("rules/position", SUITE_CASE(a_position_is_revision_dot_token), SUITE_CASE(a_store_id_is_32_random_digits),

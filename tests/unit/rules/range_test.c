@@ -26,7 +26,7 @@ static void expect_each(const struct range *range, const struct row *row, const 
         if (contained != expected) {
             (void)printf("\n\"%s\" %s %s\n", row->range, contained ? "contains" : "does not contain", word);
         }
-        CU_ASSERT_EQUAL(contained, expected);
+        EXPECT_EQUAL(contained, expected);
     }
 }
 
@@ -45,7 +45,7 @@ static void expect_refused(const char *text, const char *rule)
 {
     struct range range;
     const char *why = "accepted";
-    CU_ASSERT_EQUAL(range_parse(&range, qvt_slice_text(text), &why), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(range_parse(&range, qvt_slice_text(text), &why), QVT_INVALID_ARGUMENT);
     if (strcmp(why, rule) != 0) {
         (void)printf("\nrange \"%s\"\n", text);
     }
@@ -281,16 +281,16 @@ static void limits_hold_exactly(void)
     const char *why = NULL;
     memset(text, ' ', sizeof(text));
     text[0] = '1';
-    CU_ASSERT_EQUAL(range_parse(&range, qvt_slice_make(text, RANGE_TEXT_MAX), &why), QVT_OK);
-    CU_ASSERT_EQUAL(range_parse(&range, qvt_slice_make(text, RANGE_TEXT_MAX + 1), &why), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(range_parse(&range, qvt_slice_make(text, RANGE_TEXT_MAX), &why), QVT_OK);
+    EXPECT_EQUAL(range_parse(&range, qvt_slice_make(text, RANGE_TEXT_MAX + 1), &why), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(why, "a range must not be longer than 256 bytes");
     for (size_t i = 0; i < 34; i++) {
         text[i * 3] = '<';
         text[i * 3 + 1] = '9';
     }
-    CU_ASSERT_EQUAL(range_parse(&range, qvt_slice_make(text, 32 * 3), &why), QVT_OK);
-    CU_ASSERT_EQUAL(range.comparator_count, 32);
-    CU_ASSERT_EQUAL(range_parse(&range, qvt_slice_make(text, 33 * 3), &why), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(range_parse(&range, qvt_slice_make(text, 32 * 3), &why), QVT_OK);
+    EXPECT_EQUAL(range.comparator_count, 32);
+    EXPECT_EQUAL(range_parse(&range, qvt_slice_make(text, 33 * 3), &why), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(why, "a range has at most 32 comparators");
 }
 

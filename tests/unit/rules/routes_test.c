@@ -31,15 +31,14 @@ static void given_silos(void)
 static struct routes *route(uint32_t count, const struct placement_state *state, const struct route_home *homes)
 {
     struct routes *routes = NULL;
-    CU_ASSERT_EQUAL_FATAL(routes_new(&routes, &(struct placement_question){.state = state}, silos, count, homes),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(routes_new(&routes, &(struct placement_question){.state = state}, silos, count, homes), QVT_OK);
     return routes;
 }
 
 /* The index in `silos`. */
 static uint32_t silo_at(const struct routes *routes, uint32_t slot, uint32_t place)
 {
-    CU_ASSERT_FATAL(place < routes->slots[slot].count);
+    EXPECT_COMPARE_FATAL(place, <, routes->slots[slot].count);
     return routes->silos[routes->slots[slot].silos[place]];
 }
 
@@ -51,12 +50,12 @@ static void equal_silos_get_about_equal_shares(void)
         uint32_t shares[16] = {0};
         for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
             shares[silo_at(routes, slot, 0)]++;
-            CU_ASSERT_EQUAL(routes->slots[slot].count, count < ROUTE_SILOS_MAX ? count : ROUTE_SILOS_MAX);
+            EXPECT_EQUAL(routes->slots[slot].count, count < ROUTE_SILOS_MAX ? count : ROUTE_SILOS_MAX);
         }
         for (uint32_t i = 0; i < count; i++) {
             /* Within three standard deviations of a random choice. */
             const double mean = (double)ROLLOUT_SLOTS / count, off = shares[i] - mean;
-            CU_ASSERT(off * off <= 9 * mean);
+            EXPECT_COMPARE(off * off, <=, 9 * mean);
         }
         free(routes);
     }
@@ -69,7 +68,7 @@ static void only_the_slots_of_a_silo_that_leaves_change_and_they_go_to_their_sec
     silos[7].scheduling = SCHEDULING_DRAINING;
     struct routes *after = route(20, NULL, NULL);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
-        CU_ASSERT_EQUAL(silo_at(after, slot, 0), silo_at(before, slot, silo_at(before, slot, 0) == 7 ? 1 : 0));
+        EXPECT_EQUAL(silo_at(after, slot, 0), silo_at(before, slot, silo_at(before, slot, 0) == 7 ? 1 : 0));
     }
     free(before);
     free(after);
@@ -84,7 +83,7 @@ static void the_order_of_the_candidates_does_not_matter(void)
     }
     struct routes *after = route(SILOS_MAX, NULL, NULL);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
-        CU_ASSERT_EQUAL(silo_at(after, slot, 0), SILOS_MAX - 1 - silo_at(before, slot, 0));
+        EXPECT_EQUAL(silo_at(after, slot, 0), SILOS_MAX - 1 - silo_at(before, slot, 0));
     }
     free(before);
     free(after);
@@ -96,7 +95,7 @@ static void an_unhealthy_silo_is_last_in_every_route(void)
     silos[0].unhealthy = true;
     struct routes *routes = route(3, NULL, NULL);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
-        CU_ASSERT_EQUAL(silo_at(routes, slot, 2), 0);
+        EXPECT_EQUAL(silo_at(routes, slot, 2), 0);
     }
     free(routes);
 }
@@ -125,9 +124,12 @@ static void a_slot_with_a_home_has_its_living_holder_or_none(void)
     silos[0].scheduling = SCHEDULING_DRAINING;
     silos[1].status = SILO_STATUS_DEAD;
     struct routes *routes = route(2, NULL, homes);
-    CU_ASSERT(routes->slots[0].is_moving && routes->slots[0].count == 1 && silo_at(routes, 0, 0) == 0);
+    CU_ASSERT(routes->slots[0].is_moving);
+    EXPECT_EQUAL(routes->slots[0].count, 1);
+    EXPECT_EQUAL(silo_at(routes, 0, 0), 0);
     for (uint32_t slot = 1; slot <= 2; slot++) {
-        CU_ASSERT(routes->slots[slot].count == 0 && routes->slots[slot].empty == EMPTY_REASON_NO_HOME);
+        EXPECT_EQUAL(routes->slots[slot].count, 0);
+        EXPECT_EQUAL(routes->slots[slot].empty, EMPTY_REASON_NO_HOME);
     }
     free(routes);
 }
@@ -154,10 +156,11 @@ static void the_pick_of_a_slot_is_its_route(void)
             placement_ask_for_slot(&question, slot);
 
             const bool is_other = routes_pick(&question, silos, counts[i], order, drops, &chosen, &empty);
-            CU_ASSERT_EQUAL_FATAL(chosen, routes->slots[slot].count);
-            CU_ASSERT(empty == routes->slots[slot].empty && is_other == routes->slots[slot].is_other_version);
+            EXPECT_EQUAL_FATAL(chosen, routes->slots[slot].count);
+            EXPECT_EQUAL(empty, routes->slots[slot].empty);
+            EXPECT_EQUAL(is_other, routes->slots[slot].is_other_version);
             for (uint32_t place = 0; place < chosen; place++) {
-                CU_ASSERT_EQUAL_FATAL(order[place], silo_at(routes, slot, place));
+                EXPECT_EQUAL_FATAL(order[place], silo_at(routes, slot, place));
             }
         }
         free(routes);

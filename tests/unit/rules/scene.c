@@ -5,6 +5,8 @@
 
 #include <CUnit/CUnit.h>
 
+#include "tests/support/suite.h"
+
 struct semver given_version(const char *text)
 {
     struct semver version = {{0, 0, 0, 0}, {NULL, 0}};
@@ -29,7 +31,7 @@ struct range given_range(const char *text)
 
 struct placement_candidate *scene_add(struct scene *scene, const char *silo_id, const char *version)
 {
-    CU_ASSERT_FATAL(scene->count < SCENE_SILO_MAX);
+    EXPECT_COMPARE_FATAL(scene->count, <, SCENE_SILO_MAX);
     uint32_t at = scene->count++;
     scene->version[at] = given_version(version);
     scene->silo[at] = (struct placement_candidate){
@@ -45,13 +47,13 @@ const char *scene_ask(struct scene *scene, const struct placement_question *ques
 {
     const char *field = "";
     const char *why = "";
-    CU_ASSERT_EQUAL_FATAL(placement_check(question, &field, &why), QVT_OK);
+    EXPECT_EQUAL_FATAL(placement_check(question, &field, &why), QVT_OK);
     placement_answer(question, scene->silo, scene->count, scene->order, scene->drops, &scene->chosen, &scene->empty);
     size_t len = 0;
     scene->answer[0] = '\0';
     for (uint32_t i = 0; i < scene->chosen; i++) {
         qvt_slice id = scene->silo[scene->order[i]].silo_id;
-        CU_ASSERT_FATAL(len + id.len + 2 < sizeof(scene->answer));
+        EXPECT_COMPARE_FATAL(len + id.len + 2, <, sizeof(scene->answer));
         len += (size_t)snprintf(scene->answer + len, sizeof(scene->answer) - len, "%s%.*s", i == 0 ? "" : " ",
                                 (int)id.len, (const char *)id.data);
     }

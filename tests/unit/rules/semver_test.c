@@ -13,7 +13,7 @@ static void expect_refused(const char *text, const char *rule)
 {
     struct semver version;
     const char *why = NULL;
-    CU_ASSERT_EQUAL(semver_parse(&version, qvt_slice_text(text), &why), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(semver_parse(&version, qvt_slice_text(text), &why), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(why, rule);
 }
 
@@ -23,7 +23,8 @@ static int compare(const char *a, const char *b)
     struct semver second = given_version(b);
     int order = semver_compare(&first, &second);
     int reverse = semver_compare(&second, &first);
-    CU_ASSERT((order < 0) == (reverse > 0) && (order > 0) == (reverse < 0));
+    EXPECT_EQUAL((order < 0), (reverse > 0));
+    EXPECT_EQUAL((order > 0), (reverse < 0));
     return order < 0 ? -1 : order > 0 ? 1 : 0;
 }
 
@@ -40,7 +41,7 @@ static void one_to_four_parts_are_read_and_missing_ones_are_zero(void)
                 {"4294967295.4294967295.4294967295.4294967295", {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX}}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct semver version = given_version(rows[i].text);
-        CU_ASSERT_EQUAL(memcmp(version.part, rows[i].part, sizeof(version.part)), 0);
+        EXPECT_EQUAL(memcmp(version.part, rows[i].part, sizeof(version.part)), 0);
         CU_ASSERT_FALSE(semver_is_prerelease(&version));
     }
 }
@@ -99,16 +100,16 @@ static void versions_as_people_type_them_are_equal_to_the_plain_ones(void)
         {"0000000000000000007", "7"},  {"1.0.0-a-01", "1.0.0-a-01"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        CU_ASSERT_EQUAL(compare(rows[i][0], rows[i][1]), 0);
+        EXPECT_EQUAL(compare(rows[i][0], rows[i][1]), 0);
         bool is_plain = strcmp(rows[i][0], rows[i][1]) == 0;
         expect_texts(rows[i][0], "", rows[i][1], is_plain ? "" : rows[i][0]);
     }
-    CU_ASSERT_EQUAL(compare("1.0.0-rc.010", "1.0.0-rc.9"), 1);
+    EXPECT_EQUAL(compare("1.0.0-rc.010", "1.0.0-rc.9"), 1);
 }
 
 static void blanks_around_a_version_do_not_count(void)
 {
-    CU_ASSERT_EQUAL(compare("1.2.3\r\n", "1.2.3"), 0);
+    EXPECT_EQUAL(compare("1.2.3\r\n", "1.2.3"), 0);
     expect_texts(" 1.2.3\r\n", "", "1.2.3", "");
     expect_texts("\xef\xbb\xbfv1.2.3", "", "1.2.3", "v1.2.3");
 }
@@ -127,9 +128,9 @@ static void nul_inside_is_refused(void)
 {
     struct semver version;
     const char *why = NULL;
-    CU_ASSERT_EQUAL(semver_parse(&version, qvt_slice_make("1.2\0", 4), &why), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(semver_parse(&version, qvt_slice_make("1-a\0b", 5), &why), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(semver_parse(&version, qvt_slice_make(NULL, 0), &why), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(semver_parse(&version, qvt_slice_make("1.2\0", 4), &why), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(semver_parse(&version, qvt_slice_make("1-a\0b", 5), &why), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(semver_parse(&version, qvt_slice_make(NULL, 0), &why), QVT_INVALID_ARGUMENT);
 }
 
 static void longer_than_128_bytes_is_refused(void)
@@ -139,8 +140,8 @@ static void longer_than_128_bytes_is_refused(void)
     const char *why = NULL;
     memset(text, '1', sizeof(text));
     text[1] = '-';
-    CU_ASSERT_EQUAL(semver_parse(&version, qvt_slice_make(text, 128), &why), QVT_OK);
-    CU_ASSERT_EQUAL(semver_parse(&version, qvt_slice_make(text, 129), &why), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(semver_parse(&version, qvt_slice_make(text, 128), &why), QVT_OK);
+    EXPECT_EQUAL(semver_parse(&version, qvt_slice_make(text, 129), &why), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(why, "a version must not be longer than 128 bytes");
 }
 
@@ -180,25 +181,25 @@ static void order_is_semver_precedence(void)
             if (order != expected) {
                 (void)printf("\n%s against %s: %d\n", ascending[i], ascending[j], order);
             }
-            CU_ASSERT_EQUAL(order, expected);
+            EXPECT_EQUAL(order, expected);
         }
     }
 }
 
 static void fourth_part_orders_after_the_third(void)
 {
-    CU_ASSERT_EQUAL(compare("1.2.3", "1.2.3.0"), 0);
-    CU_ASSERT_EQUAL(compare("1.2.3.1", "1.2.3"), 1);
-    CU_ASSERT_EQUAL(compare("1.2.3.9", "1.2.4"), -1);
-    CU_ASSERT_EQUAL(compare("1.2.3.1-a", "1.2.3"), 1);
-    CU_ASSERT_EQUAL(compare("1.2.3.1-a", "1.2.3.1"), -1);
-    CU_ASSERT_EQUAL(compare("1", "1.0.0.0"), 0);
+    EXPECT_EQUAL(compare("1.2.3", "1.2.3.0"), 0);
+    EXPECT_EQUAL(compare("1.2.3.1", "1.2.3"), 1);
+    EXPECT_EQUAL(compare("1.2.3.9", "1.2.4"), -1);
+    EXPECT_EQUAL(compare("1.2.3.1-a", "1.2.3"), 1);
+    EXPECT_EQUAL(compare("1.2.3.1-a", "1.2.3.1"), -1);
+    EXPECT_EQUAL(compare("1", "1.0.0.0"), 0);
 }
 
 static void build_metadata_never_orders(void)
 {
-    CU_ASSERT_EQUAL(compare("1.0.0+a", "1.0.0+b"), 0);
-    CU_ASSERT_EQUAL(compare("1.0.0-x+a", "1.0.0-x"), 0);
+    EXPECT_EQUAL(compare("1.0.0+a", "1.0.0+b"), 0);
+    EXPECT_EQUAL(compare("1.0.0-x+a", "1.0.0-x"), 0);
 }
 
 static void same_numbers_ignore_the_prerelease(void)

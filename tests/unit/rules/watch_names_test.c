@@ -15,8 +15,8 @@ static void name_or_prefix_matches_and_nothing_else(void)
     qvt_slice types[] = {TEXT("Order"), TEXT("Cart"), TEXT("Order")}, prefixes[] = {TEXT("In")}, silos[] = {TEXT("a")};
     struct watch_names names[WATCH_NAME_KINDS] = {{types, 3}, {silos, 1}, {prefixes, 1}, {NULL, 0}};
     watch_names_sort(&names[WATCH_TYPES]);
-    CU_ASSERT_EQUAL(names[WATCH_TYPES].count, 2);
-    CU_ASSERT_EQUAL(watch_names_check(names, NULL), QVT_OK);
+    EXPECT_EQUAL(names[WATCH_TYPES].count, 2);
+    EXPECT_EQUAL(watch_names_check(names, NULL), QVT_OK);
     CU_ASSERT(watch_names_type(names, TEXT("Cart")) && watch_names_type(names, TEXT("Order")));
     CU_ASSERT(watch_names_type(names, TEXT("Invoice")) && !watch_names_type(names, TEXT("I")));
     CU_ASSERT(!watch_names_type(names, TEXT("Orders")) && !watch_names_type(names, TEXT("a")));
@@ -41,8 +41,8 @@ static void silo_is_deleted_for_a_watch_that_it_no_longer_concerns(void)
         {{TEXT("b"), false, false, false}, WATCH_REPORTS_NOTHING, WATCH_REPORTS_DELETE},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        CU_ASSERT_EQUAL(watch_names_report(names, &cases[i].silo), cases[i].by_name);
-        CU_ASSERT_EQUAL(watch_names_report(all, &cases[i].silo), cases[i].of_all);
+        EXPECT_EQUAL(watch_names_report(names, &cases[i].silo), cases[i].by_name);
+        EXPECT_EQUAL(watch_names_report(all, &cases[i].silo), cases[i].of_all);
     }
 }
 
@@ -58,7 +58,7 @@ static void bad_name_is_refused_with_its_list(void)
         CU_ASSERT(watch_names_nothing(names));
         names[kind] = (struct watch_names){&name, 1};
         name = qvt_slice_make(longest, 65537);
-        CU_ASSERT_EQUAL(watch_names_check(names, &error), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(watch_names_check(names, &error), QVT_INVALID_ARGUMENT);
         EXPECT_TEXT(error.field, fields[kind]);
     }
 }
@@ -67,18 +67,18 @@ static void more_names_than_4096_are_refused(void)
 {
     static qvt_slice prefixes[4097];
     struct watch_names names[WATCH_NAME_KINDS] = {{NULL, 0}, {NULL, 0}, {prefixes, 4096}, {NULL, 0}};
-    CU_ASSERT_EQUAL(watch_names_check(names, NULL), QVT_OK);
+    EXPECT_EQUAL(watch_names_check(names, NULL), QVT_OK);
     names[WATCH_TYPE_PREFIXES].count++;
-    CU_ASSERT_EQUAL(watch_names_check(names, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(watch_names_check(names, NULL), QVT_INVALID_ARGUMENT);
 }
 
 static void only_silos_with_types_show_capabilities(void)
 {
     qvt_error error;
-    CU_ASSERT_EQUAL(capabilities_check(TEXT("a"), true, 1, &error), QVT_OK);
-    CU_ASSERT_EQUAL(capabilities_check(TEXT("a"), true, 0, &error), QVT_NOT_FOUND);
+    EXPECT_EQUAL(capabilities_check(TEXT("a"), true, 1, &error), QVT_OK);
+    EXPECT_EQUAL(capabilities_check(TEXT("a"), true, 0, &error), QVT_NOT_FOUND);
     EXPECT_TEXT(error.reason, "NO_VERSIONS");
-    CU_ASSERT_EQUAL(capabilities_check(TEXT("a"), false, 0, &error), QVT_NOT_FOUND);
+    EXPECT_EQUAL(capabilities_check(TEXT("a"), false, 0, &error), QVT_NOT_FOUND);
     EXPECT_TEXT(error.reason, "SILO_NOT_FOUND");
     CU_ASSERT(capabilities_are_listed(SILO_STATUS_ACTIVE, 1) && !capabilities_are_listed(SILO_STATUS_ACTIVE, 0));
     CU_ASSERT(!capabilities_are_listed(SILO_STATUS_DEAD, 1));

@@ -9,14 +9,14 @@
 static inline qvt_activity *new_activity(void)
 {
     qvt_activity *activity = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
     return activity;
 }
 
 static inline qvt_actor *actor_of(qvt_activity *activity, const char *type, const char *id)
 {
     qvt_actor *actor = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, type, id), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, type, id), QVT_OK);
     return actor;
 }
 

@@ -30,19 +30,19 @@ static void ended_actor_is_left_out_at_once_and_its_id_begins_anew(void)
     qvt_actor_set_data(old, &object);
     qvt_actor_end(old);
     qvt_actor_end(also);
-    CU_ASSERT_EQUAL(count_actors(activity), 0);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_list_new(&list, activity), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_activity_list_count(list), 0);
+    EXPECT_EQUAL(count_actors(activity), 0);
+    EXPECT_EQUAL_FATAL(qvt_activity_list_new(&list, activity), QVT_OK);
+    EXPECT_EQUAL(qvt_activity_list_count(list), 0);
     qvt_activity_list_free(list);
     qvt_actor *next = actor_of(activity, "Order", "1");
     CU_ASSERT_PTR_NOT_EQUAL(next, old);
     CU_ASSERT_PTR_NULL(qvt_actor_data(next));
-    CU_ASSERT_EQUAL(atomic_load(&next->queue), 0);
+    EXPECT_EQUAL(atomic_load(&next->queue), 0);
     CU_ASSERT_PTR_EQUAL(qvt_actor_data(also), &object);
     qvt_actor_release(old);
     qvt_actor_dequeued(also);
     qvt_actor_release(also);
-    CU_ASSERT_EQUAL(count_actors(activity), 1);
+    EXPECT_EQUAL(count_actors(activity), 1);
     qvt_actor_release(next);
     qvt_activity_free(activity);
 }
@@ -64,17 +64,17 @@ static void last_release_removes_an_ended_actor_or_else_the_cleaner_does(void)
     qvt_activity *activity = new_activity();
     qvt_actor *first = actor_of(activity, "Order", "1"), *second = actor_of(activity, "Order", "2");
     qvt_actor_end(first);
-    CU_ASSERT_EQUAL(qvt_activity_clean(activity, 0), 0);
-    CU_ASSERT_EQUAL(count_entries(activity), 2);
+    EXPECT_EQUAL(qvt_activity_clean(activity, 0), 0);
+    EXPECT_EQUAL(count_entries(activity), 2);
     qvt_actor_release(first);
-    CU_ASSERT_EQUAL(count_entries(activity), 1);
+    EXPECT_EQUAL(count_entries(activity), 1);
     qvt_actor_end(second);
     atomic_store(&activity->cleaner, fork_count() + 1); /* as another thread does */
     qvt_actor_release(second);
-    CU_ASSERT_EQUAL(count_entries(activity), 1);
+    EXPECT_EQUAL(count_entries(activity), 1);
     atomic_store(&activity->cleaner, 0);
-    CU_ASSERT_EQUAL(qvt_activity_clean(activity, 0), 0);
-    CU_ASSERT_EQUAL(count_entries(activity), 0);
+    EXPECT_EQUAL(qvt_activity_clean(activity, 0), 0);
+    EXPECT_EQUAL(count_entries(activity), 0);
     qvt_activity_free(activity);
 }
 
@@ -86,7 +86,7 @@ static void list_shows_the_applications_pointer(void)
     qvt_activity_list *list;
     CU_ASSERT_PTR_NULL(qvt_actor_data(actor));
     qvt_actor_set_data(actor, &object);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_list_new(&list, activity), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_list_new(&list, activity), QVT_OK);
     CU_ASSERT_PTR_EQUAL(qvt_activity_list_actor(list, 0)->data, &object);
     qvt_activity_list_free(list);
     qvt_actor_release(actor);
@@ -117,7 +117,7 @@ static void actors_that_many_threads_end_leave_no_entry(void)
     pthread_t threads[THREADS];
     qvt_activity *activity = new_activity();
     for (size_t i = 0; i < THREADS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, end_all, activity), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, end_all, activity), 0);
     }
     for (size_t i = 0; i < 100; i++) {
         (void)qvt_activity_clean(activity, 0);
@@ -128,7 +128,7 @@ static void actors_that_many_threads_end_leave_no_entry(void)
         pthread_join(threads[i], &failed);
         CU_ASSERT_PTR_NULL(failed);
     }
-    CU_ASSERT_EQUAL(count_entries(activity), 0);
+    EXPECT_EQUAL(count_entries(activity), 0);
     qvt_activity_free(activity);
 }
 

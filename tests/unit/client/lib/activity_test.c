@@ -50,8 +50,11 @@ static void counters_never_go_below_0(void)
     qvt_actor_stream_closed(actor);
     qvt_actor_enqueued(actor);
     qvt_activity_read_totals(activity, &totals);
-    CU_ASSERT(totals.actors == 1 && totals.hot_actors == 1 && totals.queue_depth == 1);
-    CU_ASSERT(totals.calls_in_flight == 0 && totals.streams == 0);
+    EXPECT_EQUAL(totals.actors, 1);
+    EXPECT_EQUAL(totals.hot_actors, 1);
+    EXPECT_EQUAL(totals.queue_depth, 1);
+    EXPECT_EQUAL(totals.calls_in_flight, 0);
+    EXPECT_EQUAL(totals.streams, 0);
     qvt_actor_release(actor);
     qvt_activity_free(activity);
 }
@@ -87,8 +90,8 @@ static void actors_move_by_score_queue_and_calls_ascending(void)
     atomic_store(&actors[4]->streams, 1); /* stream: 0.2, calls 0 */
     atomic_store(&actors[0]->calls, 1);
     qvt_activity_list *list;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_list_new(&list, activity), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_list_count(list), 7);
+    EXPECT_EQUAL_FATAL(qvt_activity_list_new(&list, activity), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_list_count(list), 7);
     for (size_t i = 0; i < 7; i++) {
         EXPECT_TEXT(qvt_activity_list_actor(list, i)->actor_id, order[i]);
     }
@@ -109,13 +112,13 @@ static void clean_up_forgets_only_who_is_idle_and_released(void)
     qvt_actor *held = actor_of(activity, "Order", "held"), *gone = actor_of(activity, "Order", "gone");
     qvt_activity_totals totals;
     qvt_actor_release(gone);
-    CU_ASSERT_EQUAL(qvt_activity_clean(activity, 60000), 0);
-    CU_ASSERT_EQUAL(qvt_activity_clean(activity, 0), 1);
+    EXPECT_EQUAL(qvt_activity_clean(activity, 60000), 0);
+    EXPECT_EQUAL(qvt_activity_clean(activity, 0), 1);
     qvt_activity_read_totals(activity, &totals);
-    CU_ASSERT_EQUAL(totals.actors, 1);
+    EXPECT_EQUAL(totals.actors, 1);
     gone = actor_of(activity, "Order", "gone");
     qvt_activity_read_totals(activity, &totals);
-    CU_ASSERT_EQUAL(totals.actors, 2);
+    EXPECT_EQUAL(totals.actors, 2);
     qvt_actor_release(gone);
     qvt_actor_release(held);
     qvt_activity_free(activity);
@@ -127,14 +130,14 @@ static void child_of_a_fork_cleans_though_its_parent_was_cleaning(void)
     qvt_activity *activity = new_activity();
     qvt_actor_release(actor_of(activity, "Order", "1"));
     atomic_store(&activity->cleaner, fork_count() + 1); /* as another thread does */
-    CU_ASSERT_EQUAL(qvt_activity_clean(activity, 0), 0);
+    EXPECT_EQUAL(qvt_activity_clean(activity, 0), 0);
     pid_t child = fork();
     if (child == 0) {
         _exit(qvt_activity_clean(activity, 0) == 1 ? 0 : 1);
     }
-    CU_ASSERT_FATAL(child > 0);
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
-    CU_ASSERT_EQUAL(status, 0);
+    EXPECT_COMPARE_FATAL(child, >, 0);
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
+    EXPECT_EQUAL(status, 0);
     qvt_activity_free(activity);
 }
 
@@ -153,7 +156,8 @@ static void actor_used_since_it_was_seen_idle_stays(void)
     CU_ASSERT_FALSE(activity_end(actor, seen));
     CU_ASSERT_FALSE(activity_is_idle(actor, coarse_now_ms(), &seen));
     qvt_activity_read_totals(activity, &totals);
-    CU_ASSERT(totals.actors == 1 && totals.queue_depth == 1);
+    EXPECT_EQUAL(totals.actors, 1);
+    EXPECT_EQUAL(totals.queue_depth, 1);
     qvt_activity_free(activity);
 }
 
@@ -169,10 +173,10 @@ static void off_is_nothing(void)
     qvt_actor_end(actor);
     qvt_actor_release(actor);
     qvt_activity_read_totals(NULL, &totals);
-    CU_ASSERT_EQUAL(totals.actors, 0);
-    CU_ASSERT_EQUAL(qvt_activity_clean(NULL, 0), 0);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_list_new(&list, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_activity_list_count(list), 0);
+    EXPECT_EQUAL(totals.actors, 0);
+    EXPECT_EQUAL(qvt_activity_clean(NULL, 0), 0);
+    EXPECT_EQUAL_FATAL(qvt_activity_list_new(&list, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_activity_list_count(list), 0);
     qvt_activity_list_free(list);
     qvt_activity_free(NULL);
 }
@@ -186,30 +190,33 @@ static void full_mailbox_holds_its_senders_back(void)
     qvt_activity *activity = new_activity();
     qvt_actor *actor = actor_of(activity, "Order", "1");
     qvt_activity_totals totals;
-    CU_ASSERT_EQUAL(qvt_mailbox_new(&mailbox, 0, actor), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, 3, actor), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_mailbox_take(mailbox, &taken), QVT_NOT_FOUND);
+    EXPECT_EQUAL(qvt_mailbox_new(&mailbox, 0, actor), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, 3, actor), QVT_OK);
+    EXPECT_EQUAL(qvt_mailbox_take(mailbox, &taken), QVT_NOT_FOUND);
     for (size_t i = 0; i < 4; i++) {
-        CU_ASSERT_EQUAL(qvt_mailbox_put(mailbox, &messages[i], &was_empty), QVT_OK);
-        CU_ASSERT_EQUAL(was_empty, i == 0);
+        EXPECT_EQUAL(qvt_mailbox_put(mailbox, &messages[i], &was_empty), QVT_OK);
+        EXPECT_EQUAL(was_empty, i == 0);
     }
-    CU_ASSERT_EQUAL(qvt_mailbox_put(mailbox, &messages[4], NULL), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(qvt_mailbox_put(mailbox, &messages[4], NULL), QVT_RESOURCE_EXHAUSTED);
     qvt_activity_read_totals(activity, &totals);
-    CU_ASSERT(totals.queue_depth == 4 && totals.calls_in_flight == 0);
-    CU_ASSERT_EQUAL(qvt_mailbox_take(mailbox, &taken), QVT_OK);
+    EXPECT_EQUAL(totals.queue_depth, 4);
+    EXPECT_EQUAL(totals.calls_in_flight, 0);
+    EXPECT_EQUAL(qvt_mailbox_take(mailbox, &taken), QVT_OK);
     CU_ASSERT_PTR_EQUAL(taken, &messages[0]);
     qvt_activity_read_totals(activity, &totals);
-    CU_ASSERT(totals.queue_depth == 3 && totals.calls_in_flight == 1);
+    EXPECT_EQUAL(totals.queue_depth, 3);
+    EXPECT_EQUAL(totals.calls_in_flight, 1);
     qvt_mailbox_done(mailbox);
-    CU_ASSERT_EQUAL(qvt_mailbox_put(mailbox, &messages[4], &was_empty), QVT_OK);
+    EXPECT_EQUAL(qvt_mailbox_put(mailbox, &messages[4], &was_empty), QVT_OK);
     CU_ASSERT_FALSE(was_empty);
     for (size_t i = 1; i < 5; i++) {
-        CU_ASSERT_EQUAL(qvt_mailbox_take(mailbox, &taken), QVT_OK);
+        EXPECT_EQUAL(qvt_mailbox_take(mailbox, &taken), QVT_OK);
         CU_ASSERT_PTR_EQUAL(taken, &messages[i]);
         qvt_mailbox_done(mailbox);
     }
     qvt_activity_read_totals(activity, &totals);
-    CU_ASSERT(totals.queue_depth == 0 && totals.calls_in_flight == 0);
+    EXPECT_EQUAL(totals.queue_depth, 0);
+    EXPECT_EQUAL(totals.calls_in_flight, 0);
     qvt_mailbox_free(mailbox);
     qvt_actor_release(actor);
     qvt_activity_free(activity);
@@ -230,15 +237,15 @@ static void each_senders_messages_come_once_and_in_order(void)
 {
     pthread_t senders[SENDERS];
     uintptr_t last[SENDERS] = {0};
-    CU_ASSERT_EQUAL_FATAL(qvt_mailbox_new(&shared_mailbox, 64, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_mailbox_new(&shared_mailbox, 64, NULL), QVT_OK);
     for (uintptr_t i = 0; i < SENDERS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&senders[i], NULL, send_all, (void *)i), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&senders[i], NULL, send_all, (void *)i), 0);
     }
     for (unsigned left = SENDERS * MESSAGES; left > 0;) {
         void *message;
         if (qvt_mailbox_take(shared_mailbox, &message) == QVT_OK) {
             uintptr_t sender = (uintptr_t)message >> 24, number = (uintptr_t)message & 0xFFFFFF;
-            CU_ASSERT_EQUAL(number, last[sender] + 1);
+            EXPECT_EQUAL(number, last[sender] + 1);
             last[sender] = number;
             left--;
         }
@@ -293,11 +300,11 @@ static void run_storm(unsigned actors, unsigned events)
     qvt_activity_totals totals;
     qvt_activity_list *list;
     for (size_t i = 0; i < THREADS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, blow, &storm), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, blow, &storm), 0);
     }
     while (atomic_load(&storm.threads_left) > 0) {
         (void)qvt_activity_clean(storm.activity, 0);
-        CU_ASSERT_EQUAL_FATAL(qvt_activity_list_new(&list, storm.activity), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_activity_list_new(&list, storm.activity), QVT_OK);
         qvt_activity_list_free(list);
     }
     for (size_t i = 0; i < THREADS; i++) {
@@ -306,8 +313,10 @@ static void run_storm(unsigned actors, unsigned events)
         CU_ASSERT_PTR_NULL(failed);
     }
     qvt_activity_read_totals(storm.activity, &totals);
-    CU_ASSERT(totals.queue_depth == 0 && totals.calls_in_flight == 0 && totals.actors <= actors);
-    CU_ASSERT_EQUAL(qvt_activity_clean(storm.activity, 0), totals.actors);
+    EXPECT_EQUAL(totals.queue_depth, 0);
+    EXPECT_EQUAL(totals.calls_in_flight, 0);
+    EXPECT_COMPARE(totals.actors, <=, actors);
+    EXPECT_EQUAL(qvt_activity_clean(storm.activity, 0), totals.actors);
     qvt_activity_free(storm.activity);
 }
 

@@ -54,7 +54,7 @@ static void await_ends(unsigned count)
 {
     pthread_mutex_lock(&tracker.lock);
     AWAIT(seen.ends >= count);
-    CU_ASSERT_EQUAL(seen.ends, count);
+    EXPECT_EQUAL(seen.ends, count);
     pthread_mutex_unlock(&tracker.lock);
 }
 
@@ -64,15 +64,15 @@ static void writes_end_in_the_order_in_which_they_were_called(void)
     char version[QVT_VERSION_MAX + 1];
     qvt_silo_options silo = a_silo();
     qvt_client *client = start();
-    CU_ASSERT_EQUAL(qvt_client_register_async(client, &silo, NULL, on_written, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_client_set_versions_async(client, &later, 1, NULL, on_written, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register_async(client, &silo, NULL, on_written, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_set_versions_async(client, &later, 1, NULL, on_written, NULL), QVT_OK);
     await_ends(2);
-    CU_ASSERT_EQUAL(seen.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(qvt_client_local_version(version, sizeof version, client, "Order"), QVT_OK);
+    EXPECT_EQUAL(seen.error.status, QVT_OK);
+    EXPECT_EQUAL(qvt_client_local_version(version, sizeof version, client, "Order"), QVT_OK);
     EXPECT_TEXT(version, "3.0.0");
-    CU_ASSERT_EQUAL(qvt_client_unregister_async(client, NULL, on_written, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_unregister_async(client, NULL, on_written, NULL), QVT_OK);
     await_ends(3);
-    CU_ASSERT_EQUAL(tracker.unregisters, 1);
+    EXPECT_EQUAL(tracker.unregisters, 1);
     qvt_client_free(client);
 }
 
@@ -80,23 +80,23 @@ static void questions_give_their_result_to_the_callback(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_client *client = start();
-    CU_ASSERT_EQUAL(qvt_client_find_async(client, &request, NULL, on_found, &seen.found), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(client, &request, NULL, on_found, &seen.found), QVT_OK);
     await_ends(1);
-    CU_ASSERT_EQUAL(qvt_find_result_empty_reason(seen.found), QVT_EMPTY_UNKNOWN_TYPE);
+    EXPECT_EQUAL(qvt_find_result_empty_reason(seen.found), QVT_EMPTY_UNKNOWN_TYPE);
     qvt_find_result_free(seen.found);
-    CU_ASSERT_EQUAL(qvt_client_list_capabilities_async(client, NULL, on_capabilities, &seen.capabilities), QVT_OK);
+    EXPECT_EQUAL(qvt_client_list_capabilities_async(client, NULL, on_capabilities, &seen.capabilities), QVT_OK);
     await_ends(2);
-    CU_ASSERT_EQUAL(qvt_capabilities_count(seen.capabilities), 3);
+    EXPECT_EQUAL(qvt_capabilities_count(seen.capabilities), 3);
     qvt_capabilities_free(seen.capabilities);
-    CU_ASSERT_EQUAL(qvt_client_silo_capabilities_async(client, "silo-1", NULL, on_capabilities, &seen.capabilities),
-                    QVT_OK);
+    EXPECT_EQUAL(qvt_client_silo_capabilities_async(client, "silo-1", NULL, on_capabilities, &seen.capabilities),
+                 QVT_OK);
     await_ends(3);
     CU_ASSERT_PTR_NULL(seen.capabilities);
-    CU_ASSERT_EQUAL(seen.error.status, QVT_NOT_FOUND);
+    EXPECT_EQUAL(seen.error.status, QVT_NOT_FOUND);
     EXPECT_TEXT(seen.error.reason, "NO_VERSIONS");
     qvt_error last;
     qvt_client_last_error(client, &last);
-    CU_ASSERT_EQUAL(last.status, QVT_NOT_FOUND);
+    EXPECT_EQUAL(last.status, QVT_NOT_FOUND);
     qvt_client_free(client);
 }
 
@@ -107,9 +107,9 @@ static void deadline_of_a_call_ends_it(void)
     qvt_client *client = start();
     call.timeout_ms = 20;
     tracker.hold_finds = true;
-    CU_ASSERT_EQUAL(qvt_client_find_async(client, &request, &call, on_found, &seen.found), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(client, &request, &call, on_found, &seen.found), QVT_OK);
     await_ends(1);
-    CU_ASSERT_EQUAL(seen.error.status, QVT_DEADLINE_EXCEEDED);
+    EXPECT_EQUAL(seen.error.status, QVT_DEADLINE_EXCEEDED);
     CU_ASSERT_PTR_NULL(seen.found);
     qvt_client_free(client);
 }
@@ -136,20 +136,20 @@ static void deadline_of_a_call_counts_from_the_call(void)
     qvt_client *client = start();
     held = 0;
     may_go_on = false;
-    CU_ASSERT_EQUAL(qvt_client_find_async(client, &request, NULL, hold_the_loop, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(client, &request, NULL, hold_the_loop, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(held == 1);
     pthread_mutex_unlock(&tracker.lock);
     call.timeout_ms = 1;
-    CU_ASSERT_EQUAL(qvt_client_find_async(client, &request, &call, on_found, &seen.found), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(client, &request, &call, on_found, &seen.found), QVT_OK);
     virtual_time_sleep(2);
     pthread_mutex_lock(&tracker.lock);
     may_go_on = true;
     pthread_cond_broadcast(&tracker.changed);
     pthread_mutex_unlock(&tracker.lock);
     await_ends(2);
-    CU_ASSERT_EQUAL(seen.error.status, QVT_DEADLINE_EXCEEDED);
-    CU_ASSERT_EQUAL(tracker.finds, 1);
+    EXPECT_EQUAL(seen.error.status, QVT_DEADLINE_EXCEEDED);
+    EXPECT_EQUAL(tracker.finds, 1);
     qvt_client_free(client);
 }
 
@@ -167,16 +167,16 @@ static void deadline_of_a_write_ends_it_while_an_earlier_one_is_under_way(void)
     qvt_client *client = start();
     tracker.hold_registers = true;
     call.timeout_ms = 2000;
-    CU_ASSERT_EQUAL(qvt_client_register_async(client, &silo, &call, on_written, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register_async(client, &silo, &call, on_written, NULL), QVT_OK);
     await_registers(1);
     call.timeout_ms = 20;
-    CU_ASSERT_EQUAL(qvt_client_unregister(client, &call), QVT_DEADLINE_EXCEEDED);
-    CU_ASSERT_EQUAL(qvt_client_set_versions(client, two_versions, 2, &call), QVT_DEADLINE_EXCEEDED);
+    EXPECT_EQUAL(qvt_client_unregister(client, &call), QVT_DEADLINE_EXCEEDED);
+    EXPECT_EQUAL(qvt_client_set_versions(client, two_versions, 2, &call), QVT_DEADLINE_EXCEEDED);
     pthread_mutex_lock(&tracker.lock);
-    CU_ASSERT_EQUAL(seen.ends, 0);
+    EXPECT_EQUAL(seen.ends, 0);
     pthread_mutex_unlock(&tracker.lock);
     await_ends(1);
-    CU_ASSERT_EQUAL(seen.error.status, QVT_DEADLINE_EXCEEDED);
+    EXPECT_EQUAL(seen.error.status, QVT_DEADLINE_EXCEEDED);
     qvt_client_free(client);
 }
 
@@ -190,13 +190,13 @@ static void thousands_of_queued_writes_may_fail_at_once(void)
     tracker.hold_registers = true;
     call.timeout_ms = 1000;
     patient.timeout_ms = PATIENCE_S * 1000;
-    CU_ASSERT_EQUAL(qvt_client_register_async(client, &silo, &call, on_written, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register_async(client, &silo, &call, on_written, NULL), QVT_OK);
     for (int i = 0; i < WRITES; i++) {
-        CU_ASSERT_EQUAL_FATAL(qvt_client_enter_phase_async(client, QVT_PHASE_DRAINING, &patient, on_written, NULL),
-                              QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_enter_phase_async(client, QVT_PHASE_DRAINING, &patient, on_written, NULL),
+                           QVT_OK);
     }
     await_ends(WRITES + 1);
-    CU_ASSERT_EQUAL(seen.error.status, QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(seen.error.status, QVT_FAILED_PRECONDITION);
     qvt_client_free(client);
 }
 
@@ -210,13 +210,13 @@ static void what_cannot_begin_never_calls_back(void)
     call.error = &error;
     request.size = 1;
     silo.size = 2;
-    CU_ASSERT_EQUAL(qvt_client_find_async(client, &request, &call, on_found, &seen.found), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_find_async(client, &request, &call, on_found, &seen.found), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "size");
-    CU_ASSERT_EQUAL(qvt_client_register_async(client, &silo, &call, on_written, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_register_async(client, &silo, &call, on_written, NULL), QVT_INVALID_ARGUMENT);
     call.size = 3;
-    CU_ASSERT_EQUAL(qvt_client_unregister_async(client, &call, on_written, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_unregister_async(client, &call, on_written, NULL), QVT_INVALID_ARGUMENT);
     qvt_client_free(client);
-    CU_ASSERT_EQUAL(seen.ends, 0);
+    EXPECT_EQUAL(seen.ends, 0);
 }
 
 static void ask_again(void *data, qvt_find_result *result, const qvt_error *error)
@@ -225,7 +225,7 @@ static void ask_again(void *data, qvt_find_result *result, const qvt_error *erro
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_find_result_free(result);
     if (--*left > 0) {
-        CU_ASSERT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, ask_again, left), QVT_OK);
+        EXPECT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, ask_again, left), QVT_OK);
     }
     note(error);
 }
@@ -235,7 +235,7 @@ static void callback_may_begin_the_next_call(void)
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     unsigned left = 5;
     at_hand = start();
-    CU_ASSERT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, ask_again, &left), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, ask_again, &left), QVT_OK);
     await_ends(5);
     qvt_client_free(at_hand);
 }
@@ -257,9 +257,9 @@ static void callback_that_would_block_is_refused(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     at_hand = start();
-    CU_ASSERT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, block, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, block, NULL), QVT_OK);
     await_ends(1);
-    CU_ASSERT_EQUAL(refused, QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(refused, QVT_FAILED_PRECONDITION);
     qvt_client_free(at_hand);
 }
 
@@ -277,27 +277,27 @@ static void freeing_cancels_what_is_under_way_and_begins_nothing_new(void)
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     at_hand = start();
     tracker.hold_finds = true;
-    CU_ASSERT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, begin_after_the_end, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, begin_after_the_end, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.finds == 1);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(at_hand);
-    CU_ASSERT_EQUAL(seen.ends, 1);
-    CU_ASSERT_EQUAL(seen.error.status, QVT_CANCELLED);
-    CU_ASSERT_EQUAL(refused, QVT_CANCELLED);
+    EXPECT_EQUAL(seen.ends, 1);
+    EXPECT_EQUAL(seen.error.status, QVT_CANCELLED);
+    EXPECT_EQUAL(refused, QVT_CANCELLED);
 }
 
 static void freeing_cancels_writes_that_wait_and_still_unregisters(void)
 {
     qvt_silo_options silo = a_silo();
     qvt_client *client = start();
-    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     for (int i = 0; i < 10; i++) {
-        CU_ASSERT_EQUAL(qvt_client_set_versions_async(client, two_versions, 2, NULL, on_written, NULL), QVT_OK);
+        EXPECT_EQUAL(qvt_client_set_versions_async(client, two_versions, 2, NULL, on_written, NULL), QVT_OK);
     }
     qvt_client_free(client);
-    CU_ASSERT_EQUAL(seen.ends, 10);
-    CU_ASSERT_EQUAL(tracker.unregisters, 1);
+    EXPECT_EQUAL(seen.ends, 10);
+    EXPECT_EQUAL(tracker.unregisters, 1);
 }
 
 static void make_impatient(qvt_client_options *options)
@@ -314,14 +314,14 @@ static void freeing_gives_up_a_registration_without_answer(void)
     qvt_client *client = tracker_connect(make_impatient);
     call.timeout_ms = PATIENCE_S * 1000;
     tracker.hold_registers = true;
-    CU_ASSERT_EQUAL(qvt_client_register_async(client, &silo, &call, on_written, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register_async(client, &silo, &call, on_written, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.registers == 1);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
-    CU_ASSERT_EQUAL(seen.ends, 1);
-    CU_ASSERT_EQUAL(seen.error.status, QVT_CANCELLED);
-    CU_ASSERT_EQUAL(tracker.unregisters, 0);
+    EXPECT_EQUAL(seen.ends, 1);
+    EXPECT_EQUAL(seen.error.status, QVT_CANCELLED);
+    EXPECT_EQUAL(tracker.unregisters, 0);
 }
 
 static void free_itself(void *data, qvt_find_result *result, const qvt_error *error)
@@ -351,11 +351,11 @@ static void callback_may_free_its_client(void)
     memset(&seen, 0, sizeof seen);
     freed = 0;
     at_hand = tracker_connect_silo(tell_when_freed);
-    CU_ASSERT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, free_itself, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, free_itself, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(freed == 1);
-    CU_ASSERT_EQUAL(seen.ends, 1);
-    CU_ASSERT_EQUAL(tracker.unregisters, 1);
+    EXPECT_EQUAL(seen.ends, 1);
+    EXPECT_EQUAL(tracker.unregisters, 1);
     pthread_mutex_unlock(&tracker.lock);
 }
 

@@ -73,8 +73,8 @@ static void hear(struct fake_call *call)
     request.actor_types = decode_each(note_name, types);
     request.silo_ids = decode_each(note_name, silo_ids);
     request.counts = decode_each(note_count, NULL);
-    CU_ASSERT_EQUAL_FATAL(decode_message(call->request, NULL, quark_version_v1_WatchRequest_fields, &request, NULL),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(decode_message(call->request, NULL, quark_version_v1_WatchRequest_fields, &request, NULL),
+                       QVT_OK);
     walks += call->is_first && !request.has_resume_after;
     streams += call->is_first;
     acknowledged = request.has_acknowledged ? request.acknowledged.revision : acknowledged;
@@ -118,7 +118,7 @@ static qvt_find_request ask_for(const char *type)
 static bool find_only(qvt_client *client, qvt_find_request request, char version[32], qvt_answer *answer)
 {
     qvt_find_result *result = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     bool is_local = qvt_find_result_count(result) == 1;
     if (is_local) {
         snprintf(version, 32, "%s", qvt_find_result_silo(result, 0)->version);
@@ -164,19 +164,19 @@ static void first_find_of_a_type_asks_the_tracker_and_later_ones_do_not(void)
     qvt_answer answer;
     qvt_client *client = connect_to(serve_changes, 5);
     CU_ASSERT_FALSE(find_local(client, "Order", version, &answer));
-    CU_ASSERT_EQUAL(finds_of_tracker(), 1);
+    EXPECT_EQUAL(finds_of_tracker(), 1);
     await_acknowledged(5);
     unsigned before = finds_of_tracker();
     for (unsigned i = 0; i < 100; i++) {
         CU_ASSERT_TRUE(find_local(client, "Order", version, &answer));
         EXPECT_TEXT(version, "5.0.0");
         EXPECT_TEXT(answer.position.store_id, STORE_ID);
-        CU_ASSERT_EQUAL(answer.position.revision, 5);
-        CU_ASSERT_EQUAL(answer.position.token, 55);
-        CU_ASSERT_EQUAL(answer.cache_ttl_ms, 10000);
+        EXPECT_EQUAL(answer.position.revision, 5);
+        EXPECT_EQUAL(answer.position.token, 55);
+        EXPECT_EQUAL(answer.cache_ttl_ms, 10000);
         CU_ASSERT_FALSE(answer.is_aged || answer.is_stale);
     }
-    CU_ASSERT_EQUAL(finds_of_tracker(), before);
+    EXPECT_EQUAL(finds_of_tracker(), before);
     qvt_client_free(client);
     EXPECT_TEXT(types, "Order ");
 }
@@ -186,7 +186,7 @@ static size_t count_prepared(qvt_client *client, const qvt_find_request *request
 {
     for (;;) {
         qvt_find_result *result = NULL;
-        CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, request, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, request, NULL), QVT_OK);
         const bool is_prepared = result->is_hold;
         const size_t count = qvt_find_result_count(result);
         qvt_find_result_free(result);
@@ -205,8 +205,8 @@ static void other_text_at_the_same_address_is_another_question(void)
     for (unsigned i = 0; i < 24; i++) {
         const bool is_other = i / 4 % 2 == 1; /* each text stays until the thread guesses its slot */
         snprintf(text, sizeof text, "%s", is_other ? "6.0.0" : "5.0.0");
-        CU_ASSERT_EQUAL(count_prepared(client, &by_version), !is_other);
-        CU_ASSERT_EQUAL(count_prepared(client, &by_range), !is_other);
+        EXPECT_EQUAL(count_prepared(client, &by_version), !is_other);
+        EXPECT_EQUAL(count_prepared(client, &by_range), !is_other);
     }
     qvt_client_free(client);
 }
@@ -218,9 +218,9 @@ static void request_of_the_first_size_is_read_only_to_its_end(void)
     request.version = "5.1.0";
     request.mode = QVT_COMPATIBILITY_MAJOR;
     request.has_no_older = request.no_older = true;
-    CU_ASSERT_EQUAL(count_prepared(client, &request), 0);
+    EXPECT_EQUAL(count_prepared(client, &request), 0);
     request.size = offsetof(qvt_find_request, caller);
-    CU_ASSERT_EQUAL(count_prepared(client, &request), 1);
+    EXPECT_EQUAL(count_prepared(client, &request), 1);
     qvt_client_free(client);
 }
 
@@ -231,10 +231,10 @@ static void another_type_is_watched_beside_the_first(void)
     await_local(client, "Cart");
     unsigned before = finds_of_tracker();
     await_local(client, "Order");
-    CU_ASSERT_EQUAL(finds_of_tracker(), before);
+    EXPECT_EQUAL(finds_of_tracker(), before);
     pthread_mutex_lock(&tracker.lock);
-    CU_ASSERT_EQUAL(walks, 2);
-    CU_ASSERT_EQUAL(streams, 2);
+    EXPECT_EQUAL(walks, 2);
+    EXPECT_EQUAL(streams, 2);
     CU_ASSERT(strcmp(types, "Order Cart ") == 0 || strcmp(types, "Cart Order ") == 0);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
@@ -257,7 +257,7 @@ static void types_of_the_options_are_watched_from_the_start(void)
     qvt_client *client = tracker_connect(adjust_types);
     await_acknowledged(5);
     CU_ASSERT_TRUE(find_local(client, "Order", version, &answer));
-    CU_ASSERT_EQUAL(finds_of_tracker(), 0);
+    EXPECT_EQUAL(finds_of_tracker(), 0);
     qvt_client_free(client);
 }
 
@@ -270,8 +270,8 @@ static void find_begun_after_an_acknowledgement_uses_no_older_state(void)
         qvt_answer answer;
         await_acknowledged(revision);
         CU_ASSERT_TRUE(find_local(client, "Order", version, &answer));
-        CU_ASSERT(answer.position.revision >= revision);
-        CU_ASSERT(strtoull(version, NULL, 10) == answer.position.revision);
+        EXPECT_COMPARE(answer.position.revision, >=, revision);
+        EXPECT_EQUAL(strtoull(version, NULL, 10), answer.position.revision);
     }
     qvt_client_free(client);
 }
@@ -285,19 +285,19 @@ static void linearizable_finds_and_positions_not_reached_are_the_trackers(void)
     qvt_find_result *result;
     qvt_find_request request = ask_for("Order");
     request.linearizable = true;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     qvt_find_result_free(result);
-    CU_ASSERT_EQUAL(finds_of_tracker(), before + 1);
+    EXPECT_EQUAL(finds_of_tracker(), before + 1);
     qvt_position position = {STORE_ID, 6, 66};
     request = ask_for("Order");
     request.min_position = &position;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     qvt_find_result_free(result);
-    CU_ASSERT_EQUAL(finds_of_tracker(), before + 2);
+    EXPECT_EQUAL(finds_of_tracker(), before + 2);
     position = (qvt_position){STORE_ID, 5, 55};
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     qvt_find_result_free(result);
-    CU_ASSERT_EQUAL(finds_of_tracker(), before + 2);
+    EXPECT_EQUAL(finds_of_tracker(), before + 2);
     qvt_client_free(client);
 }
 
@@ -312,13 +312,13 @@ static void refused_finds_are_refused_here(void)
     unsigned before = finds_of_tracker();
     call.error = &error;
     request.version = "1.0.x";
-    CU_ASSERT_EQUAL(qvt_client_find(&result, client, &request, &call), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_find(&result, client, &request, &call), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "version");
-    CU_ASSERT_EQUAL(finds_of_tracker(), before);
+    EXPECT_EQUAL(finds_of_tracker(), before);
     request.version = "5.0.0";
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, &call), QVT_OK);
-    CU_ASSERT_EQUAL(error.status, QVT_OK);
-    CU_ASSERT_EQUAL(qvt_find_result_count(result), 1);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, &call), QVT_OK);
+    EXPECT_EQUAL(error.status, QVT_OK);
+    EXPECT_EQUAL(qvt_find_result_count(result), 1);
     qvt_find_result_free(result);
     qvt_client_free(client);
 }
@@ -328,14 +328,14 @@ static void capabilities_of_a_silo_that_is_watched_come_from_the_snapshot(void)
     qvt_capabilities *capabilities;
     qvt_client *client = connect_to(serve_changes, 5);
     await_local(client, "Order");
-    CU_ASSERT_EQUAL_FATAL(qvt_client_silo_capabilities(&capabilities, client, "a", NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_capabilities_count(capabilities), 1);
+    EXPECT_EQUAL_FATAL(qvt_client_silo_capabilities(&capabilities, client, "a", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_capabilities_count(capabilities), 1);
     const qvt_silo_versions *silo = qvt_capabilities_silo(capabilities, 0);
     EXPECT_TEXT(silo->silo_id, "a");
-    CU_ASSERT_EQUAL(silo->incarnation, 7);
-    CU_ASSERT_EQUAL_FATAL(silo->version_count, 2);
+    EXPECT_EQUAL(silo->incarnation, 7);
+    EXPECT_EQUAL_FATAL(silo->version_count, 2);
     EXPECT_TEXT(qvt_capabilities_find(capabilities, 0, "Cart")->version, "5.0.0");
-    CU_ASSERT_EQUAL(qvt_capabilities_answer(capabilities)->position.revision, 5);
+    EXPECT_EQUAL(qvt_capabilities_answer(capabilities)->position.revision, 5);
     qvt_client_free(client);
     EXPECT_TEXT(qvt_capabilities_find(capabilities, 0, "Order")->version, "5.0.0");
     qvt_capabilities_free(capabilities);
@@ -348,7 +348,7 @@ static void results_outlive_snapshots_and_client(void)
     qvt_client *client = connect_to(serve_changes, 5);
     await_local(client, "Order");
     for (size_t i = 0; i < MANY; i++) {
-        CU_ASSERT_EQUAL_FATAL(qvt_client_find(&results[i], client, &request, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_find(&results[i], client, &request, NULL), QVT_OK);
     }
     pthread_mutex_lock(&tracker.lock);
     last_change = 60;
@@ -358,7 +358,7 @@ static void results_outlive_snapshots_and_client(void)
     qvt_client_free(client);
     for (size_t i = 0; i < MANY; i++) {
         EXPECT_TEXT(qvt_find_result_silo(results[i], 0)->version, "5.0.0");
-        CU_ASSERT_EQUAL(qvt_find_result_answer(results[i])->position.revision, 5);
+        EXPECT_EQUAL(qvt_find_result_answer(results[i])->position.revision, 5);
         qvt_find_result_free(results[i]);
     }
 }
@@ -389,7 +389,7 @@ static void await_count(qvt_client *client, const qvt_find_request *request, con
     while (!is_reported) {
         qvt_find_result *result = NULL;
         virtual_time_sleep(5);
-        CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, request, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, request, NULL), QVT_OK);
         qvt_find_result_free(result);
         pthread_mutex_lock(&tracker.lock);
         is_reported = strcmp(last_count, expected) == 0;
@@ -404,7 +404,7 @@ static void demand_says_what_was_asked_and_by_whom(void)
     qvt_find_request request = ask_for("Order");
     client->cache.report_us = 0;
     client->cache.tick_ms = 20;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     request.version = "5.0.0";
     request.range = "^5.0";
     request.mode = QVT_COMPATIBILITY_RANGE;
@@ -423,7 +423,7 @@ static void silo_that_finds_watches_itself_too(void)
 {
     qvt_client *client = connect_to(serve_changes, 5);
     const qvt_silo_options silo = a_silo();
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     await_local(client, "Order");
     qvt_client_free(client);
     EXPECT_TEXT(types, "Order ");
@@ -452,10 +452,10 @@ static void caller_that_is_not_utf8_is_the_trackers_to_refuse(void)
     request.caller = "\xff";
     for (unsigned i = 0; i < MANY; i++) {
         qvt_find_result *result = NULL;
-        CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
         qvt_find_result_free(result);
     }
-    CU_ASSERT_EQUAL(finds_of_tracker(), before + MANY);
+    EXPECT_EQUAL(finds_of_tracker(), before + MANY);
     qvt_client_free(client);
 }
 
@@ -486,9 +486,9 @@ static void answers_go_on_with_their_age_when_the_tracker_is_gone(void)
     }
     CU_ASSERT_TRUE(answer.is_aged);
     CU_ASSERT_FALSE(answer.is_stale);
-    CU_ASSERT_EQUAL(answer.position.revision, 5);
+    EXPECT_EQUAL(answer.position.revision, 5);
     EXPECT_TEXT(version, "5.0.0");
-    CU_ASSERT_EQUAL(finds_of_tracker(), before);
+    EXPECT_EQUAL(finds_of_tracker(), before);
     qvt_client_free(client);
 }
 
@@ -556,7 +556,7 @@ static void lost_silos_stay_for_one_ttl_and_changes_act_at_once(void)
     qvt_client *client = connect_to(serve_emptied_store, 0);
     qvt_silo_options silo = a_silo();
     client->cache.tick_ms = 20;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK); /* with TTL_MS */
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK); /* with TTL_MS */
     qvt_find_request best = ask_for("Order");
     best.limit = 1; /* the silo BAD would be the first one if it was not rolled back */
     while (!find_only(client, best, version, &answer)) {
@@ -566,7 +566,7 @@ static void lost_silos_stay_for_one_ttl_and_changes_act_at_once(void)
         virtual_time_sleep(5);
         CU_ASSERT_TRUE_FATAL(find_only(client, best, version, &answer));
         EXPECT_TEXT(version, versions[answer.position.revision]);
-        CU_ASSERT_EQUAL(answer.is_stale, answer.position.revision == 2 || answer.position.revision == 3);
+        EXPECT_EQUAL(answer.is_stale, answer.position.revision == 2 || answer.position.revision == 3);
         saw_change |= answer.position.revision == 3;
     } while (answer.position.revision < 4);
     CU_ASSERT_TRUE(saw_change);
@@ -585,7 +585,7 @@ static void tracker_without_watch_is_asked_each_time(void)
     qvt_client *client = connect_to(serve_refusal, 5);
     for (unsigned i = 1; i <= 50; i++) {
         CU_ASSERT_FALSE(find_local(client, "Order", version, &answer));
-        CU_ASSERT_EQUAL(finds_of_tracker(), i);
+        EXPECT_EQUAL(finds_of_tracker(), i);
     }
     qvt_client_free(client);
 }
@@ -620,9 +620,9 @@ static void first_pick_waits_for_the_snapshot_if_the_tracker_is_too_old(void)
         tracker.knows_silo = true;
         call.fail_fast = true;
 
-        CU_ASSERT_EQUAL_FATAL(qvt_client_pick(&result, client, &request, &call), QVT_OK);
-        CU_ASSERT_EQUAL(qvt_find_result_count(result), 3);
-        CU_ASSERT_EQUAL(finds_of_tracker(), 1);
+        EXPECT_EQUAL_FATAL(qvt_client_pick(&result, client, &request, &call), QVT_OK);
+        EXPECT_EQUAL(qvt_find_result_count(result), 3);
+        EXPECT_EQUAL(finds_of_tracker(), 1);
         qvt_find_result_free(result);
         qvt_client_free(client);
     }
@@ -640,8 +640,8 @@ static void pick_never_gives_the_plain_answer_of_an_old_tracker(void)
         const qvt_find_request request = ask_for("Order");
         qvt_client *client = connect_to(is_refused ? serve_final_refusal : NULL, 5);
         tracker.knows_silo = true;
-        CU_ASSERT_EQUAL(qvt_client_pick(&result, client, &request, NULL),
-                        is_refused ? QVT_UNIMPLEMENTED : QVT_DEADLINE_EXCEEDED);
+        EXPECT_EQUAL(qvt_client_pick(&result, client, &request, NULL),
+                     is_refused ? QVT_UNIMPLEMENTED : QVT_DEADLINE_EXCEEDED);
         qvt_client_free(client);
     }
 }
@@ -671,7 +671,7 @@ static void finds_go_on_while_the_snapshot_goes_away(void)
         qvt_client *client = connect_to(serve_one_state_and_refuse, 5);
         atomic_store(&is_over, false);
         for (size_t t = 0; t < 2; t++) {
-            CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[t], NULL, find_until_it_is_over, client), 0);
+            EXPECT_EQUAL_FATAL(pthread_create(&threads[t], NULL, find_until_it_is_over, client), 0);
         }
         await_acknowledged(5);
         unsigned before = finds_of_tracker();
@@ -709,7 +709,7 @@ static void snapshot_comes_when_the_caller_is_admitted(void)
     last_change = 5;
     await_local(client, "Order");
     qvt_client_free(client);
-    CU_ASSERT(streams >= 3);
+    EXPECT_COMPARE(streams, >=, 3);
 }
 
 struct asked {
@@ -723,8 +723,8 @@ static void on_found(void *data, qvt_find_result *result, const qvt_error *error
     struct asked *asked = data;
     qvt_find_request request = ask_for("Order");
     qvt_find_result *again = NULL;
-    CU_ASSERT_EQUAL(error->status, QVT_OK);
-    CU_ASSERT_EQUAL(qvt_find_result_count(result), 1);
+    EXPECT_EQUAL(error->status, QVT_OK);
+    EXPECT_EQUAL(qvt_find_result_count(result), 1);
     qvt_find_result_free(result);
     asked->blocking = qvt_client_find(&again, asked->client, &request, NULL);
     qvt_find_result_free(again);
@@ -738,9 +738,9 @@ static void callbacks_get_local_answers_and_may_find(void)
     asked.client = connect_to(serve_changes, 5);
     await_local(asked.client, "Order");
     await_acknowledged(5);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find_async(asked.client, &request, NULL, on_found, &asked), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find_async(asked.client, &request, NULL, on_found, &asked), QVT_OK);
     while (atomic_load(&asked.answers) == 0) {}
-    CU_ASSERT_EQUAL(asked.blocking, QVT_OK);
+    EXPECT_EQUAL(asked.blocking, QVT_OK);
     qvt_client_free(asked.client);
 }
 
@@ -770,7 +770,7 @@ static void readers_see_each_state_whole_while_changes_storm(void)
     await_local(client, "Order");
     atomic_store(&is_over, false);
     for (size_t i = 0; i < READERS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, read_on, client), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, read_on, client), 0);
     }
     await_acknowledged(STORM_CHANGES);
     atomic_store(&is_over, true);
@@ -816,8 +816,9 @@ static void forked_child_is_refused(void)
         _exit(refused ? 0 : 1);
     }
     int status = -1;
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
-    CU_ASSERT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0);
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
+    CU_ASSERT(WIFEXITED(status));
+    EXPECT_EQUAL(WEXITSTATUS(status), 0);
     await_local(client, "Order");
     qvt_client_free(client);
 }

@@ -12,7 +12,7 @@ static struct version_list *get(struct version_pool *pool, unsigned build)
     struct version_list *list = NULL;
     snprintf(text, sizeof text, "b%u", build);
     const qvt_actor_version version = {.actor_type = "Order", .version = "1.0.0", .build_id = text};
-    CU_ASSERT_EQUAL_FATAL(version_list_get(&list, pool, &version, 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(version_list_get(&list, pool, &version, 1), QVT_OK);
     return list;
 }
 
@@ -40,13 +40,13 @@ static void a_pool_forgets_versions_that_no_silo_has_any_more(void)
         version_list_unref(get(&pool, build));
         most = pool.count > most ? pool.count : most;
     }
-    CU_ASSERT(most < MOST);
+    EXPECT_COMPARE(most, <, MOST);
     struct version_list *again = get(&pool, 0);
     CU_ASSERT_PTR_EQUAL(again, kept);
     version_list_unref(again);
     version_list_unref(kept);
     version_pool_deinit(&pool);
-    CU_ASSERT_EQUAL(pool.count, 0);
+    EXPECT_EQUAL(pool.count, 0);
 }
 
 SUITE_MAIN("client/cached_silo", SUITE_CASE(equal_versions_share_a_list),

@@ -68,7 +68,7 @@ static void begin(void)
 {
     facts_init(&facts);
     sent = (struct call_report){.number = 0};
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
     facts_set_activity(&facts, &activity->hooks);
 }
 
@@ -84,7 +84,7 @@ static qvt_actor *order(unsigned number)
     char id[16];
     qvt_actor *actor;
     snprintf(id, sizeof id, "%u", number);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "Order", id), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "Order", id), QVT_OK);
     return actor;
 }
 
@@ -98,8 +98,8 @@ static struct heard report_in(int64_t ms)
     arena_init(&arena, DECODE_MEMORY_MAX);
     request.calls = decode_each(read_count, &heard);
     call_report_answered(&sent, sent.number);
-    CU_ASSERT_EQUAL_FATAL(facts_open_report(&facts, &versions, coarse_now_ms() + ms, &sent), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(
+    EXPECT_EQUAL_FATAL(facts_open_report(&facts, &versions, coarse_now_ms() + ms, &sent), QVT_OK);
+    EXPECT_EQUAL_FATAL(
         decode_message(buf_slice(&sent.calls), &arena, quark_version_v1_HeartbeatRequest_fields, &request, NULL),
         QVT_OK);
     arena_deinit(&arena);
@@ -124,10 +124,13 @@ static void each_report_has_the_calls_since_the_one_before(void)
     qvt_actor_note_call(actor, 10, true);
     struct heard heard = report();
     EXPECT_TEXT(heard.types, "Order=2.1.0 ");
-    CU_ASSERT(has_calls(heard, 1, 1) && sent.number == 1);
+    CU_ASSERT(has_calls(heard, 1, 1));
+    EXPECT_EQUAL(sent.number, 1);
     call_counts_add(&facts.counts, "Order", 10, false);
-    CU_ASSERT(has_calls(report(), 1, 0) && sent.number == 2);
-    CU_ASSERT(has_calls(report(), 0, 0) && sent.number == 3);
+    CU_ASSERT(has_calls(report(), 1, 0));
+    EXPECT_EQUAL(sent.number, 2);
+    CU_ASSERT(has_calls(report(), 0, 0));
+    EXPECT_EQUAL(sent.number, 3);
     call_report_answered(&sent, 2);
     CU_ASSERT(sent.is_open);
     qvt_actor_release(actor);
@@ -167,7 +170,7 @@ static void call_is_in_the_first_bucket_above_its_latency(void)
         call_type_add(call_counts_type(&facts.counts, "Cart"), TABLE[i].latency_us, i % 2 == 0);
         struct heard heard = report();
         EXPECT_TEXT(heard.buckets, TABLE[i].buckets);
-        CU_ASSERT_EQUAL(heard.ok + heard.failed, 1);
+        EXPECT_EQUAL(heard.ok + heard.failed, 1);
     }
     end();
 }
@@ -212,19 +215,19 @@ static void each_call_is_reported_once_while_threads_count(void)
     pthread_t threads[THREADS];
     uint64_t ok = 0, failed = 0;
     for (unsigned i = 0; i < THREADS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, count_on, &facts.counts), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, count_on, &facts.counts), 0);
     }
     for (unsigned i = 0; i < 2 * THREADS; i++) {
         if (i >= THREADS) {
             pthread_join(threads[i - THREADS], NULL);
         }
         struct heard heard = report();
-        CU_ASSERT_EQUAL(heard.measured, heard.ok + heard.failed);
+        EXPECT_EQUAL(heard.measured, heard.ok + heard.failed);
         ok += heard.ok;
         failed += heard.failed;
     }
-    CU_ASSERT_EQUAL(failed, THREADS * CALLS / 10);
-    CU_ASSERT_EQUAL(ok, THREADS * CALLS - failed);
+    EXPECT_EQUAL(failed, THREADS * CALLS / 10);
+    EXPECT_EQUAL(ok, THREADS * CALLS - failed);
     end();
 }
 
@@ -234,18 +237,20 @@ static void mailbox_counts_the_messages_that_are_handled(void)
     qvt_actor *actor = order(1);
     qvt_mailbox *mailbox;
     char message;
-    CU_ASSERT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, 4, actor), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, 4, actor), QVT_OK);
     for (unsigned i = 0; i < CALLS; i++) {
         void *taken;
-        CU_ASSERT_EQUAL_FATAL(qvt_mailbox_put(mailbox, &message, NULL), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(qvt_mailbox_take(mailbox, &taken), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_mailbox_put(mailbox, &message, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_mailbox_take(mailbox, &taken), QVT_OK);
         (i % 4 == 0 ? qvt_mailbox_failed : qvt_mailbox_done)(mailbox);
     }
     qvt_actor_note_call(actor, 10, false);
     struct heard heard = report();
-    CU_ASSERT(heard.ok == CALLS * 3 / 4 + 1 && heard.failed == CALLS / 4);
+    EXPECT_EQUAL(heard.ok, CALLS * 3 / 4 + 1);
+    EXPECT_EQUAL(heard.failed, CALLS / 4);
     /* Few calls are all measured; of many, some are. */
-    CU_ASSERT(heard.measured >= 64 && heard.measured <= heard.ok + heard.failed);
+    EXPECT_COMPARE(heard.measured, >=, 64);
+    EXPECT_COMPARE(heard.measured, <=, heard.ok + heard.failed);
     qvt_mailbox_free(mailbox);
     qvt_actor_release(actor);
     end();
@@ -324,10 +329,10 @@ static void message_that_hangs_fails_once_after_the_hang_time_of_the_silo(void)
     begin();
     facts_set_hang_time(&facts, 100000);
     qvt_actor *actor = order(1);
-    CU_ASSERT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, 4, actor), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, 4, actor), QVT_OK);
     for (uint64_t is_seen = 0; is_seen <= 1; is_seen++) {
-        CU_ASSERT_EQUAL_FATAL(qvt_mailbox_put(mailbox, message, NULL), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(qvt_mailbox_take(mailbox, &message), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_mailbox_put(mailbox, message, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_mailbox_take(mailbox, &message), QVT_OK);
         age(actor, LATE_MS);
         CU_ASSERT(has_calls(report(), 0, 0));
         age(actor, 100000);
@@ -370,8 +375,9 @@ static void report_says_about_how_many_actors_were_called_in_the_last_minute(voi
             qvt_actor_release(actor);
         }
         const uint64_t actors = report().actors;
-        CU_ASSERT(actors >= COUNTS[i] - COUNTS[i] / 5 && actors <= COUNTS[i] + COUNTS[i] / 5);
-        CU_ASSERT_EQUAL(report_in(50000).actors, actors);
+        EXPECT_COMPARE(actors, >=, COUNTS[i] - COUNTS[i] / 5);
+        EXPECT_COMPARE(actors, <=, COUNTS[i] + COUNTS[i] / 5);
+        EXPECT_EQUAL(report_in(50000).actors, actors);
         EXPECT_TEXT(report_in(80000).types, "");
         end();
     }
@@ -381,7 +387,7 @@ static void actors_that_the_library_does_not_know_are_left_out(void)
 {
     begin();
     call_counts_add(&facts.counts, "Order", 10, false);
-    CU_ASSERT_EQUAL(report().actors, 0);
+    EXPECT_EQUAL(report().actors, 0);
     end();
 }
 

@@ -123,7 +123,7 @@ static qvt_find_request asking(const char *version)
 static void find(qvt_client *client, qvt_find_request request)
 {
     qvt_find_result *result = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     qvt_find_result_free(result);
 }
 
@@ -174,9 +174,9 @@ static void only_plain_finds_without_an_id_are_without_actor(void)
 
     find(client, request);
     EXPECT_TEXT(hear_for(SECOND_MS), "[Order 4.0.0 - - 1 without actor]");
-    CU_ASSERT_EQUAL(qvt_client_routes(&routes, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_routes(&routes, client, &request, NULL), QVT_OK);
     EXPECT_TEXT(hear_for(SECOND_MS), "[Order 4.0.0 - - 1]");
-    CU_ASSERT_EQUAL(qvt_client_pick(&picked, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_pick(&picked, client, &request, NULL), QVT_OK);
     EXPECT_TEXT(hear_for(SECOND_MS), "[Order 4.0.0 - - 1]");
 
     qvt_find_result_free(picked);
@@ -208,7 +208,7 @@ static void eight_newest_questions_are_repeated(void)
     CU_ASSERT_TRUE(has(repeated, "[Order 5.0.0 - - 0 idle]"));
     for (unsigned minor = 1; minor <= 8; minor++) {
         snprintf(version, sizeof version, " 1.%u.0 ", minor);
-        CU_ASSERT_EQUAL(has(repeated, version), minor > 1);
+        EXPECT_EQUAL(has(repeated, version), minor > 1);
     }
     qvt_client_free(client);
 }
@@ -239,7 +239,7 @@ static void question_of_a_lost_report_is_repeated_on_the_next_stream(void)
     find(client, asking("4.0.0"));
     EXPECT_TEXT(hear_for(SECOND_MS), "[Order 4.0.0 - - 0 idle][Order 5.0.0 - - 0 idle]");
     qvt_client_free(client);
-    CU_ASSERT_EQUAL(streams, 2);
+    EXPECT_EQUAL(streams, 2);
 }
 
 static void without_cache(qvt_client_options *options)
@@ -275,7 +275,7 @@ static void invalid_question_is_never_reported(void)
     qvt_find_result *result = NULL;
     qvt_client *client = connect_and_watch();
     const qvt_find_request request = asking("five");
-    CU_ASSERT_EQUAL(qvt_client_find(&result, client, &request, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_find(&result, client, &request, NULL), QVT_INVALID_ARGUMENT);
     CU_ASSERT_FALSE(has(hear_for(MINUTE_MS), "five"));
     qvt_client_free(client);
 }
@@ -285,7 +285,7 @@ static void finds_of_a_silo_carry_its_id_whatever_their_caller(void)
     const qvt_silo_options silo = a_silo();
     qvt_client *client = connect_with(NULL);
     qvt_find_request request = asking("5.0.0");
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
 
     request.linearizable = true;
     find(client, request);
@@ -313,7 +313,7 @@ static void find_during_the_registration_carries_the_id(void)
     const qvt_silo_options silo = a_silo();
     qvt_client *client = connect_with(NULL);
     tracker.delay_registers_ms = SECOND_MS;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register_async(client, &silo, NULL, ignore_end, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register_async(client, &silo, NULL, ignore_end, NULL), QVT_OK);
     find(client, asking("5.0.0"));
     EXPECT_TEXT(last_find, "-/silo-1");
     qvt_client_free(client);
@@ -323,7 +323,7 @@ static void earlier_question_is_repeated_with_the_id_of_the_new_silo(void)
 {
     const qvt_silo_options silo = a_silo();
     qvt_client *client = connect_and_watch();
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     EXPECT_TEXT(hear_for(SECOND_MS), "[Order 5.0.0 silo-1 - 0 idle]");
     qvt_client_free(client);
 }
@@ -332,11 +332,11 @@ static void silo_that_has_unregistered_does_not_look_like_another_caller(void)
 {
     const qvt_silo_options silo = a_silo();
     qvt_client *client = connect_and_watch();
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     virtual_time_sleep(SECOND_MS);
     find(client, asking("5.0.0"));
 
-    CU_ASSERT_EQUAL_FATAL(qvt_client_unregister(client, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_unregister(client, NULL), QVT_OK);
     CU_ASSERT_FALSE(has(hear_for(19 * SECOND_MS), "5.0.0 - -"));
     qvt_client_free(client);
 }

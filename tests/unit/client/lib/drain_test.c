@@ -70,11 +70,11 @@ static void begin(struct scene *scene, bool keeps_actors)
     order[0] = phases[0] = drains[0] = '\0';
     kept_count = 0;
     keeps = keeps_actors;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&scene->activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&scene->activity, NULL), QVT_OK);
     for (unsigned i = 0; i < ACTORS; i++) {
         char id[8];
         snprintf(id, sizeof id, "%u", i);
-        CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&scene->actors[i], scene->activity, "Order", id), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_activity_actor(&scene->actors[i], scene->activity, "Order", id), QVT_OK);
         for (unsigned busy = 0; busy < i; busy++) {
             qvt_actor_enqueued(scene->actors[i]);
         }
@@ -86,7 +86,7 @@ static void begin(struct scene *scene, bool keeps_actors)
     life.deactivate = deactivate;
     life.deactivations_at_once = 2;
     life.on_progress = on_progress;
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&scene->silo, &life, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&scene->silo, &life, NULL), QVT_OK);
 }
 
 static void end(struct scene *scene)
@@ -132,23 +132,23 @@ static void drained_silo_empties_itself_and_stays(void)
     struct scene scene;
     begin(&scene, false);
     tell(QVT_DRAIN_ANNOUNCED);
-    CU_ASSERT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_ACTIVE);
+    EXPECT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_ACTIVE);
     CU_ASSERT_TRUE(qvt_silo_may_activate(scene.silo));
     tell(QVT_DRAIN_UNREACHABLE);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.is_empty);
     EXPECT_TEXT(order, "0 1 2 ");
     EXPECT_TEXT(drains, "23");
-    CU_ASSERT_EQUAL(tracker.unregisters, 0);
+    EXPECT_EQUAL(tracker.unregisters, 0);
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_DRAINING);
+    EXPECT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_DRAINING);
     CU_ASSERT_TRUE(qvt_silo_may_deliver(scene.silo));
     CU_ASSERT_FALSE(qvt_silo_may_activate(scene.silo));
     tell(QVT_DRAIN_EMPTY);
     end(&scene);
     EXPECT_TEXT(order, "0 1 2 ");
     EXPECT_TEXT(phases, "JADS");
-    CU_ASSERT_EQUAL(tracker.unregisters, 1);
+    EXPECT_EQUAL(tracker.unregisters, 1);
 }
 
 static void cancelled_drain_lets_the_silo_work_again(void)
@@ -158,7 +158,7 @@ static void cancelled_drain_lets_the_silo_work_again(void)
     tell(QVT_DRAIN_UNREACHABLE);
     await_text(order, "0 1 ");
     tell(QVT_DRAIN_NONE);
-    CU_ASSERT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_DRAINING); /* two actors are still being saved */
+    EXPECT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_DRAINING); /* two actors are still being saved */
     finish_kept();
     await_text(phases, "JADA");
     CU_ASSERT_TRUE(qvt_silo_may_activate(scene.silo));
@@ -186,7 +186,10 @@ static void silo_that_is_stopped_while_it_drains_leaves(void)
     finish_kept();
     qvt_silo_wait(scene.silo, &report);
     EXPECT_TEXT(order, "0 1 2 ");
-    CU_ASSERT(report.actors == ACTORS && report.deactivated == ACTORS && report.is_unregistered && !report.is_late);
+    EXPECT_EQUAL(report.actors, ACTORS);
+    EXPECT_EQUAL(report.deactivated, ACTORS);
+    CU_ASSERT(report.is_unregistered);
+    CU_ASSERT_FALSE(report.is_late);
     end(&scene);
 }
 
@@ -205,7 +208,9 @@ static void silo_that_is_stopped_while_it_returns_saves_the_rest(void)
     finish_kept();
     qvt_silo_wait(scene.silo, &report);
     EXPECT_TEXT(order, "0 1 2 ");
-    CU_ASSERT(report.deactivated == ACTORS && report.is_unregistered && !report.is_late);
+    EXPECT_EQUAL(report.deactivated, ACTORS);
+    CU_ASSERT(report.is_unregistered);
+    CU_ASSERT_FALSE(report.is_late);
     end(&scene);
 }
 

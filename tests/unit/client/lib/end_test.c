@@ -36,9 +36,9 @@ static void free_ends_the_calls_that_other_threads_wait_for(void)
         qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
         qvt_client *client = tracker_connect_silo(NULL);
         tracker.hold_finds = true;
-        CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
         for (size_t i = 0; i < THREADS; i++) {
-            CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, wait_for_find, client), 0);
+            EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, wait_for_find, client), 0);
         }
         pthread_mutex_lock(&tracker.lock);
         AWAIT(tracker.finds == THREADS);
@@ -47,7 +47,7 @@ static void free_ends_the_calls_that_other_threads_wait_for(void)
         for (size_t i = 0; i < THREADS; i++) {
             void *status;
             pthread_join(threads[i], &status);
-            CU_ASSERT_EQUAL((uintptr_t)status, QVT_CANCELLED);
+            EXPECT_EQUAL((uintptr_t)status, QVT_CANCELLED);
         }
     }
 }
@@ -111,7 +111,7 @@ static void clients_end_beside_each_other(void)
     tracker_prepare(&common);
     tracker.serve_watch = serve_one_host;
     for (size_t i = 0; i < THREADS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, live_and_end, NULL), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, live_and_end, NULL), 0);
     }
     for (size_t i = 0; i < THREADS; i++) {
         void *failures;

@@ -23,7 +23,7 @@ static void *read_again_and_again(void *data)
     while (!atomic_load(&is_over)) {
         struct silo_load load = {.is_empty = false};
         if (facts_add_activity(&facts, &load)) {
-            CU_ASSERT_EQUAL(load.totals.actors, ACTORS);
+            EXPECT_EQUAL(load.totals.actors, ACTORS);
             atomic_fetch_add(&reads, 1);
         }
     }
@@ -33,12 +33,12 @@ static void *read_again_and_again(void *data)
 static qvt_activity *new_activity(void)
 {
     qvt_activity *activity = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
     for (int i = 0; i < ACTORS; i++) {
         char id[16];
         qvt_actor *actor;
         snprintf(id, sizeof id, "%d", i);
-        CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "Order", id), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "Order", id), QVT_OK);
         qvt_actor_release(actor);
     }
     return activity;
@@ -49,7 +49,7 @@ static void activity_that_was_replaced_may_be_freed_at_once(void)
 {
     pthread_t thread;
     facts_init(&facts);
-    CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, read_again_and_again, NULL), 0);
+    EXPECT_EQUAL_FATAL(pthread_create(&thread, NULL, read_again_and_again, NULL), 0);
     for (int i = 0; i < ROUNDS; i++) {
         qvt_activity *activity = new_activity();
         unsigned before = atomic_load(&reads);

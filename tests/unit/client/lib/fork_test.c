@@ -94,9 +94,9 @@ static void expect_refused(qvt_client *client, bool (*check)(qvt_client *client)
     uv_mutex_unlock(&client->loop.lock);
     uv_mutex_unlock(&client->facts.activity_lock);
     uv_mutex_unlock(&client->facts.lock);
-    CU_ASSERT_FATAL(child > 0);
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
-    CU_ASSERT_EQUAL(status, 0);
+    EXPECT_COMPARE_FATAL(child, >, 0);
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
+    EXPECT_EQUAL(status, 0);
 }
 
 static void child_is_refused_at_once_by_every_function(void)

@@ -35,7 +35,7 @@ static bool waits_for_its_turn(struct loop *loop, const struct job *job)
 /* On the loop thread: returns once the other thread has asked for the end. */
 static void let_another_thread_free(void)
 {
-    CU_ASSERT_EQUAL_FATAL(pthread_create(&freeing, NULL, free_client, at_hand), 0);
+    EXPECT_EQUAL_FATAL(pthread_create(&freeing, NULL, free_client, at_hand), 0);
     while (!waits_for_its_turn(&at_hand->loop, &at_hand->leaving)) {
         sched_yield();
     }
@@ -74,9 +74,9 @@ static void begin_all(void *data, qvt_find_result *result, const qvt_error *erro
     options.on_closed = on_closed;
     request.actor_type = "Order";
     let_another_thread_free();
-    CU_ASSERT_EQUAL(qvt_client_register_async(at_hand, &silo, NULL, on_written, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, on_found, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_client_watch(&watch, at_hand, &options, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register_async(at_hand, &silo, NULL, on_written, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, on_found, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_watch(&watch, at_hand, &options, NULL), QVT_OK);
     tracker_count(&ends);
 }
 
@@ -85,24 +85,24 @@ static void free_while_a_callback_begins(void)
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     request.actor_type = "Order";
     ends = founds = closes = 0;
-    CU_ASSERT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, begin_all, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_find_async(at_hand, &request, NULL, begin_all, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(ends >= 1);
     pthread_mutex_unlock(&tracker.lock);
     pthread_join(freeing, NULL);
-    CU_ASSERT_EQUAL(ends, 2);
-    CU_ASSERT_EQUAL(written_as, QVT_CANCELLED);
-    CU_ASSERT_EQUAL(founds, 1);
-    CU_ASSERT_EQUAL(found_as, QVT_CANCELLED);
-    CU_ASSERT_EQUAL(closes, 1);
-    CU_ASSERT_EQUAL(closed_as, QVT_CANCELLED);
+    EXPECT_EQUAL(ends, 2);
+    EXPECT_EQUAL(written_as, QVT_CANCELLED);
+    EXPECT_EQUAL(founds, 1);
+    EXPECT_EQUAL(found_as, QVT_CANCELLED);
+    EXPECT_EQUAL(closes, 1);
+    EXPECT_EQUAL(closed_as, QVT_CANCELLED);
 }
 
 static void what_a_callback_begins_then_is_cancelled(void)
 {
     at_hand = tracker_connect(NULL);
     free_while_a_callback_begins();
-    CU_ASSERT_EQUAL(tracker.registers, 0);
+    EXPECT_EQUAL(tracker.registers, 0);
 }
 
 static void make_local(qvt_client_options *options)
@@ -142,12 +142,12 @@ static void watch_that_a_callback_closes_then_is_closed_once(void)
     tracker.serve_watch = serve_one_walk;
     options.on_walk_end = close_in_time;
     options.on_closed = on_closed;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&watch, at_hand, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, at_hand, &options, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(ends == 1);
     pthread_mutex_unlock(&tracker.lock);
     pthread_join(freeing, NULL);
-    CU_ASSERT_EQUAL(closes, 1);
+    EXPECT_EQUAL(closes, 1);
 }
 
 static qvt_watch *pair[2];
@@ -182,15 +182,15 @@ static void watch_that_ends_with_the_client_may_close_another(void)
     options.on_closed = close_the_other;
     for (size_t i = 0; i < 2; i++) {
         options.data = &pair[i];
-        CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&pair[i], at_hand, &options, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_watch(&pair[i], at_hand, &options, NULL), QVT_OK);
     }
-    CU_ASSERT_EQUAL(qvt_client_register_async(at_hand, &silo, &call, on_written, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register_async(at_hand, &silo, &call, on_written, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.registers == 1);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(at_hand);
-    CU_ASSERT_EQUAL(closes, 2);
-    CU_ASSERT_EQUAL(ends, 1);
+    EXPECT_EQUAL(closes, 2);
+    EXPECT_EQUAL(ends, 1);
 }
 
 static const char *const types[] = {"Order"};
@@ -221,12 +221,12 @@ static void client_that_is_to_cache_may_be_freed_at_once(void)
         tracker.serve_watch = count_watch;
         watch_requests = 0;
         const int64_t began_us = monotonic_us();
-        CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
         qvt_client_free(client);
-        CU_ASSERT_EQUAL(monotonic_us(), began_us); /* it waited for no timer */
-        CU_ASSERT_EQUAL(fake_rpc_open_runtimes(), 0);
-        CU_ASSERT(watch_requests <= 1);
-        CU_ASSERT_EQUAL(tracker.unregisters, 0);
+        EXPECT_EQUAL(monotonic_us(), began_us); /* it waited for no timer */
+        EXPECT_EQUAL(fake_rpc_open_runtimes(), 0);
+        EXPECT_COMPARE(watch_requests, <=, 1);
+        EXPECT_EQUAL(tracker.unregisters, 0);
     }
 }
 

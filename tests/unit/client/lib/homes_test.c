@@ -87,25 +87,27 @@ static void pool_handles_messages_in_order_and_the_end_saves_the_actor(void)
     qvt_homes_report report = QVT_HOMES_REPORT_INIT;
     qvt_silo *silo;
     sem_init(&fired, 0, 0);
-    CU_ASSERT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_silo_read_homes(silo, &report), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(report.slots, 1024);
+    EXPECT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_silo_read_homes(silo, &report), QVT_OK);
+    EXPECT_EQUAL_FATAL(report.slots, 1024);
     for (size_t i = 0; i < WORKERS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&workers[i], NULL, work, silo), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&workers[i], NULL, work, silo), 0);
     }
     for (int i = 0; i < MESSAGES; i++) {
         void *is_last = i == MESSAGES - 1 ? silo : NULL;
-        CU_ASSERT_EQUAL(qvt_silo_post(silo, "Counter", "zähler", qvt_slice_make(&i, sizeof i), is_last), QVT_OK);
+        EXPECT_EQUAL(qvt_silo_post(silo, "Counter", "zähler", qvt_slice_make(&i, sizeof i), is_last), QVT_OK);
     }
-    CU_ASSERT_EQUAL(qvt_silo_post(silo, "Other", "1", qvt_slice_text(""), NULL), QVT_NOT_FOUND);
-    CU_ASSERT_EQUAL(qvt_silo_post(silo, "Counter", "\xff", qvt_slice_text(""), NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_silo_post(silo, "Other", "1", qvt_slice_text(""), NULL), QVT_NOT_FOUND);
+    EXPECT_EQUAL(qvt_silo_post(silo, "Counter", "\xff", qvt_slice_text(""), NULL), QVT_INVALID_ARGUMENT);
     sem_wait(&fired);
     qvt_silo_stop(silo);
     for (size_t i = 0; i < WORKERS; i++) {
         pthread_join(workers[i], NULL);
     }
-    CU_ASSERT_EQUAL(qvt_silo_read_homes(silo, &report), QVT_OK);
-    CU_ASSERT(saved == MESSAGES && report.actors_saved == 1 && report.actors == 0);
+    EXPECT_EQUAL(qvt_silo_read_homes(silo, &report), QVT_OK);
+    EXPECT_EQUAL(saved, MESSAGES);
+    EXPECT_EQUAL(report.actors_saved, 1);
+    EXPECT_EQUAL(report.actors, 0);
     qvt_silo_free(silo);
 }
 
@@ -115,9 +117,9 @@ static void last_save_that_fails_is_logged(void)
     qvt_silo *silo;
     CU_ASSERT_FALSE(is_loss_logged);
     save_status = QVT_UNAVAILABLE;
-    CU_ASSERT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(pthread_create(&worker, NULL, work, silo), 0);
-    CU_ASSERT_EQUAL(qvt_silo_post(silo, "Counter", "1", qvt_slice_make(&saved, sizeof saved), silo), QVT_OK);
+    EXPECT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(pthread_create(&worker, NULL, work, silo), 0);
+    EXPECT_EQUAL(qvt_silo_post(silo, "Counter", "1", qvt_slice_make(&saved, sizeof saved), silo), QVT_OK);
     sem_wait(&fired);
     qvt_silo_stop(silo);
     pthread_join(worker, NULL);
@@ -131,7 +133,7 @@ static void find_says_that_the_home_is_here_if_its_version_serves(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_silo *silo;
-    CU_ASSERT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
     request.actor_type = "Counter";
     request.actor_id = "1";
     for (size_t i = 0; i < 300; i++) {
@@ -139,10 +141,13 @@ static void find_says_that_the_home_is_here_if_its_version_serves(void)
         qvt_find_result *result;
         request.version = serves ? "7.1.0" : "1.0.0";
         request.linearizable = i % 3 == 0;
-        CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, qvt_silo_client(silo), &request, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_find(&result, qvt_silo_client(silo), &request, NULL), QVT_OK);
         const qvt_home *home = qvt_find_result_home(result);
-        CU_ASSERT(home != NULL && home->term > 0 && home->is_here == serves && !home->is_moving);
-        CU_ASSERT_EQUAL_FATAL(qvt_find_result_count(result), serves ? 1 : 0);
+        CU_ASSERT_PTR_NOT_NULL_FATAL(home);
+        EXPECT_COMPARE(home->term, >, 0);
+        EXPECT_EQUAL(home->is_here, serves);
+        CU_ASSERT_FALSE(home->is_moving);
+        EXPECT_EQUAL_FATAL(qvt_find_result_count(result), serves ? 1 : 0);
         CU_ASSERT(serves ? strcmp(qvt_find_result_silo(result, 0)->silo_id, "counters") == 0
                          : qvt_find_result_empty_reason(result) == QVT_EMPTY_NO_COMPATIBLE_VERSION);
         qvt_find_result_free(result);
@@ -153,8 +158,8 @@ static void find_says_that_the_home_is_here_if_its_version_serves(void)
 static void local_tracker_refuses_a_second_silo_with_homes(void)
 {
     qvt_silo *first, *second;
-    CU_ASSERT_EQUAL_FATAL(start(&first, NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(start(&second, NULL, NULL), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL_FATAL(start(&first, NULL, NULL), QVT_OK);
+    EXPECT_EQUAL(start(&second, NULL, NULL), QVT_FAILED_PRECONDITION);
     qvt_silo_free(first);
 }
 
@@ -162,8 +167,8 @@ static void silo_cannot_drop_a_homed_type(void)
 {
     const qvt_actor_version other = {.actor_type = "Other", .version = "1.0.0"};
     qvt_silo *silo;
-    CU_ASSERT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_client_set_versions(qvt_silo_client(silo), &other, 1, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_set_versions(qvt_silo_client(silo), &other, 1, NULL), QVT_INVALID_ARGUMENT);
     qvt_silo_free(silo);
 }
 
@@ -175,7 +180,7 @@ static void expect_refusal(qvt_homed_type type, size_t count, const char *why)
     qvt_silo *silo;
     homes.types = types;
     homes.type_count = count;
-    CU_ASSERT_EQUAL(start(&silo, &homes, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(start(&silo, &homes, &error), QVT_INVALID_ARGUMENT);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, why));
 }
 
@@ -185,7 +190,7 @@ static void a_negative_weight_is_refused(void)
     qvt_error error;
     qvt_silo *silo;
     homes.weight = -1;
-    CU_ASSERT_EQUAL(start(&silo, &homes, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(start(&silo, &homes, &error), QVT_INVALID_ARGUMENT);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "weight"));
 }
 
@@ -204,9 +209,9 @@ static void proof_holds_only_for_its_key_sender_and_target(void)
     struct identity *own, *other;
     uint8_t bytes[IDENTITY_PROOF_BYTES];
     const qvt_slice proof = {bytes, sizeof bytes};
-    CU_ASSERT_EQUAL_FATAL(identity_new(&own, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(identity_new(&other, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(identity_prove(own, 1, 2, bytes), QVT_OK);
+    EXPECT_EQUAL_FATAL(identity_new(&own, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(identity_new(&other, NULL), QVT_OK);
+    EXPECT_EQUAL(identity_prove(own, 1, 2, bytes), QVT_OK);
     CU_ASSERT(identity_check(identity_certificate(own), 1, 2, proof));
     CU_ASSERT_FALSE(identity_check(identity_certificate(other), 1, 2, proof));
     CU_ASSERT_FALSE(identity_check(identity_certificate(own), 3, 2, proof));
@@ -221,14 +226,14 @@ static void silo_copies_the_path_of_its_lock_file(void)
     char path[] = "homes_test.XXXXXX";
     qvt_homes_options homes = QVT_HOMES_OPTIONS_INIT;
     qvt_silo *silo;
-    CU_ASSERT_EQUAL_FATAL(close(mkstemp(path)), 0);
+    EXPECT_EQUAL_FATAL(close(mkstemp(path)), 0);
     homes.lock_file = path;
 
-    CU_ASSERT_EQUAL_FATAL(start(&silo, &homes, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(start(&silo, &homes, NULL), QVT_OK);
     CU_ASSERT_PTR_NOT_EQUAL(silo->homes->options.lock_file, path);
     EXPECT_TEXT(silo->homes->options.lock_file, path);
     qvt_silo_free(silo);
-    CU_ASSERT_EQUAL(unlink(path), 0);
+    EXPECT_EQUAL(unlink(path), 0);
 }
 
 SUITE_MAIN("client/homes", SUITE_CASE(pool_handles_messages_in_order_and_the_end_saves_the_actor),

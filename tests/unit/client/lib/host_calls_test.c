@@ -31,9 +31,11 @@ static void failed_activation_is_a_failed_call_of_a_called_actor(void)
     scene.load_status = QVT_DATA_LOSS;
     post(S, "a");
     RUNS("S:load S:returned-a");
-    CU_ASSERT(scene.ok == 0 && scene.failed == 1 && survey() == 0);
+    EXPECT_EQUAL(scene.ok, 0);
+    EXPECT_EQUAL(scene.failed, 1);
+    EXPECT_EQUAL(survey(), 0);
     census_take(&census, &call_counts_type(&counts, "Order")->sketch);
-    CU_ASSERT_EQUAL(census_estimate(&census), 1);
+    EXPECT_EQUAL(census_estimate(&census), 1);
     end();
 }
 
@@ -50,7 +52,8 @@ static void activation_that_falls_back_to_storage_has_not_failed(void)
         see(T, records[i]);
     }
     RUNS("S:end T:unpack T:load");
-    CU_ASSERT(scene.ok == 1 && scene.failed == 0);
+    EXPECT_EQUAL(scene.ok, 1);
+    EXPECT_EQUAL(scene.failed, 0);
     end();
 }
 
@@ -60,7 +63,8 @@ static void failed_save_is_a_failed_call(void)
     scene.save_status = QVT_UNAVAILABLE;
     post(S, "retire");
     RUNS("S:load S:retire S:save");
-    CU_ASSERT(scene.ok == 1 && scene.failed == 1);
+    EXPECT_EQUAL(scene.ok, 1);
+    EXPECT_EQUAL(scene.failed, 1);
     end();
 }
 
@@ -69,10 +73,10 @@ static unsigned hung;
 static void hang_in_each_call(void)
 {
     scene.now_us += 4999000;
-    CU_ASSERT_EQUAL(survey(), 0);
+    EXPECT_EQUAL(survey(), 0);
     scene.now_us += 1000;
-    CU_ASSERT_EQUAL(survey(), 1);
-    CU_ASSERT_EQUAL(survey(), 0);
+    EXPECT_EQUAL(survey(), 1);
+    EXPECT_EQUAL(survey(), 0);
     hung++;
     scene.during_call = hang_in_each_call;
 }
@@ -84,12 +88,15 @@ static void restore_handle_and_save_that_hang_fail_once_each(void)
     scene.during_call = hang_in_each_call;
     post(S, "retire");
     RUNS("S:load S:retire S:save");
-    CU_ASSERT(hung == 3 && scene.ok == 0 && scene.failed == 0);
+    EXPECT_EQUAL(hung, 3);
+    EXPECT_EQUAL(scene.ok, 0);
+    EXPECT_EQUAL(scene.failed, 0);
     scene.during_call = NULL;
     post(S, "a");
     RUNS("S:a");
     scene.now_us += 5000000;
-    CU_ASSERT(scene.ok == 1 && survey() == 0);
+    EXPECT_EQUAL(scene.ok, 1);
+    EXPECT_EQUAL(survey(), 0);
     end();
 }
 

@@ -15,7 +15,7 @@ static struct report read_report(int silo)
     struct wire_field top[2], fields[LOAD_REPORT_FIELD_TYPES + 1], type[TYPE_LOAD_FIELD_ACTORS + 1];
     struct wire_field actor[ACTOR_LOAD_FIELD_LOAD + 1];
     struct buf request = BUF_INIT;
-    CU_ASSERT_FATAL(host_write_load(scene.hosts[silo], 1, &request) == QVT_OK);
+    EXPECT_EQUAL_FATAL(host_write_load(scene.hosts[silo], 1, &request), QVT_OK);
     CU_ASSERT_FATAL(wire_read_fields(buf_slice(&request), top, 2));
     CU_ASSERT_FATAL(wire_read_fields(top[1].bytes, fields, LOAD_REPORT_FIELD_TYPES + 1));
     CU_ASSERT_FATAL(wire_read_fields(fields[LOAD_REPORT_FIELD_TYPES].bytes, type, TYPE_LOAD_FIELD_ACTORS + 1));
@@ -44,7 +44,7 @@ static struct report run_seconds(int seconds, void (*during_call)(void))
     for (int i = 0; i < seconds; i++) {
         const int64_t end_us = scene.now_us + SECOND_US;
         scene.during_call = during_call;
-        CU_ASSERT(post(S, "hello") == QVT_OK);
+        EXPECT_EQUAL(post(S, "hello"), QVT_OK);
         (void)run();
         scene.now_us = end_us;
         report = read_report(S);
@@ -60,14 +60,19 @@ static bool is_about(uint64_t value, double wanted)
 static void a_report_is_about_a_slot_only_after_the_slot_was_measured(void)
 {
     scene_begin(QVT_WITHOUT_LEASE_CONTINUE, NULL);
-    CU_ASSERT(run_seconds(1, NULL).term_sum == 0);
+    EXPECT_EQUAL(run_seconds(1, NULL).term_sum, 0);
     const struct report report = run_seconds(2, take_a_quarter_second);
-    CU_ASSERT(report.term_sum == 1 && report.measured_ms == 2000 && report.calls_per_minute == 60);
-    CU_ASSERT(report.slot == rollout_slot(qvt_slice_text("Order"), qvt_slice_text("1")));
-    CU_ASSERT(is_about(report.load, HOME_LOAD_THREAD / 4) && report.slot_load == report.load);
-    CU_ASSERT(read_report(T).term_sum == 0 && read_report(T).load == 0);
+    EXPECT_EQUAL(report.term_sum, 1);
+    EXPECT_EQUAL(report.measured_ms, 2000);
+    EXPECT_EQUAL(report.calls_per_minute, 60);
+    EXPECT_EQUAL(report.slot, rollout_slot(qvt_slice_text("Order"), qvt_slice_text("1")));
+    CU_ASSERT(is_about(report.load, HOME_LOAD_THREAD / 4));
+    EXPECT_EQUAL(report.slot_load, report.load);
+    EXPECT_EQUAL(read_report(T).term_sum, 0);
+    EXPECT_EQUAL(read_report(T).load, 0);
     see(S, (struct home_slot){.holder = T, .term = 2});
-    CU_ASSERT(read_report(S).term_sum == 0 && read_report(S).slot_load == 0);
+    EXPECT_EQUAL(read_report(S).term_sum, 0);
+    EXPECT_EQUAL(read_report(S).slot_load, 0);
     (void)run();
     scene_end();
 }
@@ -80,7 +85,8 @@ static void old_calls_fade_and_quick_ones_count_a_little(void)
     struct report report = run_seconds(300, take_a_quarter_second);
     CU_ASSERT(is_about(report.load, HOME_LOAD_THREAD / 4) && is_about(report.actor_load, HOME_LOAD_THREAD / 4));
     report = run_seconds(60, NULL);
-    CU_ASSERT(is_about(report.load, 0.14 * HOME_LOAD_THREAD / 4) && report.actor_load <= report.load);
+    CU_ASSERT(is_about(report.load, 0.14 * HOME_LOAD_THREAD / 4));
+    EXPECT_COMPARE(report.actor_load, <=, report.load);
     scene_end();
 }
 

@@ -26,7 +26,9 @@ static qvt_status restore(qvt_homed_actor *actor, const qvt_homed_state *state)
     note(actor->data, state == NULL ? "load" : "unpack", "");
     run_during_call();
     if (state != NULL) {
-        CU_ASSERT(state->bytes.len == scene.state_bytes && strcmp(state->etag, "e7") == 0 && state->schema == 3);
+        EXPECT_EQUAL(state->bytes.len, scene.state_bytes);
+        EXPECT_TEXT(state->etag, "e7");
+        EXPECT_EQUAL(state->schema, 3);
     }
     const qvt_status status = state == NULL ? scene.load_status : scene.unpack_status;
     scene.objects += status == QVT_OK;
@@ -84,7 +86,7 @@ static void send_chunk(void *data, uint64_t target, const struct chunk *chunk)
         return;
     }
     if (!scene.is_cut && host_receive(scene.hosts[target], chunk, &received, NULL) == QVT_OK) {
-        CU_ASSERT_EQUAL(host_receive(scene.hosts[target], chunk, &received, NULL), QVT_OK);
+        EXPECT_EQUAL(host_receive(scene.hosts[target], chunk, &received, NULL), QVT_OK);
         host_chunk_taken(scene.hosts[chunk->sender], &chunk->move, received);
     } else {
         (void)host_chunk_failed(scene.hosts[chunk->sender], &chunk->move);
@@ -139,7 +141,7 @@ void scene_begin(qvt_without_lease without_lease, const qvt_homes_options *given
         const struct host_driver driver = {&clock,         wake,      send_chunk, ping,       end_move,
                                            report_reached, give_back, note_call,  names[silo]};
         options.data = names[silo];
-        CU_ASSERT_EQUAL_FATAL(host_new(&scene.hosts[silo], &options, &driver), QVT_OK);
+        EXPECT_EQUAL_FATAL(host_new(&scene.hosts[silo], &options, &driver), QVT_OK);
         CU_ASSERT_FALSE(host_registers(scene.hosts[silo]));
         CU_ASSERT(host_registered(scene.hosts[silo], (uint64_t)silo, "store", LEASE_US));
         see(silo, (struct home_slot){.holder = S, .term = 1});
@@ -150,7 +152,7 @@ void scene_end(void)
 {
     host_free(scene.hosts[S]);
     host_free(scene.hosts[T]);
-    CU_ASSERT_EQUAL(scene.objects, 0);
+    EXPECT_EQUAL(scene.objects, 0);
 }
 
 qvt_status post(int silo, const char *message)
@@ -169,7 +171,7 @@ void see(int silo, struct home_slot record)
 void see_links(int silo, const struct home_links *links)
 {
     struct buf block = BUF_INIT;
-    CU_ASSERT_EQUAL(home_links_write(&block, links), QVT_OK);
+    EXPECT_EQUAL(home_links_write(&block, links), QVT_OK);
     host_apply_links(scene.hosts[silo], "store", "Order", buf_slice(&block));
     buf_deinit(&block);
 }

@@ -39,8 +39,8 @@ static void target_gets_state_then_messages_then_timers_then_new_messages(void)
     both_see(MOVED);
     post(S, "later");
     RUNS("S:travelled-a S:travelled-b S:moved-late S:moved-later S:end T:unpack T:a T:b T:fired T:new");
-    CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.actors_left, 1);
-    CU_ASSERT_EQUAL(host_count(scene.hosts[T]).report.actors_arrived, 1);
+    EXPECT_EQUAL(host_count(scene.hosts[S]).report.actors_left, 1);
+    EXPECT_EQUAL(host_count(scene.hosts[T]).report.actors_arrived, 1);
     scene_end();
 }
 
@@ -149,7 +149,7 @@ static void failed_save_gives_the_move_up(void)
     begin_move();
     scene.save_status = QVT_UNAVAILABLE;
     RUNS("S:save S:give-up");
-    CU_ASSERT_EQUAL(scene.failure, MOVE_FAILURE_SAVE_FAILED);
+    EXPECT_EQUAL(scene.failure, MOVE_FAILURE_SAVE_FAILED);
     scene_end();
 }
 
@@ -169,7 +169,7 @@ static void limits_refuse_messages_and_leave_states_in_storage(void)
     options.max_waiting = 1;
     options.max_slot_bytes = 50;
     begin_with(&options);
-    CU_ASSERT_EQUAL(post(S, "b"), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(post(S, "b"), QVT_RESOURCE_EXHAUSTED);
     both_see(MOVING);
     run();
     see(T, MOVED);
@@ -222,10 +222,10 @@ static void silo_whose_lease_lapses_while_it_registers_comes_as_new(void)
     scene.now_us = LEASE_US;
     CU_ASSERT_FALSE(host_registered(scene.hosts[S], S, "store", 2 * LEASE_US));
     RUNS("S:end");
-    CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.actors_unsaved, 1);
+    EXPECT_EQUAL(host_count(scene.hosts[S]).report.actors_unsaved, 1);
     CU_ASSERT(host_registers(scene.hosts[S]));
     CU_ASSERT(host_registered(scene.hosts[S], 9, "store", 2 * LEASE_US));
-    CU_ASSERT_EQUAL(host_slots_of(scene.hosts[S], "Order"), 0);
+    EXPECT_EQUAL(host_slots_of(scene.hosts[S], "Order"), 0);
     scene_end();
 }
 
@@ -267,10 +267,10 @@ static void actors_go_on_while_the_target_does_not_answer(void)
     scene.now_us += 1;
     post(S, "b");
     RUNS("S:give-up S:b");
-    CU_ASSERT_EQUAL(scene.failure, MOVE_FAILURE_UNREACHABLE);
+    EXPECT_EQUAL(scene.failure, MOVE_FAILURE_UNREACHABLE);
     both_see(STAYED);
     RUNS("");
-    CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.moves_stayed, 1);
+    EXPECT_EQUAL(host_count(scene.hosts[S]).report.moves_stayed, 1);
     scene_end();
 }
 
@@ -318,7 +318,7 @@ static void target_that_answers_but_takes_no_packets_rests_longer_and_longer(voi
         RUNS("");
         scene.now_us += 1;
         RUNS("S:give-up");
-        CU_ASSERT_EQUAL(scene.failure, MOVE_FAILURE_NO_PROGRESS);
+        EXPECT_EQUAL(scene.failure, MOVE_FAILURE_NO_PROGRESS);
         both_see((struct home_slot){.holder = S, .term = term + 2});
         see_links(S, &failed);
         for (uint64_t second = 0; second < rest_s; second++, scene.now_us += 1000000) {
@@ -336,7 +336,7 @@ static void move_is_given_up_if_no_thread_saves(void)
     (void)host_advance(scene.hosts[S]);
     scene.now_us += 10000000;
     RUNS("S:give-up");
-    CU_ASSERT_EQUAL(scene.failure, MOVE_FAILURE_CALL_TOO_LONG);
+    EXPECT_EQUAL(scene.failure, MOVE_FAILURE_CALL_TOO_LONG);
     scene_end();
 }
 
@@ -365,7 +365,7 @@ static void operator_lets_an_actor_whose_save_fails_start_from_storage(void)
     both_see(MOVED);
     scene.now_us += 1000000;
     RUNS("S:travelled-a T:load T:a T:fired");
-    CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.actors_unsaved, 1);
+    EXPECT_EQUAL(host_count(scene.hosts[S]).report.actors_unsaved, 1);
     scene_end();
 }
 
@@ -377,7 +377,7 @@ static void actors_that_end_without_a_lease_or_after_the_deadline_are_counted(vo
         scene.now_us = ends[i] == host_close ? LEASE_US : scene.now_us;
         ends[i](scene.hosts[S]);
         RUNS("S:returned-a S:end");
-        CU_ASSERT_EQUAL(host_count(scene.hosts[S]).report.actors_unsaved, 1);
+        EXPECT_EQUAL(host_count(scene.hosts[S]).report.actors_unsaved, 1);
         scene_end();
     }
 }
@@ -391,7 +391,7 @@ static void without_memory_the_message_is_handled_or_returned_on_its_silo(void)
         const char *story = run();
         const bool is_released = strstr(story, "release") != NULL, is_handled = strstr(story, "S:a") != NULL;
         both_see(is_released ? MOVED : STAYED);
-        CU_ASSERT((strstr(run(), is_released ? "S:travelled-a" : "S:a") != NULL) != is_handled);
+        EXPECT_COMPARE((strstr(run(), is_released ? "S:travelled-a" : "S:a") != NULL), !=, is_handled);
         has_failed = alloc_failed();
         alloc_fail_at(0);
         scene_end();

@@ -64,7 +64,7 @@ static void send_chunk(void *data, uint64_t target, const struct chunk *chunk)
 {
     uint64_t received = 0;
     (void)data;
-    CU_ASSERT_EQUAL(host_receive(hosts[target], chunk, &received, NULL), QVT_OK);
+    EXPECT_EQUAL(host_receive(hosts[target], chunk, &received, NULL), QVT_OK);
     host_chunk_taken(hosts[HOLDER], &chunk->move, received);
 }
 
@@ -93,7 +93,7 @@ static void *serve(void *host)
 
 static void call(int silo, const char *actor_id)
 {
-    CU_ASSERT_EQUAL(host_post(hosts[silo], "Order", actor_id, qvt_slice_text("m"), NULL), QVT_OK);
+    EXPECT_EQUAL(host_post(hosts[silo], "Order", actor_id, qvt_slice_text("m"), NULL), QVT_OK);
     sem_wait(&handled);
 }
 
@@ -131,7 +131,7 @@ static void call_while_the_storage_is_silent(int silo, const char *actor_id)
         sem_wait(&waiting);
     }
     call(silo, actor_id);
-    CU_ASSERT_EQUAL(waits, WORKERS - 1);
+    EXPECT_EQUAL(waits, WORKERS - 1);
     for (int i = 0; i < MOVERS; i++) {
         sem_post(&storage_answers);
     }
@@ -159,10 +159,10 @@ static void saves_and_restores_leave_a_thread_to_actors_that_stay(void)
     options.type_count = 1;
     sem_init(&handled, 0, 0), sem_init(&waiting, 0, 0), sem_init(&storage_answers, 0, 0);
     for (int silo = HOLDER; silo <= TARGET; silo++) {
-        CU_ASSERT_EQUAL_FATAL(host_new(&hosts[silo], &options, &driver), QVT_OK);
+        EXPECT_EQUAL_FATAL(host_new(&hosts[silo], &options, &driver), QVT_OK);
         CU_ASSERT(host_registered(hosts[silo], (uint64_t)silo, "store", INT64_MAX));
         for (int i = 0; i < WORKERS; i++) {
-            CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[silo][i], NULL, serve, hosts[silo]), 0);
+            EXPECT_EQUAL_FATAL(pthread_create(&threads[silo][i], NULL, serve, hosts[silo]), 0);
         }
     }
     see("stays", (struct home_slot){.holder = HOLDER, .term = 1});

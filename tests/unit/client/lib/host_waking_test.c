@@ -12,7 +12,8 @@ static void (*while_reading)(void);
 static qvt_status on_slots(void *data, const qvt_unwoken_slots *slots)
 {
     void (*const event)(void) = while_reading;
-    CU_ASSERT(slots->count == 1 && slots->slots[0] == qvt_homed_slot(slots->actor_type, "1"));
+    EXPECT_EQUAL(slots->count, 1);
+    EXPECT_EQUAL(slots->slots[0], qvt_homed_slot(slots->actor_type, "1"));
     while_reading = NULL;
     if (event != NULL) {
         event();
@@ -82,7 +83,7 @@ static void failed_call_is_repeated_after_a_second(void)
     begin(QVT_UNAVAILABLE);
     RUNS("");
     storage_status = QVT_OK;
-    CU_ASSERT_EQUAL(host_advance(scene.hosts[S]), scene.now_us + 1000000);
+    EXPECT_EQUAL(host_advance(scene.hosts[S]), scene.now_us + 1000000);
     RUNS("");
     scene.now_us += 1000000;
     RUNS("S:load S:wake");

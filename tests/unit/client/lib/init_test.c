@@ -40,10 +40,10 @@ static bool is_same(const void *a, const void *b, size_t size)
         CU_ASSERT_TRUE(has_only(out.bytes + sizeof expected, MORE, GARBAGE));                                          \
         memset(&out, GARBAGE, sizeof out);                                                                             \
         type##_init(&out.made, SHORT);                                                                                 \
-        CU_ASSERT_EQUAL(out.size, SHORT);                                                                              \
+        EXPECT_EQUAL(out.size, SHORT);                                                                                 \
         CU_ASSERT_TRUE(has_only(out.bytes + SHORT, sizeof out.bytes - SHORT, GARBAGE));                                \
         type##_init(&out.made, sizeof out.bytes);                                                                      \
-        CU_ASSERT_EQUAL(out.size, sizeof out.bytes);                                                                   \
+        EXPECT_EQUAL(out.size, sizeof out.bytes);                                                                      \
         CU_ASSERT_TRUE(has_only(out.bytes + sizeof expected, MORE, 0));                                                \
     } while (0)
 

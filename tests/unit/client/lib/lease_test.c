@@ -10,7 +10,7 @@
 static qvt_registration read_registration(const qvt_client *client)
 {
     qvt_registration registration = QVT_REGISTRATION_INIT;
-    CU_ASSERT_EQUAL(qvt_client_read_registration(client, &registration), QVT_OK);
+    EXPECT_EQUAL(qvt_client_read_registration(client, &registration), QVT_OK);
     return registration;
 }
 
@@ -19,13 +19,13 @@ static void lease_is_held_from_the_registration_on(void)
     qvt_client *client = tracker_connect(NULL);
     qvt_silo_options silo = a_silo();
     CU_ASSERT_FALSE(read_registration(client).is_lease_held);
-    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     CU_ASSERT(read_registration(client).is_lease_held);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.leases_held == 1);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
-    CU_ASSERT_EQUAL(tracker.leases_lost, 0);
+    EXPECT_EQUAL(tracker.leases_lost, 0);
 }
 
 static void silent_tracker_loses_the_lease_after_a_ttl_and_its_answer_brings_it_back(void)
@@ -35,14 +35,14 @@ static void silent_tracker_loses_the_lease_after_a_ttl_and_its_answer_brings_it_
     pthread_mutex_lock(&tracker.lock);
     tracker.hold_heartbeats = true;
     AWAIT(tracker.leases_lost == 1);
-    CU_ASSERT_EQUAL(monotonic_us() - began_us, TTL_MS * 1000);
+    EXPECT_EQUAL(monotonic_us() - began_us, TTL_MS * 1000);
     pthread_mutex_unlock(&tracker.lock);
     CU_ASSERT_FALSE(read_registration(client).is_lease_held);
-    CU_ASSERT_EQUAL(read_registration(client).state, QVT_SILO_REGISTERED);
+    EXPECT_EQUAL(read_registration(client).state, QVT_SILO_REGISTERED);
     pthread_mutex_lock(&tracker.lock);
     tracker.hold_heartbeats = false;
     AWAIT(tracker.leases_held == 2);
-    CU_ASSERT_EQUAL(tracker.registers, 1);
+    EXPECT_EQUAL(tracker.registers, 1);
     pthread_mutex_unlock(&tracker.lock);
     CU_ASSERT(read_registration(client).is_lease_held);
     qvt_client_free(client);
@@ -66,18 +66,18 @@ static void lost_silo_tells_of_its_lease_before_it_registers_anew(void)
     pthread_mutex_lock(&tracker.lock);
     tracker.knows_silo = false;
     AWAIT(tracker.leases_held == 2);
-    CU_ASSERT_EQUAL(tracker.leases_lost, 1);
-    CU_ASSERT_EQUAL(tracker.registers, 2);
+    EXPECT_EQUAL(tracker.leases_lost, 1);
+    EXPECT_EQUAL(tracker.registers, 2);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
 }
 
 static void on_registered_late(void *data, const qvt_error *error)
 {
-    CU_ASSERT_EQUAL(error->status, QVT_OK);
+    EXPECT_EQUAL(error->status, QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     tracker.hold_heartbeats = true;
-    CU_ASSERT(tracker.leases_lost >= 1);
+    EXPECT_COMPARE(tracker.leases_lost, >=, 1);
     pthread_mutex_unlock(&tracker.lock);
     tracker_count(data);
 }
@@ -90,7 +90,7 @@ static void registration_whose_answer_took_longer_than_the_lease_grants_none(voi
     pthread_mutex_lock(&tracker.lock);
     tracker.delay_registers_ms = TTL_MS + TTL_MS / 2;
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT_EQUAL(qvt_client_register_async(client, &silo, NULL, on_registered_late, &ends), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register_async(client, &silo, NULL, on_registered_late, &ends), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(ends == 1);
     pthread_mutex_unlock(&tracker.lock);
@@ -104,8 +104,8 @@ static void superseded_silo_has_lost_its_lease_for_good(void)
     pthread_mutex_lock(&tracker.lock);
     tracker.heartbeat_status = QVT_ABORTED;
     AWAIT(tracker.state == QVT_SILO_SUPERSEDED);
-    CU_ASSERT_EQUAL(tracker.leases_lost, 1);
-    CU_ASSERT_EQUAL(tracker.leases_held, 1);
+    EXPECT_EQUAL(tracker.leases_lost, 1);
+    EXPECT_EQUAL(tracker.leases_held, 1);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
 }
@@ -113,10 +113,10 @@ static void superseded_silo_has_lost_its_lease_for_good(void)
 static void unregistering_loses_no_lease(void)
 {
     qvt_client *client = tracker_connect_silo(NULL);
-    CU_ASSERT_EQUAL(qvt_client_unregister(client, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_unregister(client, NULL), QVT_OK);
     CU_ASSERT_FALSE(read_registration(client).is_lease_held);
     qvt_client_free(client);
-    CU_ASSERT_EQUAL(tracker.leases_lost, 0);
+    EXPECT_EQUAL(tracker.leases_lost, 0);
 }
 
 static void know_two_endpoints(qvt_client_options *options)
@@ -131,7 +131,7 @@ static qvt_client *connect_calmly(void)
     qvt_client *client = tracker_connect(NULL);
     tracker.ttl_ms = 1500;
     tracker.remaining_ms = 500;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     return client;
 }
 
@@ -142,7 +142,7 @@ static void endpoint_that_cannot_confirm_half_of_the_lease_is_left_for_another(v
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.heartbeats >= 3);
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT(fake_rpc_left_endpoints() >= before + 2);
+    EXPECT_COMPARE(fake_rpc_left_endpoints(), >=, before + 2);
     qvt_client_free(client);
 }
 
@@ -154,7 +154,7 @@ static void endpoint_that_refuses_heartbeats_is_left_for_another(void)
     tracker.heartbeat_status = QVT_UNAVAILABLE;
     AWAIT(tracker.heartbeats >= 3);
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT(fake_rpc_left_endpoints() > before);
+    EXPECT_COMPARE(fake_rpc_left_endpoints(), >, before);
     qvt_client_free(client);
 }
 
@@ -168,7 +168,7 @@ static void refused_heartbeat_is_repeated_at_once_on_new_connections_and_then_af
 
     virtual_time_sleep(20);
     pthread_mutex_lock(&tracker.lock);
-    CU_ASSERT_EQUAL(tracker.heartbeats, 1 + 3);
+    EXPECT_EQUAL(tracker.heartbeats, 1 + 3);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
 }
@@ -180,7 +180,7 @@ static unsigned count_moves(void (*adjust)(qvt_client_options *options))
     qvt_silo_options silo = a_silo();
     qvt_client *client = tracker_connect(adjust);
     tracker.is_cut = true;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.heartbeats >= 8);
     pthread_mutex_unlock(&tracker.lock);
@@ -190,8 +190,8 @@ static unsigned count_moves(void (*adjust)(qvt_client_options *options))
 
 static void trackers_that_are_cut_from_the_store_are_tried_once_and_then_seldom(void)
 {
-    CU_ASSERT_EQUAL(count_moves(know_two_endpoints), 4);
-    CU_ASSERT_EQUAL(count_moves(NULL), 3);
+    EXPECT_EQUAL(count_moves(know_two_endpoints), 4);
+    EXPECT_EQUAL(count_moves(NULL), 3);
 }
 
 static void heartbeats_report_health_as_long_as_there_is_one(void)
@@ -200,7 +200,7 @@ static void heartbeats_report_health_as_long_as_there_is_one(void)
     qvt_client *client = tracker_connect(NULL);
     qvt_silo_options silo = a_silo();
     qvt_client_set_health(client, &health);
-    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.cpu_percent == 37.5);
     qvt_client_set_health(client, NULL);

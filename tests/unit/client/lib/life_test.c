@@ -97,7 +97,7 @@ static void prepare(struct scene *scene)
 static qvt_silo *start(const struct scene *scene)
 {
     qvt_silo *silo = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &scene->life, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &scene->life, NULL), QVT_OK);
     return silo;
 }
 
@@ -106,7 +106,7 @@ static void declared_types_are_registered_and_the_silo_becomes_active(void)
     struct scene scene;
     prepare(&scene);
     qvt_silo *silo = start(&scene);
-    CU_ASSERT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
+    EXPECT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
     CU_ASSERT_TRUE(qvt_silo_may_deliver(silo));
     pthread_mutex_lock(&tracker.lock);
     EXPECT_TEXT(tracker.versions, "DeclaredActor=7.1.0 ");
@@ -115,9 +115,9 @@ static void declared_types_are_registered_and_the_silo_becomes_active(void)
     qvt_silo_free(silo);
     EXPECT_TEXT(phases, "JADS");
     EXPECT_TEXT(tracker.phases, "1.0 2.0 2.4 3.0 ");
-    CU_ASSERT_EQUAL(ended, 1);
+    EXPECT_EQUAL(ended, 1);
     CU_ASSERT_TRUE(last.is_unregistered);
-    CU_ASSERT_EQUAL(last.phase, QVT_PHASE_ENDED);
+    EXPECT_EQUAL(last.phase, QVT_PHASE_ENDED);
 }
 
 static void signal_empties_the_silo_coldest_actor_first(void)
@@ -127,9 +127,9 @@ static void signal_empties_the_silo_coldest_actor_first(void)
     qvt_actor *cold, *hot;
     qvt_silo_report report;
     prepare(&scene);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&hot, activity, "DeclaredActor", "bad"), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&cold, activity, "DeclaredActor", "cold"), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_actor(&hot, activity, "DeclaredActor", "bad"), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_actor(&cold, activity, "DeclaredActor", "cold"), QVT_OK);
     qvt_actor_enqueued(hot);
     scene.life.activity = activity;
     scene.life.deactivate = deactivate;
@@ -137,10 +137,13 @@ static void signal_empties_the_silo_coldest_actor_first(void)
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.hot_actors == 1);
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT_EQUAL(raise(SIGTERM), 0);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
     qvt_silo_wait(silo, &report);
     EXPECT_TEXT(order, "cold bad ");
-    CU_ASSERT(report.actors == 2 && report.deactivated == 1 && report.failed == 1 && report.unfinished == 0);
+    EXPECT_EQUAL(report.actors, 2);
+    EXPECT_EQUAL(report.deactivated, 1);
+    EXPECT_EQUAL(report.failed, 1);
+    EXPECT_EQUAL(report.unfinished, 0);
     CU_ASSERT_TRUE(report.is_unregistered);
     CU_ASSERT_FALSE(report.is_late || report.is_superseded || qvt_silo_may_deliver(silo));
     qvt_silo_free(silo);
@@ -156,11 +159,11 @@ static void no_more_than_so_many_actors_are_deactivated_at_once(void)
     char id[8];
     prepare(&scene);
     keeps = true;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
     for (unsigned i = 0; i < ACTORS; i++) {
         qvt_actor *actor;
         snprintf(id, sizeof id, "%u", i);
-        CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "DeclaredActor", id), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "DeclaredActor", id), QVT_OK);
         qvt_actor_release(actor);
     }
     scene.life.activity = activity;
@@ -175,8 +178,8 @@ static void no_more_than_so_many_actors_are_deactivated_at_once(void)
         qvt_deactivation_done(kept[i], QVT_OK);
     }
     qvt_silo_free(silo);
-    CU_ASSERT_EQUAL(last.deactivated, ACTORS);
-    CU_ASSERT(most_at_once <= 10);
+    EXPECT_EQUAL(last.deactivated, ACTORS);
+    EXPECT_COMPARE(most_at_once, <=, 10);
     qvt_activity_free(activity);
 }
 
@@ -188,8 +191,8 @@ static void deadline_ends_what_does_not_end_by_itself(void)
     qvt_silo_report report;
     prepare(&scene);
     keeps = true;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "DeclaredActor", "stuck"), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "DeclaredActor", "stuck"), QVT_OK);
     scene.life.activity = activity;
     scene.life.deactivate = deactivate;
     scene.life.deadline_ms = 500;
@@ -197,7 +200,8 @@ static void deadline_ends_what_does_not_end_by_itself(void)
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
     CU_ASSERT_TRUE(report.is_late);
-    CU_ASSERT(report.actors == 1 && report.unfinished == 1);
+    EXPECT_EQUAL(report.actors, 1);
+    EXPECT_EQUAL(report.unfinished, 1);
     qvt_deactivation_done(kept[0], QVT_OK);
     qvt_silo_free(silo);
     qvt_actor_release(actor);
@@ -216,9 +220,9 @@ static void superseded_silo_ends_and_writes_nothing_more(void)
     qvt_silo_wait(silo, &report);
     CU_ASSERT_TRUE(report.is_superseded);
     CU_ASSERT_FALSE(report.is_unregistered);
-    CU_ASSERT_EQUAL(ended, 1);
+    EXPECT_EQUAL(ended, 1);
     qvt_silo_free(silo);
-    CU_ASSERT_EQUAL(tracker.unregisters, 0);
+    EXPECT_EQUAL(tracker.unregisters, 0);
     EXPECT_TEXT(phases, "JAD");
 }
 
@@ -227,10 +231,10 @@ static void superseded_silo_ends_and_writes_nothing_more(void)
 static qvt_activity *activity_with(const char *const *ids, size_t count)
 {
     qvt_activity *activity = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
     for (size_t i = 0; i < count; i++) {
         qvt_actor *actor;
-        CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "DeclaredActor", ids[i]), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_activity_actor(&actor, activity, "DeclaredActor", ids[i]), QVT_OK);
         qvt_actor_release(actor);
     }
     return activity;
@@ -239,7 +243,7 @@ static qvt_activity *activity_with(const char *const *ids, size_t count)
 static void deactivate_superseded(void *data, const qvt_actor_activity *actor, qvt_deactivation *deactivation)
 {
     qvt_silo *const *silo = data;
-    CU_ASSERT_EQUAL(qvt_deactivation_why(deactivation), QVT_DEACTIVATION_SUPERSEDED);
+    EXPECT_EQUAL(qvt_deactivation_why(deactivation), QVT_DEACTIVATION_SUPERSEDED);
     CU_ASSERT_FALSE(qvt_silo_may_deliver(*silo));
     deactivate(NULL, actor, deactivation);
 }
@@ -262,10 +266,11 @@ static void superseded_silo_hands_back_each_actor_once(void)
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
     CU_ASSERT(report.is_superseded && !report.is_unregistered && !report.is_late);
-    CU_ASSERT(report.actors == 3 && report.deactivated == 3);
+    EXPECT_EQUAL(report.actors, 3);
+    EXPECT_EQUAL(report.deactivated, 3);
     qvt_silo_free(silo);
     EXPECT_TEXT(order, "1 2 3 ");
-    CU_ASSERT_EQUAL(tracker.unregisters, 0);
+    EXPECT_EQUAL(tracker.unregisters, 0);
     qvt_activity_free(scene.life.activity);
 }
 
@@ -280,9 +285,10 @@ static void silo_is_freed_though_a_deactivation_never_ends(void)
     scene.life.deactivate = deactivate;
     scene.life.deadline_ms = 500;
     qvt_silo_free(start(&scene));
-    CU_ASSERT(last.is_late && last.unfinished == 1);
+    CU_ASSERT(last.is_late);
+    EXPECT_EQUAL(last.unfinished, 1);
     qvt_activity_free(scene.life.activity);
-    CU_ASSERT_EQUAL(qvt_deactivation_why(kept[0]), QVT_DEACTIVATION_STOPPED);
+    EXPECT_EQUAL(qvt_deactivation_why(kept[0]), QVT_DEACTIVATION_STOPPED);
     qvt_deactivation_done(kept[0], QVT_OK);
     fake_rpc_await_end();
 }
@@ -304,8 +310,8 @@ static void deactivate_after_the_end(void *data, const qvt_actor_activity *actor
     AWAIT(blocked.is_free);
     pthread_mutex_unlock(&tracker.lock);
     EXPECT_TEXT(actor->actor_id, "stuck");
-    CU_ASSERT_EQUAL(qvt_silo_phase(blocked.silo), QVT_PHASE_ENDED);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&found, qvt_silo_client(blocked.silo), &find, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_silo_phase(blocked.silo), QVT_PHASE_ENDED);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&found, qvt_silo_client(blocked.silo), &find, NULL), QVT_OK);
     qvt_find_result_free(found);
     qvt_deactivation_done(deactivation, QVT_OK);
     pthread_mutex_lock(&tracker.lock);
@@ -324,22 +330,24 @@ static void deactivate_that_blocks_outlives_the_silo(void)
     scene.life.deactivate = deactivate_after_the_end;
     scene.life.deadline_ms = PATIENCE_S * 2000;
     blocked.silo = start(&scene);
-    CU_ASSERT_EQUAL(raise(SIGTERM), 0);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT_EQUAL(raise(SIGTERM), 0);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
     qvt_silo_free(blocked.silo);
-    CU_ASSERT(last.is_late && last.actors == 1 && last.unfinished == 1);
-    CU_ASSERT_EQUAL(ended, 1);
+    CU_ASSERT(last.is_late);
+    EXPECT_EQUAL(last.actors, 1);
+    EXPECT_EQUAL(last.unfinished, 1);
+    EXPECT_EQUAL(ended, 1);
     qvt_activity_free(scene.life.activity);
     pthread_mutex_lock(&tracker.lock);
     unsigned heartbeats = tracker.heartbeats;
     blocked.is_free = true;
     pthread_cond_broadcast(&tracker.changed);
     AWAIT(blocked.has_ended);
-    CU_ASSERT_EQUAL(tracker.heartbeats, heartbeats);
-    CU_ASSERT_EQUAL(asked, 1);
+    EXPECT_EQUAL(tracker.heartbeats, heartbeats);
+    EXPECT_EQUAL(asked, 1);
     pthread_mutex_unlock(&tracker.lock);
     fake_rpc_await_end();
 }
@@ -366,7 +374,8 @@ static void warm_up_that_never_ends_does_not_keep_the_silo(void)
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
     qvt_silo_free(silo);
-    CU_ASSERT(ended == 1 && last.is_late);
+    EXPECT_EQUAL(ended, 1);
+    CU_ASSERT(last.is_late);
     EXPECT_TEXT(phases, "JDS");
     pthread_mutex_lock(&tracker.lock);
     blocked.is_free = true;
@@ -387,14 +396,16 @@ static void second_signal_ends_the_wait_for_actors(void)
     scene.life.deadline_ms = PATIENCE_S * 2000;
     qvt_silo *silo = start(&scene);
     qvt_silo_stop(silo); /* no signal, so it does not count */
-    CU_ASSERT_EQUAL(raise(SIGTERM), 0);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT_EQUAL(raise(SIGTERM), 0);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
     qvt_silo_wait(silo, &report);
-    CU_ASSERT(report.is_late && report.unfinished == 1 && report.is_unregistered);
-    CU_ASSERT(report.took_ms < PATIENCE_S * 1000);
+    CU_ASSERT(report.is_late);
+    EXPECT_EQUAL(report.unfinished, 1);
+    CU_ASSERT(report.is_unregistered);
+    EXPECT_COMPARE(report.took_ms, <, PATIENCE_S * 1000);
     qvt_silo_free(silo);
     qvt_deactivation_done(kept[0], QVT_OK);
     fake_rpc_await_end();
@@ -430,7 +441,7 @@ static void silo_that_must_be_alone_waits_for_the_lease_of_its_predecessor(void)
     while (qvt_silo_phase(silo) != QVT_PHASE_ACTIVE) {
         virtual_time_sleep(10);
     }
-    CU_ASSERT(warmed_up_ms - began_ms >= TTL_MS);
+    EXPECT_COMPARE(warmed_up_ms - began_ms, >=, TTL_MS);
     CU_ASSERT_TRUE(qvt_silo_may_deliver(silo));
     qvt_silo_free(silo);
 }
@@ -442,15 +453,15 @@ static void refused_registration_fails_the_start(void)
     qvt_error error;
     prepare(&scene);
     tracker.register_status = QVT_INVALID_ARGUMENT;
-    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &scene.life, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_silo_start(&silo, &scene.life, &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.message, "refused");
     prepare(&scene);
     scene.life.deadline_ms = 0;
-    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &scene.life, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_silo_start(&silo, &scene.life, &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "deadline_ms");
     prepare(&scene);
     scene.life.silo = NULL;
-    CU_ASSERT_EQUAL(qvt_silo_start(&silo, &scene.life, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_silo_start(&silo, &scene.life, &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "silo");
 }
 
@@ -461,7 +472,7 @@ static void tracker_out_of_reach_is_waited_for(void)
     scene.life.start_timeout_ms = 20;
     tracker.register_status = QVT_UNAVAILABLE;
     qvt_silo *silo = start(&scene);
-    CU_ASSERT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_JOINING);
+    EXPECT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_JOINING);
     pthread_mutex_lock(&tracker.lock);
     tracker.register_status = QVT_OK;
     AWAIT(tracker.knows_silo);
@@ -498,9 +509,9 @@ static void lease_that_is_over_stops_delivery_before_the_loop_notices(void)
     while (qvt_silo_may_deliver(silo)) {
         virtual_time_sleep(10);
     }
-    CU_ASSERT_EQUAL(tracker.leases_lost, 0);
+    EXPECT_EQUAL(tracker.leases_lost, 0);
     AWAIT(tracker.leases_held == 2);
-    CU_ASSERT_EQUAL(tracker.leases_lost, 1);
+    EXPECT_EQUAL(tracker.leases_lost, 1);
     CU_ASSERT_TRUE(qvt_silo_may_deliver(silo));
     pthread_mutex_unlock(&tracker.lock);
     qvt_silo_free(silo);
@@ -513,9 +524,9 @@ static void signals_belong_to_one_silo_or_to_the_application(void)
     qvt_error error;
     prepare(&scene);
     qvt_silo *silo = start(&scene);
-    CU_ASSERT_EQUAL(qvt_silo_start(&second, &scene.life, &error), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(qvt_silo_start(&second, &scene.life, &error), QVT_FAILED_PRECONDITION);
     scene.life.ignores_signals = true;
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&second, &scene.life, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&second, &scene.life, &error), QVT_OK);
     qvt_silo_free(second);
     qvt_silo_free(silo);
     struct sigaction now;
@@ -536,7 +547,7 @@ static void types_of_a_library_loaded_in_an_outage_are_registered_after_it(void)
     qvt_module_add(library, library + 1);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(strcmp(tracker.versions, "DeclaredActor=7.1.0 Late=1.2.3 ") == 0);
-    CU_ASSERT_EQUAL(tracker.failing_versions, 0);
+    EXPECT_EQUAL(tracker.failing_versions, 0);
     pthread_mutex_unlock(&tracker.lock);
     qvt_silo_free(silo);
     qvt_module_del(library);
@@ -561,7 +572,7 @@ static void last_types_go_with_the_library_that_declared_them(void)
     AWAIT(has_type(""));
     CU_ASSERT_TRUE(tracker.knows_silo);
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
+    EXPECT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
     qvt_module_add(__start_qvt_actors, __stop_qvt_actors);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(has_type("DeclaredActor=7.1.0 "));
@@ -580,7 +591,7 @@ static void last_types_may_go_while_somebody_drains_the_silo(void)
     AWAIT(tracker.is_empty);
     tracker.phases[0] = '\0';
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_DRAINING);
+    EXPECT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_DRAINING);
     qvt_module_del(__start_qvt_actors);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(has_type(""));
@@ -604,7 +615,7 @@ static void types_of_a_library_loaded_in_the_warm_up_are_there_when_the_silo_is_
     scene.life.on_warm_up = load_a_library;
     scene.life.data = library;
     qvt_silo *silo = start(&scene);
-    CU_ASSERT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
+    EXPECT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
     pthread_mutex_lock(&tracker.lock);
     CU_ASSERT_TRUE(has_type("DeclaredActor=7.1.0 Late=1.2.3 "));
     pthread_mutex_unlock(&tracker.lock);
@@ -627,7 +638,7 @@ static void set_handler(int number, void (*handler)(int number), struct sigactio
 {
     struct sigaction action = {.sa_handler = handler};
     sigemptyset(&action.sa_mask);
-    CU_ASSERT_EQUAL(sigaction(number, &action, before), 0);
+    EXPECT_EQUAL(sigaction(number, &action, before), 0);
 }
 
 static void expect_handler(int number, void (*handler)(int number))
@@ -645,19 +656,19 @@ static void handler_that_the_application_installs_later_stays(void)
     atomic_store(&own_signals, 0);
     qvt_silo *silo = start(&scene);
     set_handler(SIGTERM, on_own_signal, &replaced);
-    CU_ASSERT_EQUAL(raise(SIGTERM), 0);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
     qvt_silo_wait(silo, NULL);
     qvt_silo_free(silo);
     expect_handler(SIGTERM, on_own_signal);
     expect_handler(SIGINT, SIG_DFL);
-    CU_ASSERT_EQUAL(raise(SIGTERM), 0);
-    CU_ASSERT_EQUAL(atomic_load(&own_signals), 2);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
+    EXPECT_EQUAL(atomic_load(&own_signals), 2);
 
     /* A second silo gives back what it found. */
     silo = start(&scene);
-    CU_ASSERT_EQUAL(raise(SIGTERM), 0);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
     qvt_silo_free(silo);
-    CU_ASSERT_EQUAL(atomic_load(&own_signals), 2);
+    EXPECT_EQUAL(atomic_load(&own_signals), 2);
     expect_handler(SIGTERM, on_own_signal);
     set_handler(SIGTERM, SIG_DFL, NULL);
 }
@@ -674,9 +685,9 @@ static void handler_put_back_after_the_silo_ended_passes_the_signal_on(void)
     struct sigaction ours;
     set_handler(SIGTERM, SIG_IGN, &ours);
     qvt_silo_free(silo);
-    CU_ASSERT_EQUAL(sigaction(SIGTERM, &ours, NULL), 0);
-    CU_ASSERT_EQUAL(raise(SIGTERM), 0);
-    CU_ASSERT_EQUAL(atomic_load(&own_signals), 1);
+    EXPECT_EQUAL(sigaction(SIGTERM, &ours, NULL), 0);
+    EXPECT_EQUAL(raise(SIGTERM), 0);
+    EXPECT_EQUAL(atomic_load(&own_signals), 1);
     expect_handler(SIGTERM, on_own_signal);
     set_handler(SIGTERM, SIG_DFL, NULL);
 }
@@ -711,7 +722,7 @@ static void process_forked_while_a_library_is_loaded_can_read_the_types(void)
     pthread_t loading;
     int status = -1;
     modules_listen(&listener);
-    CU_ASSERT_EQUAL_FATAL(pthread_create(&loading, NULL, load, library), 0);
+    EXPECT_EQUAL_FATAL(pthread_create(&loading, NULL, load, library), 0);
     while (!atomic_load(&is_loading)) {
         (void)sched_yield();
     }
@@ -722,8 +733,8 @@ static void process_forked_while_a_library_is_loaded_can_read_the_types(void)
         _exit(0);
     }
     atomic_store(&is_forked, true);
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
-    CU_ASSERT_EQUAL(status, 0);
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
+    EXPECT_EQUAL(status, 0);
     pthread_join(loading, NULL);
     modules_forget(&listener);
     qvt_module_del(library);

@@ -33,8 +33,8 @@ static struct buf registration(uint8_t instance)
     silo.version_count = 2;
     silo.labels = &label;
     silo.label_count = 1;
-    CU_ASSERT_EQUAL_FATAL(silo_copy_new(&copy, &silo), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(silo_encode_register(&out, &name, copy, id, &none), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_copy_new(&copy, &silo), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_encode_register(&out, &name, copy, id, &none), QVT_OK);
     silo_copy_free(copy);
     return out;
 }
@@ -52,18 +52,18 @@ static void sweep(const qvt_rpc_method *method, const struct buf *request)
         alloc_fail_at(nth++);
         status = local_call(cluster, method, buf_slice(request), &answer, &error);
         CU_ASSERT(status == QVT_OK || status == QVT_NO_MEMORY);
-        CU_ASSERT_EQUAL(status, error.status);
-        CU_ASSERT(cluster->head.revision <= before + 1);
+        EXPECT_EQUAL(status, error.status);
+        EXPECT_COMPARE(cluster->head.revision, <=, before + 1);
         buf_deinit(&answer);
     } while (alloc_failed());
     alloc_fail_at(0);
-    CU_ASSERT_EQUAL(status, QVT_OK);
-    CU_ASSERT(nth > 3);
+    EXPECT_EQUAL(status, QVT_OK);
+    EXPECT_COMPARE(nth, >, 3);
 }
 
 static void open_cluster(void)
 {
-    CU_ASSERT_EQUAL_FATAL(local_cluster_open(&cluster, "memory"), QVT_OK);
+    EXPECT_EQUAL_FATAL(local_cluster_open(&cluster, "memory"), QVT_OK);
 }
 
 static void calls_out_of_memory_change_nothing(void)
@@ -72,27 +72,27 @@ static void calls_out_of_memory_change_nothing(void)
     struct buf request = registration(1);
     open_cluster();
     sweep(METHOD(REGISTER_SILO), &request);
-    CU_ASSERT_EQUAL(cluster->entry_count, 1);
+    EXPECT_EQUAL(cluster->entry_count, 1);
     buf_deinit(&request);
     struct version_set one = {.versions = versions, .count = 1};
-    CU_ASSERT_EQUAL_FATAL(silo_encode_versions(&request, &name, &one), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_encode_versions(&request, &name, &one), QVT_OK);
     sweep(METHOD(REGISTER_SILO_VERSIONS), &request);
     buf_clear(&request);
-    CU_ASSERT_EQUAL_FATAL(silo_encode_phase(&request, &name, QVT_PHASE_DRAINING), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_encode_phase(&request, &name, QVT_PHASE_DRAINING), QVT_OK);
     sweep(METHOD(UPDATE_SILO), &request);
     buf_clear(&request);
     const qvt_health bad = {100, 100, 1000};
-    CU_ASSERT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_pulse){.health = &bad}), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_pulse){.health = &bad}), QVT_OK);
     sweep(METHOD(HEARTBEAT_STREAM), &request);
     CU_ASSERT(cluster->entries[0].silo->info.unhealthy);
     buf_clear(&request);
-    CU_ASSERT_EQUAL_FATAL(buf_append(&request, find, sizeof find - 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_append(&request, find, sizeof find - 1), QVT_OK);
     sweep(METHOD(FIND_COMPATIBLE_SILOS), &request);
     buf_clear(&request);
-    CU_ASSERT_EQUAL_FATAL(silo_encode_unregister(&request, &name), QVT_OK); /* the same fields */
+    EXPECT_EQUAL_FATAL(silo_encode_unregister(&request, &name), QVT_OK); /* the same fields */
     sweep(METHOD(GET_SILO_CAPABILITIES), &request);
     sweep(METHOD(UNREGISTER_SILO), &request);
-    CU_ASSERT_EQUAL(cluster->head.revision, 5);
+    EXPECT_EQUAL(cluster->head.revision, 5);
     buf_deinit(&request);
     local_cluster_close(cluster);
 }
@@ -123,7 +123,7 @@ static void watch_out_of_memory_says_so(void)
     qvt_status status;
     unsigned long nth = 1;
     open_cluster();
-    CU_ASSERT_EQUAL(local_call(cluster, METHOD(REGISTER_SILO), buf_slice(&request), &answer, &error), QVT_OK);
+    EXPECT_EQUAL(local_call(cluster, METHOD(REGISTER_SILO), buf_slice(&request), &answer, &error), QVT_OK);
     local_lock();
     do {
         struct buf told = BUF_INIT;
@@ -135,8 +135,8 @@ static void watch_out_of_memory_says_so(void)
     } while (alloc_failed());
     alloc_fail_at(0);
     local_unlock();
-    CU_ASSERT_EQUAL(status, QVT_OK);
-    CU_ASSERT(nth > 5);
+    EXPECT_EQUAL(status, QVT_OK);
+    EXPECT_COMPARE(nth, >, 5);
     buf_deinit(&answer);
     buf_deinit(&request);
     local_cluster_close(cluster);
@@ -151,11 +151,10 @@ static void unreadable_requests_are_refused(void)
         struct buf answer = BUF_INIT;
         struct local_watch *watch = NULL;
         qvt_error error;
-        CU_ASSERT_EQUAL(local_call(cluster, METHOD(FIND_COMPATIBLE_SILOS), bad[i], &answer, &error),
-                        QVT_INVALID_ARGUMENT);
-        CU_ASSERT_EQUAL(answer.len, 0);
-        CU_ASSERT_EQUAL(local_watch_new(&watch, cluster, bad[i], &error), QVT_INVALID_ARGUMENT);
-        CU_ASSERT_EQUAL(local_call(cluster, METHOD(LIST_SILOS), bad[i], &answer, &error), QVT_UNIMPLEMENTED);
+        EXPECT_EQUAL(local_call(cluster, METHOD(FIND_COMPATIBLE_SILOS), bad[i], &answer, &error), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(answer.len, 0);
+        EXPECT_EQUAL(local_watch_new(&watch, cluster, bad[i], &error), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(local_call(cluster, METHOD(LIST_SILOS), bad[i], &answer, &error), QVT_UNIMPLEMENTED);
     }
     local_cluster_close(cluster);
 }

@@ -23,11 +23,11 @@ static uint64_t register_at(struct local_cluster *cluster, const char *silo_id, 
     silo.silo_id = silo_id;
     silo.address = address;
     silo.port = 9000;
-    CU_ASSERT_EQUAL_FATAL(silo_copy_new(&copy, &silo), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(silo_encode_register(&request, &(struct silo_name){.cluster = ""}, copy, instance, &claimed),
-                          QVT_OK);
-    CU_ASSERT_EQUAL(local_call(cluster, METHOD(REGISTER_SILO), buf_slice(&request), &answer, &error), QVT_OK);
-    CU_ASSERT_EQUAL(silo_decode_register(buf_slice(&answer), &granted, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_copy_new(&copy, &silo), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_encode_register(&request, &(struct silo_name){.cluster = ""}, copy, instance, &claimed),
+                       QVT_OK);
+    EXPECT_EQUAL(local_call(cluster, METHOD(REGISTER_SILO), buf_slice(&request), &answer, &error), QVT_OK);
+    EXPECT_EQUAL(silo_decode_register(buf_slice(&answer), &granted, &error), QVT_OK);
     silo_copy_free(copy);
     buf_deinit(&request);
     buf_deinit(&answer);
@@ -44,8 +44,8 @@ static void heartbeat(struct local_cluster *cluster, const char *silo_id)
     const struct silo_name name = {.cluster = "", .silo_id = silo_id};
     struct buf request = BUF_INIT, answer = BUF_INIT;
     qvt_error error;
-    CU_ASSERT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_pulse){.health = NULL}), QVT_OK);
-    CU_ASSERT_EQUAL(local_call(cluster, METHOD(HEARTBEAT_STREAM), buf_slice(&request), &answer, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_pulse){.health = NULL}), QVT_OK);
+    EXPECT_EQUAL(local_call(cluster, METHOD(HEARTBEAT_STREAM), buf_slice(&request), &answer, &error), QVT_OK);
     buf_deinit(&request);
     buf_deinit(&answer);
 }
@@ -53,27 +53,30 @@ static void heartbeat(struct local_cluster *cluster, const char *silo_id)
 static void a_newcomer_displaces_the_silo_at_its_address_until_that_is_heard(void)
 {
     struct local_cluster *cluster;
-    CU_ASSERT_EQUAL_FATAL(local_cluster_open(&cluster, "address"), QVT_OK);
+    EXPECT_EQUAL_FATAL(local_cluster_open(&cluster, "address"), QVT_OK);
     (void)register_at(cluster, "old", "[::1]", 0);
     (void)register_at(cluster, "new", "0::1", 0);
     const qvt_silo_info *old = &local_cluster_find(cluster, "old")->silo->info;
-    CU_ASSERT(old->scheduling == QVT_SCHEDULING_DRAINING && old->suspect && old->mod_revision == 2);
+    EXPECT_EQUAL(old->scheduling, QVT_SCHEDULING_DRAINING);
+    CU_ASSERT(old->suspect);
+    EXPECT_EQUAL(old->mod_revision, 2);
     heartbeat(cluster, "new");
-    CU_ASSERT_EQUAL(local_cluster_find(cluster, "old")->silo->info.scheduling, QVT_SCHEDULING_DRAINING);
+    EXPECT_EQUAL(local_cluster_find(cluster, "old")->silo->info.scheduling, QVT_SCHEDULING_DRAINING);
     heartbeat(cluster, "old");
     old = &local_cluster_find(cluster, "old")->silo->info;
-    CU_ASSERT(old->scheduling == QVT_SCHEDULING_SCHEDULABLE && !old->suspect);
-    CU_ASSERT_EQUAL(local_cluster_find(cluster, "new")->silo->info.scheduling, QVT_SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(old->scheduling, QVT_SCHEDULING_SCHEDULABLE);
+    CU_ASSERT_FALSE(old->suspect);
+    EXPECT_EQUAL(local_cluster_find(cluster, "new")->silo->info.scheduling, QVT_SCHEDULING_SCHEDULABLE);
     local_cluster_close(cluster);
 }
 
 static void the_incarnation_of_another_silo_is_never_shared(void)
 {
     struct local_cluster *cluster;
-    CU_ASSERT_EQUAL_FATAL(local_cluster_open(&cluster, "register"), QVT_OK);
-    CU_ASSERT_EQUAL(register_silo(cluster, "a", 77), 77);
-    CU_ASSERT(register_silo(cluster, "b", 77) > 77);
-    CU_ASSERT_EQUAL(register_silo(cluster, "c", 78), 78);
+    EXPECT_EQUAL_FATAL(local_cluster_open(&cluster, "register"), QVT_OK);
+    EXPECT_EQUAL(register_silo(cluster, "a", 77), 77);
+    EXPECT_COMPARE(register_silo(cluster, "b", 77), >, 77);
+    EXPECT_EQUAL(register_silo(cluster, "c", 78), 78);
     local_cluster_close(cluster);
 }
 
@@ -81,7 +84,7 @@ static void the_incarnation_of_another_silo_is_never_shared(void)
 
 static void set_variable(const char *name, const char *value)
 {
-    CU_ASSERT_EQUAL_FATAL(value != NULL ? setenv(name, value, 1) : unsetenv(name), 0);
+    EXPECT_EQUAL_FATAL(value != NULL ? setenv(name, value, 1) : unsetenv(name), 0);
 }
 
 static void the_variables_name_the_service_and_extend_the_build(void)
@@ -106,8 +109,8 @@ static void the_variables_name_the_service_and_extend_the_build(void)
         life.silo = &who, life.client = &options, life.ignores_signals = true;
         set_variable("QVT_SERVICE", rows[i].service_variable);
         set_variable("QVT_BUILD", rows[i].build_variable);
-        CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(local_cluster_open(&cluster, options.cluster), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(local_cluster_open(&cluster, options.cluster), QVT_OK);
         local_lock();
         const qvt_silo_info *info = &local_cluster_find(cluster, "a")->silo->info;
         EXPECT_TEXT(info->service, rows[i].recorded_service);
@@ -127,16 +130,16 @@ static void only_a_silo_with_a_service_may_leave_out_a_version(void)
     qvt_client *client;
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     who.silo_id = who.address = "a", who.port = 1, who.versions = &order, who.version_count = 1;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_client_register(client, &who, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, NULL, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register(client, &who, NULL), QVT_INVALID_ARGUMENT);
     who.service = "two\nlines";
-    CU_ASSERT_EQUAL(qvt_client_register(client, &who, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_register(client, &who, NULL), QVT_INVALID_ARGUMENT);
     who.service = "orders";
-    CU_ASSERT_EQUAL(qvt_client_register(client, &who, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_local_version(version, sizeof version, client, "Order"), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register(client, &who, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_local_version(version, sizeof version, client, "Order"), QVT_OK);
     EXPECT_TEXT(version, "0");
-    CU_ASSERT_EQUAL(qvt_client_set_versions(client, &cart, 1, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_local_version(version, sizeof version, client, "Cart"), QVT_OK);
+    EXPECT_EQUAL(qvt_client_set_versions(client, &cart, 1, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_local_version(version, sizeof version, client, "Cart"), QVT_OK);
     EXPECT_TEXT(version, "0");
     qvt_client_free(client);
 }
@@ -156,14 +159,14 @@ static unsigned warnings_for_service(const char *service)
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
     options.on_log = count_odd_names;
     options.data = &count;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
 
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     who.silo_id = "a";
     who.address = "a";
     who.port = 1;
     who.service = service;
-    CU_ASSERT_EQUAL(qvt_client_register(client, &who, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register(client, &who, NULL), QVT_OK);
 
     qvt_client_free(client);
     return count;
@@ -171,8 +174,8 @@ static unsigned warnings_for_service(const char *service)
 
 static void blanks_around_a_service_get_a_warning(void)
 {
-    CU_ASSERT_EQUAL(warnings_for_service("my shop"), 0);
-    CU_ASSERT_EQUAL(warnings_for_service(" shop"), 1);
+    EXPECT_EQUAL(warnings_for_service("my shop"), 0);
+    EXPECT_EQUAL(warnings_for_service(" shop"), 1);
 }
 
 SUITE_MAIN("client/local_register", SUITE_CASE(the_variables_name_the_service_and_extend_the_build),

@@ -34,7 +34,7 @@ static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
             late = pthread_cond_timedwait(&changed, &lock, &until);                                                    \
         }                                                                                                              \
         pthread_mutex_unlock(&lock);                                                                                   \
-        CU_ASSERT_FATAL(late == 0);                                                                                    \
+        EXPECT_EQUAL_FATAL(late, 0);                                                                                   \
     } while (0)
 
 static void begin(void)
@@ -57,7 +57,7 @@ static qvt_client *connect_to(const char *cluster, void (*adjust)(qvt_client_opt
     if (adjust != NULL) {
         adjust(&options);
     }
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
     return client;
 }
 
@@ -82,7 +82,7 @@ static size_t count_found(qvt_client *client, qvt_position *position)
     qvt_find_result *result = NULL;
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     request.actor_type = "Order";
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     size_t count = qvt_find_result_count(result);
     if (position != NULL) {
         *position = qvt_find_result_answer(result)->position;
@@ -99,7 +99,7 @@ static void without_endpoints_the_local_tracker_answers(void)
     setenv("QVT_ENDPOINTS", " , ", 1);
     client = connect_to(NULL, NULL);
     CU_ASSERT(qvt_client_is_local(client));
-    CU_ASSERT_EQUAL(count_found(client, NULL), 0);
+    EXPECT_EQUAL(count_found(client, NULL), 0);
     qvt_client_free(client);
     setenv("QVT_ENDPOINTS", "127.0.0.1:1", 1);
     client = connect_to(NULL, NULL);
@@ -108,7 +108,7 @@ static void without_endpoints_the_local_tracker_answers(void)
     unsetenv("QVT_ENDPOINTS");
     options.endpoints = &nowhere;
     options.endpoint_count = 1;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
     CU_ASSERT(!qvt_client_is_local(client));
     qvt_client_free(client);
 }
@@ -117,25 +117,27 @@ static void clients_of_one_cluster_share_it_until_the_last_is_gone(void)
 {
     qvt_position first, second, third;
     qvt_client *a = connect_to(NULL, NULL), *b = connect_to("default", NULL), *other = connect_to("other", NULL);
-    CU_ASSERT_EQUAL(count_found(a, &first), 0);
-    CU_ASSERT(first.revision == 0 && first.store_id[0] == '\0');
-    CU_ASSERT_EQUAL(enter(a, "silo-1", "1.0.0", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(count_found(b, &first), 1);
-    CU_ASSERT_EQUAL(first.revision, 1);
-    CU_ASSERT_EQUAL(strlen(first.store_id), 32);
-    CU_ASSERT_EQUAL(enter(b, "silo-2", "1.0.0", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(count_found(a, &second), 2);
-    CU_ASSERT_EQUAL(second.revision, 2);
-    CU_ASSERT(second.token != first.token && strcmp(second.store_id, first.store_id) == 0);
-    CU_ASSERT_EQUAL(count_found(other, NULL), 0);
+    EXPECT_EQUAL(count_found(a, &first), 0);
+    EXPECT_EQUAL(first.revision, 0);
+    EXPECT_EQUAL(first.store_id[0], '\0');
+    EXPECT_EQUAL(enter(a, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(count_found(b, &first), 1);
+    EXPECT_EQUAL(first.revision, 1);
+    EXPECT_EQUAL(strlen(first.store_id), 32);
+    EXPECT_EQUAL(enter(b, "silo-2", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(count_found(a, &second), 2);
+    EXPECT_EQUAL(second.revision, 2);
+    EXPECT_COMPARE(second.token, !=, first.token);
+    CU_ASSERT(strcmp(second.store_id, first.store_id) == 0);
+    EXPECT_EQUAL(count_found(other, NULL), 0);
     qvt_client_free(a);
-    CU_ASSERT_EQUAL(count_found(b, &third), 1);
-    CU_ASSERT_EQUAL(third.revision, 3);
+    EXPECT_EQUAL(count_found(b, &third), 1);
+    EXPECT_EQUAL(third.revision, 3);
     qvt_client_free(b);
     qvt_client_free(other);
     a = connect_to(NULL, NULL);
-    CU_ASSERT_EQUAL(count_found(a, &second), 0);
-    CU_ASSERT_EQUAL(second.revision, 0);
+    EXPECT_EQUAL(count_found(a, &second), 0);
+    EXPECT_EQUAL(second.revision, 0);
     qvt_client_free(a);
 }
 
@@ -143,7 +145,7 @@ static void bad_cluster_is_refused_as_by_a_tracker(void)
 {
     qvt_error error;
     qvt_client *client = connect_to("no/name", NULL);
-    CU_ASSERT_EQUAL(enter(client, "silo-1", "1.0.0", &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "cluster");
     qvt_client_free(client);
 }
@@ -169,13 +171,13 @@ static void second_client_with_a_silo_id_supersedes_the_first(void)
 {
     qvt_error error;
     qvt_client *first = connect_to(NULL, tell_states), *second = connect_to(NULL, NULL);
-    CU_ASSERT_EQUAL(enter(first, "silo-1", "1.0.0", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(enter(second, "silo-1", "2.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(first, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(second, "silo-1", "2.0.0", NULL), QVT_OK);
     AWAIT(watched_state == QVT_SILO_SUPERSEDED);
-    CU_ASSERT_EQUAL(enter(first, "silo-1", "1.0.0", &error), QVT_ABORTED);
+    EXPECT_EQUAL(enter(first, "silo-1", "1.0.0", &error), QVT_ABORTED);
     EXPECT_TEXT(error.reason, "SUPERSEDED");
     qvt_client_free(first);
-    CU_ASSERT_EQUAL(count_found(second, NULL), 1);
+    EXPECT_EQUAL(count_found(second, NULL), 1);
     qvt_client_free(second);
 }
 
@@ -199,11 +201,11 @@ static void log_lines(qvt_client_options *options)
 static void superseded_client_may_be_freed_at_once(void)
 {
     qvt_client *first = connect_to(NULL, log_lines), *second = connect_to(NULL, NULL);
-    CU_ASSERT_EQUAL(enter(first, "silo-1", "1.0.0", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(enter(second, "silo-1", "2.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(first, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(second, "silo-1", "2.0.0", NULL), QVT_OK);
     qvt_client_free(first);
     CU_ASSERT_PTR_NOT_NULL(strstr(last_line, "silo id taken"));
-    CU_ASSERT_EQUAL(count_found(second, NULL), 1);
+    EXPECT_EQUAL(count_found(second, NULL), 1);
     qvt_client_free(second);
 }
 
@@ -311,7 +313,7 @@ static qvt_watch *watch(qvt_client *client, const qvt_position *resume_after, co
     options.on_change = on_change;
     options.on_progress = on_progress;
     options.on_closed = on_closed;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&result, client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_watch(&result, client, &options, NULL), QVT_OK);
     return result;
 }
 
@@ -325,10 +327,12 @@ static void watch_waits_for_the_cluster_walks_and_goes_on(void)
 {
     qvt_client *client = connect_to(NULL, NULL), *other = connect_to(NULL, NULL);
     qvt_watch *first = watch(client, NULL, NULL);
-    CU_ASSERT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
     AWAIT(heard.ends == 1 && heard.revision == 1);
-    CU_ASSERT(heard.resets == 1 && heard.records == 1 && heard.changes == 0);
-    CU_ASSERT_EQUAL(enter(other, "silo-2", "2.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(heard.resets, 1);
+    EXPECT_EQUAL(heard.records, 1);
+    EXPECT_EQUAL(heard.changes, 0);
+    EXPECT_EQUAL(enter(other, "silo-2", "2.0.0", NULL), QVT_OK);
     AWAIT(heard.changes == 1);
     EXPECT_TEXT(heard.version, "2.0.0");
     close_watch(first);
@@ -339,25 +343,26 @@ static void watch_waits_for_the_cluster_walks_and_goes_on(void)
 static void watch_resumes_within_the_history_and_walks_after_another(void)
 {
     qvt_client *client = connect_to(NULL, NULL);
-    CU_ASSERT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
     qvt_watch *first = watch(client, NULL, NULL);
     AWAIT(heard.ends == 1);
     begin();
     qvt_position known = heard.position;
     end();
     close_watch(first);
-    CU_ASSERT_EQUAL(enter(client, "silo-1", "1.1.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(client, "silo-1", "1.1.0", NULL), QVT_OK);
     qvt_watch *second = watch(client, &known, NULL);
     AWAIT(heard.changes == 1);
     begin();
-    CU_ASSERT(heard.resets == 0 && heard.revision == 2);
+    EXPECT_EQUAL(heard.resets, 0);
+    EXPECT_EQUAL(heard.revision, 2);
     end();
     close_watch(second);
     known.token++;
     qvt_watch *third = watch(client, &known, NULL);
     AWAIT(heard.ends == 1);
     begin();
-    CU_ASSERT_EQUAL(heard.resets, 1);
+    EXPECT_EQUAL(heard.resets, 1);
     end();
     close_watch(third);
     qvt_client_free(client);
@@ -367,10 +372,10 @@ static void watch_by_type_hears_a_silo_go_that_no_longer_has_it(void)
 {
     qvt_actor_version cart = {.actor_type = "Cart", .version = "1.0.0"};
     qvt_client *client = connect_to(NULL, NULL);
-    CU_ASSERT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
     qvt_watch *orders = watch(client, NULL, "Order");
     AWAIT(heard.records == 1 && heard.ends == 1);
-    CU_ASSERT_EQUAL(qvt_client_set_versions(client, &cart, 1, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_set_versions(client, &cart, 1, NULL), QVT_OK);
     AWAIT(heard.removed == 1);
     close_watch(orders);
     qvt_client_free(client);
@@ -381,7 +386,7 @@ static void bad_filter_ends_the_watch_for_good(void)
     qvt_client *client = connect_to(NULL, NULL);
     qvt_watch *bad = watch(client, NULL, "");
     AWAIT(heard.is_closed);
-    CU_ASSERT_EQUAL(heard.closed, QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(heard.closed, QVT_INVALID_ARGUMENT);
     qvt_watch_close(bad);
     qvt_client_free(client);
 }
@@ -391,7 +396,7 @@ static void watch_that_falls_behind_the_history_walks_again(void)
 {
     static const char *const versions[] = {"1.0.0", "2.0.0"};
     qvt_client *slow = connect_to(NULL, NULL), *busy = connect_to(NULL, NULL);
-    CU_ASSERT_EQUAL(enter(busy, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(busy, "silo-1", "1.0.0", NULL), QVT_OK);
     qvt_watch *behind = watch(slow, NULL, NULL);
     AWAIT(heard.ends == 1);
     begin();
@@ -399,7 +404,7 @@ static void watch_that_falls_behind_the_history_walks_again(void)
     end();
     for (unsigned i = 0; i < 1100; i++) {
         qvt_actor_version next = {.actor_type = "Order", .version = versions[i % 2]};
-        CU_ASSERT_EQUAL_FATAL(qvt_client_set_versions(busy, &next, 1, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_set_versions(busy, &next, 1, NULL), QVT_OK);
         if (i == 1) {
             AWAIT(heard.changes == 1);
         }
@@ -409,7 +414,7 @@ static void watch_that_falls_behind_the_history_walks_again(void)
     end();
     AWAIT(heard.ends == 2 && heard.revision >= 1100);
     begin();
-    CU_ASSERT_EQUAL(heard.resets, 2);
+    EXPECT_EQUAL(heard.resets, 2);
     EXPECT_TEXT(heard.version, "2.0.0");
     end();
     close_watch(behind);
@@ -421,18 +426,21 @@ static void bad_health_is_committed_at_once_and_cleared_after_three_renewals(voi
 {
     const qvt_health bad = {95, 95, 2000}, good = {5, 5, 1};
     qvt_client *client = connect_to(NULL, NULL);
-    CU_ASSERT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
     qvt_watch *all = watch(client, NULL, NULL);
     AWAIT(heard.ends == 1);
     qvt_client_set_health(client, &bad);
     AWAIT(heard.unhealthy);
-    CU_ASSERT_EQUAL(count_found(client, NULL), 1);
+    EXPECT_EQUAL(count_found(client, NULL), 1);
     qvt_client_set_health(client, &good);
     AWAIT(!heard.unhealthy);
     qvt_registration known = QVT_REGISTRATION_INIT;
-    CU_ASSERT_EQUAL(qvt_client_read_registration(client, &known), QVT_OK);
-    CU_ASSERT(known.state == QVT_SILO_REGISTERED && known.is_lease_held && known.registrations == 1);
-    CU_ASSERT(known.renewals >= 3 && known.lease_remaining_ms == SHORT_TTL_MS);
+    EXPECT_EQUAL(qvt_client_read_registration(client, &known), QVT_OK);
+    EXPECT_EQUAL(known.state, QVT_SILO_REGISTERED);
+    CU_ASSERT(known.is_lease_held);
+    EXPECT_EQUAL(known.registrations, 1);
+    EXPECT_COMPARE(known.renewals, >=, 3);
+    EXPECT_EQUAL(known.lease_remaining_ms, SHORT_TTL_MS);
     close_watch(all);
     qvt_client_free(client);
 }
@@ -448,12 +456,12 @@ static void with_cache(qvt_client_options *options)
 static void snapshot_follows_the_local_tracker(void)
 {
     qvt_client *asker = connect_to(NULL, with_cache), *silo = connect_to(NULL, NULL);
-    CU_ASSERT_EQUAL(enter(silo, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(silo, "silo-1", "1.0.0", NULL), QVT_OK);
     virtual_time_sleep(1); /* until all threads have done their work */
-    CU_ASSERT_EQUAL(count_found(asker, NULL), 1);
-    CU_ASSERT_EQUAL(qvt_client_unregister(silo, NULL), QVT_OK);
+    EXPECT_EQUAL(count_found(asker, NULL), 1);
+    EXPECT_EQUAL(qvt_client_unregister(silo, NULL), QVT_OK);
     virtual_time_sleep(1);
-    CU_ASSERT_EQUAL(count_found(asker, NULL), 0);
+    EXPECT_EQUAL(count_found(asker, NULL), 0);
     qvt_client_free(silo);
     qvt_client_free(asker);
 }
@@ -466,16 +474,16 @@ static void only_a_thousand_dead_silos_are_kept(void)
     qvt_client *client = connect_to(NULL, NULL);
     for (unsigned i = 0; i < 1003; i++) {
         snprintf(id, sizeof id, "silo-%04u", i);
-        CU_ASSERT_EQUAL_FATAL(enter(client, id, "1.0.0", NULL), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(qvt_client_unregister(client, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(enter(client, id, "1.0.0", NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_unregister(client, NULL), QVT_OK);
     }
     request.actor_type = "Order";
     request.explain = true;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_find_result_dropped_count(result), 1000);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_find_result_dropped_count(result), 1000);
     EXPECT_TEXT(qvt_find_result_dropped(result, 0)->silo_id, "silo-0003");
-    CU_ASSERT_EQUAL(qvt_find_result_empty_reason(result), QVT_EMPTY_ALL_DEAD);
-    CU_ASSERT_EQUAL(qvt_find_result_answer(result)->position.revision, 2 * 1003 + 3);
+    EXPECT_EQUAL(qvt_find_result_empty_reason(result), QVT_EMPTY_ALL_DEAD);
+    EXPECT_EQUAL(qvt_find_result_answer(result)->position.revision, 2 * 1003 + 3);
     qvt_find_result_free(result);
     qvt_client_free(client);
 }
@@ -494,17 +502,19 @@ static void silo_lives_and_leaves_without_a_server(void)
     options.port = 9000;
     life.silo = &options;
     life.ignores_signals = true;
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
     request.actor_type = "LocalActor";
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, asker, &request, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_find_result_count(result), 1);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, asker, &request, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_find_result_count(result), 1);
     qvt_find_result_free(result);
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
-    CU_ASSERT(report.phase == QVT_PHASE_ENDED && report.is_unregistered && !report.is_late);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, asker, &request, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_find_result_empty_reason(result), QVT_EMPTY_ALL_DEAD);
+    EXPECT_EQUAL(report.phase, QVT_PHASE_ENDED);
+    CU_ASSERT(report.is_unregistered);
+    CU_ASSERT_FALSE(report.is_late);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, asker, &request, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_find_result_empty_reason(result), QVT_EMPTY_ALL_DEAD);
     qvt_find_result_free(result);
     qvt_silo_free(silo);
     qvt_client_free(asker);
@@ -536,11 +546,11 @@ static void free_ends_what_is_under_way(void)
         qvt_client *client = connect_to(NULL, NULL);
         done = 0;
         for (unsigned i = 0; i < 50; i++) {
-            CU_ASSERT_EQUAL_FATAL(qvt_client_register_async(client, &silo, NULL, on_done, NULL), QVT_OK);
+            EXPECT_EQUAL_FATAL(qvt_client_register_async(client, &silo, NULL, on_done, NULL), QVT_OK);
         }
         qvt_client_free(client);
-        CU_ASSERT_EQUAL(done, 50);
-        CU_ASSERT_EQUAL(count_found(witness, NULL), 0);
+        EXPECT_EQUAL(done, 50);
+        EXPECT_EQUAL(count_found(witness, NULL), 0);
     }
     qvt_client_free(witness);
 }
@@ -551,7 +561,7 @@ static void *live(void *data)
     snprintf(id, sizeof id, "silo-%u", *(unsigned *)data);
     for (unsigned i = 0; i < 20; i++) {
         qvt_client *client = connect_to(NULL, i % 2 == 0 ? with_cache : NULL);
-        CU_ASSERT_EQUAL(enter(client, id, "1.0.0", NULL), QVT_OK);
+        EXPECT_EQUAL(enter(client, id, "1.0.0", NULL), QVT_OK);
         CU_ASSERT(i % 2 == 0 || count_found(client, NULL) >= 1);
         qvt_client_free(client);
     }
@@ -566,12 +576,12 @@ static void threads_come_and_go_with_clients_of_their_own(void)
     qvt_client *witness = connect_to(NULL, NULL);
     for (unsigned i = 0; i < THREADS; i++) {
         numbers[i] = i;
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, live, &numbers[i]), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, live, &numbers[i]), 0);
     }
     for (unsigned i = 0; i < THREADS; i++) {
         pthread_join(threads[i], NULL);
     }
-    CU_ASSERT_EQUAL(count_found(witness, NULL), 0);
+    EXPECT_EQUAL(count_found(witness, NULL), 0);
     qvt_client_free(witness);
 }
 
@@ -593,7 +603,7 @@ static void child_of_a_fork_has_a_cluster_of_its_own(void)
         return;
     }
     qvt_client *client = connect_to(NULL, NULL);
-    CU_ASSERT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
+    EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
     pid_t child = fork();
     if (child == 0) {
         qvt_client *own = connect_to(NULL, NULL);
@@ -602,10 +612,10 @@ static void child_of_a_fork_has_a_cluster_of_its_own(void)
         qvt_client_free(own);
         _exit(is_well ? 0 : 1);
     }
-    CU_ASSERT_FATAL(child > 0);
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
-    CU_ASSERT_EQUAL(status, 0);
-    CU_ASSERT_EQUAL(count_found(client, NULL), 1);
+    EXPECT_COMPARE_FATAL(child, >, 0);
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
+    EXPECT_EQUAL(status, 0);
+    EXPECT_EQUAL(count_found(client, NULL), 1);
     qvt_client_free(client);
 }
 

@@ -15,7 +15,9 @@ static void make_file(char name[64], const void *bytes, size_t len)
 {
     (void)snprintf(name, 64, "lock_file_test.XXXXXX");
     const int fd = mkstemp(name);
-    CU_ASSERT_FATAL(fd >= 0 && write(fd, bytes, len) == (ssize_t)len && close(fd) == 0);
+    EXPECT_COMPARE_FATAL(fd, >=, 0);
+    EXPECT_EQUAL_FATAL(write(fd, bytes, len), (ssize_t)len);
+    EXPECT_EQUAL_FATAL(close(fd), 0);
 }
 
 static size_t read_file(char *out, size_t size)
@@ -33,7 +35,7 @@ static const char *start(struct lock_file *file, char letter)
     static char ended[LOCK_FILE_ENDED_MAX + 1];
     uint8_t id[INSTANCE_ID_BYTES];
     memset(id, letter, sizeof id);
-    CU_ASSERT_EQUAL(lock_file_open(file, path, id, NULL), QVT_OK);
+    EXPECT_EQUAL(lock_file_open(file, path, id, NULL), QVT_OK);
     memset(ended, 0, sizeof ended);
     for (size_t i = 0; i < file->ended_count; i++) {
         ended[i] = (char)file->ended[i][0];
@@ -54,14 +56,14 @@ static void proof_is_kept_until_the_tracker_has_it(void)
     struct lock_file file;
     make_file(path, "", 0);
     CU_ASSERT_STRING_EQUAL(start_and_crash('a'), "");
-    CU_ASSERT_STRING_EQUAL(start_and_crash('b'), "a");
+    EXPECT_TEXT(start_and_crash('b'), "a");
     for (int i = 0; i < 40; i++) {
         (void)start_and_crash('c');
     }
-    CU_ASSERT_STRING_EQUAL(start(&file, 'd'), "cccccccccccccba");
+    EXPECT_TEXT(start(&file, 'd'), "cccccccccccccba");
     lock_file_forget_ended(&file);
     lock_file_close(&file);
-    CU_ASSERT_STRING_EQUAL(start_and_crash('e'), "d");
+    EXPECT_TEXT(start_and_crash('e'), "d");
     (void)unlink(path);
 }
 
@@ -72,7 +74,7 @@ static void forked_child_keeps_the_lock_and_the_file_as_they_are(void)
     char nothing;
     make_file(path, "", 0);
     (void)start(&file, 'a');
-    CU_ASSERT_EQUAL_FATAL(pipe(alive), 0);
+    EXPECT_EQUAL_FATAL(pipe(alive), 0);
     const pid_t child = fork();
     if (child == 0) {
         (void)close(alive[1]);
@@ -83,8 +85,8 @@ static void forked_child_keeps_the_lock_and_the_file_as_they_are(void)
     CU_ASSERT_PTR_NOT_NULL(file.why_not);
     (void)close(alive[0]);
     (void)close(alive[1]);
-    CU_ASSERT_EQUAL(waitpid(child, NULL, 0), child);
-    CU_ASSERT_STRING_EQUAL(start_and_crash('c'), "a"); /* b still lives */
+    EXPECT_EQUAL(waitpid(child, NULL, 0), child);
+    EXPECT_TEXT(start_and_crash('c'), "a"); /* b still lives */
     lock_file_close(&file);
     (void)unlink(path);
 }
@@ -97,12 +99,16 @@ static void lock_that_was_held_is_taken_later(void)
     make_file(path, "", 0);
     (void)start(&first, 'a');
     (void)start(&second, 'b');
-    CU_ASSERT(lock_file_try_again(&second, path, id, NULL) == QVT_OK && second.is_awaited && second.ended_count == 0);
+    EXPECT_EQUAL(lock_file_try_again(&second, path, id, NULL), QVT_OK);
+    CU_ASSERT(second.is_awaited);
+    EXPECT_EQUAL(second.ended_count, 0);
     lock_file_close(&first);
-    CU_ASSERT(lock_file_try_again(&second, path, id, NULL) == QVT_OK && !second.is_awaited);
-    CU_ASSERT(second.ended_count == 1 && second.ended[0][0] == 'a');
+    EXPECT_EQUAL(lock_file_try_again(&second, path, id, NULL), QVT_OK);
+    CU_ASSERT_FALSE(second.is_awaited);
+    EXPECT_EQUAL(second.ended_count, 1);
+    EXPECT_EQUAL(second.ended[0][0], 'a');
     lock_file_close(&second);
-    CU_ASSERT_STRING_EQUAL(start_and_crash('c'), "ba");
+    EXPECT_TEXT(start_and_crash('c'), "ba");
     (void)unlink(path);
 }
 
@@ -115,7 +121,7 @@ static void copy_proves_nothing(void)
     memcpy(original, path, sizeof path);
     make_file(path, text, read_file(text, sizeof text));
     CU_ASSERT_STRING_EQUAL(start_and_crash('b'), "");
-    CU_ASSERT_STRING_EQUAL(start_and_crash('c'), "b");
+    EXPECT_TEXT(start_and_crash('c'), "b");
     lock_file_close(&file);
     (void)unlink(original);
     (void)unlink(path);
@@ -127,7 +133,7 @@ static void file_that_is_cut_off_proves_nothing(void)
     make_file(path, "", 0);
     (void)start_and_crash('a');
     for (size_t len = read_file(text, sizeof text); len-- > 0;) {
-        CU_ASSERT_EQUAL(truncate(path, (off_t)len), 0);
+        EXPECT_EQUAL(truncate(path, (off_t)len), 0);
         CU_ASSERT_STRING_EQUAL(start_and_crash('a'), "");
     }
     (void)unlink(path);
@@ -142,10 +148,11 @@ static void other_file_is_refused_and_left_alone(void)
     (void)snprintf(below, sizeof below, "%s/folder/lock", path);
     const char *const paths[] = {path, ".", below};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        CU_ASSERT_EQUAL(lock_file_open(&file, paths[i], id, NULL), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(lock_file_open(&file, paths[i], id, NULL), QVT_INVALID_ARGUMENT);
         lock_file_close(&file);
     }
-    CU_ASSERT(read_file(text, sizeof text) == 7 && memcmp(text, "savings", 7) == 0);
+    EXPECT_EQUAL(read_file(text, sizeof text), 7);
+    CU_ASSERT(memcmp(text, "savings", 7) == 0);
     (void)unlink(path);
 }
 

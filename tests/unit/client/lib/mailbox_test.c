@@ -17,21 +17,21 @@ static int messages[3];
 static qvt_mailbox *new_mailbox(uint32_t capacity)
 {
     qvt_mailbox *mailbox = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, capacity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, capacity, NULL), QVT_OK);
     return mailbox;
 }
 
 static bool post(qvt_mailbox *mailbox, int *message)
 {
     bool must_schedule = false;
-    CU_ASSERT_EQUAL(qvt_mailbox_post(mailbox, message, &must_schedule), QVT_OK);
+    EXPECT_EQUAL(qvt_mailbox_post(mailbox, message, &must_schedule), QVT_OK);
     return must_schedule;
 }
 
 static void handle_one(qvt_mailbox *mailbox, const int *expected)
 {
     void *message = NULL;
-    CU_ASSERT_EQUAL(qvt_mailbox_take(mailbox, &message), QVT_OK);
+    EXPECT_EQUAL(qvt_mailbox_take(mailbox, &message), QVT_OK);
     CU_ASSERT_PTR_EQUAL(message, expected);
     qvt_mailbox_done(mailbox);
 }
@@ -41,14 +41,14 @@ static void message_posted_while_another_is_handled_schedules_nobody(void)
     void *message;
     qvt_mailbox *mailbox = new_mailbox(4);
     CU_ASSERT_TRUE(post(mailbox, &messages[0]));
-    CU_ASSERT_EQUAL(qvt_mailbox_take(mailbox, &message), QVT_OK);
+    EXPECT_EQUAL(qvt_mailbox_take(mailbox, &message), QVT_OK);
     CU_ASSERT_FALSE(post(mailbox, &messages[1]));
     qvt_mailbox_done(mailbox);
-    CU_ASSERT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_READY);
+    EXPECT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_READY);
     CU_ASSERT_FALSE(post(mailbox, &messages[2]));
     handle_one(mailbox, &messages[1]);
     handle_one(mailbox, &messages[2]);
-    CU_ASSERT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_IDLE);
+    EXPECT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_IDLE);
     CU_ASSERT_TRUE(post(mailbox, &messages[0]));
     qvt_mailbox_free(mailbox);
 }
@@ -59,18 +59,18 @@ static void closed_mailbox_hands_out_what_it_accepted_and_says_so_once(void)
     qvt_mailbox *mailbox = new_mailbox(4);
     CU_ASSERT_TRUE(post(mailbox, &messages[0]));
     CU_ASSERT_FALSE(qvt_mailbox_close(mailbox));
-    CU_ASSERT_EQUAL(qvt_mailbox_post(mailbox, &messages[1], &flag), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(qvt_mailbox_put(mailbox, &messages[1], &flag), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(qvt_mailbox_depth(mailbox), 1);
-    CU_ASSERT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_READY);
+    EXPECT_EQUAL(qvt_mailbox_post(mailbox, &messages[1], &flag), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(qvt_mailbox_put(mailbox, &messages[1], &flag), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(qvt_mailbox_depth(mailbox), 1);
+    EXPECT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_READY);
     handle_one(mailbox, &messages[0]);
-    CU_ASSERT_EQUAL(qvt_mailbox_depth(mailbox), 0);
-    CU_ASSERT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_CLOSED);
+    EXPECT_EQUAL(qvt_mailbox_depth(mailbox), 0);
+    EXPECT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_CLOSED);
     CU_ASSERT_FALSE(qvt_mailbox_close(mailbox));
     CU_ASSERT_FALSE(qvt_mailbox_reopen(mailbox));
     CU_ASSERT_TRUE(post(mailbox, &messages[2]));
     handle_one(mailbox, &messages[2]);
-    CU_ASSERT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_IDLE);
+    EXPECT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_IDLE);
     qvt_mailbox_free(mailbox);
 }
 
@@ -80,8 +80,8 @@ static void idle_mailbox_that_is_closed_is_scheduled_to_end(void)
     qvt_mailbox *mailbox = new_mailbox(1);
     CU_ASSERT_TRUE(qvt_mailbox_close(mailbox));
     CU_ASSERT_FALSE(qvt_mailbox_close(mailbox));
-    CU_ASSERT_EQUAL(qvt_mailbox_take(mailbox, &message), QVT_NOT_FOUND);
-    CU_ASSERT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_CLOSED);
+    EXPECT_EQUAL(qvt_mailbox_take(mailbox, &message), QVT_NOT_FOUND);
+    EXPECT_EQUAL(qvt_mailbox_leave(mailbox), QVT_MAILBOX_CLOSED);
     qvt_mailbox_free(mailbox);
 }
 
@@ -237,10 +237,10 @@ static void pool_handles_each_message_once_in_order_and_one_at_a_time(void)
         pool.actors[i].mailbox = new_mailbox(i == 0 ? 1 : CAPACITY);
     }
     for (uintptr_t i = 0; i < WORKERS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&workers[i], NULL, work, NULL), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&workers[i], NULL, work, NULL), 0);
     }
     for (uintptr_t i = 0; i < SENDERS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&senders[i], NULL, send_all, (void *)i), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&senders[i], NULL, send_all, (void *)i), 0);
     }
     for (unsigned i = 0; i < SENDERS; i++) {
         pthread_join(senders[i], NULL);
@@ -248,10 +248,10 @@ static void pool_handles_each_message_once_in_order_and_one_at_a_time(void)
     for (unsigned i = 0; i < WORKERS; i++) {
         pthread_join(workers[i], NULL);
     }
-    CU_ASSERT_EQUAL(atomic_load(&pool.faults), 0);
+    EXPECT_EQUAL(atomic_load(&pool.faults), 0);
     for (unsigned i = 0; i < ACTORS; i++) {
-        CU_ASSERT_EQUAL(pool.actors[i].handled, SENDERS * MESSAGES);
-        CU_ASSERT(pool.actors[i].closed > 0);
+        EXPECT_EQUAL(pool.actors[i].handled, SENDERS * MESSAGES);
+        EXPECT_COMPARE(pool.actors[i].closed, >, 0);
         qvt_mailbox_free(pool.actors[i].mailbox);
     }
 }

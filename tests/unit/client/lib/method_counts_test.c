@@ -26,8 +26,8 @@ static void report(void)
     static const qvt_actor_version served[] = {{.actor_type = "Cart", .version = "1"},
                                                {.actor_type = "Order", .version = "1"}};
     call_report_answered(&sent, sent.number);
-    CU_ASSERT_FATAL(call_report_open(&sent, &counts, &(struct version_set){.versions = served, .count = 2}, 0) ==
-                    QVT_OK);
+    EXPECT_EQUAL_FATAL(call_report_open(&sent, &counts, &(struct version_set){.versions = served, .count = 2}, 0),
+                       QVT_OK);
     quark__version__v1__heartbeat_request__free_unpacked(heard, NULL);
     heard = quark__version__v1__heartbeat_request__unpack(NULL, sent.calls.len, sent.calls.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(heard);
@@ -91,13 +91,20 @@ static void slot_votes_with_its_first_answer_in_each_report(void)
     call_counts_add(&counts, "Order", 10, false);
     report();
     const method_calls pay = of_method("Order", "Pay");
-    CU_ASSERT(pay.calls == 4 && pay.failed == 2 && pay.n_votes == 3);
-    CU_ASSERT(pay.n_latency_buckets == 3 && pay.latency_buckets[0] == 2 && pay.latency_buckets[2] == 1);
+    EXPECT_EQUAL(pay.calls, 4);
+    EXPECT_EQUAL(pay.failed, 2);
+    EXPECT_EQUAL(pay.n_votes, 3);
+    EXPECT_EQUAL(pay.n_latency_buckets, 3);
+    EXPECT_EQUAL(pay.latency_buckets[0], 2);
+    EXPECT_EQUAL(pay.latency_buckets[2], 1);
     CU_ASSERT(has_vote(pay, 0, "1", 1, false) && has_vote(pay, 1, "2", 3, true) && has_vote(pay, 2, "3", 0, false));
-    CU_ASSERT(of_type("Order").ok == 3 && of_type("Order").failed == 2 && of_method("Cart", "Pay").calls == 1);
+    EXPECT_EQUAL(of_type("Order").ok, 3);
+    EXPECT_EQUAL(of_type("Order").failed, 2);
+    EXPECT_EQUAL(of_method("Cart", "Pay").calls, 1);
     note("Order", 1, "Pay", 2000, true);
     report();
-    CU_ASSERT(heard->n_calls == 1 && has_vote(of_method("Order", "Pay"), 0, "1", 2, true));
+    EXPECT_EQUAL(heard->n_calls, 1);
+    CU_ASSERT(has_vote(of_method("Order", "Pay"), 0, "1", 2, true));
     end();
 }
 
@@ -105,11 +112,12 @@ static void call_that_hung_votes_as_failed_and_counts_once(void)
 {
     call_report_add_hanging(&counts, "Order", 1);
     report();
-    CU_ASSERT_EQUAL(of_type("Order").failed, 1);
+    EXPECT_EQUAL(of_type("Order").failed, 1);
     note("Order", 1, "Pay", LATE_US, false);
     note("Order", 2, "Pay", 10, false);
     report();
-    CU_ASSERT(of_type("Order").failed == 0 && of_method("Order", "Pay").failed == 0);
+    EXPECT_EQUAL(of_type("Order").failed, 0);
+    EXPECT_EQUAL(of_method("Order", "Pay").failed, 0);
     CU_ASSERT(has_vote(of_method("Order", "Pay"), 0, "1", CALL_HANG_DEFAULT_MS, true));
     end();
 }
@@ -123,8 +131,9 @@ static void call_with_a_bad_name_counts_without_it(void)
         note("Order", 1, names[i], 10, true);
     }
     report();
-    CU_ASSERT(of_type("Order").failed == 5 && of_type("Order").n_methods == 1);
-    CU_ASSERT_EQUAL(of_method("Order", too_long + 1).calls, 1);
+    EXPECT_EQUAL(of_type("Order").failed, 5);
+    EXPECT_EQUAL(of_type("Order").n_methods, 1);
+    EXPECT_EQUAL(of_method("Order", too_long + 1).calls, 1);
     end();
 }
 
@@ -139,8 +148,10 @@ static void busy_method_gets_and_keeps_a_place_among_endless_names(void)
         }
     }
     report();
-    CU_ASSERT(of_type("Cart").failed == CALLS && of_type("Cart").n_methods == METHOD_PLACES - 1);
-    CU_ASSERT(of_method("Order", "Pay").calls == CALLS / 40 && of_method("Order", "Pay").n_votes == METHOD_VOTES_MAX);
+    EXPECT_EQUAL(of_type("Cart").failed, CALLS);
+    EXPECT_EQUAL(of_type("Cart").n_methods, METHOD_PLACES - 1);
+    EXPECT_EQUAL(of_method("Order", "Pay").calls, CALLS / 40);
+    EXPECT_EQUAL(of_method("Order", "Pay").n_votes, METHOD_VOTES_MAX);
     end();
 }
 
@@ -160,7 +171,7 @@ static void methods_agree_with_the_sums_of_each_report_while_threads_count(void)
     uint64_t calls = 0;
     bool all_agree = true;
     for (size_t i = 0; i < THREADS; i++) {
-        CU_ASSERT_FATAL(pthread_create(&threads[i], NULL, pay_often, &ended) == 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, pay_often, &ended), 0);
     }
     for (bool is_last = false; !is_last;) {
         is_last = atomic_load(&ended) == THREADS;
@@ -172,7 +183,8 @@ static void methods_agree_with_the_sums_of_each_report_while_threads_count(void)
     for (size_t i = 0; i < THREADS; i++) {
         pthread_join(threads[i], NULL);
     }
-    CU_ASSERT(all_agree && calls == (uint64_t)THREADS * CALLS);
+    CU_ASSERT(all_agree);
+    EXPECT_EQUAL(calls, (uint64_t)THREADS * CALLS);
     end();
 }
 

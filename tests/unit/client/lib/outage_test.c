@@ -61,8 +61,8 @@ static void *serve(void *data)
     qvt_error error;
     const struct log log = {LOG_ERROR, LOG_TEXT, no_log, NULL, clock_system()};
     virtual_loops_freeze_by(&tracker->is_frozen);
-    CU_ASSERT_EQUAL_FATAL(flags_parse(&settings, 6, argv, no_environment, &action, &error), QVT_OK);
-    CU_ASSERT_EQUAL(server_run(&settings, &log, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(flags_parse(&settings, 6, argv, no_environment, &action, &error), QVT_OK);
+    EXPECT_EQUAL(server_run(&settings, &log, &error), QVT_OK);
     settings_deinit(&settings);
     virtual_loops_changed(-1);
     atomic_store(&tracker->is_ended, true);
@@ -75,8 +75,9 @@ static void choose_endpoint(struct tracker *tracker)
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t len = sizeof address;
     int fd = socket(AF_INET, SOCK_STREAM, 0);
-    CU_ASSERT_FATAL(fd >= 0 && bind(fd, (struct sockaddr *)&address, len) == 0 &&
-                    getsockname(fd, (struct sockaddr *)&address, &len) == 0);
+    EXPECT_COMPARE_FATAL(fd, >=, 0);
+    EXPECT_EQUAL_FATAL(bind(fd, (struct sockaddr *)&address, len), 0);
+    EXPECT_EQUAL_FATAL(getsockname(fd, (struct sockaddr *)&address, &len), 0);
     close(fd);
     snprintf(tracker->endpoint, sizeof tracker->endpoint, "127.0.0.1:%u", ntohs(address.sin_port));
 }
@@ -85,7 +86,7 @@ static void start(struct tracker *tracker)
 {
     atomic_store(&tracker->is_ended, false);
     virtual_loops_changed(1);
-    CU_ASSERT_EQUAL_FATAL(pthread_create(&tracker->thread, NULL, serve, tracker), 0);
+    EXPECT_EQUAL_FATAL(pthread_create(&tracker->thread, NULL, serve, tracker), 0);
     virtual_run_us(MS);
 }
 
@@ -100,7 +101,7 @@ static void await_end(struct tracker *tracker)
 
 static void stop(struct tracker *tracker)
 {
-    CU_ASSERT_EQUAL(kill(getpid(), SIGTERM), 0);
+    EXPECT_EQUAL(kill(getpid(), SIGTERM), 0);
     await_end(tracker);
 }
 
@@ -141,7 +142,7 @@ static void on_lease_held(void *data)
 static void on_registered(void *data, const qvt_error *error)
 {
     (void)data;
-    CU_ASSERT_EQUAL(error->status, QVT_OK);
+    EXPECT_EQUAL(error->status, QVT_OK);
 }
 
 static void begin(struct silo *silo, unsigned number, const char *const *endpoints, size_t endpoint_count)
@@ -166,9 +167,9 @@ static void begin(struct silo *silo, unsigned number, const char *const *endpoin
     who.port = 11111;
     who.versions = &version;
     who.version_count = 1;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&silo->client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&silo->client, &options, NULL), QVT_OK);
     virtual_loops_changed(1);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register_async(silo->client, &who, NULL, on_registered, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register_async(silo->client, &who, NULL, on_registered, NULL), QVT_OK);
 }
 
 /* The tracker is there, or there was no silo. */
@@ -183,7 +184,7 @@ static size_t find(const struct silo *silo, qvt_answer *answer)
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_find_result *result = NULL;
     request.actor_type = TYPE;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, silo->client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, silo->client, &request, NULL), QVT_OK);
     size_t count = qvt_find_result_count(result);
     *answer = *qvt_find_result_answer(result);
     qvt_find_result_free(result);
@@ -193,7 +194,7 @@ static size_t find(const struct silo *silo, qvt_answer *answer)
 static qvt_registration registration(const struct silo *silo)
 {
     qvt_registration out = QVT_REGISTRATION_INIT;
-    CU_ASSERT_EQUAL(qvt_client_read_registration(silo->client, &out), QVT_OK);
+    EXPECT_EQUAL(qvt_client_read_registration(silo->client, &out), QVT_OK);
     return out;
 }
 
@@ -201,8 +202,8 @@ static void all_are_found(bool is_aged)
 {
     qvt_answer answer;
     for (unsigned i = 0; i < SILOS; i++) {
-        CU_ASSERT_EQUAL(find(&silos[i], &answer), SILOS);
-        CU_ASSERT_EQUAL(answer.is_aged, is_aged);
+        EXPECT_EQUAL(find(&silos[i], &answer), SILOS);
+        EXPECT_EQUAL(answer.is_aged, is_aged);
     }
 }
 
@@ -216,8 +217,9 @@ static void begin_all(const char *const *endpoint)
     virtual_run_us(4 * TTL);
     all_are_found(false);
     for (unsigned i = 0; i < SILOS; i++) {
-        CU_ASSERT(silos[i].registrations == 1 && silos[i].leases_lost == 0);
-        CU_ASSERT(registration(&silos[i]).renewals >= 11);
+        EXPECT_EQUAL(silos[i].registrations, 1);
+        EXPECT_EQUAL(silos[i].leases_lost, 0);
+        EXPECT_COMPARE(registration(&silos[i]).renewals, >=, 11);
     }
 }
 
@@ -228,12 +230,14 @@ static void live_without(int64_t gone_us, const qvt_position *last)
         virtual_run_us(gone_us + lived_us - virtual_now_us());
         for (unsigned i = 0; i < SILOS; i++) {
             qvt_answer answer;
-            CU_ASSERT_EQUAL(find(&silos[i], &answer), SILOS);
+            EXPECT_EQUAL(find(&silos[i], &answer), SILOS);
             CU_ASSERT_TRUE(answer.is_aged);
             CU_ASSERT_FALSE(answer.is_stale);
             /* The tracker was heard at most 4 s before it went; the age is brought up to date each second. */
-            CU_ASSERT(answer.age_ms * MS >= lived_us - 1100 * MS && answer.age_ms * MS <= lived_us + 5 * S);
-            CU_ASSERT(answer.position.revision == last->revision && answer.position.token == last->token);
+            EXPECT_COMPARE(answer.age_ms * MS, >=, lived_us - 1100 * MS);
+            EXPECT_COMPARE(answer.age_ms * MS, <=, lived_us + 5 * S);
+            EXPECT_EQUAL(answer.position.revision, last->revision);
+            EXPECT_EQUAL(answer.position.token, last->token);
         }
     }
 }
@@ -242,9 +246,10 @@ static void live_without(int64_t gone_us, const qvt_position *last)
 static void every_lease_was_lost_in_its_time(int64_t gone_us)
 {
     for (unsigned i = 0; i < SILOS; i++) {
-        CU_ASSERT_EQUAL(silos[i].leases_lost, 1);
-        CU_ASSERT(silos[i].lost_us >= gone_us + TTL - TTL / 3 - 20 * MS && silos[i].lost_us <= gone_us + TTL + 20 * MS);
-        CU_ASSERT_EQUAL(silos[i].registrations, 1);
+        EXPECT_EQUAL(silos[i].leases_lost, 1);
+        EXPECT_COMPARE(silos[i].lost_us, >=, gone_us + TTL - TTL / 3 - 20 * MS);
+        EXPECT_COMPARE(silos[i].lost_us, <=, gone_us + TTL + 20 * MS);
+        EXPECT_EQUAL(silos[i].registrations, 1);
     }
 }
 
@@ -255,7 +260,7 @@ static void come_back(int64_t back_us)
         qvt_answer answer;
         virtual_run_us(100 * MS);
         for (unsigned i = 0; i < SILOS; i++) {
-            CU_ASSERT_EQUAL(find(&silos[i], &answer), SILOS);
+            EXPECT_EQUAL(find(&silos[i], &answer), SILOS);
         }
     }
     all_are_found(false);
@@ -267,10 +272,11 @@ static void they_came_spread_over_a_third_of_the_ttl(int64_t back_us)
     unsigned parts[PARTS] = {0};
     for (unsigned i = 0; i < SILOS; i++) {
         int64_t after_us = silos[i].registered_us - back_us;
-        CU_ASSERT_EQUAL(silos[i].registrations, 2);
-        CU_ASSERT_FATAL(after_us > 0 && after_us <= TTL / 3 + 50 * MS);
+        EXPECT_EQUAL(silos[i].registrations, 2);
+        EXPECT_COMPARE_FATAL(after_us, >, 0);
+        EXPECT_COMPARE_FATAL(after_us, <=, TTL / 3 + 50 * MS);
         parts[after_us * PARTS / (TTL / 3 + 50 * MS)]++;
-        CU_ASSERT_EQUAL(silos[i].held_us, silos[i].registered_us);
+        EXPECT_EQUAL(silos[i].held_us, silos[i].registered_us);
     }
     printf("\n    registrations in tenths of TTL/3:");
     unsigned used = 0, most = 0;
@@ -280,7 +286,8 @@ static void they_came_spread_over_a_third_of_the_ttl(int64_t back_us)
         most = parts[i] > most ? parts[i] : most;
     }
     printf("  ");
-    CU_ASSERT(used >= 4 && most <= SILOS / 2);
+    EXPECT_COMPARE(used, >=, 4);
+    EXPECT_COMPARE(most, <=, SILOS / 2);
 }
 
 static void ten_minutes_without_a_tracker(void)
@@ -321,10 +328,10 @@ static void expect_move_from_frozen_tracker(int64_t frozen_us, int64_t left_us)
     virtual_run_us(frozen_us);
     atomic_store(&first.is_frozen, true);
     virtual_run_us(silos[0].registered_us + left_us - 20 * MS - virtual_now_us());
-    CU_ASSERT_EQUAL(silos[0].registrations, 1);
+    EXPECT_EQUAL(silos[0].registrations, 1);
     virtual_run_us(100 * MS);
-    CU_ASSERT_EQUAL(silos[0].registrations, 2);
-    CU_ASSERT_EQUAL(registration(&silos[0]).state, QVT_SILO_REGISTERED);
+    EXPECT_EQUAL(silos[0].registrations, 2);
+    EXPECT_EQUAL(registration(&silos[0]).state, QVT_SILO_REGISTERED);
     CU_ASSERT(registration(&silos[0]).is_lease_held);
     atomic_store(&first.is_frozen, false);
     end(&silos[0]);
@@ -353,17 +360,19 @@ static void lease_is_lost_a_ttl_after_the_last_confirmed_heartbeat_was_sent(void
     begin(&silos[0], 0, &endpoint, 1);
     virtual_run_us(TTL - S);
     int64_t sent_us = silos[0].registered_us + 2 * (TTL / 3);
-    CU_ASSERT_EQUAL(registration(&silos[0]).renewals, 2);
+    EXPECT_EQUAL(registration(&silos[0]).renewals, 2);
     atomic_store(&tracker.is_frozen, true);
     virtual_run_us(sent_us + TTL - 20 * MS - virtual_now_us());
-    CU_ASSERT(silos[0].leases_lost == 0 && registration(&silos[0]).is_lease_held);
+    EXPECT_EQUAL(silos[0].leases_lost, 0);
+    CU_ASSERT(registration(&silos[0]).is_lease_held);
     virtual_run_us(40 * MS);
-    CU_ASSERT(silos[0].leases_lost == 1 && !registration(&silos[0]).is_lease_held);
-    CU_ASSERT_EQUAL(registration(&silos[0]).state, QVT_SILO_REGISTERED);
+    EXPECT_EQUAL(silos[0].leases_lost, 1);
+    CU_ASSERT(!registration(&silos[0]).is_lease_held);
+    EXPECT_EQUAL(registration(&silos[0]).state, QVT_SILO_REGISTERED);
     atomic_store(&tracker.is_frozen, false);
     virtual_run_us(TTL);
     CU_ASSERT_TRUE(registration(&silos[0]).is_lease_held);
-    CU_ASSERT_EQUAL(silos[0].leases_lost, 1);
+    EXPECT_EQUAL(silos[0].leases_lost, 1);
     end(&silos[0]);
     stop(&tracker);
 }

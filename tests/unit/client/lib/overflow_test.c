@@ -36,7 +36,7 @@ static bool goes_to_new(qvt_client *client, const char *actor_id, uint64_t revis
     request.actor_id = actor_id;
     while (!is_there) {
         qvt_find_result *found;
-        CU_ASSERT_EQUAL_FATAL(qvt_client_find(&found, client, &request, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_find(&found, client, &request, NULL), QVT_OK);
         is_there = qvt_find_result_count(found) > 0 && qvt_find_result_answer(found)->position.revision == revision;
         is_new = is_there && strcmp(qvt_find_result_silo(found, 0)->silo_id, "new") == 0;
         qvt_find_result_free(found);
@@ -56,7 +56,7 @@ static unsigned count_overflowing(bool has_ended)
         snprintf(id, sizeof id, "order-%u", i);
         const bool is_new = goes_to_new(client, id, has_ended ? 7 : 6);
         const uint32_t slot = rollout_slot(qvt_slice_text("Order"), qvt_slice_text(id));
-        CU_ASSERT_EQUAL(is_new, !has_ended && rollout_takes(PLACEMENT_OVERFLOW, HALF, slot));
+        EXPECT_EQUAL(is_new, !has_ended && rollout_takes(PLACEMENT_OVERFLOW, HALF, slot));
         count += is_new;
     }
     qvt_client_free(client);
@@ -66,8 +66,9 @@ static unsigned count_overflowing(bool has_ended)
 static void actors_of_the_overflow_go_to_its_target_until_it_ends(void)
 {
     const unsigned count = count_overflowing(false);
-    CU_ASSERT(count > ACTORS * 2 / 5 && count < ACTORS * 3 / 5);
-    CU_ASSERT_EQUAL(count_overflowing(true), 0);
+    EXPECT_COMPARE(count, >, ACTORS * 2 / 5);
+    EXPECT_COMPARE(count, <, ACTORS * 3 / 5);
+    EXPECT_EQUAL(count_overflowing(true), 0);
 }
 
 SUITE_MAIN("client/overflow", SUITE_CASE(actors_of_the_overflow_go_to_its_target_until_it_ends))

@@ -65,14 +65,14 @@ static qvt_client *connect_as(const char *silo_id, bool without_cache)
     qvt_silo_options silo = QVT_SILO_OPTIONS_INIT;
     unsetenv("QVT_ENDPOINTS");
     options.without_cache = without_cache;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
 
     if (silo_id != NULL) {
         silo.silo_id = silo.address = silo_id;
         silo.port = 9000;
         silo.versions = &order;
         silo.version_count = 1;
-        CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     }
     return client;
 }
@@ -104,7 +104,7 @@ static qvt_find_request asking(const char *actor_id)
 static qvt_find_result *pick(qvt_client *client, qvt_find_request request)
 {
     qvt_find_result *result = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_pick(&result, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_pick(&result, client, &request, NULL), QVT_OK);
     return result;
 }
 
@@ -152,12 +152,12 @@ static void tracker_table_and_prepared_picks_all_give_the_route(void)
     qvt_client *uncached = connect_as(NULL, true);
     qvt_find_request request = asking(NULL);
     await_prepared(client, request);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_routes(&routes, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_routes(&routes, client, &request, NULL), QVT_OK);
 
     for (unsigned i = 0; i < ACTORS; i++) {
         snprintf(id, sizeof id, "order-%u", i);
         request = asking(id);
-        CU_ASSERT_EQUAL(strlen(routed(routes, id)), 8);
+        EXPECT_EQUAL(strlen(routed(routes, id)), 8);
         EXPECT_TEXT(picked(client, request), routed(routes, id));
         EXPECT_TEXT(picked(uncached, request), routed(routes, id));
         request.explain = true;
@@ -183,9 +183,9 @@ static void limit_cuts_the_route_and_explain_lists_the_rest(void)
 
     request.explain = true;
     qvt_find_result *result = pick(silos[0], request);
-    CU_ASSERT_EQUAL_FATAL(qvt_find_result_dropped_count(result), SILOS - 3);
+    EXPECT_EQUAL_FATAL(qvt_find_result_dropped_count(result), SILOS - 3);
     for (size_t i = 0; i < SILOS - 3; i++) {
-        CU_ASSERT_EQUAL(qvt_find_result_dropped(result, i)->reason, QVT_DROP_LIMIT);
+        EXPECT_EQUAL(qvt_find_result_dropped(result, i)->reason, QVT_DROP_LIMIT);
         CU_ASSERT_PTR_NULL(strstr(route, qvt_find_result_dropped(result, i)->silo_id));
     }
     qvt_find_result_free(result);
@@ -203,9 +203,11 @@ static void picks_without_an_actor_spread_and_finds_keep_their_order(void)
     for (unsigned i = 0; i < 3000; i++) {
         firsts[picked(silos[0], request)[0] - 'a']++;
     }
-    CU_ASSERT(firsts[0] > 700 && firsts[1] > 700 && firsts[2] > 700);
+    EXPECT_COMPARE(firsts[0], >, 700);
+    EXPECT_COMPARE(firsts[1], >, 700);
+    EXPECT_COMPARE(firsts[2], >, 700);
 
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&found, silos[0], &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&found, silos[0], &request, NULL), QVT_OK);
     for (size_t i = 0; i < 3; i++) {
         EXPECT_TEXT(qvt_find_result_silo(found, i)->silo_id, names[i]);
     }
@@ -245,16 +247,16 @@ static void repeated_pick_neither_locks_nor_allocates(void)
     const qvt_find_request request = asking("order-2");
     begin(3);
     await_prepared(silos[0], asking("order-1"));
-    CU_ASSERT(costly_calls > 0);
+    EXPECT_COMPARE(costly_calls, >, 0);
 
     const unsigned before = costly_calls;
     qvt_find_result_free(pick(silos[0], request));
     qvt_find_result_free(pick(silos[0], asking(NULL)));
-    CU_ASSERT_EQUAL_FATAL(qvt_client_pick(&result, silos[0], &request, &call), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_pick(&result, silos[0], &request, &call), QVT_OK);
     qvt_client_note_silence(silos[0], qvt_find_result_silo(result, 0)->incarnation);
     qvt_find_result_free(result);
     qvt_find_result_free(pick(silos[0], request));
-    CU_ASSERT_EQUAL(costly_calls, before);
+    EXPECT_EQUAL(costly_calls, before);
     end(NULL);
 }
 
@@ -287,7 +289,7 @@ static void compatible_draining_silo_picks_itself_until_it_is_empty(void)
     for (int without_cache = 0; without_cache <= 1; without_cache++) {
         qvt_client *silo = connect_as("a", without_cache);
         qvt_find_request request = asking("order-1");
-        CU_ASSERT_EQUAL_FATAL(qvt_client_enter_phase(silo, QVT_PHASE_DRAINING, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_enter_phase(silo, QVT_PHASE_DRAINING, NULL), QVT_OK);
         qvt_client *other = connect_as(NULL, false);
 
         EXPECT_TEXT(picked(silo, request), "a");
@@ -301,8 +303,8 @@ static void compatible_draining_silo_picks_itself_until_it_is_empty(void)
         EXPECT_TEXT(picked(silo, request), "");
         qvt_client_set_empty(silo, true);
         qvt_find_result *result = pick(silo, asking("order-1"));
-        CU_ASSERT_EQUAL(qvt_find_result_count(result), 0);
-        CU_ASSERT_EQUAL(qvt_find_result_empty_reason(result), QVT_EMPTY_ALL_DRAINING);
+        EXPECT_EQUAL(qvt_find_result_count(result), 0);
+        EXPECT_EQUAL(qvt_find_result_empty_reason(result), QVT_EMPTY_ALL_DRAINING);
 
         qvt_find_result_free(result);
         qvt_client_free(other);
@@ -313,7 +315,7 @@ static void compatible_draining_silo_picks_itself_until_it_is_empty(void)
 static void draining_silo_picks_another_one_if_there_is_one(void)
 {
     begin(2);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_enter_phase(silos[0], QVT_PHASE_DRAINING, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_enter_phase(silos[0], QVT_PHASE_DRAINING, NULL), QVT_OK);
     await_prepared(silos[0], asking("order-1"));
     EXPECT_TEXT(picked(silos[0], asking("order-1")), "b");
     end(NULL);
@@ -326,13 +328,13 @@ static void invalid_picks_are_refused_like_finds(void)
     begin(1);
     await_prepared(silos[0], asking("order-1"));
 
-    CU_ASSERT_EQUAL(qvt_client_pick(&result, silos[0], &request, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_pick(&result, silos[0], &request, NULL), QVT_INVALID_ARGUMENT);
     request = asking("order-1");
     request.version = "one";
-    CU_ASSERT_EQUAL(qvt_client_pick(&result, silos[0], &request, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_pick(&result, silos[0], &request, NULL), QVT_INVALID_ARGUMENT);
     request.actor_type = NULL;
-    CU_ASSERT_EQUAL(qvt_client_pick(&result, silos[0], &request, NULL), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(qvt_client_pick(&result, silos[0], NULL, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_pick(&result, silos[0], &request, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_pick(&result, silos[0], NULL, NULL), QVT_INVALID_ARGUMENT);
     end(NULL);
 }
 

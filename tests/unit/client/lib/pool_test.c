@@ -121,12 +121,12 @@ static void *sender(void *data)
 static qvt_activity *make_actors(void)
 {
     qvt_activity *activity = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&activity, NULL), QVT_OK);
     for (unsigned i = 0; i < ACTORS; i++) {
         char id[12];
         snprintf(id, sizeof id, "%u", i);
-        CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&actors[i].activity, activity, "Order", id), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(qvt_mailbox_new(&actors[i].mailbox, 16, actors[i].activity), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_activity_actor(&actors[i].activity, activity, "Order", id), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_mailbox_new(&actors[i].mailbox, 16, actors[i].activity), QVT_OK);
     }
     return activity;
 }
@@ -151,7 +151,7 @@ static qvt_silo *start(qvt_activity *activity)
     life.silo = &who;
     life.activity = activity;
     life.deactivate = deactivate;
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     return silo;
 }
 
@@ -162,17 +162,19 @@ static void silo_that_stops_under_load_saves_every_accepted_message(void)
     qvt_activity *activity = make_actors();
     qvt_silo *silo = start(activity);
     for (unsigned i = 0; i < WORKERS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&workers[i], NULL, worker, NULL), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&workers[i], NULL, worker, NULL), 0);
     }
     for (unsigned i = 0; i < SENDERS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&senders[i], NULL, sender, NULL), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&senders[i], NULL, sender, NULL), 0);
     }
     while (atomic_load(&sent) < LOAD) {
         (void)sched_yield();
     }
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
-    CU_ASSERT(report.actors == ACTORS && report.deactivated == ACTORS && !report.is_late);
+    EXPECT_EQUAL(report.actors, ACTORS);
+    EXPECT_EQUAL(report.deactivated, ACTORS);
+    CU_ASSERT_FALSE(report.is_late);
     qvt_silo_free(silo);
     for (unsigned i = 0; i < SENDERS; i++) {
         pthread_join(senders[i], NULL);
@@ -185,9 +187,9 @@ static void silo_that_stops_under_load_saves_every_accepted_message(void)
         pthread_join(workers[i], NULL);
     }
     for (unsigned i = 0; i < ACTORS; i++) {
-        CU_ASSERT_EQUAL(actors[i].saves, 1);
-        CU_ASSERT_EQUAL(actors[i].saved, atomic_load(&actors[i].accepted));
-        CU_ASSERT_EQUAL(actors[i].state, actors[i].saved);
+        EXPECT_EQUAL(actors[i].saves, 1);
+        EXPECT_EQUAL(actors[i].saved, atomic_load(&actors[i].accepted));
+        EXPECT_EQUAL(actors[i].state, actors[i].saved);
     }
     free_actors(activity);
 }

@@ -48,12 +48,12 @@ static void question_that_outlives_its_owner_is_freed_by_the_next_sweep(void)
     reader_enter(reader);
     retire_push(&list, &question->retired, NULL, free_question);
     retire_abandon(&list);
-    CU_ASSERT_EQUAL(freed, 0);
+    EXPECT_EQUAL(freed, 0);
     reader_leave(reader);
     retire_sweep_abandoned();
-    CU_ASSERT_EQUAL(freed, 1);
+    EXPECT_EQUAL(freed, 1);
     question = a_question();
-    CU_ASSERT_EQUAL(question->counter, counter);
+    EXPECT_EQUAL(question->counter, counter);
     give_back(question);
 }
 
@@ -70,10 +70,10 @@ static void owner_that_goes_frees_what_others_left_behind(void)
     reader_enter(reader);
     retire_push(&second, &questions[1]->retired, NULL, free_question);
     retire_abandon(&second);
-    CU_ASSERT_EQUAL(freed, 1);
+    EXPECT_EQUAL(freed, 1);
     reader_leave(reader);
     retire_sweep_abandoned();
-    CU_ASSERT_EQUAL(freed, 2);
+    EXPECT_EQUAL(freed, 2);
 }
 
 SUITE_MAIN("client/readers", SUITE_CASE(question_that_outlives_its_owner_is_freed_by_the_next_sweep),

@@ -19,7 +19,7 @@ static void known_reason_and_facts_survive_what_they_came_with(void)
     memset(name, 'x', sizeof name - 1);
     EXPECT_TEXT(own.reason, "ETAG_MISMATCH");
     EXPECT_TEXT(own.message, "changed");
-    CU_ASSERT_EQUAL_FATAL(own.fact_count, 1);
+    EXPECT_EQUAL_FATAL(own.fact_count, 1);
     EXPECT_TEXT(own.facts[0].name, "etag");
     EXPECT_TEXT(own.facts[0].value, "12.ab");
 }
@@ -33,7 +33,7 @@ static void unknown_reason_goes_to_the_message_and_unknown_fact_goes(void)
     tracker_error_keep(&own, &received);
     CU_ASSERT_PTR_NULL(own.reason);
     EXPECT_TEXT(own.message, "changed [NEW_REASON]");
-    CU_ASSERT_EQUAL_FATAL(own.fact_count, 1);
+    EXPECT_EQUAL_FATAL(own.fact_count, 1);
     EXPECT_TEXT(own.facts[0].value, "2");
 }
 

@@ -84,7 +84,7 @@ static qvt_silo *start_silo(qvt_status status, const char *reason)
     life.silo = &who;
     life.start_timeout_ms = 1;
     life.on_end = on_end;
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     return silo;
 }
 
@@ -100,7 +100,7 @@ static void silo_without_actor_types_is_warned(void)
     who.version_count = 0;
     life.client = &client;
     life.silo = &who;
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(warning[0] != '\0');
     pthread_mutex_unlock(&tracker.lock);
@@ -112,16 +112,16 @@ static void only_a_tracker_refuses(void)
     qvt_error error;
     for (size_t i = 0; i < PROXY_ERRORS; i++) {
         qvt_error_set(&error, of_proxies[i], NULL, "HTTP");
-        CU_ASSERT_EQUAL(refusal_of(&error), REFUSAL_OF_ENDPOINT);
+        EXPECT_EQUAL(refusal_of(&error), REFUSAL_OF_ENDPOINT);
     }
     qvt_error_set(&error, QVT_UNAUTHENTICATED, "TOKEN_UNKNOWN", "who?");
-    CU_ASSERT_EQUAL(refusal_of(&error), REFUSAL_OF_CALLER);
+    EXPECT_EQUAL(refusal_of(&error), REFUSAL_OF_CALLER);
     error.retry_delay_ms = 1;
-    CU_ASSERT_EQUAL(refusal_of(&error), REFUSAL_OF_ENDPOINT);
+    EXPECT_EQUAL(refusal_of(&error), REFUSAL_OF_ENDPOINT);
     qvt_error_set(&error, QVT_NOT_FOUND, "SILO_NOT_FOUND", "who?");
-    CU_ASSERT_EQUAL(refusal_of(&error), REFUSAL_NONE);
+    EXPECT_EQUAL(refusal_of(&error), REFUSAL_NONE);
     qvt_error_field(&error, "silo.port", "0");
-    CU_ASSERT_EQUAL(refusal_of(&error), REFUSAL_OF_REQUEST);
+    EXPECT_EQUAL(refusal_of(&error), REFUSAL_OF_REQUEST);
 }
 
 static void silo_registers_once_the_proxy_has_a_tracker(void)
@@ -149,7 +149,7 @@ static void silo_tries_the_next_endpoint(void)
     tracker.register_status = QVT_OK;
     AWAIT(tracker.knows_silo);
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT(fake_rpc_left_endpoints() > before);
+    EXPECT_COMPARE(fake_rpc_left_endpoints(), >, before);
     endpoints = 1;
     qvt_silo_free(silo);
 }
@@ -165,7 +165,7 @@ static void silo_that_is_refused_after_its_start_says_why_it_ends(void)
     EXPECT_TEXT(failure, "level=error event=\"silo refused\" status=PERMISSION_DENIED reason=SILO_NOT_ALLOWED "
                          "message=refused");
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ENDED);
+    EXPECT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ENDED);
     qvt_silo_free(silo);
 }
 
@@ -224,20 +224,20 @@ static void clock_set_forward_purges_nothing_from_the_local_tracker(void)
     qvt_watch *watch = NULL;
     qvt_silo_options silo = a_silo();
     qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_client_unregister(client, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, NULL, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_unregister(client, NULL), QVT_OK);
     atomic_store(&ahead_s, 30 * 24 * 3600);
     silo.silo_id = "silo-2";
-    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     atomic_store(&ahead_s, 0);
     records = ended = 0;
     options.on_record = on_record;
     options.on_walk_end = on_walk_end;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(ended == 1);
-    CU_ASSERT_EQUAL(records, 2);
+    EXPECT_EQUAL(records, 2);
     pthread_mutex_unlock(&tracker.lock);
     qvt_watch_close(watch);
     qvt_client_free(client);
@@ -284,7 +284,7 @@ static void on_interrupted(void *data, const qvt_error *why)
 static void on_closed(void *data, const qvt_error *error)
 {
     (void)data;
-    CU_ASSERT_EQUAL(error->status, QVT_OK);
+    EXPECT_EQUAL(error->status, QVT_OK);
     tracker_count(&closed);
 }
 
@@ -295,15 +295,15 @@ static void watch_goes_on_when_the_proxy_has_a_tracker_again(void)
     qvt_client *client = connect_to_proxies();
     options.on_interrupted = on_interrupted;
     options.on_closed = on_closed;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(streams == PROXY_ERRORS + 2);
-    CU_ASSERT_EQUAL(interrupted, PROXY_ERRORS + 1);
+    EXPECT_EQUAL(interrupted, PROXY_ERRORS + 1);
     CU_ASSERT_PTR_NOT_NULL(strstr(warning, "event=\"watch interrupted\" status="));
     pthread_mutex_unlock(&tracker.lock);
     qvt_watch_close(watch);
     qvt_client_free(client);
-    CU_ASSERT_EQUAL(closed, 1);
+    EXPECT_EQUAL(closed, 1);
 }
 
 static void snapshot_answers_while_the_proxy_has_no_tracker(void)
@@ -315,7 +315,7 @@ static void snapshot_answers_while_the_proxy_has_no_tracker(void)
         qvt_find_result *result = NULL;
         qvt_find_request request = QVT_FIND_REQUEST_INIT;
         request.actor_type = "Order";
-        CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
         pthread_mutex_lock(&tracker.lock);
         unsigned finds = tracker.finds;
         pthread_mutex_unlock(&tracker.lock);

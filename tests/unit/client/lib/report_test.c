@@ -16,7 +16,7 @@ static qvt_client *connect_quietly(void (*adjust)(qvt_client_options *options))
     qvt_client *client = tracker_connect(adjust);
     tracker.ttl_ms = 600000;
     silo.hang_ms = 1000;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     return client;
 }
 
@@ -26,15 +26,18 @@ static void report_without_an_answer_comes_again_and_newer_calls_wait(void)
     qvt_client *client = tracker_connect(NULL);
     tracker.hold_heartbeats = true;
     qvt_client_note_call(client, "Order", 10, false);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     await_heartbeats(1);
     qvt_client_note_call(client, "Order", 10, true);
     await_heartbeats(2);
-    CU_ASSERT(tracker.report == 1 && tracker.ok == 1 && tracker.failed == 0);
+    EXPECT_EQUAL(tracker.report, 1);
+    EXPECT_EQUAL(tracker.ok, 1);
+    EXPECT_EQUAL(tracker.failed, 0);
     tracker.hold_heartbeats = false;
     AWAIT(tracker.report >= 3);
-    CU_ASSERT(tracker.ok == 1 && tracker.failed == 1);
+    EXPECT_EQUAL(tracker.ok, 1);
+    EXPECT_EQUAL(tracker.failed, 1);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
 }
@@ -45,13 +48,14 @@ static void refused_report_comes_again_after_the_silo_has_registered_anew(void)
     qvt_client *client = tracker_connect(NULL);
     tracker.heartbeat_status = QVT_NOT_FOUND;
     qvt_client_note_call(client, "Order", 10, true);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.registers >= 3);
-    CU_ASSERT(tracker.report == 1 && tracker.failed == 0);
+    EXPECT_EQUAL(tracker.report, 1);
+    EXPECT_EQUAL(tracker.failed, 0);
     tracker.heartbeat_status = QVT_OK;
     AWAIT(tracker.report >= 2);
-    CU_ASSERT_EQUAL(tracker.failed, 1);
+    EXPECT_EQUAL(tracker.failed, 1);
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
 }
@@ -65,10 +69,11 @@ static void methods_are_reported_before_the_first_answer_and_while_the_tracker_w
     qvt_client_note_method(client, "Order", NULL, "Ship", 10, false);
     qvt_client_note_method(client, "Order", "1", NULL, 10, false);
     qvt_client_note_method(client, NULL, "1", "Ship", 10, false);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     await_heartbeats(2);
-    CU_ASSERT(tracker.methods == tracker.heartbeats && tracker.ok == 3); /* each repetition has the method */
+    EXPECT_EQUAL(tracker.methods, tracker.heartbeats);
+    EXPECT_EQUAL(tracker.ok, 3); /* each repetition has the method */
     tracker.hold_heartbeats = false;
     for (unsigned wants_votes = 0; wants_votes <= 1; wants_votes++) {
         const uint64_t before = tracker.report;
@@ -77,7 +82,7 @@ static void methods_are_reported_before_the_first_answer_and_while_the_tracker_w
         tracker.methods = 0;
         qvt_client_note_method(client, "Order", "1", "Pay", 10, true);
         AWAIT(tracker.failed > wants_votes);
-        CU_ASSERT_EQUAL(tracker.methods > 0, wants_votes);
+        EXPECT_EQUAL(tracker.methods > 0, wants_votes);
     }
     pthread_mutex_unlock(&tracker.lock);
     qvt_client_free(client);
@@ -89,13 +94,16 @@ static void last_calls_are_reported_before_the_silo_unregisters(void)
     qvt_client_note_call(client, "Order", 999999, false);
     qvt_client_note_call(client, "Order", 1000000, false); /* the silo's hang time */
     qvt_client_free(client);
-    CU_ASSERT(tracker.calls_at_leaving == 2 && tracker.failed == 1 && tracker.heartbeats == 1);
+    EXPECT_EQUAL(tracker.calls_at_leaving, 2);
+    EXPECT_EQUAL(tracker.failed, 1);
+    EXPECT_EQUAL(tracker.heartbeats, 1);
 }
 
 static void silo_without_calls_unregisters_at_once(void)
 {
     qvt_client_free(connect_quietly(NULL));
-    CU_ASSERT(tracker.heartbeats == 0 && tracker.unregisters == 1);
+    EXPECT_EQUAL(tracker.heartbeats, 0);
+    EXPECT_EQUAL(tracker.unregisters, 1);
 }
 
 static void last_report_without_an_answer_does_not_keep_the_silo_from_leaving(void)
@@ -104,13 +112,15 @@ static void last_report_without_an_answer_does_not_keep_the_silo_from_leaving(vo
     qvt_client *client = connect_quietly(NULL);
     tracker.hold_heartbeats = true;
     qvt_client_note_call(client, "Order", 10, false);
-    CU_ASSERT_EQUAL(qvt_client_unregister(client, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_unregister(client, NULL), QVT_OK);
     /* The report is still open, so the next end repeats it and then sends the newer call. */
     tracker.hold_heartbeats = false;
-    CU_ASSERT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     qvt_client_note_call(client, "Order", 10, false);
     qvt_client_free(client);
-    CU_ASSERT(tracker.calls_at_leaving == 2 && tracker.heartbeats == 3 && tracker.report == 2);
+    EXPECT_EQUAL(tracker.calls_at_leaving, 2);
+    EXPECT_EQUAL(tracker.heartbeats, 3);
+    EXPECT_EQUAL(tracker.report, 2);
 }
 
 static void on_cancelled(void *data, const qvt_error *error)
@@ -124,10 +134,11 @@ static void client_may_be_freed_during_the_last_report(void)
     qvt_client *client = connect_quietly(NULL);
     tracker.hold_heartbeats = true;
     qvt_client_note_call(client, "Order", 10, false);
-    CU_ASSERT_EQUAL(qvt_client_unregister_async(client, NULL, on_cancelled, &status), QVT_OK);
+    EXPECT_EQUAL(qvt_client_unregister_async(client, NULL, on_cancelled, &status), QVT_OK);
     qvt_client_free(client);
     CU_ASSERT(status == QVT_CANCELLED || status == QVT_OK);
-    CU_ASSERT(tracker.unregisters == 1 && tracker.calls_at_leaving == 1);
+    EXPECT_EQUAL(tracker.unregisters, 1);
+    EXPECT_EQUAL(tracker.calls_at_leaving, 1);
 }
 
 static void know_two_endpoints(qvt_client_options *options)
@@ -140,11 +151,12 @@ static void silo_tries_all_trackers_each_time_it_unregisters(void)
     qvt_client *client = connect_quietly(know_two_endpoints);
     const unsigned before = fake_rpc_left_endpoints();
     tracker.failing_unregisters = 6;
-    CU_ASSERT_EQUAL(qvt_client_unregister(client, NULL), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(tracker.unregisters, 5);
+    EXPECT_EQUAL(qvt_client_unregister(client, NULL), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(tracker.unregisters, 5);
     qvt_client_free(client);
-    CU_ASSERT(tracker.unregisters == 7 && !tracker.knows_silo);
-    CU_ASSERT_EQUAL(fake_rpc_left_endpoints(), before + 5);
+    EXPECT_EQUAL(tracker.unregisters, 7);
+    CU_ASSERT_FALSE(tracker.knows_silo);
+    EXPECT_EQUAL(fake_rpc_left_endpoints(), before + 5);
 }
 
 static void fail_to_save(void *data, const qvt_actor_activity *actor, qvt_deactivation *deactivation)
@@ -162,14 +174,15 @@ static void save_that_fails_at_the_end_is_reported(void)
     qvt_silo *silo;
     tracker_prepare(&client);
     tracker.ttl_ms = 600000;
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_new(&life.activity, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_activity_actor(&actor, life.activity, "Order", "1"), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_new(&life.activity, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_activity_actor(&actor, life.activity, "Order", "1"), QVT_OK);
     life.client = &client;
     life.silo = &who;
     life.deactivate = fail_to_save;
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     qvt_silo_free(silo);
-    CU_ASSERT(tracker.calls_at_leaving == 1 && tracker.failed == 1);
+    EXPECT_EQUAL(tracker.calls_at_leaving, 1);
+    EXPECT_EQUAL(tracker.failed, 1);
     qvt_actor_release(actor);
     qvt_activity_free(life.activity);
 }

@@ -24,7 +24,7 @@ static void routes_come_after_a_snapshot_and_outlive_their_client(void)
     qvt_routes *routes;
     sem_t snapshots;
     unsetenv("QVT_ENDPOINTS");
-    CU_ASSERT_EQUAL_FATAL(sem_init(&snapshots, 0, 0), 0);
+    EXPECT_EQUAL_FATAL(sem_init(&snapshots, 0, 0), 0);
     options.on_snapshot = on_snapshot;
     options.data = &snapshots;
     silo.silo_id = silo.address = "a";
@@ -32,23 +32,23 @@ static void routes_come_after_a_snapshot_and_outlive_their_client(void)
     silo.versions = &order;
     silo.version_count = 1;
     request.actor_type = "Order";
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     while (qvt_client_routes(&routes, client, &request, NULL) != QVT_OK) {
         (void)sem_wait(&snapshots);
     }
-    CU_ASSERT_EQUAL(qvt_client_acknowledge(client, qvt_routes_answer(routes)), QVT_OK);
+    EXPECT_EQUAL(qvt_client_acknowledge(client, qvt_routes_answer(routes)), QVT_OK);
     qvt_routes *refused = NULL;
     request.version = "x";
-    CU_ASSERT_EQUAL(qvt_client_routes(&refused, client, &request, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_routes(&refused, client, &request, NULL), QVT_INVALID_ARGUMENT);
     request.version = NULL;
     request.actor_type = "Cart";
-    CU_ASSERT_EQUAL(qvt_client_routes(&refused, client, &request, NULL), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(qvt_client_routes(&refused, client, &request, NULL), QVT_UNAVAILABLE);
     request.linearizable = true;
-    CU_ASSERT_EQUAL(qvt_client_routes(&refused, client, &request, NULL), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(qvt_client_routes(&refused, client, NULL, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_routes(&refused, client, &request, NULL), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(qvt_client_routes(&refused, client, NULL, NULL), QVT_INVALID_ARGUMENT);
     qvt_client_free(client);
-    CU_ASSERT_STRING_EQUAL(qvt_routes_silo(routes, QVT_ROUTES_SLOTS - 1, 0)->silo_id, "a");
+    EXPECT_TEXT(qvt_routes_silo(routes, QVT_ROUTES_SLOTS - 1, 0)->silo_id, "a");
     CU_ASSERT_PTR_NULL(qvt_routes_silo(routes, 0, 1));
     CU_ASSERT_PTR_NULL(qvt_routes_silo(routes, QVT_ROUTES_SLOTS, 0));
     qvt_routes_free(routes);
@@ -84,8 +84,8 @@ static void client_of_a_silo_passes_the_applications_data_to_on_snapshot(void)
     life.client = &client;
     life.silo = &who;
 
-    CU_ASSERT_EQUAL_FATAL(sem_init(&is_noted, 0, 0), 0);
-    CU_ASSERT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(sem_init(&is_noted, 0, 0), 0);
+    EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     (void)sem_wait(&is_noted);
     qvt_silo_free(silo);
     CU_ASSERT_PTR_EQUAL(noted_data, &client);

@@ -177,16 +177,16 @@ static uint64_t follow(struct cached_cluster *cached, const struct scene *scene,
         struct buf bytes = BUF_INIT;
         qvt_change told;
         CU_ASSERT_PTR_NOT_NULL_FATAL(change);
-        CU_ASSERT_EQUAL_FATAL(change_encode(change, CHANGE_FOR_CALLERS, &bytes), QVT_OK);
+        EXPECT_EQUAL_FATAL(change_encode(change, CHANGE_FOR_CALLERS, &bytes), QVT_OK);
         struct decode_source source = {bytes.data, &arena};
         pb_istream_t stream = decode_stream(&source, bytes.len);
         states = (struct decode_list){.count = 0};
         CU_ASSERT_FATAL(decode_change(&stream, &told, &states));
         for (const struct decode_node *node = states.first; node != NULL; node = node->next) {
-            CU_ASSERT_EQUAL_FATAL(cached_cluster_put_state(cached, (const struct watched_state *)node->item), QVT_OK);
+            EXPECT_EQUAL_FATAL(cached_cluster_put_state(cached, (const struct watched_state *)node->item), QVT_OK);
         }
         for (size_t i = 0; i < told.put_count; i++) {
-            CU_ASSERT_EQUAL_FATAL(cached_cluster_put(cached, &told.puts[i]), QVT_OK);
+            EXPECT_EQUAL_FATAL(cached_cluster_put(cached, &told.puts[i]), QVT_OK);
         }
         for (size_t i = 0; i < told.delete_count; i++) {
             cached_cluster_remove(cached, &told.deletes[i]);
@@ -197,7 +197,7 @@ static uint64_t follow(struct cached_cluster *cached, const struct scene *scene,
     while (!list_is_empty(&cached->dirty)) {
         struct type_table *old;
         struct cached_type *type = LIST_ENTRY(cached->dirty.next, struct cached_type, dirty);
-        CU_ASSERT_EQUAL_FATAL(cached_cluster_refresh(cached, type, &old), QVT_OK);
+        EXPECT_EQUAL_FATAL(cached_cluster_refresh(cached, type, &old), QVT_OK);
         type_table_unref(old);
     }
     return seen;
@@ -269,7 +269,7 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
     };
     const struct mirror_type_state *known = mirror_type_state(mirror, wanted.actor_type);
     uint32_t count = mirror_candidate_count(mirror, wanted.actor_type);
-    CU_ASSERT_FATAL(count <= HOSTS_MAX);
+    EXPECT_COMPARE_FATAL(count, <=, HOSTS_MAX);
     (void)mirror_policy_for(mirror, wanted.actor_type, &rules);
     out[0] = '\0';
     if (placement_request_read(&asked, &wanted, &rules, known == NULL ? NULL : &known->placement, &error) != QVT_OK) {
@@ -360,10 +360,11 @@ static void compare_picks(const struct cached_cluster *cached, qvt_find_request 
         return;
     }
 
-    CU_ASSERT_EQUAL_FATAL(found_pick_all(&all, table, &request, 0), QVT_OK);
+    EXPECT_EQUAL_FATAL(found_pick_all(&all, table, &request, 0), QVT_OK);
     const struct route *route = &all->routes[slot];
-    CU_ASSERT_EQUAL_FATAL(one->count, route->count);
-    CU_ASSERT((int)one->empty_reason == (int)route->empty && one->is_other_version == route->is_other_version);
+    EXPECT_EQUAL_FATAL(one->count, route->count);
+    EXPECT_EQUAL((int)one->empty_reason, (int)route->empty);
+    EXPECT_EQUAL(one->is_other_version, route->is_other_version);
     for (size_t i = 0; i < one->count; i++) {
         EXPECT_TEXT(one->silos[i].silo_id, all->silos[route->silos[i]].silo_id);
     }
@@ -382,7 +383,7 @@ static void compare_answers(unsigned cases)
     scene_init(&scene);
     cached_cluster_init(&cached);
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
-        CU_ASSERT_EQUAL_FATAL(cached_cluster_add_type(&cached, types[i]), QVT_OK);
+        EXPECT_EQUAL_FATAL(cached_cluster_add_type(&cached, types[i]), QVT_OK);
     }
     for (unsigned i = 0; i < cases; i++) {
         qvt_find_request request;
@@ -402,8 +403,8 @@ static void compare_answers(unsigned cases)
             break;
         }
     }
-    CU_ASSERT(answered > cases / 10);
-    CU_ASSERT(seen > cases / CASES_A_CHANGE / 4);
+    EXPECT_COMPARE(answered, >, cases / 10);
+    EXPECT_COMPARE(seen, >, cases / CASES_A_CHANGE / 4);
     cached_cluster_deinit(&cached);
     scene_deinit(&scene);
 }
@@ -411,8 +412,8 @@ static void compare_answers(unsigned cases)
 static void same_question_same_position_same_answer(void)
 {
     compare_answers(CASES);
-    CU_ASSERT(started > 100);
-    CU_ASSERT(moved > 100);
+    EXPECT_COMPARE(started, >, 100);
+    EXPECT_COMPARE(moved, >, 100);
 }
 
 static void the_answers_are_the_same_with_services(void)
@@ -420,7 +421,7 @@ static void the_answers_are_the_same_with_services(void)
     has_services = true;
     compare_answers(CASES / 4);
     has_services = false;
-    CU_ASSERT(by_build > 100);
+    EXPECT_COMPARE(by_build, >, 100);
 }
 
 SUITE_MAIN("client/same_answer", SUITE_CASE(same_question_same_position_same_answer),

@@ -25,13 +25,13 @@ static qvt_client *connect_as(const char *silo_id, bool without_cache)
     const qvt_actor_version order = {.actor_type = "Order", .version = "1.0.0"};
     qvt_silo_options silo = QVT_SILO_OPTIONS_INIT;
     options.without_cache = without_cache;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
     if (silo_id != NULL) {
         silo.silo_id = silo.address = silo_id;
         silo.port = 9000;
         silo.versions = &order;
         silo.version_count = 1;
-        CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     }
     return client;
 }
@@ -67,7 +67,7 @@ static const char *find(qvt_client *client, uint32_t limit, uint64_t incarnation
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     request.actor_type = "Order";
     request.limit = limit;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     const char *found = ids(result);
     for (size_t i = 0; incarnations != NULL && i < qvt_find_result_count(result); i++) {
         incarnations[i] = qvt_find_result_silo(result, i)->incarnation;
@@ -105,7 +105,7 @@ static void run_order(bool without_cache)
     }
     char before[8], first[2] = "", expected[8];
     snprintf(before, sizeof before, "%s", find(client, 0, incarnations));
-    CU_ASSERT_EQUAL_FATAL(strlen(before), SILOS);
+    EXPECT_EQUAL_FATAL(strlen(before), SILOS);
     first[0] = before[0];
     snprintf(expected, sizeof expected, "%s%s", before + 1, first);
     qvt_client_note_silence(client, incarnations[0]);
@@ -145,7 +145,7 @@ static void new_process_of_a_silent_silo_is_not_silent(void)
     char before[8];
     snprintf(before, sizeof before, "%s", find(client, 0, incarnations));
     qvt_client_note_silence(client, incarnations[0]);
-    CU_ASSERT_EQUAL(find(client, 0, NULL)[2], before[0]);
+    EXPECT_EQUAL(find(client, 0, NULL)[2], before[0]);
     const size_t silent = (size_t)(before[0] - 'a');
     qvt_client_free(silos[silent]);
     silos[silent] = connect_as(names[silent], true);
@@ -166,7 +166,7 @@ static void silence_ends(void)
     CU_ASSERT_FALSE(silence_is_known(&client->silences));
     qvt_client_note_silence(client, incarnations[0]);
     CU_ASSERT_TRUE(silence_is_known(&client->silences));
-    CU_ASSERT_EQUAL(find(client, 0, NULL)[2], before[0]);
+    EXPECT_EQUAL(find(client, 0, NULL)[2], before[0]);
     atomic_store(&client->silences.until_us, 1); /* as if the time had passed */
     EXPECT_TEXT(find(client, 0, NULL), before);
     CU_ASSERT_FALSE(silence_is_known(&client->silences));
@@ -190,7 +190,7 @@ static qvt_find_result *result_of(const uint64_t *incarnations, size_t count)
     }
     found->silos = silos;
     found->count = count;
-    CU_ASSERT_EQUAL_FATAL(result_new(&result, found, &answer), QVT_OK);
+    EXPECT_EQUAL_FATAL(result_new(&result, found, &answer), QVT_OK);
     return result;
 }
 
@@ -204,15 +204,15 @@ static void silo_that_is_noted_often_displaces_no_other(void)
         silence_record(&silences, 2);
     }
     qvt_find_result *result = result_of(incarnations, 3);
-    CU_ASSERT_EQUAL(silence_order(&silences, 0, &result), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_find_result_silo(result, 0)->incarnation, 3);
+    EXPECT_EQUAL(silence_order(&silences, 0, &result), QVT_OK);
+    EXPECT_EQUAL(qvt_find_result_silo(result, 0)->incarnation, 3);
     qvt_find_result_free(result);
     request.limit = 5;
-    CU_ASSERT_EQUAL(silence_limit(&silences, &request), 7);
+    EXPECT_EQUAL(silence_limit(&silences, &request), 7);
     request.explain = true;
-    CU_ASSERT_EQUAL(silence_limit(&silences, &request), 5);
+    EXPECT_EQUAL(silence_limit(&silences, &request), 5);
     request = (qvt_find_request){.limit = UINT32_MAX};
-    CU_ASSERT_EQUAL(silence_limit(&silences, &request), UINT32_MAX);
+    EXPECT_EQUAL(silence_limit(&silences, &request), UINT32_MAX);
 }
 
 static void *find_often(void *data)
@@ -241,14 +241,14 @@ static void finds_go_on_while_silos_change_and_are_silent(void)
     await_cache(client);
     (void)find(client, 0, incarnations);
     for (size_t i = 0; i < THREADS; i++) {
-        CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, find_often, client), 0);
+        EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, find_often, client), 0);
     }
     for (size_t i = 0; i < CHANGES; i++) {
         char build_id[16];
         snprintf(build_id, sizeof build_id, "%zu", i);
         const qvt_actor_version order = {.actor_type = "Order", .version = "1.0.0", .build_id = build_id};
         qvt_client_note_silence(client, incarnations[i % SILOS]);
-        CU_ASSERT_EQUAL(qvt_client_set_versions(silos[i % SILOS], &order, 1, NULL), QVT_OK);
+        EXPECT_EQUAL(qvt_client_set_versions(silos[i % SILOS], &order, 1, NULL), QVT_OK);
     }
     for (size_t i = 0; i < THREADS; i++) {
         void *failed = client;

@@ -23,7 +23,7 @@ static void note_versions(const struct decode_list *list, struct arena *arena)
 {
     const qvt_actor_version *versions;
     size_t count;
-    CU_ASSERT_EQUAL_FATAL(decode_versions_finish(list, arena, &versions, &count), QVT_OK);
+    EXPECT_EQUAL_FATAL(decode_versions_finish(list, arena, &versions, &count), QVT_OK);
     tracker.versions[0] = '\0';
     for (size_t i = 0; i < count; i++) {
         size_t len = strlen(tracker.versions);
@@ -49,7 +49,7 @@ static void serve_register(struct fake_call *call)
     request.silo.actor_type_versions = decode_version_map(&versions);
     request.held.store_id = decode_text(&store_id);
     request.instance_id = decode_each(copy_bytes, tracker.instance_id);
-    CU_ASSERT_EQUAL_FATAL(
+    EXPECT_EQUAL_FATAL(
         decode_message(call->request, &arena, quark_version_v1_RegisterSiloRequest_fields, &request, NULL), QVT_OK);
     tracker.registers++;
     call->hold = tracker.hold_registers;
@@ -71,9 +71,9 @@ static void serve_register(struct fake_call *call)
 static void serve_update(struct fake_call *call)
 {
     quark_version_v1_UpdateSiloRequest request = quark_version_v1_UpdateSiloRequest_init_zero;
-    CU_ASSERT_EQUAL_FATAL(
-        decode_message(call->request, NULL, quark_version_v1_UpdateSiloRequest_fields, &request, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(request.incarnation, 42);
+    EXPECT_EQUAL_FATAL(decode_message(call->request, NULL, quark_version_v1_UpdateSiloRequest_fields, &request, NULL),
+                       QVT_OK);
+    EXPECT_EQUAL(request.incarnation, 42);
     note_phase((int)request.silo.status, (int)request.silo.scheduling);
     if (tracker.update_status != QVT_OK) {
         qvt_error_set(&call->error, tracker.update_status, NULL, "refused");
@@ -87,10 +87,10 @@ static void serve_versions(struct fake_call *call)
     struct decode_list versions = {.count = 0};
     quark_version_v1_RegisterSiloVersionsRequest request = quark_version_v1_RegisterSiloVersionsRequest_init_zero;
     request.actor_type_versions = decode_version_map(&versions);
-    CU_ASSERT_EQUAL_FATAL(
+    EXPECT_EQUAL_FATAL(
         decode_message(call->request, &arena, quark_version_v1_RegisterSiloVersionsRequest_fields, &request, NULL),
         QVT_OK);
-    CU_ASSERT_EQUAL(request.incarnation, 42);
+    EXPECT_EQUAL(request.incarnation, 42);
     if (versions.count == 0) {
         qvt_error_field(&call->error, "actor_type_versions", "none given");
     } else if (tracker.failing_versions > 0) {
@@ -149,8 +149,8 @@ static void serve_heartbeat(struct fake_call *call)
     quark_version_v1_HeartbeatRequest request = quark_version_v1_HeartbeatRequest_init_zero;
     quark_version_v1_CallCount calls = quark_version_v1_CallCount_init_zero;
     request.calls = decode_each(add_calls, &calls);
-    CU_ASSERT_EQUAL_FATAL(decode_message(call->request, NULL, quark_version_v1_HeartbeatRequest_fields, &request, NULL),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(decode_message(call->request, NULL, quark_version_v1_HeartbeatRequest_fields, &request, NULL),
+                       QVT_OK);
     tracker.cpu_percent = request.has_health ? request.health.cpu_percent : -1;
     tracker.hot_actors = request.has_activity ? request.activity.hot_actors : 0;
     tracker.is_empty = request.empty;
@@ -299,7 +299,7 @@ qvt_client *tracker_connect(void (*adjust)(qvt_client_options *options))
     if (adjust != NULL) {
         adjust(&options);
     }
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
     return client;
 }
 
@@ -321,6 +321,6 @@ qvt_client *tracker_connect_silo(void (*adjust)(qvt_client_options *options))
 {
     qvt_client *client = tracker_connect(adjust);
     qvt_silo_options silo = a_silo();
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     return client;
 }

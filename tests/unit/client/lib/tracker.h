@@ -77,7 +77,7 @@ extern const qvt_actor_version two_versions[2];
         while (!(condition) && late == 0) {                                                                            \
             late = pthread_cond_timedwait(&tracker.changed, &tracker.lock, &until);                                    \
         }                                                                                                              \
-        CU_ASSERT_FATAL(late == 0);                                                                                    \
+        EXPECT_EQUAL_FATAL(late, 0);                                                                                   \
     } while (0)
 
 /* A tracker that has forgotten everything, and options for a client of it. */

@@ -16,7 +16,7 @@ static unsigned ends;
 static void on_written(void *data, const qvt_error *error)
 {
     (void)data;
-    CU_ASSERT_EQUAL(error->status, QVT_CANCELLED);
+    EXPECT_EQUAL(error->status, QVT_CANCELLED);
     ends++;
 }
 
@@ -26,8 +26,8 @@ static int take_port(char endpoint[32])
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof address;
     int taken = socket(AF_INET, SOCK_STREAM, 0);
-    CU_ASSERT_EQUAL_FATAL(bind(taken, (struct sockaddr *)&address, sizeof address), 0);
-    CU_ASSERT_EQUAL_FATAL(getsockname(taken, (struct sockaddr *)&address, &size), 0);
+    EXPECT_EQUAL_FATAL(bind(taken, (struct sockaddr *)&address, sizeof address), 0);
+    EXPECT_EQUAL_FATAL(getsockname(taken, (struct sockaddr *)&address, &size), 0);
     snprintf(endpoint, 32, "127.0.0.1:%u", (unsigned)ntohs(address.sin_port));
     return taken;
 }
@@ -50,14 +50,14 @@ static void hasty_write_does_not_wait_for_an_earlier_patient_one(void)
     patient.timeout_ms = PATIENCE_MS;
     hasty.timeout_ms = PATIENCE_MS;
     hasty.fail_fast = true;
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_client_register_async(client, &silo, &patient, on_written, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_client_register_async(client, &silo, &patient, on_written, NULL), QVT_OK);
     /* The first attempt may be under way still; it has failed when the second call begins. */
-    CU_ASSERT_EQUAL(qvt_client_set_versions(client, &version, 1, &hasty), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(qvt_client_set_versions(client, &version, 1, &hasty), QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(ends, 0);
+    EXPECT_EQUAL(qvt_client_set_versions(client, &version, 1, &hasty), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(qvt_client_set_versions(client, &version, 1, &hasty), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(ends, 0);
     qvt_client_free(client);
-    CU_ASSERT_EQUAL(ends, 1);
+    EXPECT_EQUAL(ends, 1);
     close(taken);
 }
 

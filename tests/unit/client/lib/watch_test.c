@@ -53,8 +53,8 @@ static uint64_t hear_request(struct fake_call *call)
     request.silo_ids = decode_each(hear_text, silo);
     request.actor_type_prefixes = decode_each(hear_text, type_prefix);
     request.silo_id_prefixes = decode_each(hear_text, silo_prefix);
-    CU_ASSERT_EQUAL_FATAL(decode_message(call->request, NULL, quark_version_v1_WatchRequest_fields, &request, NULL),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(decode_message(call->request, NULL, quark_version_v1_WatchRequest_fields, &request, NULL),
+                       QVT_OK);
     if (call->is_first) {
         hear("from", request.has_resume_after ? request.resume_after.revision : 0);
         starts++;
@@ -148,7 +148,7 @@ static qvt_client *connect_to(void (*serve)(struct fake_call *call))
 
 static void begin(qvt_client *client, const qvt_watch_options *options)
 {
-    CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&watch, client, options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, client, options, NULL), QVT_OK);
 }
 
 static void await_told(const char *words)
@@ -278,7 +278,7 @@ static void serve_rubbish(struct fake_call *call)
     if (starts == 1 && call->is_first) {
         give_a_walk(call, STORE_ID, 5);
     } else if (starts == 1 && acknowledged == 5) {
-        CU_ASSERT_EQUAL(buf_append_text(&call->answer, "rubbish"), QVT_OK);
+        EXPECT_EQUAL(buf_append_text(&call->answer, "rubbish"), QVT_OK);
         answer_watch_change(&call->more[0], STORE_ID, 6, "a", "b");
     } else if (call->is_first) {
         answer_watch_change(&call->answer, STORE_ID, 6, "a", "b");
@@ -368,7 +368,7 @@ static void silent_tracker_is_left_and_the_watch_goes_on(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(told, "end5 interrupted14"));
     CU_ASSERT_PTR_NOT_NULL(strstr(heard, "from5"));
     pthread_mutex_unlock(&tracker.lock);
-    CU_ASSERT(fake_rpc_left_endpoints() > before);
+    EXPECT_COMPARE(fake_rpc_left_endpoints(), >, before);
     qvt_watch_close(watch);
     qvt_client_free(client);
 }
@@ -440,7 +440,7 @@ static void acknowledgement_by_hand_waits_for_the_hand(void)
     begin(client, &options);
     await_told("reset5 a0 end5");
     EXPECT_TEXT(heard, "from0");
-    CU_ASSERT_EQUAL(qvt_watch_acknowledge(watch, &applied), QVT_OK);
+    EXPECT_EQUAL(qvt_watch_acknowledge(watch, &applied), QVT_OK);
     await_heard("from0 ack5");
     qvt_watch_close(watch);
     qvt_client_free(client);
@@ -464,8 +464,8 @@ static void forked_child_does_not_wait_for_the_loop(void)
         _exit(is_refused ? 0 : 1);
     }
     uv_mutex_unlock(&client->loop.lock);
-    CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
-    CU_ASSERT_EQUAL(status, 0);
+    EXPECT_EQUAL(waitpid(child, &status, 0), child);
+    EXPECT_EQUAL(status, 0);
     qvt_watch_close(watch);
     qvt_client_free(client);
 }
@@ -487,7 +487,7 @@ static void bad_options_are_refused_with_the_field(void)
     qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
     qvt_client *client = connect_to(serve_one_walk);
     options.size = 2;
-    CU_ASSERT_EQUAL(qvt_client_watch(&watch, client, &options, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_client_watch(&watch, client, &options, &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "size");
     qvt_client_free(client);
 }

@@ -107,9 +107,11 @@ static void while_all_is_well_a_slot_follows_its_route_and_lists_another_build_a
         route(pick(SLOTS + 1));
         choose();
         for (uint32_t i = 0; i < SLOTS; i++) {
-            CU_ASSERT_FATAL(slots[i].count >= 3 && slots[i].servers[0] == known->slots[i].owner);
-            CU_ASSERT_FATAL(slots[i].blamed == PLAN_NO_SERVER && cost_of(i, slots[i].servers[slots[i].count - 2]) > 0);
-            CU_ASSERT_FATAL(slots[i].servers[slots[i].count - 1] == known->count);
+            EXPECT_COMPARE_FATAL(slots[i].count, >=, 3);
+            EXPECT_EQUAL_FATAL(slots[i].servers[0], known->slots[i].owner);
+            EXPECT_EQUAL_FATAL(slots[i].blamed, PLAN_NO_SERVER);
+            EXPECT_COMPARE_FATAL(cost_of(i, slots[i].servers[slots[i].count - 2]), >, 0);
+            EXPECT_EQUAL_FATAL(slots[i].servers[slots[i].count - 1], known->count);
         }
     }
 }
@@ -125,13 +127,14 @@ static void a_slot_gets_the_best_server_that_answers_and_blames_the_build_that_i
         choose();
         for (uint32_t i = 0; i < SLOTS; i++) {
             const uint32_t owner = known->slots[i].owner, cost = cost_of(i, slots[i].servers[0]);
-            CU_ASSERT_FATAL(slots[i].count > 1 && (servers[owner].is_failing || slots[i].servers[0] == owner));
-            CU_ASSERT_FATAL(slots[i].blamed == (cost > 0 && cost < BUILDS + 2 ? owner : PLAN_NO_SERVER));
+            EXPECT_COMPARE_FATAL(slots[i].count, >, 1);
+            CU_ASSERT_FATAL((servers[owner].is_failing || slots[i].servers[0] == owner));
+            EXPECT_EQUAL_FATAL(slots[i].blamed, (cost > 0 && cost < BUILDS + 2 ? owner : PLAN_NO_SERVER));
             for (uint32_t other = 0; other <= known->count; other++) {
-                CU_ASSERT_FATAL(cost <= cost_of(i, other));
+                EXPECT_COMPARE_FATAL(cost, <=, cost_of(i, other));
             }
             for (uint32_t place = 1; place < slots[i].count; place++) {
-                CU_ASSERT_FATAL(cost_of(i, slots[i].servers[place - 1]) <= cost_of(i, slots[i].servers[place]));
+                EXPECT_COMPARE_FATAL(cost_of(i, slots[i].servers[place - 1]), <=, cost_of(i, slots[i].servers[place]));
             }
         }
     }
@@ -155,39 +158,44 @@ static void the_slots_of_a_failing_silo_spread_over_the_others(void)
     const uint32_t before[] = {load_of(0), load_of(1), load_of(2)};
     servers[3].is_failing = true;
     choose();
-    CU_ASSERT(load_of(0) > before[0] && load_of(1) > before[1] && load_of(2) > before[2] && load_of(3) == 0);
+    EXPECT_COMPARE(load_of(0), >, before[0]);
+    EXPECT_COMPARE(load_of(1), >, before[1]);
+    EXPECT_COMPARE(load_of(2), >, before[2]);
+    EXPECT_EQUAL(load_of(3), 0);
 }
 
 static void a_lost_silo_takes_the_slots_of_a_rejected_build_within_max_load(void)
 {
     begin_with_lost(1, 8, GRADE_REJECTED);
-    CU_ASSERT_EQUAL(load_of(0), SLOTS / 4);
+    EXPECT_EQUAL(load_of(0), SLOTS / 4);
     known->max_load = 8;
     choose();
-    CU_ASSERT_EQUAL(load_of(0), SLOTS);
+    EXPECT_EQUAL(load_of(0), SLOTS);
     known->silos[0].contact = CONTACT_HEARD; /* so the cache shows a missing silo for one lease time */
     known->is_stale = true;
     choose();
-    CU_ASSERT_EQUAL(load_of(0), SLOTS);
+    EXPECT_EQUAL(load_of(0), SLOTS);
     known->max_load = 2;
     for (uint32_t i = 1; i < known->count; i++) {
         servers[i].is_failing = true;
     }
     choose();
-    CU_ASSERT_EQUAL(load_of(0), SLOTS);
+    EXPECT_EQUAL(load_of(0), SLOTS);
 }
 
 static void lost_silos_serve_if_the_heard_ones_are_too_few(void)
 {
     begin_with_lost(1, 0, GRADE_CURRENT);
-    CU_ASSERT_EQUAL(load_of(0), SLOTS);
+    EXPECT_EQUAL(load_of(0), SLOTS);
     begin_with_lost(1, 1, GRADE_CURRENT);
-    CU_ASSERT_EQUAL(load_of(0), 0);
+    EXPECT_EQUAL(load_of(0), 0);
     begin_with_lost(2, 1, GRADE_CURRENT);
-    CU_ASSERT(load_of(0) > 0 && load_of(1) > 0 && load_of(2) > 0);
+    EXPECT_COMPARE(load_of(0), >, 0);
+    EXPECT_COMPARE(load_of(1), >, 0);
+    EXPECT_COMPARE(load_of(2), >, 0);
     known->silos[0].was_heard = known->silos[1].was_heard = false;
     choose();
-    CU_ASSERT_EQUAL(load_of(2), SLOTS);
+    EXPECT_EQUAL(load_of(2), SLOTS);
 }
 
 static void a_one_way_slot_lists_only_silos_that_read_its_states(void)
@@ -198,8 +206,11 @@ static void a_one_way_slot_lists_only_silos_that_read_its_states(void)
     known->silos[1].schema = state_schema_make(1, 2, 2);
     known->slots[5].schema = 2;
     choose();
-    CU_ASSERT(slots[5].count == 1 && slots[5].servers[0] == 1);
-    CU_ASSERT(slots[6].count == 2 && slots[6].servers[0] == 0 && slots[6].servers[1] == 1);
+    EXPECT_EQUAL(slots[5].count, 1);
+    EXPECT_EQUAL(slots[5].servers[0], 1);
+    EXPECT_EQUAL(slots[6].count, 2);
+    EXPECT_EQUAL(slots[6].servers[0], 0);
+    EXPECT_EQUAL(slots[6].servers[1], 1);
 }
 
 static void a_slot_with_a_home_lists_only_its_holder(void)
@@ -209,7 +220,10 @@ static void a_slot_with_a_home_lists_only_its_holder(void)
     known->slots[0] = (struct known_slot){.owner = 1, .move = 9};
     known->slots[1].owner = KNOWN_NONE;
     choose();
-    CU_ASSERT(slots[0].count == 1 && slots[0].servers[0] == 1 && slots[0].move == 9 && slots[1].count == 0);
+    EXPECT_EQUAL(slots[0].count, 1);
+    EXPECT_EQUAL(slots[0].servers[0], 1);
+    EXPECT_EQUAL(slots[0].move, 9);
+    EXPECT_EQUAL(slots[1].count, 0);
 }
 
 static const struct proxy_plan *plan_pins(void)
@@ -240,9 +254,9 @@ static void pins_on_a_rejected_build_end_with_its_slots(void)
 {
     for (uint32_t share = 0; share <= 1; share++) {
         begin_with_target(share);
-        CU_ASSERT(plan_pins()->servers[1].pins == PINS_HOLD);
+        EXPECT_EQUAL(plan_pins()->servers[1].pins, PINS_HOLD);
         known->silos[1].grade = known->silos[2].grade = GRADE_REJECTED;
-        CU_ASSERT(plan_pins()->servers[1].pins == (share == 0 ? PINS_END : PINS_FOLLOW_BUILD));
+        EXPECT_EQUAL(plan_pins()->servers[1].pins, (share == 0 ? PINS_END : PINS_FOLLOW_BUILD));
     }
 }
 
@@ -252,16 +266,17 @@ static void a_pin_does_not_lead_a_one_way_slot_to_a_silo_that_cannot_read_it(voi
     known->is_one_way = true;
     known->slots[5].schema = 2;
     known->silos[1].schema = state_schema_make(1, 2, 2);
-    CU_ASSERT(plan_pins()->servers[0].pins == PINS_FOLLOW_BUILD && plan_pins()->servers[1].pins == PINS_HOLD);
+    EXPECT_EQUAL(plan_pins()->servers[0].pins, PINS_FOLLOW_BUILD);
+    EXPECT_EQUAL(plan_pins()->servers[1].pins, PINS_HOLD);
 }
 
 static void a_failing_silo_keeps_its_pins_only_if_all_fail(void)
 {
     begin_with_target(100);
     servers[0].is_failing = servers[1].is_failing = servers[3].is_failing = true;
-    CU_ASSERT(plan_pins()->servers[0].pins == PINS_END);
+    EXPECT_EQUAL(plan_pins()->servers[0].pins, PINS_END);
     servers[2].is_failing = true;
-    CU_ASSERT(plan_pins()->servers[0].pins == PINS_HOLD);
+    EXPECT_EQUAL(plan_pins()->servers[0].pins, PINS_HOLD);
 }
 
 static void a_target_for_testers_gets_visitors_last_even_if_it_has_their_slots(void)
@@ -270,8 +285,12 @@ static void a_target_for_testers_gets_visitors_last_even_if_it_has_their_slots(v
     known->rollout =
         (struct type_rollout){.number = 7, .target_key = GRADE_UNTRIED, .is_for_testers = true, .tester_token = "ab"};
     const struct proxy_plan *plan = plan_pins();
-    CU_ASSERT(load_of(0) == SLOTS && slots[0].servers[1] == 3 && slots[0].count == 4);
-    CU_ASSERT(plan->testers.count == 2 && plan->testers.servers[0] == 2 && plan->servers[2].pins == PINS_FOLLOW_BUILD);
+    EXPECT_EQUAL(load_of(0), SLOTS);
+    EXPECT_EQUAL(slots[0].servers[1], 3);
+    EXPECT_EQUAL(slots[0].count, 4);
+    EXPECT_EQUAL(plan->testers.count, 2);
+    EXPECT_EQUAL(plan->testers.servers[0], 2);
+    EXPECT_EQUAL(plan->servers[2].pins, PINS_FOLLOW_BUILD);
 }
 
 /* Silo 0 is current. Silos 1 and 2 are new, and own all slots. The fallback fails. */
@@ -293,13 +312,15 @@ static void a_starting_silo_gets_no_slot_no_pin_and_no_blame(void)
 {
     begin_with_new_silos();
     servers[1].is_failing = true;
-    CU_ASSERT(plan_starts()->servers[2].pins == PINS_END && load_of(0) == SLOTS);
+    EXPECT_EQUAL(plan_starts()->servers[2].pins, PINS_END);
+    EXPECT_EQUAL(load_of(0), SLOTS);
     for (uint32_t i = 0; i < SLOTS; i++) {
-        CU_ASSERT_FATAL(slots[i].blamed == PLAN_NO_SERVER);
+        EXPECT_EQUAL_FATAL(slots[i].blamed, PLAN_NO_SERVER);
     }
 
     servers[2].is_new = false;
-    CU_ASSERT(plan_starts()->servers[2].pins == PINS_HOLD && load_of(2) == SLOTS);
+    EXPECT_EQUAL(plan_starts()->servers[2].pins, PINS_HOLD);
+    EXPECT_EQUAL(load_of(2), SLOTS);
 }
 
 static void new_silos_serve_if_no_other_server_passes(void)
@@ -307,7 +328,8 @@ static void new_silos_serve_if_no_other_server_passes(void)
     begin_with_new_silos();
     servers[0].is_failing = true;
     (void)plan_starts();
-    CU_ASSERT(!servers[1].is_starting && load_of(1) + load_of(2) == SLOTS);
+    CU_ASSERT_FALSE(servers[1].is_starting);
+    EXPECT_EQUAL(load_of(1) + load_of(2), SLOTS);
 }
 
 static void an_unchecked_silo_takes_no_users_from_silos_that_all_fail(void)
@@ -315,7 +337,8 @@ static void an_unchecked_silo_takes_no_users_from_silos_that_all_fail(void)
     begin_with_target(100);
     servers[0].is_failing = servers[3].is_failing = true;
     servers[1].is_new = servers[2].is_new = true;
-    CU_ASSERT(plan_starts()->servers[0].pins == PINS_HOLD && load_of(0) == SLOTS - 100);
+    EXPECT_EQUAL(plan_starts()->servers[0].pins, PINS_HOLD);
+    EXPECT_EQUAL(load_of(0), SLOTS - 100);
 }
 
 static void if_all_checks_fail_only_a_silent_silo_loses_its_users(void)
@@ -328,8 +351,10 @@ static void if_all_checks_fail_only_a_silent_silo_loses_its_users(void)
     servers[0].is_silent = true;
 
     const struct proxy_plan *plan = plan_starts();
-    CU_ASSERT(plan->servers[0].pins == PINS_END && load_of(1) + load_of(2) == SLOTS);
-    CU_ASSERT(plan->servers[1].pins == PINS_HOLD && plan->testers.count == 2);
+    EXPECT_EQUAL(plan->servers[0].pins, PINS_END);
+    EXPECT_EQUAL(load_of(1) + load_of(2), SLOTS);
+    EXPECT_EQUAL(plan->servers[1].pins, PINS_HOLD);
+    EXPECT_EQUAL(plan->testers.count, 2);
 }
 
 static void a_closed_silo_stands_in_only_if_it_still_gets_requests(void)
@@ -337,11 +362,11 @@ static void a_closed_silo_stands_in_only_if_it_still_gets_requests(void)
     begin_with_new_silos();
     known->silos[0].is_closed = true;
     (void)plan_starts();
-    CU_ASSERT(load_of(0) == 0);
+    EXPECT_EQUAL(load_of(0), 0);
 
     servers[0].was_routed = true;
     (void)plan_starts();
-    CU_ASSERT(load_of(0) == SLOTS);
+    EXPECT_EQUAL(load_of(0), SLOTS);
 }
 
 static void a_silo_is_new_until_it_passes_or_either_clock_shows_five_minutes(void)

@@ -72,7 +72,7 @@ static void commas_separate_actor_types_but_not_in_their_brackets(void)
     static const char *const expected[] = {"Order", "Cart", "Map<int, X>", "List`1[[A, B]]"};
     struct parsed parsed;
     CU_ASSERT(parse(&parsed, WORDS("--type", "Order, Cart,Map<int, X>", "--type=List`1[[A, B]]")));
-    CU_ASSERT_EQUAL_FATAL(parsed.request->update_mask->n_paths, 4);
+    EXPECT_EQUAL_FATAL(parsed.request->update_mask->n_paths, 4);
     for (size_t i = 0; i < 4; i++) {
         EXPECT_TEXT(parsed.request->update_mask->paths[i], expected[i]);
     }
@@ -85,11 +85,13 @@ static void every_kind_is_read_in_both_spellings(void)
     CU_ASSERT(parse(
         &parsed, WORDS("a", "--text", "x=y", "--list", "1", "--list=2", "b", "--number=100", "--wait", "2m", "--on")));
     EXPECT_TEXT(parsed.values.text, "x=y");
-    CU_ASSERT_EQUAL_FATAL(parsed.request->update_mask->n_paths, 2);
+    EXPECT_EQUAL_FATAL(parsed.request->update_mask->n_paths, 2);
     EXPECT_TEXT(parsed.request->update_mask->paths[0], "1");
     EXPECT_TEXT(parsed.request->update_mask->paths[1], "2");
-    CU_ASSERT(parsed.values.number == 100 && parsed.values.duration->seconds == 120 && parsed.values.is_set);
-    CU_ASSERT_EQUAL_FATAL(parsed.parse.argument_count, 2);
+    EXPECT_EQUAL(parsed.values.number, 100);
+    EXPECT_EQUAL(parsed.values.duration->seconds, 120);
+    CU_ASSERT(parsed.values.is_set);
+    EXPECT_EQUAL_FATAL(parsed.parse.argument_count, 2);
     EXPECT_TEXT(parsed.arguments[0], "a");
     EXPECT_TEXT(parsed.arguments[1], "b");
     finish(&parsed);
@@ -100,9 +102,11 @@ static void decimals_have_a_point_or_none(void)
     struct parsed parsed;
     CU_ASSERT(parse(&parsed, WORDS("a")) && parsed.request->silo == NULL);
     finish(&parsed);
-    CU_ASSERT(parse(&parsed, WORDS("--share", "12.5")) && parsed.request->silo->health->cpu_percent == 12.5);
+    CU_ASSERT(parse(&parsed, WORDS("--share", "12.5")));
+    EXPECT_EQUAL(parsed.request->silo->health->cpu_percent, 12.5);
     finish(&parsed);
-    CU_ASSERT(parse(&parsed, WORDS("--share=0")) && parsed.request->silo->health->cpu_percent == 0);
+    CU_ASSERT(parse(&parsed, WORDS("--share=0")));
+    EXPECT_EQUAL(parsed.request->silo->health->cpu_percent, 0);
     finish(&parsed);
 }
 
@@ -120,7 +124,7 @@ static void double_dash_ends_the_flags_and_a_dash_is_an_argument(void)
 {
     struct parsed parsed;
     CU_ASSERT(parse(&parsed, WORDS("-", "--", "--text", "-h")));
-    CU_ASSERT_EQUAL_FATAL(parsed.parse.argument_count, 3);
+    EXPECT_EQUAL_FATAL(parsed.parse.argument_count, 3);
     EXPECT_TEXT(parsed.arguments[1], "--text");
     CU_ASSERT_FALSE(parsed.parse.wants_help);
     finish(&parsed);

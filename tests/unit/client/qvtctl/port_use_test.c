@@ -48,23 +48,23 @@ static int seconds_to_stop(enum tracker tracker, struct client one, struct clien
 
 static void a_quiet_port_ends_the_wait_ten_seconds_after_the_proxy(void)
 {
-    CU_ASSERT_EQUAL(seconds_to_stop(SAYS_STOPPED, NOBODY, NOBODY), 10);
-    CU_ASSERT_EQUAL(seconds_to_stop(SAYS_STOPPED, (struct client){BARE_BYTES, 1, NEVER}, NOBODY), 10);
-    CU_ASSERT_EQUAL(seconds_to_stop(IS_AWAY, (struct client){BARE_BYTES, 1, 100}, NOBODY), 110);
+    EXPECT_EQUAL(seconds_to_stop(SAYS_STOPPED, NOBODY, NOBODY), 10);
+    EXPECT_EQUAL(seconds_to_stop(SAYS_STOPPED, (struct client){BARE_BYTES, 1, NEVER}, NOBODY), 10);
+    EXPECT_EQUAL(seconds_to_stop(IS_AWAY, (struct client){BARE_BYTES, 1, 100}, NOBODY), 110);
 }
 
 static void health_checks_delay_a_stop_for_half_a_minute_at_most(void)
 {
-    CU_ASSERT_EQUAL(seconds_to_stop(SAYS_STOPPED, (struct client){PROXY_BYTES, 1, NEVER}, NOBODY), 30);
-    CU_ASSERT_EQUAL(seconds_to_stop(SAYS_STOPPED, (struct client){USER_BYTES, 1, NEVER}, NOBODY), 30);
-    CU_ASSERT_EQUAL(seconds_to_stop(IS_AWAY, (struct client){CURL_BYTES, 1, NEVER}, NOBODY), 30);
-    CU_ASSERT_EQUAL(seconds_to_stop(IS_AWAY, (struct client){PROXY_BYTES, 5, NEVER}, NOBODY), 30);
+    EXPECT_EQUAL(seconds_to_stop(SAYS_STOPPED, (struct client){PROXY_BYTES, 1, NEVER}, NOBODY), 30);
+    EXPECT_EQUAL(seconds_to_stop(SAYS_STOPPED, (struct client){USER_BYTES, 1, NEVER}, NOBODY), 30);
+    EXPECT_EQUAL(seconds_to_stop(IS_AWAY, (struct client){CURL_BYTES, 1, NEVER}, NOBODY), 30);
+    EXPECT_EQUAL(seconds_to_stop(IS_AWAY, (struct client){PROXY_BYTES, 5, NEVER}, NOBODY), 30);
 }
 
 static void a_proxy_that_no_tracker_hears_keeps_the_silo(void)
 {
-    CU_ASSERT_EQUAL(seconds_to_stop(IS_AWAY, PROXY, NOBODY), NEVER);
-    CU_ASSERT_EQUAL(seconds_to_stop(SAYS_STOPPED, PROXY, USER), NEVER);
+    EXPECT_EQUAL(seconds_to_stop(IS_AWAY, PROXY, NOBODY), NEVER);
+    EXPECT_EQUAL(seconds_to_stop(SAYS_STOPPED, PROXY, USER), NEVER);
 }
 
 static void a_silent_connection_may_be_a_user_but_holds_no_stop(void)
@@ -72,10 +72,10 @@ static void a_silent_connection_may_be_a_user_but_holds_no_stop(void)
     struct port_use use = {.since_ms = START_MS, .check_bytes = PROXY_BYTES};
     const int64_t now_ms = START_MS + 10000;
     port_use_record(&use, &(struct port_connection){CURL_BYTES, START_MS, START_MS}, now_ms);
-    CU_ASSERT_EQUAL(use.visited_ms, 0);
+    EXPECT_EQUAL(use.visited_ms, 0);
 
     port_use_record(&use, &(struct port_connection){USER_BYTES, START_MS, START_MS}, now_ms);
-    CU_ASSERT_EQUAL(use.visited_ms, now_ms);
+    EXPECT_EQUAL(use.visited_ms, now_ms);
     CU_ASSERT_TRUE(port_use_shows_stop(&use, START_MS, now_ms));
     CU_ASSERT_FALSE(port_use_shows_stop(&use, now_ms - 5000, now_ms));
 }

@@ -22,33 +22,33 @@ static enum load_result judge_answer(struct load_question question, enum source 
 static void a_page_counts_only_if_the_asked_build_has_answered(void)
 {
     const struct load_question new = {.is_asset = false}, old = {.asks_old_build = true};
-    CU_ASSERT_EQUAL(judge_answer(new, FROM_TARGET, 200, "application/json"), LOAD_WORKS);
-    CU_ASSERT_EQUAL(judge_answer(new, FROM_TARGET, 400, ""), LOAD_FAILS);
-    CU_ASSERT_EQUAL(judge_answer(new, FROM_TARGET, 429, ""), LOAD_UNCLEAR);
-    CU_ASSERT_EQUAL(judge_answer(new, FROM_ELSEWHERE, 200, ""), LOAD_UNCLEAR);
-    CU_ASSERT_EQUAL(judge_answer(new, FROM_ELSEWHERE, 502, ""), LOAD_UNCLEAR);
-    CU_ASSERT_EQUAL(judge_answer(old, FROM_ELSEWHERE, 200, ""), LOAD_WORKS);
-    CU_ASSERT_EQUAL(judge_answer(old, FROM_TARGET, 200, ""), LOAD_UNCLEAR);
+    EXPECT_EQUAL(judge_answer(new, FROM_TARGET, 200, "application/json"), LOAD_WORKS);
+    EXPECT_EQUAL(judge_answer(new, FROM_TARGET, 400, ""), LOAD_FAILS);
+    EXPECT_EQUAL(judge_answer(new, FROM_TARGET, 429, ""), LOAD_UNCLEAR);
+    EXPECT_EQUAL(judge_answer(new, FROM_ELSEWHERE, 200, ""), LOAD_UNCLEAR);
+    EXPECT_EQUAL(judge_answer(new, FROM_ELSEWHERE, 502, ""), LOAD_UNCLEAR);
+    EXPECT_EQUAL(judge_answer(old, FROM_ELSEWHERE, 200, ""), LOAD_WORKS);
+    EXPECT_EQUAL(judge_answer(old, FROM_TARGET, 200, ""), LOAD_UNCLEAR);
 }
 
 static void an_asset_needs_its_type_and_may_come_from_a_server_in_front(void)
 {
     const struct load_question asset = {.is_asset = true}, at_cdn = {.is_asset = true, .redirect = REDIRECT_LEAVES};
-    CU_ASSERT_EQUAL(judge_answer(asset, FROM_TARGET, 200, "text/html"), LOAD_FAILS);
-    CU_ASSERT_EQUAL(judge_answer(asset, FROM_TARGET, 200, "application/x-javascript"), LOAD_WORKS);
-    CU_ASSERT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 200, "text/css"), LOAD_WORKS);
-    CU_ASSERT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 404, "text/css"), LOAD_FAILS);
-    CU_ASSERT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 502, "text/css"), LOAD_UNCLEAR);
-    CU_ASSERT_EQUAL(judge_answer(at_cdn, FROM_TARGET, 302, ""), LOAD_WORKS);
+    EXPECT_EQUAL(judge_answer(asset, FROM_TARGET, 200, "text/html"), LOAD_FAILS);
+    EXPECT_EQUAL(judge_answer(asset, FROM_TARGET, 200, "application/x-javascript"), LOAD_WORKS);
+    EXPECT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 200, "text/css"), LOAD_WORKS);
+    EXPECT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 404, "text/css"), LOAD_FAILS);
+    EXPECT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 502, "text/css"), LOAD_UNCLEAR);
+    EXPECT_EQUAL(judge_answer(at_cdn, FROM_TARGET, 302, ""), LOAD_WORKS);
 }
 
 static void a_hang_is_a_failure_but_a_refused_connection_is_not(void)
 {
     struct fetch_answer answer = {.end = FETCH_TOO_SLOW};
     const struct load_question question = {.first = &HOME, .last = &HOME, .answer = &answer};
-    CU_ASSERT_EQUAL(judge_load(&question).result, LOAD_FAILS);
+    EXPECT_EQUAL(judge_load(&question).result, LOAD_FAILS);
     answer.end = FETCH_BROKEN;
-    CU_ASSERT_EQUAL(judge_load(&question).result, LOAD_UNCLEAR);
+    EXPECT_EQUAL(judge_load(&question).result, LOAD_UNCLEAR);
 }
 
 /* ---- the two builds ---- */
@@ -76,21 +76,21 @@ static void a_page_fails_only_where_the_old_one_works(void)
 {
     begin_with_good_pages();
     new.load.result = LOAD_FAILS;
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_FAILED);
+    EXPECT_EQUAL(compare_builds(), TRIAL_FAILED);
     old.load.result = LOAD_FAILS;
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
     new.load.result = LOAD_WORKS;
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
 }
 
 static void without_an_old_silo_no_build_fails(void)
 {
     begin_with_good_pages();
-    CU_ASSERT_EQUAL(judge_visits(&new, NULL).result, TRIAL_PASSED);
+    EXPECT_EQUAL(judge_visits(&new, NULL).result, TRIAL_PASSED);
     fail_assets(&new, 1);
-    CU_ASSERT_EQUAL(judge_visits(&new, NULL).result, TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(judge_visits(&new, NULL).result, TRIAL_CANNOT_TELL);
     new.load.result = LOAD_LEAVES;
-    CU_ASSERT_EQUAL(judge_visits(&new, NULL).result, TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(judge_visits(&new, NULL).result, TRIAL_CANNOT_TELL);
 }
 
 static void both_builds_may_leave_for_the_same_page(void)
@@ -98,13 +98,13 @@ static void both_builds_may_leave_for_the_same_page(void)
     begin_with_good_pages();
     new.load.result = LOAD_LEAVES;
     new.address = (struct address){"https://login.example", "/auth?state=1"};
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_FAILED);
+    EXPECT_EQUAL(compare_builds(), TRIAL_FAILED);
 
     old.load.result = LOAD_LEAVES;
     old.address = (struct address){"https://login.example", "/auth?state=2"};
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
     old.address = (struct address){"https://other.example", "/auth?state=1"};
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
 }
 
 static void the_numbers_of_failed_assets_are_compared(void)
@@ -115,9 +115,9 @@ static void the_numbers_of_failed_assets_are_compared(void)
     EXPECT_TEXT(verdict.text, "GET /app.js answered 404, and the old build's scripts load");
 
     fail_assets(&old, 1);
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_FAILED);
+    EXPECT_EQUAL(compare_builds(), TRIAL_FAILED);
     fail_assets(&old, 2);
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
 }
 
 static void assets_that_were_not_loaded_speak_for_no_build(void)
@@ -126,26 +126,26 @@ static void assets_that_were_not_loaded_speak_for_no_build(void)
     fail_assets(&new, 1);
     fail_assets(&old, 1);
     new.has_skipped_assets = true;
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
 
     fail_assets(&new, 2);
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_FAILED);
+    EXPECT_EQUAL(compare_builds(), TRIAL_FAILED);
     old.has_skipped_assets = true;
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
 }
 
 static void another_path_or_a_bare_page_needs_a_person(void)
 {
     begin_with_good_pages();
     new.address = (struct address){"http://shop.example", "/install"};
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
     new.address = (struct address){"http://shop.example", "/;jsessionid=1F"};
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
 
     new.page.names_assets = false;
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
     old.page.names_assets = false;
-    CU_ASSERT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
 }
 
 SUITE_MAIN("trial/judge", SUITE_CASE(a_page_counts_only_if_the_asked_build_has_answered),

@@ -65,11 +65,11 @@ static void only_the_first_assets_are_listed(void)
 {
     struct buf html = BUF_INIT;
     for (int i = 0; i < 2 * PAGE_ASSETS_MAX; i++) {
-        CU_ASSERT_EQUAL(buf_printf(&html, "<script src=%d></script>", i), QVT_OK);
+        EXPECT_EQUAL(buf_printf(&html, "<script src=%d></script>", i), QVT_OK);
     }
 
     CU_ASSERT(page_read(&page, &ADDRESS, buf_slice(&html)));
-    CU_ASSERT_EQUAL(page.asset_count, PAGE_ASSETS_MAX);
+    EXPECT_EQUAL(page.asset_count, PAGE_ASSETS_MAX);
     buf_deinit(&html);
 }
 
@@ -77,9 +77,9 @@ static void only_the_first_assets_are_listed(void)
 static void a_page_that_needs_too_much_memory_is_not_read(void)
 {
     struct buf html = BUF_INIT;
-    CU_ASSERT_EQUAL(buf_printf(&html, "<p><b id=%0100000d>", 0), QVT_OK);
+    EXPECT_EQUAL(buf_printf(&html, "<p><b id=%0100000d>", 0), QVT_OK);
     for (int i = 0; i < 4000; i++) {
-        CU_ASSERT_EQUAL(buf_append_text(&html, "<p>a"), QVT_OK);
+        EXPECT_EQUAL(buf_append_text(&html, "<p>a"), QVT_OK);
     }
 
     CU_ASSERT_FALSE(page_read(&page, &ADDRESS, buf_slice(&html)));

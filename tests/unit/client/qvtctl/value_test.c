@@ -14,17 +14,25 @@ static void steps_have_a_share_and_may_have_a_time_and_an_approval(void)
     Quark__Version__V1__RolloutStep **steps;
     size_t count;
     arena_init(&memory, SIZE_MAX);
-    CU_ASSERT_EQUAL_FATAL(
+    EXPECT_EQUAL_FATAL(
         steps_read(&memory, ".5%:0, 10 %: 1h 30m 25:approval  50%:Approval:1d,100%\r", &steps, &count, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(count, 5);
-    CU_ASSERT(steps[0]->basis_points == 50 && steps[0]->time->seconds == 0 && !steps[0]->approval);
-    CU_ASSERT(steps[1]->basis_points == 1000 && steps[1]->time->seconds == 5400);
-    CU_ASSERT(steps[2]->basis_points == 2500 && steps[2]->time == NULL && steps[2]->approval);
-    CU_ASSERT(steps[3]->basis_points == 5000 && steps[3]->time->seconds == 86400 && steps[3]->approval);
-    CU_ASSERT(steps[4]->basis_points == 10000 && steps[4]->time == NULL);
+    EXPECT_EQUAL_FATAL(count, 5);
+    EXPECT_EQUAL(steps[0]->basis_points, 50);
+    EXPECT_EQUAL(steps[0]->time->seconds, 0);
+    CU_ASSERT_FALSE(steps[0]->approval);
+    EXPECT_EQUAL(steps[1]->basis_points, 1000);
+    EXPECT_EQUAL(steps[1]->time->seconds, 5400);
+    EXPECT_EQUAL(steps[2]->basis_points, 2500);
+    CU_ASSERT_PTR_NULL(steps[2]->time);
+    CU_ASSERT(steps[2]->approval);
+    EXPECT_EQUAL(steps[3]->basis_points, 5000);
+    EXPECT_EQUAL(steps[3]->time->seconds, 86400);
+    CU_ASSERT(steps[3]->approval);
+    EXPECT_EQUAL(steps[4]->basis_points, 10000);
+    CU_ASSERT_PTR_NULL(steps[4]->time);
     static const char *const wrong[] = {"", " , ", "half", "5%:", "5%:soon", "5%:1m:2m", "5% 10m", "101%", ":1m"};
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
-        CU_ASSERT_EQUAL(steps_read(&memory, wrong[i], &steps, &count, NULL), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(steps_read(&memory, wrong[i], &steps, &count, NULL), QVT_INVALID_ARGUMENT);
     }
     arena_deinit(&memory);
 }
@@ -57,7 +65,7 @@ static void enum_is_read_in_any_case_without_its_prefix(void)
     begin(&filled, &quark__version__v1__set_policy_request__descriptor);
     CU_ASSERT(fill(&filled, "policy.mode", "MODE", "backWard"));
     const Quark__Version__V1__SetPolicyRequest *request = (void *)filled.parse.request;
-    CU_ASSERT_EQUAL(request->policy->mode, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_BACKWARD);
+    EXPECT_EQUAL(request->policy->mode, QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_BACKWARD);
     CU_ASSERT_FALSE(fill(&filled, "policy.mode", "MODE", "unspecified"));
     CU_ASSERT_FALSE(fill(&filled, "policy.mode", "MODE", ""));
     CU_ASSERT_FALSE(fill(&filled, "policy.mode", "MODE", "sometimes"));
@@ -71,16 +79,16 @@ static void optional_and_repeated_fields_count_as_set(void)
     begin(&filled, &quark__version__v1__set_policy_request__descriptor);
     CU_ASSERT(fill(&filled, "policy.min_ready", "N", "0"));
     const Quark__Version__V1__SetPolicyRequest *policy = (void *)filled.parse.request;
-    CU_ASSERT_EQUAL(policy->policy->_min_ready_case, QUARK__VERSION__V1__POLICY___MIN_READY_MIN_READY);
+    EXPECT_EQUAL(policy->policy->_min_ready_case, QUARK__VERSION__V1__POLICY___MIN_READY_MIN_READY);
     arena_deinit(&filled.memory);
     begin(&filled, &quark__version__v1__list_silos_request__descriptor);
     for (int i = 0; i < 9; i++) {
         CU_ASSERT(fill(&filled, "statuses", "STATUS", i % 2 == 0 ? "dead" : "active"));
     }
     const Quark__Version__V1__ListSilosRequest *list = (void *)filled.parse.request;
-    CU_ASSERT_EQUAL_FATAL(list->n_statuses, 9);
-    CU_ASSERT_EQUAL(list->statuses[7], QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE);
-    CU_ASSERT_EQUAL(list->statuses[8], QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD);
+    EXPECT_EQUAL_FATAL(list->n_statuses, 9);
+    EXPECT_EQUAL(list->statuses[7], QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(list->statuses[8], QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD);
     arena_deinit(&filled.memory);
 }
 
@@ -113,7 +121,7 @@ static void update_mask_names_what_is_set_in_a_message(void)
     const Quark__Version__V1__UpdateSiloRequest *request = (void *)filled.parse.request;
     CU_ASSERT_PTR_NULL(request->update_mask);
     CU_ASSERT(fill(&filled, "silo.port", "N", "0"));
-    CU_ASSERT_EQUAL_FATAL(request->update_mask->n_paths, 1);
+    EXPECT_EQUAL_FATAL(request->update_mask->n_paths, 1);
     EXPECT_TEXT(request->update_mask->paths[0], "port");
     arena_deinit(&filled.memory);
 }

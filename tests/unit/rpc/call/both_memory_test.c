@@ -134,8 +134,8 @@ static void stop(struct world *world)
     if (world->runtime != NULL) {
         qvt_rpc_runtime_run(world->runtime);
     }
-    CU_ASSERT_EQUAL(world->channel_closed, world->channel != NULL);
-    CU_ASSERT_EQUAL(world->server_closed, world->server != NULL);
+    EXPECT_EQUAL(world->channel_closed, world->channel != NULL);
+    EXPECT_EQUAL(world->server_closed, world->server != NULL);
     qvt_rpc_server_free(world->server);
     qvt_rpc_runtime_free(world->runtime);
 }
@@ -153,7 +153,7 @@ static void run_once(struct world *world, qvt_status (*call)(struct world *, con
         }
     }
     CU_ASSERT_TRUE(status == QVT_OK || alloc_failed());
-    CU_ASSERT_TRUE(world->ends == (status == QVT_OK ? 1 : 0));
+    EXPECT_EQUAL(world->ends, (status == QVT_OK ? 1 : 0));
 }
 
 static void sweep(qvt_status (*call)(struct world *, const qvt_rpc_call_options *), unsigned messages)
@@ -165,13 +165,14 @@ static void sweep(qvt_status (*call)(struct world *, const qvt_rpc_call_options 
         run_once(&world, call);
         failed = alloc_failed();
         CU_ASSERT_TRUE(failed || (world.outcome == QVT_OK && world.messages == messages));
-        CU_ASSERT_TRUE(world.messages <= messages);
-        CU_ASSERT_TRUE(world.outcome != QVT_DEADLINE_EXCEEDED);
+        EXPECT_COMPARE(world.messages, <=, messages);
+        EXPECT_COMPARE(world.outcome, !=, QVT_DEADLINE_EXCEEDED);
         stop(&world);
         failed = failed || alloc_failed();
         alloc_fail_at(0);
     }
-    CU_ASSERT_TRUE(nth > 60 && nth < SWEEP_MAX);
+    EXPECT_COMPARE(nth, >, 60);
+    EXPECT_COMPARE(nth, <, SWEEP_MAX);
 }
 
 static void unary_call_survives_every_failing_allocation(void)

@@ -39,7 +39,7 @@ static void start_quick(struct harness *harness, void (*on_event)(struct script_
                         const qvt_rpc_channel_options *options)
 {
     harness_start(harness, on_event, options);
-    CU_ASSERT_EQUAL(harness->channel->keepalive_ms, 10000);
+    EXPECT_EQUAL(harness->channel->keepalive_ms, 10000);
     harness->channel->keepalive_ms = 10;
 }
 
@@ -50,9 +50,9 @@ static void silent_server_ends_the_call(void)
     qvt_rpc_channel_options options = quick();
     start_quick(&harness, go_silent, &options);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
     CU_ASSERT_TRUE(strstr(record.error.message, "no answer to a PING") != NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_IDLE);
+    EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_IDLE);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -87,8 +87,8 @@ static void answered_pings_keep_the_call(void)
     start_quick(&harness, ignore, &options);
     record_start(&harness, &record, &bidi_method, NULL);
     harness_run_until(&harness, &harness.server.requests);
-    CU_ASSERT_EQUAL(count_pings(&harness, 3, 20000), 3);
-    CU_ASSERT_EQUAL(record.ends, 0);
+    EXPECT_EQUAL(count_pings(&harness, 3, 20000), 3);
+    EXPECT_EQUAL(record.ends, 0);
     qvt_rpc_client_call_cancel(record.call);
     harness_run_until(&harness, &record.ends);
     record_deinit(&record);
@@ -109,8 +109,8 @@ static void without_calls_there_are_pings_only_on_request(void)
             harness_turn(&harness, 1);
         }
         unsigned seen = count_pings(&harness, 1, i == 1 ? 20000 : 50);
-        CU_ASSERT_EQUAL(seen, i);
-        CU_ASSERT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_READY);
+        EXPECT_EQUAL(seen, i);
+        EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_READY);
         record_deinit(&record);
         harness_stop(&harness);
     }
@@ -126,10 +126,10 @@ static void call_after_a_silence_asks_at_once(void)
     options.keepalive_timeout_ms = 60000;
     start_quick(&harness, answer_whole_requests, &options);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(count_pings(&harness, 1, 50), 0);
+    EXPECT_EQUAL(count_pings(&harness, 1, 50), 0);
     net_timer_start(&harness.runtime->loop->timers, &current(&harness)->keepalive, 3600000);
     record_start(&harness, &next, &bidi_method, NULL);
-    CU_ASSERT_EQUAL(count_pings(&harness, 1, 20000), 1);
+    EXPECT_EQUAL(count_pings(&harness, 1, 20000), 1);
     qvt_rpc_client_call_cancel(next.call);
     harness_run_until(&harness, &next.ends);
     record_deinit(&record);
@@ -141,9 +141,9 @@ static void calm_down(struct script_stream *stream, void *data)
 {
     (void)data;
     if (stream->ended) {
-        CU_ASSERT_EQUAL(http2_session_goaway(stream->conn->net.session, HTTP2_ENHANCE_YOUR_CALM,
-                                             qvt_slice_text(stream->conn->server->data)),
-                        QVT_OK);
+        EXPECT_EQUAL(http2_session_goaway(stream->conn->net.session, HTTP2_ENHANCE_YOUR_CALM,
+                                          qvt_slice_text(stream->conn->server->data)),
+                     QVT_OK);
         script_answer(stream, "response");
     }
 }
@@ -159,18 +159,18 @@ static void too_many_pings_doubles_the_interval(void)
     start_quick(&harness, calm_down, &options);
     harness.server.data = other;
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(harness.channel->keepalive_ms, 10);
+    EXPECT_EQUAL(harness.channel->keepalive_ms, 10);
     harness.server.data = too_many;
     record_deinit(&record);
     memset(&record, 0, sizeof(record));
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(harness.channel->keepalive_ms, 20);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(harness.channel->keepalive_ms, 20);
     harness.channel->keepalive_ms = UINT32_MAX - 5;
     record_deinit(&record);
     memset(&record, 0, sizeof(record));
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(harness.channel->keepalive_ms, UINT32_MAX);
+    EXPECT_EQUAL(harness.channel->keepalive_ms, UINT32_MAX);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -184,10 +184,10 @@ static void shorter_options_leave_the_rest_at_its_default(void)
     options.max_message_bytes = 100;
     harness_start(&harness, answer_whole_requests, &options);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(harness.channel->options.max_message_bytes, 100);
-    CU_ASSERT_EQUAL(harness.channel->options.keepalive_ms, 0);
-    CU_ASSERT_EQUAL(harness.channel->options.keepalive_timeout_ms, 20000);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(harness.channel->options.max_message_bytes, 100);
+    EXPECT_EQUAL(harness.channel->options.keepalive_ms, 0);
+    EXPECT_EQUAL(harness.channel->options.keepalive_timeout_ms, 20000);
     record_deinit(&record);
     harness_stop(&harness);
 }

@@ -81,21 +81,22 @@ static void backoff_grows_by_8_fifths_and_varies_by_a_fifth(void)
     double expected = 1000;
     for (unsigned i = 0; i < 20; i++) {
         uint32_t delay = channel_backoff(&next_ms, 120000, &entropy);
-        CU_ASSERT_TRUE(delay >= expected * 0.79 && delay <= expected * 1.21);
+        EXPECT_COMPARE(delay, >=, expected * 0.79);
+        EXPECT_COMPARE(delay, <=, expected * 1.21);
         expected = expected * 1.6 > 120000 ? 120000 : expected * 1.6;
     }
     next_ms = 1;
     (void)channel_backoff(&next_ms, 120000, &entropy);
-    CU_ASSERT_EQUAL(next_ms, 2);
+    EXPECT_EQUAL(next_ms, 2);
 }
 
 static void endpoint_has_host_and_port(void)
 {
     struct channel_endpoint endpoint;
-    CU_ASSERT_EQUAL(channel_endpoint_parse(&endpoint, "tracker.example:7070", NULL), QVT_OK);
+    EXPECT_EQUAL(channel_endpoint_parse(&endpoint, "tracker.example:7070", NULL), QVT_OK);
     EXPECT_TEXT(endpoint.host, "tracker.example");
-    CU_ASSERT_EQUAL(endpoint.port, 7070);
-    CU_ASSERT_EQUAL(channel_endpoint_parse(&endpoint, "[2001:db8::1]:65535", NULL), QVT_OK);
+    EXPECT_EQUAL(endpoint.port, 7070);
+    EXPECT_EQUAL(channel_endpoint_parse(&endpoint, "[2001:db8::1]:65535", NULL), QVT_OK);
     EXPECT_TEXT(endpoint.host, "2001:db8::1");
     EXPECT_TEXT(endpoint.text, "[2001:db8::1]:65535");
     CU_ASSERT_FALSE(endpoint.spreads);
@@ -106,10 +107,10 @@ static void endpoint_may_have_what_other_programs_want_in_front(void)
     static const char *const given[] = {"http://tracker:7070", "http://tracker:7070/", "dns:///tracker:7070"};
     struct channel_endpoint endpoint;
     for (size_t i = 0; i < sizeof(given) / sizeof(given[0]); i++) {
-        CU_ASSERT_EQUAL(channel_endpoint_parse(&endpoint, given[i], NULL), QVT_OK);
+        EXPECT_EQUAL(channel_endpoint_parse(&endpoint, given[i], NULL), QVT_OK);
         EXPECT_TEXT(endpoint.text, "tracker:7070");
         EXPECT_TEXT(endpoint.host, "tracker");
-        CU_ASSERT_EQUAL(endpoint.spreads, given[i][0] == 'd');
+        EXPECT_EQUAL(endpoint.spreads, given[i][0] == 'd');
     }
 }
 
@@ -123,7 +124,7 @@ static void what_people_write_around_an_endpoint_is_named(void)
     struct channel_endpoint endpoint;
     qvt_error error;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        CU_ASSERT_EQUAL(channel_endpoint_parse(&endpoint, cases[i][0], &error), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(channel_endpoint_parse(&endpoint, cases[i][0], &error), QVT_INVALID_ARGUMENT);
         CU_ASSERT_PTR_NOT_NULL(strstr(error.message, cases[i][1]));
     }
 }
@@ -137,12 +138,12 @@ static void text_without_host_or_port_is_no_endpoint(void)
     struct channel_endpoint endpoint;
     qvt_error error;
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
-        CU_ASSERT_EQUAL(channel_endpoint_parse(&endpoint, wrong[i], &error), QVT_INVALID_ARGUMENT);
-        CU_ASSERT_EQUAL(error.status, QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(channel_endpoint_parse(&endpoint, wrong[i], &error), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(error.status, QVT_INVALID_ARGUMENT);
     }
     memset(long_name, 'a', sizeof(long_name));
     memcpy(long_name + 390, ":1", 3);
-    CU_ASSERT_EQUAL(channel_endpoint_parse(&endpoint, long_name, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(channel_endpoint_parse(&endpoint, long_name, NULL), QVT_INVALID_ARGUMENT);
 }
 
 static void channel_goes_from_idle_to_ready_at_the_first_call(void)
@@ -150,13 +151,13 @@ static void channel_goes_from_idle_to_ready_at_the_first_call(void)
     struct harness harness;
     struct record record = {0};
     harness_start(&harness, answer_whole_requests, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_IDLE);
+    EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_IDLE);
     harness.channel->backoff_ms = 100000; /* as after many failed rounds */
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_READY);
-    CU_ASSERT_EQUAL(harness.channel->backoff_ms, harness.channel->options.backoff_first_ms);
-    CU_ASSERT_EQUAL(harness.state_count, 2);
-    CU_ASSERT_EQUAL(harness.states[0], QVT_RPC_CHANNEL_CONNECTING);
+    EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_READY);
+    EXPECT_EQUAL(harness.channel->backoff_ms, harness.channel->options.backoff_first_ms);
+    EXPECT_EQUAL(harness.state_count, 2);
+    EXPECT_EQUAL(harness.states[0], QVT_RPC_CHANNEL_CONNECTING);
     EXPECT_TEXT(qvt_rpc_channel_endpoint(harness.channel), harness.server.listener.address);
     record_deinit(&record);
     harness_stop(&harness);
@@ -172,11 +173,11 @@ static void call_fails_fast_when_no_endpoint_answers(void)
     const char *endpoint = unused;
     harness_start_with(&harness, ignore, &endpoint, 1, NULL);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
     CU_ASSERT_TRUE(strstr(record.error.message, unused) != NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
+    EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
     record_whole_call(&harness, &next);
-    CU_ASSERT_EQUAL(next.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(next.error.status, QVT_UNAVAILABLE);
     record_deinit(&record);
     record_deinit(&next);
     harness_stop(&harness);
@@ -193,18 +194,18 @@ static void pause_between_attempts_can_be_ended(void)
     options.backoff_first_ms = options.backoff_max_ms = 3600000;
     harness_start_with(&harness, ignore, &endpoint, 1, &options);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
+    EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
     record_deinit(&record);
     for (unsigned i = 0; i < 3; i++) {
         size_t before = harness.state_count;
         record = (struct record){0};
         qvt_rpc_channel_connect(harness.channel);
-        CU_ASSERT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_CONNECTING);
+        EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_CONNECTING);
         qvt_rpc_channel_connect(harness.channel);
-        CU_ASSERT_EQUAL(harness.state_count, before + 2);
+        EXPECT_EQUAL(harness.state_count, before + 2);
         record_whole_call(&harness, &record);
-        CU_ASSERT_EQUAL(record.error.status, QVT_UNAVAILABLE);
-        CU_ASSERT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
+        EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
+        EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
         record_deinit(&record);
     }
     harness_stop(&harness);
@@ -223,8 +224,8 @@ static void waiting_call_survives_failed_attempts_until_its_deadline(void)
     harness_start_with(&harness, ignore, &endpoint, 1, &quick);
     record_unary(&harness, &record, "request", &options);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_DEADLINE_EXCEEDED);
-    CU_ASSERT_TRUE(harness.state_count >= 4);
+    EXPECT_EQUAL(record.error.status, QVT_DEADLINE_EXCEEDED);
+    EXPECT_COMPARE(harness.state_count, >=, 4);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -240,9 +241,9 @@ static void next_endpoint_is_tried_when_the_first_refuses(void)
     (void)snprintf(own, sizeof(own), "%s", harness.server.listener.address);
     const char *const endpoints[] = {unused, own};
     qvt_rpc_channel_close(harness.channel, NULL, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, endpoints, 2, &quick, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, endpoints, 2, &quick, NULL), QVT_OK);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_TEXT(qvt_rpc_channel_endpoint(harness.channel), own);
     record_deinit(&record);
     harness_stop(&harness);
@@ -257,9 +258,9 @@ static void name_is_looked_up_and_each_address_tried(void)
     (void)snprintf(named, sizeof(named), "localhost%s", strchr(harness.server.listener.address, ':'));
     const char *endpoint = named;
     qvt_rpc_channel_close(harness.channel, NULL, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, &endpoint, 1, &quick, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, &endpoint, 1, &quick, NULL), QVT_OK);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -272,9 +273,9 @@ static void call_several(struct harness *harness, const qvt_rpc_channel_options 
     const char *endpoint = named;
     (void)snprintf(named, sizeof(named), "several.test%s", strchr(harness->server.listener.address, ':'));
     qvt_rpc_channel_close(harness->channel, NULL, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_new(&harness->channel, harness->runtime, &endpoint, 1, options, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_channel_new(&harness->channel, harness->runtime, &endpoint, 1, options, NULL), QVT_OK);
     record_whole_call(harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_TEXT(qvt_rpc_channel_endpoint(harness->channel), named);
     record_deinit(&record);
 }
@@ -297,9 +298,9 @@ static void second_address_is_tried_when_the_first_is_silent(void)
     harness_start(&harness, answer_whole_requests, NULL);
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     silent.sin_port = htons((uint16_t)strtol(strchr(harness.server.listener.address, ':') + 1, NULL, 10));
-    CU_ASSERT_EQUAL(inet_pton(AF_INET, dead_first[0], &silent.sin_addr), 1);
-    CU_ASSERT_EQUAL_FATAL(bind(fd, (const struct sockaddr *)&silent, sizeof(silent)), 0);
-    CU_ASSERT_EQUAL_FATAL(listen(fd, 1), 0);
+    EXPECT_EQUAL(inet_pton(AF_INET, dead_first[0], &silent.sin_addr), 1);
+    EXPECT_EQUAL_FATAL(bind(fd, (const struct sockaddr *)&silent, sizeof(silent)), 0);
+    EXPECT_EQUAL_FATAL(listen(fd, 1), 0);
     call_several(&harness, &hasty);
     (void)close(fd);
     harness_stop(&harness);
@@ -312,7 +313,7 @@ static void unknown_name_is_told(void)
     const char *endpoint = "unknown.test:7070";
     harness_start_with(&harness, ignore, &endpoint, 1, &quick);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
     EXPECT_TEXT(record.error.message, "cannot connect to unknown.test:7070: unknown node or service");
     record_deinit(&record);
     harness_stop(&harness);
@@ -338,7 +339,7 @@ static void refuse_once(struct script_stream *stream, void *data)
         return;
     }
     if (harness->server.requests == 1) {
-        CU_ASSERT_EQUAL(http2_stream_reset(&stream->stream, HTTP2_REFUSED_STREAM), QVT_OK);
+        EXPECT_EQUAL(http2_stream_reset(&stream->stream, HTTP2_REFUSED_STREAM), QVT_OK);
     } else {
         script_answer(stream, "response");
     }
@@ -350,8 +351,8 @@ static void refused_stream_is_tried_once_more(void)
     struct record record = {0};
     harness_start(&harness, refuse_once, NULL);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(harness.server.requests, 2);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(harness.server.requests, 2);
     EXPECT_SLICE(buf_slice(&record.messages), "response|");
     record_deinit(&record);
     harness_stop(&harness);
@@ -361,7 +362,7 @@ static void refuse_always(struct script_stream *stream, void *data)
 {
     (void)data;
     if (stream->ended) {
-        CU_ASSERT_EQUAL(http2_stream_reset(&stream->stream, HTTP2_REFUSED_STREAM), QVT_OK);
+        EXPECT_EQUAL(http2_stream_reset(&stream->stream, HTTP2_REFUSED_STREAM), QVT_OK);
     }
 }
 
@@ -371,8 +372,8 @@ static void twice_refused_stream_is_unavailable(void)
     struct record record = {0};
     harness_start(&harness, refuse_always, NULL);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(harness.server.requests, 2);
+    EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(harness.server.requests, 2);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -385,8 +386,7 @@ static void goaway_then_answer(struct script_stream *stream, void *data)
         return;
     }
     if (harness->server.requests == 1) {
-        CU_ASSERT_EQUAL(http2_session_goaway(stream->conn->net.session, HTTP2_NO_ERROR, qvt_slice_text("moving")),
-                        QVT_OK);
+        EXPECT_EQUAL(http2_session_goaway(stream->conn->net.session, HTTP2_NO_ERROR, qvt_slice_text("moving")), QVT_OK);
     }
     script_answer(stream, "response");
 }
@@ -399,9 +399,9 @@ static void goaway_lets_calls_finish_and_sends_new_ones_elsewhere(void)
     harness_start(&harness, goaway_then_answer, NULL);
     record_whole_call(&harness, &first);
     record_whole_call(&harness, &second);
-    CU_ASSERT_EQUAL(first.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(second.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(harness.server.connections, 2);
+    EXPECT_EQUAL(first.error.status, QVT_OK);
+    EXPECT_EQUAL(second.error.status, QVT_OK);
+    EXPECT_EQUAL(harness.server.connections, 2);
     record_deinit(&first);
     record_deinit(&second);
     harness_stop(&harness);
@@ -415,8 +415,7 @@ static void goaway_at_first(struct script_stream *stream, void *data)
         return;
     }
     if (harness->server.requests == 1 && !stream->ended && stream->body.len == 0) {
-        CU_ASSERT_EQUAL(http2_session_goaway(stream->conn->net.session, HTTP2_NO_ERROR, qvt_slice_text("moving")),
-                        QVT_OK);
+        EXPECT_EQUAL(http2_session_goaway(stream->conn->net.session, HTTP2_NO_ERROR, qvt_slice_text("moving")), QVT_OK);
     }
     if (stream->ended) {
         script_answer(stream, "response");
@@ -439,11 +438,11 @@ static void calls_above_the_last_id_of_a_goaway_are_tried_elsewhere(void)
     }
     for (unsigned i = 0; i < COUNT; i++) {
         harness_run_until(&harness, &records[i].ends);
-        CU_ASSERT_EQUAL(records[i].error.status, QVT_OK);
+        EXPECT_EQUAL(records[i].error.status, QVT_OK);
         record_deinit(&records[i]);
     }
-    CU_ASSERT_EQUAL(harness.server.connections, 2);
-    CU_ASSERT_EQUAL(harness.server.requests, COUNT + COUNT - 1);
+    EXPECT_EQUAL(harness.server.connections, 2);
+    EXPECT_EQUAL(harness.server.requests, COUNT + COUNT - 1);
     record_deinit(&warm);
     harness_stop(&harness);
 }
@@ -461,11 +460,11 @@ static void lost_connection_is_made_again_for_the_next_call(void)
     struct record second = {0};
     harness_start(&harness, drop_connection, NULL);
     record_whole_call(&harness, &first);
-    CU_ASSERT_EQUAL(first.error.status, QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_IDLE);
+    EXPECT_EQUAL(first.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_IDLE);
     harness.server.on_event = answer_whole_requests;
     record_whole_call(&harness, &second);
-    CU_ASSERT_EQUAL(second.error.status, QVT_OK);
+    EXPECT_EQUAL(second.error.status, QVT_OK);
     record_deinit(&first);
     record_deinit(&second);
     harness_stop(&harness);
@@ -481,12 +480,12 @@ static void endpoint_that_drops_a_call_is_not_the_first_choice_again(void)
     (void)snprintf(named, sizeof(named), "localhost%s", strchr(harness.server.listener.address, ':'));
     const char *const endpoints[] = {harness.server.listener.address, named};
     qvt_rpc_channel_close(harness.channel, NULL, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, endpoints, 2, &quick, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, endpoints, 2, &quick, NULL), QVT_OK);
 
     record_whole_call(&harness, &dropped);
     harness.server.on_event = answer_whole_requests;
     record_whole_call(&harness, &next);
-    CU_ASSERT_EQUAL(next.error.status, QVT_OK);
+    EXPECT_EQUAL(next.error.status, QVT_OK);
     EXPECT_TEXT(qvt_rpc_channel_endpoint(harness.channel), named);
 
     record_deinit(&dropped);
@@ -504,13 +503,13 @@ static void server_that_never_sends_settings_is_given_up(void)
     harness_start(&harness, ignore, NULL);
     memset(&mute, 0, sizeof(mute));
     mute.on_closed = harness.server.listener.on_closed;
-    CU_ASSERT_EQUAL_FATAL(net_listener_open(&mute, qvt_rpc_runtime_loop(harness.runtime), "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(net_listener_open(&mute, qvt_rpc_runtime_loop(harness.runtime), "127.0.0.1:0", NULL), QVT_OK);
     uv_poll_stop(&mute.poll);
     const char *endpoint = mute.address;
     qvt_rpc_channel_close(harness.channel, NULL, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, &endpoint, 1, &options, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, &endpoint, 1, &options, NULL), QVT_OK);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
     CU_ASSERT_TRUE(strstr(record.error.message, "no answer in time") != NULL);
     record_deinit(&record);
     net_listener_close(&mute);
@@ -528,12 +527,12 @@ static void try_next_leaves_open_calls_on_the_old_connection(void)
     qvt_rpc_channel_try_next(harness.channel);
     harness.server.on_event = answer_whole_requests;
     record_whole_call(&harness, &next);
-    CU_ASSERT_EQUAL(next.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(harness.server.connections, 2);
-    CU_ASSERT_EQUAL(open.ends, 0);
+    EXPECT_EQUAL(next.error.status, QVT_OK);
+    EXPECT_EQUAL(harness.server.connections, 2);
+    EXPECT_EQUAL(open.ends, 0);
     qvt_rpc_client_call_half_close(open.call);
     harness_run_until(&harness, &open.ends);
-    CU_ASSERT_EQUAL(open.error.status, QVT_OK);
+    EXPECT_EQUAL(open.error.status, QVT_OK);
     record_deinit(&open);
     record_deinit(&next);
     harness_stop(&harness);
@@ -553,12 +552,12 @@ static void try_next_leaves_an_endpoint_that_is_not_reached_yet(void)
         (void)snprintf(by_name, sizeof(by_name), "localhost%s", strchr(address, ':'));
         const char *endpoints[] = {by_name, own};
         qvt_rpc_channel *only = harness.channel;
-        CU_ASSERT_EQUAL_FATAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, endpoints, 2, NULL, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, endpoints, 2, NULL, NULL), QVT_OK);
         qvt_rpc_channel_connect(harness.channel);
         harness_turn(&harness, turns);
         qvt_rpc_channel_try_next(harness.channel);
         record_whole_call(&harness, &record);
-        CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+        EXPECT_EQUAL(record.error.status, QVT_OK);
         EXPECT_TEXT(qvt_rpc_channel_endpoint(harness.channel), own);
         qvt_rpc_channel_close(only, NULL, NULL);
         record_deinit(&record);
@@ -573,9 +572,9 @@ static void bad_endpoint_makes_no_channel(void)
     qvt_error error;
     const char *endpoint = "nowhere";
     harness_start(&harness, ignore, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_new(&channel, harness.runtime, &endpoint, 1, NULL, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_rpc_channel_new(&channel, harness.runtime, &endpoint, 1, NULL, &error), QVT_INVALID_ARGUMENT);
     CU_ASSERT_TRUE(strstr(error.message, "nowhere") != NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_channel_new(&channel, harness.runtime, &endpoint, 0, NULL, &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_rpc_channel_new(&channel, harness.runtime, &endpoint, 0, NULL, &error), QVT_INVALID_ARGUMENT);
     harness_stop(&harness);
 }
 

@@ -33,13 +33,13 @@ static void call_once(void (*answer)(struct script_stream *stream), struct recor
 
 static void answer_ok(struct script_stream *stream)
 {
-    CU_ASSERT_STRING_EQUAL(script_field(stream, ":method"), "POST");
-    CU_ASSERT_STRING_EQUAL(script_field(stream, ":scheme"), stream->conn->net.tls == NULL ? "http" : "https");
-    CU_ASSERT_STRING_EQUAL(script_field(stream, ":path"), "/test.Service/Unary");
-    CU_ASSERT_STRING_EQUAL(script_field(stream, ":authority"), stream->conn->server->listener.address);
-    CU_ASSERT_STRING_EQUAL(script_field(stream, "content-type"), "application/grpc");
-    CU_ASSERT_STRING_EQUAL(script_field(stream, "te"), "trailers");
-    CU_ASSERT_STRING_EQUAL(script_field(stream, "user-agent"), "qvt");
+    EXPECT_TEXT(script_field(stream, ":method"), "POST");
+    EXPECT_TEXT(script_field(stream, ":scheme"), stream->conn->net.tls == NULL ? "http" : "https");
+    EXPECT_TEXT(script_field(stream, ":path"), "/test.Service/Unary");
+    EXPECT_TEXT(script_field(stream, ":authority"), stream->conn->server->listener.address);
+    EXPECT_TEXT(script_field(stream, "content-type"), "application/grpc");
+    EXPECT_TEXT(script_field(stream, "te"), "trailers");
+    EXPECT_TEXT(script_field(stream, "user-agent"), "qvt");
     CU_ASSERT_STRING_EQUAL(script_field(stream, "grpc-timeout"), "");
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&stream->body), qvt_slice_make("\0\0\0\0\x07request", 12)));
     script_respond(stream, SCRIPT_MORE, ":status", "200", "content-type", "application/grpc+proto", "first", "1",
@@ -52,12 +52,12 @@ static void unary_call_gives_message_and_metadata(void)
 {
     struct record record;
     call_once(answer_ok, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&record.messages), "response|");
     EXPECT_TEXT(record.initial, "first=1;first=2;");
     EXPECT_TEXT(record.trailing, "last-bin=hi;");
     EXPECT_TEXT(record.error.message, "");
-    CU_ASSERT_EQUAL(record.initials, 1);
+    EXPECT_EQUAL(record.initials, 1);
     record_deinit(&record);
 }
 
@@ -67,7 +67,7 @@ static qvt_rpc_tls *server_tls(const struct certificate_files *files)
     qvt_rpc_tls *tls = NULL;
     options.certificate_file = files->certificate;
     options.key_file = files->key;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_tls_new_server(&tls, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_tls_new_server(&tls, &options, NULL), QVT_OK);
     return tls;
 }
 
@@ -76,7 +76,7 @@ static qvt_rpc_tls *client_tls(const struct certificate_files *files)
     qvt_rpc_tls_client_options options = QVT_RPC_TLS_CLIENT_OPTIONS_INIT;
     qvt_rpc_tls *tls = NULL;
     options.authority_file = files->certificate;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_tls_new_client(&tls, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_tls_new_client(&tls, &options, NULL), QVT_OK);
     return tls;
 }
 
@@ -99,7 +99,7 @@ static void call_over_tls_says_so(void)
     harness_start(&harness, answer_at_end, &options);
     harness.server.setup.tls = server_tls(&files);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_TEXT(record.error.message, "");
     qvt_rpc_tls_unref(harness.server.setup.tls);
     harness_stop(&harness);
@@ -118,10 +118,10 @@ static void trailers_only_answer_is_the_status(void)
 {
     struct record record;
     call_once(answer_trailers_only, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_NOT_FOUND);
+    EXPECT_EQUAL(record.error.status, QVT_NOT_FOUND);
     EXPECT_TEXT(record.error.message, "no caf\xc3\xa9 100% %zz");
     EXPECT_TEXT(record.trailing, "extra=x;");
-    CU_ASSERT_EQUAL(record.initials, 0);
+    EXPECT_EQUAL(record.initials, 0);
     record_deinit(&record);
 }
 
@@ -139,10 +139,10 @@ static void details_become_the_error(void)
 {
     struct record record;
     call_once(answer_details, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(record.error.status, QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(record.error.message, "the etag differs");
     EXPECT_TEXT(record.reason, "ETAG_MISMATCH");
-    CU_ASSERT_TRUE(record.details_len > 0);
+    EXPECT_COMPARE(record.details_len, >, 0);
     record_deinit(&record);
 }
 
@@ -156,7 +156,7 @@ static void unreadable_details_do_not_hide_the_status(void)
 {
     struct record record;
     call_once(answer_bad_details, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(record.error.status, QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(record.error.message, "message");
     record_deinit(&record);
 }
@@ -181,7 +181,7 @@ static void http_status_without_grpc_status_is_mapped(void)
         struct record record;
         http_status = rows[i].http;
         call_once(answer_http, &record);
-        CU_ASSERT_EQUAL(record.error.status, rows[i].status);
+        EXPECT_EQUAL(record.error.status, rows[i].status);
         record_deinit(&record);
     }
 }
@@ -196,9 +196,9 @@ static void answer_of_a_proxy_ends_the_call_before_its_body_ends(void)
 {
     struct record record;
     call_once(answer_html_for_ever, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
     EXPECT_TEXT(record.error.message, "the server answered with HTTP status 503");
-    CU_ASSERT_EQUAL(record.message_count, 0);
+    EXPECT_EQUAL(record.message_count, 0);
     record_deinit(&record);
 }
 
@@ -213,7 +213,7 @@ static void end_without_grpc_status_is_unknown(void)
 {
     struct record record;
     call_once(answer_without_trailers, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNKNOWN);
+    EXPECT_EQUAL(record.error.status, QVT_UNKNOWN);
     record_deinit(&record);
 }
 
@@ -227,7 +227,7 @@ static void status_outside_the_list_is_unknown(void)
 {
     struct record record;
     call_once(answer_strange_status, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNKNOWN);
+    EXPECT_EQUAL(record.error.status, QVT_UNKNOWN);
     record_deinit(&record);
 }
 
@@ -248,10 +248,10 @@ static void unary_call_with_no_or_two_messages_is_unimplemented(void)
 {
     struct record record;
     call_once(answer_nothing, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNIMPLEMENTED);
+    EXPECT_EQUAL(record.error.status, QVT_UNIMPLEMENTED);
     record_deinit(&record);
     call_once(answer_twice, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNIMPLEMENTED);
+    EXPECT_EQUAL(record.error.status, QVT_UNIMPLEMENTED);
     record_deinit(&record);
 }
 
@@ -280,8 +280,8 @@ static void broken_framing_is_internal(void)
     for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++) {
         struct record record;
         call_once(answers[i], &record);
-        CU_ASSERT_EQUAL(record.error.status, QVT_INTERNAL);
-        CU_ASSERT_EQUAL(record.message_count, 0);
+        EXPECT_EQUAL(record.error.status, QVT_INTERNAL);
+        EXPECT_EQUAL(record.message_count, 0);
         record_deinit(&record);
     }
 }
@@ -298,7 +298,7 @@ static void too_large_message_is_refused_by_its_prefix(void)
     struct record record;
     options.max_message_bytes = 10;
     call_with(answer_11_bytes, &options, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(record.error.status, QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(record.error.message, "the server's message is larger than 10 bytes");
     record_deinit(&record);
 }
@@ -307,7 +307,7 @@ static uint32_t reset_code;
 
 static void answer_reset(struct script_stream *stream)
 {
-    CU_ASSERT_EQUAL(http2_stream_reset(&stream->stream, reset_code), QVT_OK);
+    EXPECT_EQUAL(http2_stream_reset(&stream->stream, reset_code), QVT_OK);
 }
 
 static void reset_code_is_mapped(void)
@@ -321,7 +321,7 @@ static void reset_code_is_mapped(void)
         struct record record;
         reset_code = rows[i].code;
         call_once(answer_reset, &record);
-        CU_ASSERT_EQUAL(record.error.status, rows[i].status);
+        EXPECT_EQUAL(record.error.status, rows[i].status);
         record_deinit(&record);
     }
 }
@@ -335,7 +335,7 @@ static void lost_connection_is_unavailable(void)
 {
     struct record record;
     call_once(answer_drop, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
     CU_ASSERT_TRUE(strstr(record.error.message, "ended: closed by the peer") != NULL);
     record_deinit(&record);
 }
@@ -352,7 +352,7 @@ static void too_large_headers_are_resource_exhausted(void)
 {
     struct record record;
     call_once(answer_large_header, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(record.error.status, QVT_RESOURCE_EXHAUSTED);
     record_deinit(&record);
 }
 

@@ -14,7 +14,7 @@ static bool corrupt;
 static void answer_packed(struct script_stream *stream, qvt_slice message)
 {
     struct buf packed = BUF_INIT;
-    CU_ASSERT_EQUAL_FATAL(gzip_frame(&packed, &message, 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(gzip_frame(&packed, &message, 1), QVT_OK);
     packed.data[packed.len - 5] ^= corrupt ? 1 : 0;
     script_respond(stream, SCRIPT_MORE, ":status", "200", "content-type", "application/grpc", "grpc-encoding", encoding,
                    NULL);
@@ -29,7 +29,7 @@ static void answer_long(struct script_stream *stream, void *data)
     if (stream->ended) {
         char text[LONG];
         memset(text, 'a', sizeof(text));
-        CU_ASSERT_STRING_EQUAL(script_field(stream, "grpc-accept-encoding"), "identity,gzip");
+        EXPECT_TEXT(script_field(stream, "grpc-accept-encoding"), "identity,gzip");
         CU_ASSERT_STRING_EQUAL(script_field(stream, "grpc-encoding"), "");
         answer_packed(stream, qvt_slice_make(text, sizeof(text)));
     }
@@ -52,9 +52,9 @@ static void compressed_answer_is_inflated(void)
 {
     struct record record;
     call_for_long("gzip", false, LONG, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(record.messages.len, LONG + 1);
-    CU_ASSERT_EQUAL(record.came_compressed, 1);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.messages.len, LONG + 1);
+    EXPECT_EQUAL(record.came_compressed, 1);
     record_deinit(&record);
 }
 
@@ -62,8 +62,8 @@ static void answer_that_grows_over_the_limit_is_refused(void)
 {
     struct record record;
     call_for_long("gzip", false, LONG - 1, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_RESOURCE_EXHAUSTED);
-    CU_ASSERT_EQUAL(record.message_count, 0);
+    EXPECT_EQUAL(record.error.status, QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(record.message_count, 0);
     record_deinit(&record);
 }
 
@@ -71,14 +71,14 @@ static void corrupt_or_unannounced_compression_is_internal(void)
 {
     struct record record;
     call_for_long("gzip", true, LONG, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_INTERNAL);
+    EXPECT_EQUAL(record.error.status, QVT_INTERNAL);
     EXPECT_TEXT(record.error.message, "the server's compressed message is corrupt");
     record_deinit(&record);
     call_for_long("deflate", false, LONG, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_INTERNAL);
+    EXPECT_EQUAL(record.error.status, QVT_INTERNAL);
     record_deinit(&record);
     call_for_long("identity", false, LONG, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_INTERNAL);
+    EXPECT_EQUAL(record.error.status, QVT_INTERNAL);
     EXPECT_TEXT(record.error.message, "the server's message is compressed with something else than gzip");
     record_deinit(&record);
 }
@@ -94,18 +94,18 @@ static void read_requests(struct script_stream *stream, void *data)
     }
     struct frame_decoder decoder;
     qvt_slice rest = buf_slice(&stream->body);
-    CU_ASSERT_STRING_EQUAL(script_field(stream, "grpc-encoding"), "gzip");
+    EXPECT_TEXT(script_field(stream, "grpc-encoding"), "gzip");
     frame_decoder_init(&decoder, 1000);
     buf_clear(&requests);
     while (rest.len > 0) {
         bool whole = false;
-        CU_ASSERT_EQUAL_FATAL(frame_decoder_feed(&decoder, &rest, &whole), QVT_OK);
+        EXPECT_EQUAL_FATAL(frame_decoder_feed(&decoder, &rest, &whole), QVT_OK);
         CU_ASSERT_TRUE_FATAL(whole);
         bool packed = frame_decoder_is_compressed(&decoder);
-        CU_ASSERT_EQUAL(buf_append_byte(&requests, packed ? '1' : '0'), QVT_OK);
-        CU_ASSERT_EQUAL(packed ? gzip_inflate(&requests, buf_slice(&decoder.message), 1000)
-                               : buf_append_slice(&requests, buf_slice(&decoder.message)),
-                        QVT_OK);
+        EXPECT_EQUAL(buf_append_byte(&requests, packed ? '1' : '0'), QVT_OK);
+        EXPECT_EQUAL(packed ? gzip_inflate(&requests, buf_slice(&decoder.message), 1000)
+                            : buf_append_slice(&requests, buf_slice(&decoder.message)),
+                     QVT_OK);
     }
     frame_decoder_deinit(&decoder);
     script_answer(stream, "response");
@@ -113,7 +113,7 @@ static void read_requests(struct script_stream *stream, void *data)
 
 static void send_text(struct record *record, const char *text)
 {
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record->call, qvt_slice_text(text)), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record->call, qvt_slice_text(text)), QVT_OK);
 }
 
 static void requests_are_compressed_message_by_message(void)
@@ -133,9 +133,9 @@ static void requests_are_compressed_message_by_message(void)
     send_text(&record, "");
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&requests), "1one0two1three1");
-    CU_ASSERT_EQUAL(record.came_compressed, 0);
+    EXPECT_EQUAL(record.came_compressed, 0);
     buf_deinit(&requests);
     record_deinit(&record);
     harness_stop(&harness);
@@ -145,7 +145,7 @@ static void refuse_first(struct script_stream *stream, void *data)
 {
     if (stream->conn->server->requests == 1) {
         if (stream->ended) {
-            CU_ASSERT_EQUAL(http2_stream_reset(&stream->stream, HTTP2_REFUSED_STREAM), QVT_OK);
+            EXPECT_EQUAL(http2_stream_reset(&stream->stream, HTTP2_REFUSED_STREAM), QVT_OK);
         }
         return;
     }
@@ -161,8 +161,8 @@ static void compressed_request_is_the_same_at_the_second_attempt(void)
     harness_start(&harness, refuse_first, NULL);
     record_unary(&harness, &record, "request", &options);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(harness.server.requests, 2);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(harness.server.requests, 2);
     EXPECT_SLICE(buf_slice(&requests), "1request");
     buf_deinit(&requests);
     record_deinit(&record);
@@ -181,7 +181,7 @@ static void without_the_option_nothing_is_compressed(void)
     send_text(&record, "plain");
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     record_deinit(&record);
     harness_stop(&harness);
 }

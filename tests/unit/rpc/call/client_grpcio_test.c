@@ -38,10 +38,10 @@ static void unary_call_carries_message_and_metadata(void)
     options.timeout_ms = 10000;
     start(&harness);
     record_start(&harness, &record, &echo, &options);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("hello")), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("hello")), QVT_OK);
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&record.messages), "hello|");
     EXPECT_TEXT(record.trailing, "left=over;");
     CU_ASSERT_TRUE(strstr(record.initial, "seen=word;") != NULL);
@@ -57,9 +57,9 @@ static void blocking_call(void)
     qvt_blob *response = NULL;
     qvt_error error;
     start(&harness);
-    CU_ASSERT_EQUAL(qvt_rpc_call_blocking(harness.runtime, harness.channel, &echo, qvt_slice_text("hello"), NULL,
-                                          &response, &error),
-                    QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_call_blocking(harness.runtime, harness.channel, &echo, qvt_slice_text("hello"), NULL,
+                                       &response, &error),
+                 QVT_OK);
     CU_ASSERT_PTR_NOT_NULL_FATAL(response);
     EXPECT_SLICE(qvt_blob_slice(response), "hello");
     qvt_blob_unref(response);
@@ -73,7 +73,7 @@ static void status_message_and_details_arrive(void)
     qvt_blob *response = NULL;
     qvt_error error;
     start(&harness);
-    CU_ASSERT_EQUAL(
+    EXPECT_EQUAL(
         qvt_rpc_call_blocking(harness.runtime, harness.channel, &fail, qvt_slice_text(""), NULL, &response, &error),
         QVT_NOT_FOUND);
     CU_ASSERT_PTR_NULL(response);
@@ -87,7 +87,7 @@ static void unknown_method_is_unimplemented(void)
     const qvt_rpc_method none = method("/test.Service/None", QVT_RPC_UNARY);
     qvt_blob *response = NULL;
     start(&harness);
-    CU_ASSERT_EQUAL(
+    EXPECT_EQUAL(
         qvt_rpc_call_blocking(harness.runtime, harness.channel, &none, qvt_slice_text(""), NULL, &response, NULL),
         QVT_UNIMPLEMENTED);
     harness_stop(&harness);
@@ -101,9 +101,9 @@ static void deadline_passes(void)
     qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
     options.timeout_ms = 50;
     start(&harness);
-    CU_ASSERT_EQUAL(qvt_rpc_call_blocking(harness.runtime, harness.channel, &sleep_method, qvt_slice_text(""), &options,
-                                          &response, NULL),
-                    QVT_DEADLINE_EXCEEDED);
+    EXPECT_EQUAL(qvt_rpc_call_blocking(harness.runtime, harness.channel, &sleep_method, qvt_slice_text(""), &options,
+                                       &response, NULL),
+                 QVT_DEADLINE_EXCEEDED);
     harness_stop(&harness);
 }
 
@@ -115,11 +115,11 @@ static void client_streaming_sends_many(void)
     start(&harness);
     record_start(&harness, &record, &join, NULL);
     for (unsigned i = 0; i < 5; i++) {
-        CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("ab")), QVT_OK);
+        EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("ab")), QVT_OK);
     }
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&record.messages), "ab+ab+ab+ab+ab|");
     record_deinit(&record);
     harness_stop(&harness);
@@ -132,12 +132,12 @@ static void server_streaming_receives_many(void)
     const qvt_rpc_method count = method("/test.Service/Count", QVT_RPC_SERVER_STREAMING);
     start(&harness);
     record_start(&harness, &record, &count, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("1000")), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("1000")), QVT_OK);
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(record.message_count, 1000);
-    CU_ASSERT_EQUAL(record.messages.len, 10 * 1001 + 90 * 2001 + 900 * 3001);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.message_count, 1000);
+    EXPECT_EQUAL(record.messages.len, 10 * 1001 + 90 * 2001 + 900 * 3001);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -155,9 +155,9 @@ static void large_message_goes_both_ways(void)
         bytes[i] = (uint8_t)(i * 7);
     }
     start(&harness);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_call_blocking(harness.runtime, harness.channel, &echo, qvt_slice_make(bytes, size),
-                                                NULL, &response, NULL),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_call_blocking(harness.runtime, harness.channel, &echo, qvt_slice_make(bytes, size), NULL,
+                                             &response, NULL),
+                       QVT_OK);
     CU_ASSERT_TRUE(qvt_slice_equal(qvt_blob_slice(response), qvt_slice_make(bytes, size)));
     qvt_blob_unref(response);
     free(bytes);
@@ -171,11 +171,11 @@ static void bidi_stream_is_cancelled(void)
     const qvt_rpc_method chat = method("/test.Service/Chat", QVT_RPC_BIDI_STREAMING);
     start(&harness);
     record_start(&harness, &record, &chat, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("hello")), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("hello")), QVT_OK);
     harness_run_until(&harness, &record.initials);
     qvt_rpc_client_call_cancel(record.call);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_CANCELLED);
+    EXPECT_EQUAL(record.error.status, QVT_CANCELLED);
     record_deinit(&record);
     harness_stop(&harness);
 }

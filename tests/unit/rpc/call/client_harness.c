@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "rpc/call/runtime.h"
+#include "tests/support/suite.h"
 
 enum { GIVE_UP_MS = 60000 };
 
@@ -109,7 +110,7 @@ static void on_initial(qvt_rpc_client_call *call, const qvt_rpc_metadata *initia
 {
     struct record *record = data;
     CU_ASSERT_PTR_EQUAL(call, record->call);
-    CU_ASSERT_EQUAL(record->message_count, 0);
+    EXPECT_EQUAL(record->message_count, 0);
     record->initials++;
     write_metadata(record->initial, sizeof(record->initial), initial);
 }
@@ -118,7 +119,7 @@ static void on_message(qvt_rpc_client_call *call, qvt_slice message, void *data)
 {
     struct record *record = data;
     CU_ASSERT_FALSE(record->in_start);
-    CU_ASSERT_EQUAL(record->ends, 0);
+    EXPECT_EQUAL(record->ends, 0);
     QVT_ASSERT(buf_append_slice(&record->messages, message) == QVT_OK);
     QVT_ASSERT(buf_append_text(&record->messages, "|") == QVT_OK);
     record->message_count++;
@@ -128,7 +129,7 @@ static void on_message(qvt_rpc_client_call *call, qvt_slice message, void *data)
     }
     if (record->cancel_in_message) {
         qvt_rpc_client_call_cancel(call);
-        CU_ASSERT_EQUAL(record->ends, 0);
+        EXPECT_EQUAL(record->ends, 0);
     }
 }
 
@@ -179,9 +180,9 @@ void record_unary(struct harness *harness, struct record *record, const char *re
 {
     next_harness = harness;
     record->in_start = true;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_client_call_unary(&record->call, harness->channel, &unary_method,
-                                                    qvt_slice_text(request), options, &callbacks, record),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_client_call_unary(&record->call, harness->channel, &unary_method,
+                                                 qvt_slice_text(request), options, &callbacks, record),
+                       QVT_OK);
     record->in_start = false;
 }
 
@@ -190,14 +191,14 @@ void record_start(struct harness *harness, struct record *record, const qvt_rpc_
 {
     next_harness = harness;
     record->in_start = true;
-    CU_ASSERT_EQUAL_FATAL(
-        qvt_rpc_client_call_start(&record->call, harness->channel, method, options, &callbacks, record), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_client_call_start(&record->call, harness->channel, method, options, &callbacks, record),
+                       QVT_OK);
     record->in_start = false;
 }
 
 void record_deinit(struct record *record)
 {
-    CU_ASSERT_EQUAL(record->ends, 1);
+    EXPECT_EQUAL(record->ends, 1);
     buf_deinit(&record->messages);
 }
 

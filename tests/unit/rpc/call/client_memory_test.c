@@ -59,10 +59,10 @@ static void run_once(struct outcome *outcome)
     outcome->status = start_call(outcome, channel);
     if (outcome->status == QVT_OK) {
         qvt_rpc_runtime_run(outcome->runtime);
-        CU_ASSERT_EQUAL(outcome->ends, 1);
+        EXPECT_EQUAL(outcome->ends, 1);
     } else {
-        CU_ASSERT_EQUAL(outcome->status, QVT_NO_MEMORY);
-        CU_ASSERT_EQUAL(outcome->ends, 0);
+        EXPECT_EQUAL(outcome->status, QVT_NO_MEMORY);
+        EXPECT_EQUAL(outcome->ends, 0);
     }
     qvt_rpc_channel_close(channel, NULL, NULL);
     qvt_rpc_runtime_run(outcome->runtime);
@@ -81,7 +81,7 @@ static void call_survives_the_failure_of_every_allocation(void)
         CU_ASSERT_TRUE(failed || (outcome.status == QVT_OK && outcome.message_len == 5));
         qvt_rpc_runtime_free(outcome.runtime);
     }
-    CU_ASSERT_TRUE(nth > 10);
+    EXPECT_COMPARE(nth, >, 10);
 }
 
 int main(int argc, char **argv)

@@ -66,7 +66,7 @@ static void on_refuse(qvt_rpc_server_call *call, qvt_slice request, void *data)
     qvt_error error;
     (void)data;
     CU_ASSERT_PTR_EQUAL(same, call);
-    CU_ASSERT_EQUAL(qvt_rpc_server_call_add_trailing(same, &entry), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_call_add_trailing(same, &entry), QVT_OK);
     (void)qvt_error_set(&error, QVT_ABORTED, "UNSEEN", "mine");
     if (request.len > 0) {
         qvt_rpc_server_call_finish_with(same, &error, made, 2);
@@ -84,13 +84,13 @@ static void on_long(qvt_rpc_server_call *call, qvt_slice request, void *data)
     qvt_error error;
     (void)data;
     if (qvt_slice_equal(request, qvt_slice_text("headers"))) {
-        CU_ASSERT_EQUAL(qvt_rpc_server_call_add_initial(call, &entry), QVT_OK);
-        CU_ASSERT_EQUAL(qvt_rpc_server_call_send(call, &request, 1), QVT_RESOURCE_EXHAUSTED);
+        EXPECT_EQUAL(qvt_rpc_server_call_add_initial(call, &entry), QVT_OK);
+        EXPECT_EQUAL(qvt_rpc_server_call_send(call, &request, 1), QVT_RESOURCE_EXHAUSTED);
     } else if (!is_details) {
-        CU_ASSERT_EQUAL(qvt_rpc_server_call_add_trailing(call, &entry), QVT_OK);
+        EXPECT_EQUAL(qvt_rpc_server_call_add_trailing(call, &entry), QVT_OK);
     }
     if (qvt_slice_equal(request, qvt_slice_text("trailers after an answer"))) {
-        CU_ASSERT_EQUAL(qvt_rpc_server_call_send(call, &request, 1), QVT_OK);
+        EXPECT_EQUAL(qvt_rpc_server_call_send(call, &request, 1), QVT_OK);
     }
     (void)qvt_error_set(&error, QVT_ABORTED, NULL, "mine");
     qvt_rpc_server_call_finish_with_details(call, &error, is_details ? text : qvt_slice_make(NULL, 0));
@@ -179,9 +179,9 @@ static void typed_unary_call(void)
     struct world world;
     qvt_blob *response = NULL;
     start(&world);
-    CU_ASSERT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &double_method,
-                                          qvt_slice_text("\x0a\x01n\x18\x15"), NULL, &response, NULL),
-                    QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &double_method,
+                                       qvt_slice_text("\x0a\x01n\x18\x15"), NULL, &response, NULL),
+                 QVT_OK);
     EXPECT_SLICE(qvt_blob_slice(response), "\x0a\x01n\x18\x2a");
     qvt_blob_unref(response);
     stop(&world);
@@ -197,17 +197,17 @@ static void channels_that_connect_at_once_do_not_disturb_each_other(void)
     channels[0] = world.harness.channel;
     for (size_t i = 0; i < 3; i++) {
         if (i > 0) {
-            CU_ASSERT_EQUAL_FATAL(qvt_rpc_channel_new(&channels[i], world.harness.runtime, &endpoint, 1, NULL, NULL),
-                                  QVT_OK);
+            EXPECT_EQUAL_FATAL(qvt_rpc_channel_new(&channels[i], world.harness.runtime, &endpoint, 1, NULL, NULL),
+                               QVT_OK);
         }
         world.harness.channel = channels[i];
         record_start(&world.harness, &records[i], &double_method, NULL);
-        CU_ASSERT_EQUAL(qvt_rpc_client_call_send(records[i].call, qvt_slice_text("\x18\x15")), QVT_OK);
+        EXPECT_EQUAL(qvt_rpc_client_call_send(records[i].call, qvt_slice_text("\x18\x15")), QVT_OK);
         qvt_rpc_client_call_half_close(records[i].call);
     }
     for (size_t i = 0; i < 3; i++) {
         harness_run_until(&world.harness, &records[i].ends);
-        CU_ASSERT_EQUAL(records[i].error.status, QVT_OK);
+        EXPECT_EQUAL(records[i].error.status, QVT_OK);
         record_deinit(&records[i]);
     }
     world.harness.channel = channels[0];
@@ -222,13 +222,13 @@ static void error_arrives_with_field_reason_and_facts(void)
     qvt_blob *response = NULL;
     qvt_error error;
     start(&world);
-    CU_ASSERT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &double_method,
-                                          qvt_slice_text(""), NULL, &response, &error),
-                    QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &double_method, qvt_slice_text(""),
+                                       NULL, &response, &error),
+                 QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.message, "number must not be 0");
     EXPECT_TEXT(error.field, "number");
     EXPECT_TEXT(error.reason, "ZERO");
-    CU_ASSERT_EQUAL_FATAL(error.fact_count, 1);
+    EXPECT_EQUAL_FATAL(error.fact_count, 1);
     EXPECT_TEXT(error.facts[0].name, "limit");
     EXPECT_TEXT(error.facts[0].value, "1");
     stop(&world);
@@ -240,14 +240,14 @@ static void details_and_trailers_of_the_handlers_own_arrive(void)
     struct record record = {0};
     start(&world);
     record_start(&world.harness, &record, &refuse_method, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("")), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("")), QVT_OK);
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&world.harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_ABORTED);
+    EXPECT_EQUAL(record.error.status, QVT_ABORTED);
     EXPECT_TEXT(record.error.message, "mine");
     EXPECT_TEXT(record.reason, "");
     EXPECT_TEXT(record.trailing, "x-echo=yes;");
-    CU_ASSERT_EQUAL(record.details_len, 9);
+    EXPECT_EQUAL(record.details_len, 9);
     record_deinit(&record);
     stop(&world);
 }
@@ -263,14 +263,14 @@ static void list_of_details_becomes_a_status(void)
     struct record record = {0};
     start(&world);
     record_start(&world.harness, &record, &refuse_method, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("\x10\x01")), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("\x10\x01")), QVT_OK);
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&world.harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_ABORTED);
+    EXPECT_EQUAL(record.error.status, QVT_ABORTED);
     EXPECT_TEXT(record.error.message, "mine");
     EXPECT_TEXT(record.reason, "");
-    CU_ASSERT_EQUAL_FATAL(record.details_len, sizeof(expected) - 1);
-    CU_ASSERT_EQUAL(memcmp(record.details, expected, sizeof(expected) - 1), 0);
+    EXPECT_EQUAL_FATAL(record.details_len, sizeof(expected) - 1);
+    EXPECT_EQUAL(memcmp(record.details, expected, sizeof(expected) - 1), 0);
     record_deinit(&record);
     stop(&world);
 }
@@ -289,9 +289,9 @@ static void call_ends_although_its_headers_are_too_long_to_send(void)
     start(&world);
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         qvt_blob *response = NULL;
-        CU_ASSERT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &long_method,
-                                              qvt_slice_text(cases[i].request), NULL, &response, NULL),
-                        cases[i].status);
+        EXPECT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &long_method,
+                                           qvt_slice_text(cases[i].request), NULL, &response, NULL),
+                     cases[i].status);
     }
     stop(&world);
 }
@@ -305,9 +305,9 @@ static void metadata_that_is_too_long_to_send_is_refused(void)
     options.metadata = (qvt_rpc_metadata){&entry, 1};
     for (int i = 0; i < 2; i++) { /* before there is a connection, and on it */
         qvt_blob *response = NULL;
-        CU_ASSERT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &double_method,
-                                              qvt_slice_text("\x18\x15"), &options, &response, NULL),
-                        QVT_RESOURCE_EXHAUSTED);
+        EXPECT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &double_method,
+                                           qvt_slice_text("\x18\x15"), &options, &response, NULL),
+                     QVT_RESOURCE_EXHAUSTED);
     }
     stop(&world);
 }
@@ -318,9 +318,9 @@ static void bad_string_is_refused_with_its_field(void)
     qvt_blob *response = NULL;
     qvt_error error;
     start(&world);
-    CU_ASSERT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &double_method,
-                                          qvt_slice_text("\x0a\x01\xff"), NULL, &response, &error),
-                    QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &double_method,
+                                       qvt_slice_text("\x0a\x01\xff"), NULL, &response, &error),
+                 QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "name");
     stop(&world);
 }
@@ -330,9 +330,9 @@ static void unknown_method_is_unimplemented(void)
     struct world world;
     qvt_blob *response = NULL;
     start(&world);
-    CU_ASSERT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &missing_method,
-                                          qvt_slice_text(""), NULL, &response, NULL),
-                    QVT_UNIMPLEMENTED);
+    EXPECT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &missing_method,
+                                       qvt_slice_text(""), NULL, &response, NULL),
+                 QVT_UNIMPLEMENTED);
     stop(&world);
 }
 
@@ -342,13 +342,13 @@ static void server_stream_is_seen_and_its_cancellation_too(void)
     struct record record = {0};
     start(&world);
     record_start(&world.harness, &record, &watch_method, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("")), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("")), QVT_OK);
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&world.harness, &record.initials);
     EXPECT_SLICE(buf_slice(&record.messages), "\x18\x01|\x18\x02|\x18\x03|");
     qvt_rpc_client_call_cancel(record.call);
     harness_run_until(&world.harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_CANCELLED);
+    EXPECT_EQUAL(record.error.status, QVT_CANCELLED);
     harness_run_until(&world.harness, &world.cancels);
     record_deinit(&record);
     stop(&world);
@@ -362,12 +362,12 @@ static void bidi_stream_carries_many_messages(void)
     start(&world);
     record_start(&world.harness, &record, &bidi_method, NULL);
     for (unsigned i = 0; i < COUNT; i++) {
-        CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("0123456789")), QVT_OK);
+        EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("0123456789")), QVT_OK);
     }
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&world.harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(record.message_count, COUNT);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.message_count, COUNT);
     record_deinit(&record);
     stop(&world);
 }
@@ -379,17 +379,17 @@ static void graceful_stop_sends_the_next_call_away(void)
     struct record next = {0};
     start(&world);
     record_start(&world.harness, &open, &bidi_method, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(open.call, qvt_slice_text("hello")), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(open.call, qvt_slice_text("hello")), QVT_OK);
     harness_run_until(&world.harness, &open.initials);
     qvt_rpc_server_shutdown(world.server, 10000, on_server_closed, &world);
     while (qvt_rpc_channel_get_state(world.harness.channel) == QVT_RPC_CHANNEL_READY) {
         harness_turn(&world.harness, 1);
     }
     record_whole_call(&world.harness, &next);
-    CU_ASSERT_EQUAL(next.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(next.error.status, QVT_UNAVAILABLE);
     qvt_rpc_client_call_half_close(open.call);
     harness_run_until(&world.harness, &open.ends);
-    CU_ASSERT_EQUAL(open.error.status, QVT_OK);
+    EXPECT_EQUAL(open.error.status, QVT_OK);
     harness_run_until(&world.harness, &world.closed);
     qvt_rpc_server_free(world.server);
     harness_stop(&world.harness);
@@ -408,15 +408,15 @@ static void call_that_has_not_left_does_not_wait_on_a_server_that_stops(void)
     options.max_concurrent_streams = 1;
     start_with(&world, &options);
     record_start(&world.harness, &open, &bidi_method, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(open.call, qvt_slice_text("hello")), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(open.call, qvt_slice_text("hello")), QVT_OK);
     harness_run_until(&world.harness, &open.initials);
     record_unary(&world.harness, &next, "", NULL);
     qvt_rpc_server_shutdown(world.server, GRACE_MS, on_server_closed, &world);
     harness_run_until(&world.harness, &next.ends);
-    CU_ASSERT_EQUAL(next.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(next.error.status, QVT_UNAVAILABLE);
     qvt_rpc_client_call_half_close(open.call);
     harness_run_until(&world.harness, &open.ends);
-    CU_ASSERT_EQUAL(open.error.status, QVT_OK);
+    EXPECT_EQUAL(open.error.status, QVT_OK);
     harness_run_until(&world.harness, &world.closed);
     qvt_rpc_server_free(world.server);
     harness_stop(&world.harness);

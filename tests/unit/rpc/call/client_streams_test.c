@@ -38,7 +38,7 @@ static void ignore(struct script_stream *stream, void *data)
 
 static void send_text(struct record *record, const char *text)
 {
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record->call, qvt_slice_text(text)), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record->call, qvt_slice_text(text)), QVT_OK);
 }
 
 static void bidi_stream_goes_both_ways(void)
@@ -48,16 +48,16 @@ static void bidi_stream_goes_both_ways(void)
     harness_start(&harness, echo, NULL);
     record_start(&harness, &record, &bidi_method, NULL);
     send_text(&record, "one");
-    CU_ASSERT_TRUE(qvt_rpc_client_call_queued(record.call) > 0);
+    EXPECT_COMPARE(qvt_rpc_client_call_queued(record.call), >, 0);
     harness_run_until(&harness, &record.initials);
     send_text(&record, "two");
     send_text(&record, "");
     qvt_rpc_client_call_half_close(record.call);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("late")), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("late")), QVT_FAILED_PRECONDITION);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&record.messages), "one|two||");
-    CU_ASSERT_TRUE(record.drains > 0);
+    EXPECT_COMPARE(record.drains, >, 0);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -77,10 +77,10 @@ static void early_answer_ends_the_call_and_resets_the_stream_without_error(void)
     harness_start(&harness, answer_before_the_request_is_complete, NULL);
     record_start(&harness, &record, &bidi_method, NULL);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&record.messages), "early|");
     harness_turn(&harness, 3);
-    CU_ASSERT_EQUAL(harness.server.resets, 0);
+    EXPECT_EQUAL(harness.server.resets, 0);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -95,9 +95,9 @@ static void deadline_is_sent_and_kept_here_too(void)
     record_unary(&harness, &record, "request", &options);
     harness_run_until(&harness, &harness.server.requests);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_DEADLINE_EXCEEDED);
+    EXPECT_EQUAL(record.error.status, QVT_DEADLINE_EXCEEDED);
     harness_run_until(&harness, &harness.server.resets);
-    CU_ASSERT_EQUAL(harness.server.last_reset, HTTP2_CANCEL);
+    EXPECT_EQUAL(harness.server.last_reset, HTTP2_CANCEL);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -122,10 +122,11 @@ static void timeout_header_holds_what_is_left(void)
     harness_start(&harness, answer_and_note_timeout, NULL);
     record_unary(&harness, &record, "request", &options);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(seen_timeout[strlen(seen_timeout) - 1], 'u');
+    EXPECT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(seen_timeout[strlen(seen_timeout) - 1], 'u');
     long micros = strtol(seen_timeout, NULL, 10);
-    CU_ASSERT_TRUE(micros > 60000000 && micros <= 90000000);
+    EXPECT_COMPARE(micros, >, 60000000);
+    EXPECT_COMPARE(micros, <=, 90000000);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -138,13 +139,13 @@ static void cancel_ends_the_call_later_and_resets_its_stream(void)
     record_unary(&harness, &record, "request", NULL);
     harness_run_until(&harness, &harness.server.requests);
     qvt_rpc_client_call_cancel(record.call);
-    CU_ASSERT_EQUAL(record.ends, 0);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("late")), QVT_CANCELLED);
+    EXPECT_EQUAL(record.ends, 0);
+    EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("late")), QVT_CANCELLED);
     qvt_rpc_client_call_cancel(record.call);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_CANCELLED);
+    EXPECT_EQUAL(record.error.status, QVT_CANCELLED);
     harness_run_until(&harness, &harness.server.resets);
-    CU_ASSERT_EQUAL(harness.server.last_reset, HTTP2_CANCEL);
+    EXPECT_EQUAL(harness.server.last_reset, HTTP2_CANCEL);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -157,7 +158,7 @@ static void call_cancelled_before_it_left_ends_too(void)
     record_unary(&harness, &record, "request", NULL);
     qvt_rpc_client_call_cancel(record.call);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_CANCELLED);
+    EXPECT_EQUAL(record.error.status, QVT_CANCELLED);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -181,8 +182,8 @@ static void cancel_inside_on_message_stops_delivery(void)
     harness_start(&harness, send_three_and_end, NULL);
     record_start(&harness, &record, &bidi_method, NULL);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_CANCELLED);
-    CU_ASSERT_EQUAL(record.message_count, 1);
+    EXPECT_EQUAL(record.error.status, QVT_CANCELLED);
+    EXPECT_EQUAL(record.message_count, 1);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -196,14 +197,14 @@ static void held_call_delivers_nothing_until_resumed_and_loses_nothing(void)
     harness_run_until(&harness, &record.initials);
     for (size_t expected = 1; expected <= 3; expected++) {
         harness_turn(&harness, 10);
-        CU_ASSERT_EQUAL(record.message_count, expected);
-        CU_ASSERT_EQUAL(record.ends, expected < 3 ? 0 : 1);
+        EXPECT_EQUAL(record.message_count, expected);
+        EXPECT_EQUAL(record.ends, expected < 3 ? 0 : 1);
         if (record.call != NULL) {
             qvt_rpc_client_call_resume(record.call);
-            CU_ASSERT_EQUAL(record.message_count, expected);
+            EXPECT_EQUAL(record.message_count, expected);
         }
     }
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&record.messages), "one|two|three|");
     record_deinit(&record);
     harness_stop(&harness);
@@ -238,14 +239,14 @@ static void held_call_keeps_the_servers_window_closed(void)
     record_start(&harness, &record, &bidi_method, NULL);
     harness_run_until(&harness, &record.initials);
     harness_turn(&harness, 200);
-    CU_ASSERT_EQUAL(record.message_count, 1);
-    CU_ASSERT_TRUE(flooded->stream.queue.size > (size_t)FLOOD_MESSAGE * FLOOD_COUNT - 300 * 1024);
-    CU_ASSERT_TRUE(flooded->stream.queue.size < (size_t)FLOOD_MESSAGE * FLOOD_COUNT - 200 * 1024);
+    EXPECT_EQUAL(record.message_count, 1);
+    EXPECT_COMPARE(flooded->stream.queue.size, >, (size_t)FLOOD_MESSAGE * FLOOD_COUNT - 300 * 1024);
+    EXPECT_COMPARE(flooded->stream.queue.size, <, (size_t)FLOOD_MESSAGE * FLOOD_COUNT - 200 * 1024);
     record.hold_each = false;
     qvt_rpc_client_call_resume(record.call);
     harness_run_until(&harness, &record.ends);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(record.message_count, FLOOD_COUNT);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.message_count, FLOOD_COUNT);
     record_deinit(&record);
     harness_stop(&harness);
 }
@@ -287,9 +288,9 @@ static void bad_metadata_starts_no_call(void)
     qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
     options.metadata = (qvt_rpc_metadata){&entry, 1};
     harness_start(&harness, ignore, NULL);
-    CU_ASSERT_EQUAL(qvt_rpc_client_call_unary(&call, harness.channel, &unary_method, qvt_slice_text(""), &options,
-                                              &callbacks, NULL),
-                    QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_rpc_client_call_unary(&call, harness.channel, &unary_method, qvt_slice_text(""), &options,
+                                           &callbacks, NULL),
+                 QVT_INVALID_ARGUMENT);
     harness_stop(&harness);
 }
 
@@ -301,8 +302,8 @@ static void call_started_inside_on_end_works(void)
     harness_start(&harness, answer_whole_requests, NULL);
     record_unary(&harness, &first, "request", NULL);
     harness_run_until(&harness, &second.ends);
-    CU_ASSERT_EQUAL(second.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(harness.server.connections, 1);
+    EXPECT_EQUAL(second.error.status, QVT_OK);
+    EXPECT_EQUAL(harness.server.connections, 1);
     record_deinit(&first);
     record_deinit(&second);
     harness_stop(&harness);
@@ -320,11 +321,11 @@ static void many_calls_share_one_connection(void)
     }
     for (unsigned i = 0; i < COUNT; i++) {
         harness_run_until(&harness, &records[i].ends);
-        CU_ASSERT_EQUAL(records[i].error.status, QVT_OK);
+        EXPECT_EQUAL(records[i].error.status, QVT_OK);
         record_deinit(&records[i]);
     }
-    CU_ASSERT_EQUAL(harness.server.connections, 1);
-    CU_ASSERT_EQUAL(harness.server.requests, COUNT);
+    EXPECT_EQUAL(harness.server.connections, 1);
+    EXPECT_EQUAL(harness.server.requests, COUNT);
     harness_stop(&harness);
 }
 
@@ -338,8 +339,8 @@ static void closing_the_channel_cancels_its_calls(void)
     harness_run_until(&harness, &harness.server.requests);
     record_unary(&harness, &waiting, "request", NULL);
     harness_stop(&harness);
-    CU_ASSERT_EQUAL(open.error.status, QVT_CANCELLED);
-    CU_ASSERT_EQUAL(waiting.error.status, QVT_CANCELLED);
+    EXPECT_EQUAL(open.error.status, QVT_CANCELLED);
+    EXPECT_EQUAL(waiting.error.status, QVT_CANCELLED);
     record_deinit(&open);
     record_deinit(&waiting);
 }

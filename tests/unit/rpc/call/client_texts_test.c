@@ -29,7 +29,7 @@ static void call_once(void (*answer)(struct script_stream *stream), const qvt_rp
 
 static void answer_blanks(struct script_stream *stream)
 {
-    CU_ASSERT_STRING_EQUAL(script_field(stream, "x-both"), "a  b");
+    EXPECT_TEXT(script_field(stream, "x-both"), "a  b");
     CU_ASSERT_STRING_EQUAL(script_field(stream, "x-only"), "");
     script_respond(stream, SCRIPT_MORE, ":status", "200", "content-type", "application/grpc", "x-both", " a  b\t",
                    "x-only", "  ", NULL);
@@ -48,7 +48,7 @@ static void blanks_at_the_ends_of_metadata_are_trimmed(void)
     struct record record;
     options.metadata = (qvt_rpc_metadata){entries, 2};
     call_once(answer_blanks, &options, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_NOT_FOUND);
+    EXPECT_EQUAL(record.error.status, QVT_NOT_FOUND);
     EXPECT_TEXT(record.error.message, "gone");
     EXPECT_TEXT(record.initial, "x-both=a  b;x-only=;");
     EXPECT_TEXT(record.trailing, "x-last=z;");
@@ -57,7 +57,7 @@ static void blanks_at_the_ends_of_metadata_are_trimmed(void)
 
 static void answer_agent(struct script_stream *stream)
 {
-    CU_ASSERT_STRING_EQUAL(script_field(stream, "user-agent"), "my agent");
+    EXPECT_TEXT(script_field(stream, "user-agent"), "my agent");
     script_answer(stream, "response");
 }
 
@@ -72,12 +72,11 @@ static void user_agent_is_trimmed_and_checked(void)
     options.user_agent = " my agent ";
     harness_start(&harness, answer_at_end, &options);
     record_whole_call(&harness, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_OK);
+    EXPECT_EQUAL(record.error.status, QVT_OK);
     record_deinit(&record);
     const char *endpoint = harness.server.listener.address;
     options.user_agent = "two\nlines";
-    CU_ASSERT_EQUAL(qvt_rpc_channel_new(&channel, harness.runtime, &endpoint, 1, &options, &error),
-                    QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_rpc_channel_new(&channel, harness.runtime, &endpoint, 1, &options, &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "user_agent");
     harness_stop(&harness);
 }
@@ -111,9 +110,9 @@ static void cut_status_message_says_so_and_the_whole_one_is_there(void)
     memset(text, 'x', LEN);
     grpc_message = text;
     call_once(answer_message, NULL, &record);
-    CU_ASSERT_EQUAL(strlen(record.error.message), QVT_ERROR_MESSAGE_MAX - 1);
+    EXPECT_EQUAL(strlen(record.error.message), QVT_ERROR_MESSAGE_MAX - 1);
     CU_ASSERT_PTR_NOT_NULL(strstr(record.error.message, "xxx…"));
-    CU_ASSERT_EQUAL(record.message_len, LEN);
+    EXPECT_EQUAL(record.message_len, LEN);
     record_deinit(&record);
     text[QVT_ERROR_MESSAGE_MAX - 1] = '\0';
     call_once(answer_message, NULL, &record);
@@ -148,9 +147,9 @@ static void status_before_a_body_does_not_count(void)
         struct record record;
         trailing_status = cases[i].trailing;
         call_once(answer_early_status, NULL, &record);
-        CU_ASSERT_EQUAL(record.error.status, cases[i].status);
+        EXPECT_EQUAL(record.error.status, cases[i].status);
         EXPECT_TEXT(record.error.message, cases[i].message);
-        CU_ASSERT_EQUAL(record.details_len, 0);
+        EXPECT_EQUAL(record.details_len, 0);
         record_deinit(&record);
     }
 }
@@ -165,7 +164,7 @@ static void status_before_a_page_does_not_count(void)
 {
     struct record record;
     call_once(answer_page_with_status, NULL, &record);
-    CU_ASSERT_EQUAL(record.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
     EXPECT_TEXT(record.error.message, "the server answered with HTTP status 503");
     record_deinit(&record);
 }
@@ -191,7 +190,7 @@ static void answer_in_another_codec_is_internal(void)
         struct record record;
         answer_type = cases[i].type;
         call_once(answer_with_type, NULL, &record);
-        CU_ASSERT_EQUAL(record.error.status, cases[i].status);
+        EXPECT_EQUAL(record.error.status, cases[i].status);
         record_deinit(&record);
     }
 }

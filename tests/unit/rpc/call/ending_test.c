@@ -49,12 +49,12 @@ static void start(struct fixture *fixture, const qvt_rpc_server_options *options
 {
     const int small = 32 * 1024;
     memset(fixture, 0, sizeof(*fixture));
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, options), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &method, &handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, options), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &method, &handler, fixture), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
     raw_client_connect(&fixture->client, qvt_rpc_server_address(fixture->server));
-    CU_ASSERT_EQUAL(setsockopt(fixture->client.fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof(small)), 0);
+    EXPECT_EQUAL(setsockopt(fixture->client.fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof(small)), 0);
     raw_client_send_preface(&fixture->client);
     raw_client_send_frame(&fixture->client, TYPE_SETTINGS, 0, 0, qvt_slice_make("\0\4\x7f\xff\xff\xff", 6));
     raw_client_send_frame(&fixture->client, TYPE_WINDOW_UPDATE, 0, 0, qvt_slice_make("\x7f\0\0\0", 4));
@@ -123,7 +123,7 @@ static void last_answer_of_a_stopped_server_arrives_whole(void)
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     agree(&fixture);
     answer(&fixture);
-    CU_ASSERT(read_slowly(&fixture) >= ANSWER_BYTES);
+    EXPECT_COMPARE(read_slowly(&fixture), >=, ANSWER_BYTES);
     stop(&fixture);
 }
 
@@ -136,7 +136,7 @@ static void last_answer_of_an_aged_connection_arrives_whole(void)
     ask(&fixture);
     agree(&fixture);
     answer(&fixture);
-    CU_ASSERT(read_slowly(&fixture) >= ANSWER_BYTES);
+    EXPECT_COMPARE(read_slowly(&fixture), >=, ANSWER_BYTES);
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     stop(&fixture);
 }
@@ -154,7 +154,7 @@ static void answer_before_the_idle_time_arrives_whole(void)
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
     raw_client_send_frame(&fixture.client, TYPE_PING, ACK, 0, qvt_slice_text("qvt stop"));
-    CU_ASSERT(read_slowly(&fixture) >= ANSWER_BYTES);
+    EXPECT_COMPARE(read_slowly(&fixture), >=, ANSWER_BYTES);
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     stop(&fixture);
 }
@@ -179,7 +179,7 @@ static void client_that_still_reads_is_not_left(void)
     for (uint64_t due_ms = net->finish.due_ms; net_timer_now_ms() < due_ms + LATER_MS;) {
         turn(&fixture);
     }
-    CU_ASSERT(total + read_slowly(&fixture) >= ANSWER_BYTES);
+    EXPECT_COMPARE(total + read_slowly(&fixture), >=, ANSWER_BYTES);
     stop(&fixture);
 }
 
@@ -194,7 +194,7 @@ static void call_behind_the_acknowledged_stop_is_answered(void)
     agree(&fixture);
     ask(&fixture);
     answer(&fixture);
-    CU_ASSERT(read_slowly(&fixture) >= ANSWER_BYTES);
+    EXPECT_COMPARE(read_slowly(&fixture), >=, ANSWER_BYTES);
     stop(&fixture);
 }
 
@@ -224,7 +224,7 @@ static void idle_client_that_reads_nothing_is_left_soon(void)
     CU_ASSERT_TRUE(raw_client_wait(&fixture.client, qvt_rpc_runtime_loop(fixture.runtime), TYPE_WINDOW_UPDATE, 0));
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     const struct server_conn *conn = LIST_ENTRY(fixture.server->conns.next, struct server_conn, node);
-    CU_ASSERT(conn->timer.due_ms <= net_timer_now_ms() + SOON_MS);
+    EXPECT_COMPARE(conn->timer.due_ms, <=, net_timer_now_ms() + SOON_MS);
     while (!fixture.closed) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
@@ -240,7 +240,7 @@ static void client_that_does_not_close_is_left(void)
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     agree(&fixture);
     answer(&fixture);
-    CU_ASSERT(read_slowly(&fixture) >= ANSWER_BYTES);
+    EXPECT_COMPARE(read_slowly(&fixture), >=, ANSWER_BYTES);
     CU_ASSERT_FALSE(fixture.closed);
     while (!fixture.closed) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);

@@ -70,11 +70,11 @@ static void start(struct fixture *fixture)
     fixture->lines = 0;
     runtime_options.on_log = on_log;
     runtime_options.data = fixture;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, &runtime_options), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, &options), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &hear_method, &hear_handler, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, &runtime_options), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, &options), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &hear_method, &hear_handler, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
 }
 
 static void connect_client(struct fixture *fixture)
@@ -138,8 +138,8 @@ static void expect_calm(struct fixture *fixture, const char *debug)
     qvt_slice payload = {NULL, 0};
     CU_ASSERT_TRUE_FATAL(wait_for(fixture, TYPE_GOAWAY, 0));
     CU_ASSERT_TRUE(raw_client_has(&fixture->client, TYPE_GOAWAY, 0, &payload));
-    CU_ASSERT_TRUE_FATAL(payload.len >= 8);
-    CU_ASSERT_EQUAL(payload.data[7], CALM);
+    EXPECT_COMPARE_FATAL(payload.len, >=, 8);
+    EXPECT_EQUAL(payload.data[7], CALM);
     EXPECT_SLICE(qvt_slice_make(payload.data + 8, payload.len - 8), debug);
     CU_ASSERT_FALSE(wait_for(fixture, TYPE_UNKNOWN, 99));
     CU_ASSERT_TRUE(fixture->client.ended);
@@ -170,14 +170,14 @@ static void expect_limit(const struct noise *noise, unsigned allowed, qvt_rpc_li
     send_noise(&fixture, noise, allowed);
     uint32_t stream = 3;
     CU_ASSERT_TRUE(settle(&fixture, stream));
-    CU_ASSERT_EQUAL(calmed(&fixture), 0);
+    EXPECT_EQUAL(calmed(&fixture), 0);
     do {
         stream += 2;
         send_noise(&fixture, noise, LIMIT + 1);
     } while (settle(&fixture, stream));
     expect_calm(&fixture, debug);
-    CU_ASSERT_EQUAL(calmed(&fixture), 1);
-    CU_ASSERT_EQUAL(qvt_rpc_server_limit_count(fixture.server, limit), 1);
+    EXPECT_EQUAL(calmed(&fixture), 1);
+    EXPECT_EQUAL(qvt_rpc_server_limit_count(fixture.server, limit), 1);
     stop(&fixture);
 }
 
@@ -225,9 +225,9 @@ static void expect_limit_of_streams(struct noise noise, const char *debug)
     expect_calm(&fixture, debug);
     qvt_rpc_server_counters counters;
     qvt_rpc_server_read_counters(fixture.server, &counters);
-    CU_ASSERT_EQUAL(counters.connections_calmed, 1);
-    CU_ASSERT_EQUAL(qvt_rpc_server_limit_count(fixture.server, QVT_RPC_LIMIT_RESETS), 1);
-    CU_ASSERT_EQUAL(counters.calls_open, 0);
+    EXPECT_EQUAL(counters.connections_calmed, 1);
+    EXPECT_EQUAL(qvt_rpc_server_limit_count(fixture.server, QVT_RPC_LIMIT_RESETS), 1);
+    EXPECT_EQUAL(counters.calls_open, 0);
     stop(&fixture);
 }
 
@@ -256,7 +256,7 @@ static void what_answers_call_for_is_not_counted(void)
         send_noise(&fixture, &window_update, 2);
         send_noise(&fixture, &ping, 1);
     }
-    CU_ASSERT_EQUAL(calmed(&fixture), 0);
+    EXPECT_EQUAL(calmed(&fixture), 0);
     raw_client_close(&fixture.client);
     stop(&fixture);
 }
@@ -272,8 +272,9 @@ static void floods_are_logged_once_a_second(void)
         expect_calm(&fixture, "too many PRIORITY frames");
     }
     uint64_t seconds = (uv_hrtime() - before + 999999999) / 1000000000; /* begun */
-    CU_ASSERT_EQUAL(calmed(&fixture), 3);
-    CU_ASSERT_TRUE(fixture.lines >= 1 && fixture.lines <= 1 + seconds);
+    EXPECT_EQUAL(calmed(&fixture), 3);
+    EXPECT_COMPARE(fixture.lines, >=, 1);
+    EXPECT_COMPARE(fixture.lines, <=, 1 + seconds);
     stop(&fixture);
 }
 

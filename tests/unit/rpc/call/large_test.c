@@ -58,7 +58,7 @@ static void on_request(qvt_rpc_server_call *call, qvt_slice request, void *data)
         fixture->held[fixture->begun++] = unary;
         return;
     }
-    CU_ASSERT_EQUAL(request.len, CHUNK * CHUNKS - 5);
+    EXPECT_EQUAL(request.len, CHUNK * CHUNKS - 5);
     if (fixture->answer_bytes > 0) {
         fixture->begun++;
         answer(fixture, unary);
@@ -82,11 +82,11 @@ static void start(struct fixture *fixture)
     static const qvt_rpc_handler handler = {.on_request = on_request};
     qvt_rpc_runtime_options runtime = QVT_RPC_RUNTIME_OPTIONS_INIT;
     memset(fixture, 0, sizeof(*fixture));
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, &runtime), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &method, &handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &watch, &handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, &runtime), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &method, &handler, fixture), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &watch, &handler, fixture), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
     join(fixture, &fixture->client);
 }
 
@@ -141,12 +141,12 @@ static void requests_wait_while_others_hold_much_memory(void)
         send_large(&fixture, 2 * i + 1);
     }
     turn(&fixture, 100);
-    CU_ASSERT_EQUAL_FATAL(fixture.begun, HELD_CALLS);
+    EXPECT_EQUAL_FATAL(fixture.begun, HELD_CALLS);
     raw_client_send_request(&fixture.client, 2 * CALLS + 1, "/test.A/Put", qvt_slice_make("\0\0\0\0\0", 5));
     turn(&fixture, 100);
-    CU_ASSERT_EQUAL(fixture.small, 1);
+    EXPECT_EQUAL(fixture.small, 1);
     for (unsigned i = 0; i < CALLS; i++) {
-        CU_ASSERT_EQUAL_FATAL(fixture.begun, i + HELD_CALLS < CALLS ? i + HELD_CALLS : CALLS);
+        EXPECT_EQUAL_FATAL(fixture.begun, i + HELD_CALLS < CALLS ? i + HELD_CALLS : CALLS);
         qvt_rpc_unary_reply(fixture.held[i], NULL, 0);
         turn(&fixture, 100);
     }
@@ -163,7 +163,7 @@ static void requests_that_wait_end_with_their_connection(void)
     turn(&fixture, 100);
     (void)shutdown(fixture.client.fd, SHUT_RDWR);
     turn(&fixture, 100);
-    CU_ASSERT_EQUAL(fixture.begun, HELD_CALLS);
+    EXPECT_EQUAL(fixture.begun, HELD_CALLS);
     for (unsigned i = 0; i < fixture.begun; i++) {
         qvt_rpc_unary_reply(fixture.held[i], NULL, 0);
     }
@@ -181,7 +181,7 @@ static void clients_that_leave_do_not_stop_the_line(void)
     send_many_at_once(&fixture, &fixture.client, 1);
     end_large(&other, 1);
     turn(&fixture, 1);
-    CU_ASSERT_FATAL(fixture.begun < CALLS);
+    EXPECT_COMPARE_FATAL(fixture.begun, <, CALLS);
     (void)shutdown(fixture.client.fd, SHUT_RDWR);
     CU_ASSERT_TRUE(raw_client_wait(&other, qvt_rpc_runtime_loop(fixture.runtime), TYPE_HEADERS, 1));
     raw_client_close(&other);
@@ -236,7 +236,7 @@ static void answers_need_room_in_the_queue(void)
     raw_client_send_frame(&fixture.client, TYPE_SETTINGS, 0, 0, qvt_slice_make("\0\4\0\0\0\0", 6));
     send_many_at_once(&fixture, &fixture.client, 1);
     turn(&fixture, 100);
-    CU_ASSERT_EQUAL(fixture.begun, 1);
+    EXPECT_EQUAL(fixture.begun, 1);
     open_windows(&fixture);
     while (fixture.begun < CALLS) {
         turn(&fixture, 1);
@@ -254,10 +254,10 @@ static void calls_wait_while_many_large_answers_are_to_come(void)
         raw_client_send_request(&fixture.client, 2 * i + 1, "/test.A/Put", qvt_slice_make("\0\0\0\0\1x", 6));
     }
     turn(&fixture, 100);
-    CU_ASSERT_EQUAL_FATAL(fixture.begun, LARGE_ANSWERS);
+    EXPECT_EQUAL_FATAL(fixture.begun, LARGE_ANSWERS);
     qvt_rpc_unary_reply(fixture.held[3], NULL, 0);
     turn(&fixture, 100);
-    CU_ASSERT_EQUAL_FATAL(fixture.begun, LARGE_ANSWERS + 1);
+    EXPECT_EQUAL_FATAL(fixture.begun, LARGE_ANSWERS + 1);
     for (unsigned i = 0; i < fixture.begun; i++) {
         if (i != 3) {
             qvt_rpc_unary_reply(fixture.held[i], NULL, 0);
@@ -277,7 +277,7 @@ static void streams_that_last_do_not_stop_the_line(void)
     }
     send_large(&fixture, 2 * HELD_CALLS + 1);
     turn(&fixture, 100);
-    CU_ASSERT_EQUAL_FATAL(fixture.begun, HELD_CALLS + 1);
+    EXPECT_EQUAL_FATAL(fixture.begun, HELD_CALLS + 1);
     for (unsigned i = 0; i < fixture.begun; i++) {
         qvt_rpc_unary_reply(fixture.held[i], NULL, 0);
     }

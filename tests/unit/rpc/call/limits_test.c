@@ -92,13 +92,13 @@ static void start(struct fixture *fixture, const qvt_rpc_server_options *options
     memset(fixture, 0, sizeof(*fixture));
     runtime.on_log = on_log;
     runtime.data = fixture;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, &runtime), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, options), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &spend_method, &spend_handler, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &hear_method, &hear_handler, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &keep_method, &keep_handler, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, &runtime), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, options), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &spend_method, &spend_handler, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &hear_method, &hear_handler, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &keep_method, &keep_handler, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
     raw_client_connect(&fixture->client, qvt_rpc_server_address(fixture->server));
 }
 
@@ -141,7 +141,7 @@ static void expect_count(const struct fixture *fixture, qvt_rpc_limit limit, uin
     char named[64];
     for (unsigned i = 0; i < QVT_RPC_LIMIT_COUNT; i++) {
         uint64_t expected = i == (unsigned)limit ? count : 0;
-        CU_ASSERT_EQUAL(qvt_rpc_server_limit_count(fixture->server, (qvt_rpc_limit)i), expected);
+        EXPECT_EQUAL(qvt_rpc_server_limit_count(fixture->server, (qvt_rpc_limit)i), expected);
     }
     (void)snprintf(named, sizeof(named), "limit=%s ", qvt_rpc_limit_name(limit));
     CU_ASSERT_PTR_NOT_NULL(strstr(fixture->last_line, named));
@@ -166,7 +166,7 @@ static void connections_over_the_limit_are_refused(void)
     }
     raw_client_send_request(&fixture.client, 3, "/test.A/Echo", qvt_slice_make("\0\0\0\0\2hi", 7));
     CU_ASSERT_TRUE(wait_for(&fixture, &fixture.client, TYPE_DATA, 3));
-    CU_ASSERT_TRUE(fixture.lines >= 1);
+    EXPECT_COMPARE(fixture.lines, >=, 1);
     stop(&fixture);
 }
 
@@ -187,7 +187,7 @@ static void preface_without_settings_is_none(void)
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
     options.preface_timeout_ms = 20;
     start(&fixture, &options);
-    CU_ASSERT_EQUAL(write(fixture.client.fd, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 24), 24);
+    EXPECT_EQUAL(write(fixture.client.fd, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 24), 24);
     CU_ASSERT_FALSE(wait_for(&fixture, &fixture.client, TYPE_NONE, NEVER));
     expect_count(&fixture, QVT_RPC_LIMIT_PREFACE_TIMEOUT, 1);
     stop(&fixture);
@@ -208,8 +208,8 @@ static void oldest_connection_that_nobody_uses_is_closed(void)
     }
     CU_ASSERT_TRUE(wait_for(&fixture, &unused[0], TYPE_GOAWAY, 0));
     CU_ASSERT_TRUE(raw_client_has(&unused[0], TYPE_GOAWAY, 0, &payload));
-    CU_ASSERT_TRUE_FATAL(payload.len > 8);
-    CU_ASSERT_EQUAL(memcmp(payload.data, "\0\0\0\0\0\0\0\0", 8), 0);
+    EXPECT_COMPARE_FATAL(payload.len, >, 8);
+    EXPECT_EQUAL(memcmp(payload.data, "\0\0\0\0\0\0\0\0", 8), 0);
     CU_ASSERT_FALSE(wait_for(&fixture, &unused[0], TYPE_NONE, NEVER));
     expect_count(&fixture, QVT_RPC_LIMIT_UNUSED_CONNECTIONS, 1);
     expect_answer(&fixture, &fixture.client, 3);
@@ -235,7 +235,7 @@ static void connection_that_is_being_closed_is_not_closed_again(void)
     raw_client_close(&fixture.client);
     ready(&fixture, &next);
     expect_answer(&fixture, &next, 1);
-    CU_ASSERT_EQUAL(qvt_rpc_server_limit_count(fixture.server, QVT_RPC_LIMIT_UNUSED_CONNECTIONS), 0);
+    EXPECT_EQUAL(qvt_rpc_server_limit_count(fixture.server, QVT_RPC_LIMIT_UNUSED_CONNECTIONS), 0);
     fixture.client = next;
     stop(&fixture);
 }
@@ -251,7 +251,7 @@ static void headers_that_do_not_end_in_time_end_the_connection(void)
         start(&fixture, &options);
         raw_client_send_preface(&fixture.client);
         expect_answer(&fixture, &fixture.client, 1);
-        CU_ASSERT_EQUAL(write(fixture.client.fd, frames[i], sizeof(frames[i])), (ssize_t)sizeof(frames[i]));
+        EXPECT_EQUAL(write(fixture.client.fd, frames[i], sizeof(frames[i])), (ssize_t)sizeof(frames[i]));
         CU_ASSERT_FALSE(wait_for(&fixture, &fixture.client, TYPE_NONE, NEVER));
         expect_count(&fixture, QVT_RPC_LIMIT_HEADER_TIMEOUT, 1);
         stop(&fixture);
@@ -335,18 +335,18 @@ static void without_descriptors_connections_are_refused(void)
     start(&fixture, NULL);
     raw_client_send_preface(&fixture.client);
     expect_answer(&fixture, &fixture.client, 1);
-    CU_ASSERT_EQUAL_FATAL(getrlimit(RLIMIT_NOFILE, &before), 0);
+    EXPECT_EQUAL_FATAL(getrlimit(RLIMIT_NOFILE, &before), 0);
     int lowest = dup(0); /* the client takes it */
-    CU_ASSERT_FATAL(lowest > 0);
+    EXPECT_COMPARE_FATAL(lowest, >, 0);
     close(lowest);
     const struct rlimit none = {(rlim_t)lowest + 1, before.rlim_max};
-    CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_NOFILE, &none), 0);
+    EXPECT_EQUAL_FATAL(setrlimit(RLIMIT_NOFILE, &none), 0);
     for (unsigned i = 0; i < ROOM; i++) {
         raw_client_connect(&refused, qvt_rpc_server_address(fixture.server));
         CU_ASSERT_FALSE(wait_for(&fixture, &refused, TYPE_NONE, NEVER));
         raw_client_close(&refused);
     }
-    CU_ASSERT_EQUAL(setrlimit(RLIMIT_NOFILE, &before), 0);
+    EXPECT_EQUAL(setrlimit(RLIMIT_NOFILE, &before), 0);
     expect_answer(&fixture, &fixture.client, 3);
     stop(&fixture);
 }
@@ -364,8 +364,8 @@ static void streams_over_the_limit_are_refused(void)
     }
     CU_ASSERT_TRUE(wait_for(&fixture, &fixture.client, TYPE_RESET, 5));
     CU_ASSERT_TRUE(raw_client_has(&fixture.client, TYPE_RESET, 5, &payload));
-    CU_ASSERT_TRUE_FATAL(payload.len == 4);
-    CU_ASSERT_EQUAL(payload.data[3], 7);
+    EXPECT_EQUAL_FATAL(payload.len, 4);
+    EXPECT_EQUAL(payload.data[3], 7);
     expect_count(&fixture, QVT_RPC_LIMIT_STREAMS, 1);
     /* One of the two calls ends, and there is room for another. */
     raw_client_send_frame(&fixture.client, TYPE_DATA, END_STREAM, 1, qvt_slice_make(NULL, 0));
@@ -403,7 +403,7 @@ static void open_calls_hold_no_message_that_was_delivered(const char *path, bool
     }
     expect_answer(&fixture, &fixture.client, 7);
     CU_ASSERT_FALSE(raw_client_has(&fixture.client, TYPE_HEADERS, 5, NULL));
-    CU_ASSERT_EQUAL(qvt_rpc_server_limit_count(fixture.server, QVT_RPC_LIMIT_UNFINISHED_BYTES), 0);
+    EXPECT_EQUAL(qvt_rpc_server_limit_count(fixture.server, QVT_RPC_LIMIT_UNFINISHED_BYTES), 0);
     stop(&fixture);
 }
 
@@ -425,7 +425,7 @@ static void send_packed_message(struct raw_client *client, uint32_t stream)
     static const uint8_t zeros[LARGE];
     const qvt_slice message = qvt_slice_make(zeros, sizeof(zeros));
     struct buf packed = BUF_INIT;
-    CU_ASSERT_EQUAL_FATAL(gzip_frame(&packed, &message, 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(gzip_frame(&packed, &message, 1), QVT_OK);
     raw_client_send_frame(client, TYPE_HEADERS, END_HEADERS, stream, qvt_slice_make(fields, sizeof(fields) - 1));
     raw_client_send_frame(client, TYPE_DATA, 0, stream, buf_slice(&packed));
     buf_deinit(&packed);

@@ -23,10 +23,10 @@ static const qvt_rpc_handler echo_handler = {.on_request = echo};
 
 static void start(struct fixture *fixture)
 {
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
     raw_client_connect(&fixture->client, qvt_rpc_server_address(fixture->server));
     raw_client_send_preface(&fixture->client);
 }
@@ -78,7 +78,7 @@ static void request_refused_on_its_headers_is_not_reset_while_it_ends(const char
         is_reset = has(&fixture, TYPE_RESET, 1);
         qvt_rpc_server_counters counters;
         qvt_rpc_server_read_counters(fixture.server, &counters);
-        CU_ASSERT_EQUAL(counters.calls_open, 0);
+        EXPECT_EQUAL(counters.calls_open, 0);
         stop(&fixture);
     } while (was_slow(before, &tries));
     CU_ASSERT_FALSE(is_reset);
@@ -102,7 +102,8 @@ static void refused_request_that_does_not_end_is_reset(void)
     raw_client_send_headers(&fixture.client, 1, "/test.A/Sing", "application/grpc");
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_RESET, 1));
     CU_ASSERT_TRUE(raw_client_has(&fixture.client, TYPE_RESET, 1, &code));
-    CU_ASSERT_TRUE(code.len == 4 && code.data[3] == 0);
+    EXPECT_EQUAL(code.len, 4);
+    EXPECT_EQUAL(code.data[3], 0);
     CU_ASSERT_TRUE(has(&fixture, TYPE_HEADERS, 1));
     stop(&fixture);
 }
@@ -129,7 +130,7 @@ static void long_refused_request_is_reset_before_its_time(void)
         stop(&fixture);
     } while (was_slow(before, &tries));
     CU_ASSERT_FALSE(is_early);
-    CU_ASSERT_TRUE(tries < TRIES);
+    EXPECT_COMPARE(tries, <, TRIES);
 }
 
 static void message_that_breaks_the_rules_is_answered_without_a_reset(void)

@@ -11,6 +11,7 @@
 #include <CUnit/CUnit.h>
 
 #include "rpc/net/address.h"
+#include "tests/support/suite.h"
 
 enum { DATA = 0, HEADERS = 1, END_STREAM = 1, END_HEADERS = 4, HEAD_LEN = 9 };
 
@@ -28,17 +29,17 @@ void raw_client_connect(struct raw_client *client, const char *address)
     client->ended = false;
     client->received_len = 0;
     client->fd = socket(AF_INET, SOCK_STREAM, 0);
-    CU_ASSERT_EQUAL_FATAL(net_address_parse(&to, address), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(connect(client->fd, (const struct sockaddr *)&to, sizeof(struct sockaddr_in)), 0);
-    CU_ASSERT_EQUAL(fcntl(client->fd, F_SETFL, O_NONBLOCK), 0);
-    CU_ASSERT_EQUAL(setsockopt(client->fd, IPPROTO_TCP, TCP_NODELAY, &at_once, sizeof(at_once)), 0);
+    EXPECT_EQUAL_FATAL(net_address_parse(&to, address), QVT_OK);
+    EXPECT_EQUAL_FATAL(connect(client->fd, (const struct sockaddr *)&to, sizeof(struct sockaddr_in)), 0);
+    EXPECT_EQUAL(fcntl(client->fd, F_SETFL, O_NONBLOCK), 0);
+    EXPECT_EQUAL(setsockopt(client->fd, IPPROTO_TCP, TCP_NODELAY, &at_once, sizeof(at_once)), 0);
 }
 
 void raw_client_send_frame(struct raw_client *client, uint8_t type, uint8_t flags, uint32_t stream, qvt_slice payload)
 {
     uint8_t frame[4096] = {0, (uint8_t)(payload.len >> 8), (uint8_t)payload.len, type, flags, 0,
                            0, (uint8_t)(stream >> 8),      (uint8_t)stream};
-    CU_ASSERT_FATAL(payload.len <= sizeof(frame) - HEAD_LEN);
+    EXPECT_COMPARE_FATAL(payload.len, <=, sizeof(frame) - HEAD_LEN);
     if (payload.len > 0) {
         memcpy(frame + HEAD_LEN, payload.data, payload.len);
     }
@@ -56,7 +57,8 @@ static size_t put_field(uint8_t *out, const char *name, const char *value)
 {
     size_t name_len = strlen(name);
     size_t value_len = strlen(value);
-    CU_ASSERT_FATAL(name_len < 127 && value_len < 127);
+    EXPECT_COMPARE_FATAL(name_len, <, 127);
+    EXPECT_COMPARE_FATAL(value_len, <, 127);
     out[0] = 0;
     out[1] = (uint8_t)name_len;
     memcpy(out + 2, name, name_len);

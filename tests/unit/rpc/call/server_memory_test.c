@@ -115,7 +115,8 @@ static void server_survives_every_failing_allocation(void)
         failed = failed || alloc_failed();
         alloc_fail_at(0);
     }
-    CU_ASSERT_TRUE(nth > 50 && nth < MALLOCS_MAX);
+    EXPECT_COMPARE(nth, >, 50);
+    EXPECT_COMPARE(nth, <, MALLOCS_MAX);
 }
 
 /* The first message is held; each later one is answered. */
@@ -144,8 +145,8 @@ static bool resume_held(unsigned long nth)
     static const uint8_t message[5 + LONG] = {0, 0, 0, LONG >> 8, LONG & 255};
     qvt_rpc_server_call *held = NULL;
     struct fixture fixture = {.runtime = NULL};
-    CU_ASSERT_EQUAL_FATAL(start(&fixture), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_add_method(fixture.server, &method, &handler, &held), QVT_OK);
+    EXPECT_EQUAL_FATAL(start(&fixture), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_add_method(fixture.server, &method, &handler, &held), QVT_OK);
     uv_loop_t *loop = qvt_rpc_runtime_loop(fixture.runtime);
     raw_client_connect(&fixture.client, qvt_rpc_server_address(fixture.server));
     raw_client_send_preface(&fixture.client);
@@ -172,7 +173,7 @@ static void held_call_is_resumed_without_memory(void)
     while (resume_held(nth)) {
         nth++;
     }
-    CU_ASSERT_TRUE(nth > 3);
+    EXPECT_COMPARE(nth, >, 3);
 }
 
 SUITE_MAIN("rpc/call/server_memory", SUITE_CASE(server_survives_every_failing_allocation),

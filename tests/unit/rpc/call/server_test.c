@@ -31,7 +31,7 @@ static void echo(qvt_rpc_server_call *call, qvt_slice request, void *data)
 static void wait_for_it(qvt_rpc_server_call *call, qvt_slice request, void *data)
 {
     struct fixture *fixture = data;
-    CU_ASSERT_EQUAL(request.len, 2);
+    EXPECT_EQUAL(request.len, 2);
     fixture->waiting = call;
 }
 
@@ -50,16 +50,16 @@ static const qvt_rpc_handler wait_handler = {.on_request = wait_for_it, .on_canc
 static void start(struct fixture *fixture)
 {
     *fixture = (struct fixture){.cancels = 0};
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &wait_method, &wait_handler, fixture), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, fixture), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &wait_method, &wait_handler, fixture), QVT_OK);
     EXPECT_TEXT(qvt_rpc_server_address(fixture->server), "");
 }
 
 static void listen_and_connect(struct fixture *fixture)
 {
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
     raw_client_connect(&fixture->client, qvt_rpc_server_address(fixture->server));
     raw_client_send_preface(&fixture->client);
 }
@@ -79,9 +79,9 @@ static void finish(struct fixture *fixture)
 static void stop(struct fixture *fixture, uint32_t grace_ms)
 {
     qvt_rpc_server_shutdown(fixture->server, grace_ms, on_closed, fixture);
-    CU_ASSERT_EQUAL(fixture->closes, 0);
+    EXPECT_EQUAL(fixture->closes, 0);
     qvt_rpc_runtime_run(fixture->runtime);
-    CU_ASSERT_EQUAL(fixture->closes, 1);
+    EXPECT_EQUAL(fixture->closes, 1);
 }
 
 static bool wait_for(struct fixture *fixture, uint8_t type, uint32_t stream)
@@ -102,9 +102,9 @@ static void server_without_connections_stops(void)
 {
     struct fixture fixture;
     start(&fixture);
-    CU_ASSERT_EQUAL(qvt_rpc_server_listen(fixture.server, "127.0.0.1:0", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_listen(fixture.server, "[::1]:0", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(strncmp(qvt_rpc_server_address(fixture.server), "[::1]:", 6), 0);
+    EXPECT_EQUAL(qvt_rpc_server_listen(fixture.server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_listen(fixture.server, "[::1]:0", NULL), QVT_OK);
+    EXPECT_EQUAL(strncmp(qvt_rpc_server_address(fixture.server), "[::1]:", 6), 0);
     stop(&fixture, 3600000);
     finish(&fixture);
 }
@@ -121,7 +121,7 @@ static void same_method_twice_is_refused(void)
 {
     struct fixture fixture;
     start(&fixture);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture.server, &echo_method, &echo_handler, NULL), QVT_ALREADY_EXISTS);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture.server, &echo_method, &echo_handler, NULL), QVT_ALREADY_EXISTS);
     finish(&fixture);
 }
 
@@ -135,7 +135,7 @@ static void methods_are_found_by_path(void)
     for (int i = 0; i < COUNT; i++) {
         snprintf(paths[i], sizeof(paths[i]), "/test.A/Method%d", i);
         added[i] = (qvt_rpc_method){.path = paths[i]};
-        CU_ASSERT_EQUAL(server_methods_add(&methods, &added[i], &echo_handler, NULL), QVT_OK);
+        EXPECT_EQUAL(server_methods_add(&methods, &added[i], &echo_handler, NULL), QVT_OK);
     }
     for (int i = 0; i < COUNT; i++) {
         for (int again = 0; again < 2; again++) {
@@ -158,10 +158,11 @@ static void call_is_answered_and_counted(void)
     raw_client_send_request(&fixture.client, 1, "/test.A/Echo", qvt_slice_make("\0\0\0\0\2hi", 7));
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_DATA, 1));
     qvt_rpc_server_read_counters(fixture.server, &counters);
-    CU_ASSERT_EQUAL(counters.calls_total, 1);
-    CU_ASSERT_EQUAL(counters.calls_open, 0);
-    CU_ASSERT_EQUAL(counters.connections_open, 1);
-    CU_ASSERT_TRUE(counters.bytes_received > 0 && counters.bytes_sent > 0);
+    EXPECT_EQUAL(counters.calls_total, 1);
+    EXPECT_EQUAL(counters.calls_open, 0);
+    EXPECT_EQUAL(counters.connections_open, 1);
+    EXPECT_COMPARE(counters.bytes_received, >, 0);
+    EXPECT_COMPARE(counters.bytes_sent, >, 0);
     raw_client_close(&fixture.client);
     stop(&fixture, 3600000);
     finish(&fixture);
@@ -183,11 +184,11 @@ static void answers_are_compressed_on_request(void)
     qvt_rpc_unary_reply(qvt_rpc_server_call_unary(fixture.waiting), parts, 2);
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_DATA, 1));
     CU_ASSERT_TRUE(raw_client_has(&fixture.client, TYPE_DATA, 1, &data));
-    CU_ASSERT_TRUE_FATAL(data.len > FRAME_PREFIX_LEN);
-    CU_ASSERT_EQUAL(data.data[0], 1);
-    CU_ASSERT_EQUAL(data.data[4], data.len - FRAME_PREFIX_LEN);
+    EXPECT_COMPARE_FATAL(data.len, >, FRAME_PREFIX_LEN);
+    EXPECT_EQUAL(data.data[0], 1);
+    EXPECT_EQUAL(data.data[4], data.len - FRAME_PREFIX_LEN);
     qvt_slice packed = qvt_slice_make(data.data + FRAME_PREFIX_LEN, data.len - FRAME_PREFIX_LEN);
-    CU_ASSERT_EQUAL(gzip_inflate(&back, packed, 100), QVT_OK);
+    EXPECT_EQUAL(gzip_inflate(&back, packed, 100), QVT_OK);
     EXPECT_SLICE(buf_slice(&back), "hello");
     buf_deinit(&back);
     raw_client_close(&fixture.client);
@@ -204,9 +205,9 @@ static void late_answer_is_sent(void)
     raw_client_send_request(&fixture.client, 3, "/test.A/Echo", qvt_slice_make("\0\0\0\0\2hi", 7));
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_DATA, 3));
     CU_ASSERT_PTR_NOT_NULL_FATAL(fixture.waiting);
-    CU_ASSERT_EQUAL(strncmp(qvt_rpc_server_call_peer(fixture.waiting), "127.0.0.1:", 10), 0);
-    CU_ASSERT_TRUE(qvt_rpc_server_call_time_left_ms(fixture.waiting) > 50000);
-    CU_ASSERT_TRUE(qvt_rpc_server_call_time_left_ms(fixture.waiting) <= 60000);
+    EXPECT_EQUAL(strncmp(qvt_rpc_server_call_peer(fixture.waiting), "127.0.0.1:", 10), 0);
+    EXPECT_COMPARE(qvt_rpc_server_call_time_left_ms(fixture.waiting), >, 50000);
+    EXPECT_COMPARE(qvt_rpc_server_call_time_left_ms(fixture.waiting), <=, 60000);
     EXPECT_SLICE(qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(fixture.waiting), "x-raw-bin"), "abc");
     CU_ASSERT_PTR_NOT_NULL(qvt_rpc_server_call_alloc(fixture.waiting, 1000));
     CU_ASSERT_PTR_NULL(qvt_rpc_server_call_alloc(fixture.waiting, (16u << 20) + 1));
@@ -234,13 +235,13 @@ static void call_outlives_its_connection_until_it_is_finished(void)
     }
     qvt_rpc_server_shutdown(fixture.server, 10, on_closed, &fixture);
     qvt_rpc_runtime_run(fixture.runtime);
-    CU_ASSERT_EQUAL(fixture.closes, 0);
-    CU_ASSERT_EQUAL(strncmp(qvt_rpc_server_call_peer(fixture.waiting), "127.0.0.1:", 10), 0);
+    EXPECT_EQUAL(fixture.closes, 0);
+    EXPECT_EQUAL(strncmp(qvt_rpc_server_call_peer(fixture.waiting), "127.0.0.1:", 10), 0);
     qvt_slice part = qvt_slice_text("nowhere");
-    CU_ASSERT_EQUAL(qvt_rpc_server_call_send(fixture.waiting, &part, 1), QVT_CANCELLED);
+    EXPECT_EQUAL(qvt_rpc_server_call_send(fixture.waiting, &part, 1), QVT_CANCELLED);
     qvt_rpc_server_call_finish(fixture.waiting, NULL);
-    CU_ASSERT_EQUAL(fixture.closes, 1);
-    CU_ASSERT_EQUAL(fixture.cancels, 1);
+    EXPECT_EQUAL(fixture.closes, 1);
+    EXPECT_EQUAL(fixture.cancels, 1);
     finish(&fixture);
 }
 
@@ -272,7 +273,7 @@ static void what_was_held_of_a_call_without_client_is_not_delivered(void)
         .on_message = hold_the_first, .on_half_close = never, .on_cancel = on_cancel};
     struct fixture fixture;
     start(&fixture);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture.server, &METHOD, &HANDLER, &fixture), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture.server, &METHOD, &HANDLER, &fixture), QVT_OK);
     listen_and_connect(&fixture);
     raw_client_send_request(&fixture.client, 1, "/test.A/Hold", qvt_slice_make("\0\0\0\0\2hi\0\0\0\0\2yo", 14));
     while (fixture.waiting == NULL) {
@@ -283,7 +284,7 @@ static void what_was_held_of_a_call_without_client_is_not_delivered(void)
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
     qvt_rpc_server_call_resume(fixture.waiting);
-    CU_ASSERT_EQUAL(fixture.late, 0);
+    EXPECT_EQUAL(fixture.late, 0);
     qvt_rpc_server_call_finish(fixture.waiting, NULL);
     stop(&fixture, 3600000);
     finish(&fixture);
@@ -320,11 +321,11 @@ static void start_told(struct fixture *fixture, struct ends *ends)
     *ends = (struct ends){.count = 0};
     options.on_call_end = on_call_end;
     options.data = ends;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, &options), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &wait_method, &wait_handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &METHOD, &HANDLER, fixture), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, &options), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, fixture), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &wait_method, &wait_handler, fixture), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &METHOD, &HANDLER, fixture), QVT_OK);
     listen_and_connect(fixture);
 }
 
@@ -344,19 +345,23 @@ static void end_of_every_call_is_told_once(void)
     const qvt_slice hi = qvt_slice_make("\0\0\0\0\2hi", 7);
     start_told(&fixture, &ends);
     ask(&fixture, 1, "/test.A/Echo", hi, &ends);
-    CU_ASSERT_EQUAL(ends.last.status, QVT_OK);
+    EXPECT_EQUAL(ends.last.status, QVT_OK);
     CU_ASSERT_PTR_EQUAL(ends.last.method, &echo_method);
-    CU_ASSERT_TRUE(ends.last.served && ends.last.took_us < 10000000);
-    CU_ASSERT_EQUAL(ends.last_id, 1);
+    CU_ASSERT(ends.last.served);
+    EXPECT_COMPARE(ends.last.took_us, <, 10000000);
+    EXPECT_EQUAL(ends.last_id, 1);
     ask(&fixture, 3, "/test.A/Sing", hi, &ends);
-    CU_ASSERT_EQUAL(ends.last.status, QVT_UNIMPLEMENTED);
+    EXPECT_EQUAL(ends.last.status, QVT_UNIMPLEMENTED);
     CU_ASSERT_PTR_NULL(ends.last.method);
-    CU_ASSERT_TRUE(!ends.last.served && ends.last.took_us == UINT64_MAX);
-    CU_ASSERT_EQUAL(ends.last_id, 2);
+    CU_ASSERT_FALSE(ends.last.served);
+    EXPECT_EQUAL(ends.last.took_us, UINT64_MAX);
+    EXPECT_EQUAL(ends.last_id, 2);
     ask(&fixture, 5, "/test.A/Quick", hi, &ends);
-    CU_ASSERT_TRUE(ends.last.status == QVT_OK && ends.last.took_us == UINT64_MAX);
+    EXPECT_EQUAL(ends.last.status, QVT_OK);
+    EXPECT_EQUAL(ends.last.took_us, UINT64_MAX);
     ask(&fixture, 7, "/test.A/Quick", qvt_slice_make("\0\0\0\0\3you", 8), &ends);
-    CU_ASSERT_TRUE(ends.last.status == QVT_OK && ends.last.took_us < 10000000);
+    EXPECT_EQUAL(ends.last.status, QVT_OK);
+    EXPECT_COMPARE(ends.last.took_us, <, 10000000);
     raw_client_send_request(&fixture.client, 9, "/test.A/Wait", hi);
     while (fixture.waiting == NULL) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
@@ -365,10 +370,11 @@ static void end_of_every_call_is_told_once(void)
     while (fixture.cancels == 0) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
-    CU_ASSERT_EQUAL(ends.last.status, QVT_CANCELLED);
-    CU_ASSERT_TRUE(ends.last.served && ends.last.took_us == UINT64_MAX);
+    EXPECT_EQUAL(ends.last.status, QVT_CANCELLED);
+    CU_ASSERT(ends.last.served);
+    EXPECT_EQUAL(ends.last.took_us, UINT64_MAX);
     qvt_rpc_server_call_finish(fixture.waiting, NULL);
-    CU_ASSERT_EQUAL(ends.count, 5);
+    EXPECT_EQUAL(ends.count, 5);
     stop(&fixture, 3600000);
     finish(&fixture);
 }
@@ -388,7 +394,7 @@ static qvt_status judge(void *data, qvt_rpc_server_call *call, const qvt_rpc_met
     gate->asked++;
     gate->method = method;
     EXPECT_SLICE(qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(call), "x-raw-bin"), "abc");
-    CU_ASSERT_EQUAL(strncmp(qvt_rpc_server_call_peer(call), "127.0.0.1:", 10), 0);
+    EXPECT_EQUAL(strncmp(qvt_rpc_server_call_peer(call), "127.0.0.1:", 10), 0);
     qvt_rpc_server_call_unary(call)->caller = 7;
     return method == &echo_method ? QVT_OK : qvt_error_set(error, QVT_PERMISSION_DENIED, "NOT_YOU", "not for %d", 7);
 }
@@ -420,19 +426,21 @@ static void headers_are_judged_before_the_handler(void)
     options.on_headers = judge;
     options.on_call_end = gate_ended;
     options.data = &gate;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture.runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture.server, fixture.runtime, &options), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture.server, &echo_method, &HANDLER, &gate), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture.server, &wait_method, &HANDLER, &gate), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture.runtime, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture.server, fixture.runtime, &options), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture.server, &echo_method, &HANDLER, &gate), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture.server, &wait_method, &HANDLER, &gate), QVT_OK);
     listen_and_connect(&fixture);
     ask(&fixture, 1, "/test.A/Echo", hi, &gate.ends);
     CU_ASSERT_TRUE(gate.asked == 1 && gate.served == 1 && gate.caller == 7 && gate.method == &echo_method);
-    CU_ASSERT_EQUAL(gate.ends.last.status, QVT_OK);
+    EXPECT_EQUAL(gate.ends.last.status, QVT_OK);
     ask(&fixture, 3, "/test.A/Wait", hi, &gate.ends);
     CU_ASSERT_TRUE(gate.asked == 2 && gate.served == 1 && gate.method == &wait_method);
-    CU_ASSERT_TRUE(gate.ends.last.status == QVT_PERMISSION_DENIED && !gate.ends.last.served);
+    EXPECT_EQUAL(gate.ends.last.status, QVT_PERMISSION_DENIED);
+    CU_ASSERT_FALSE(gate.ends.last.served);
     ask(&fixture, 5, "/test.A/Sing", hi, &gate.ends);
-    CU_ASSERT_TRUE(gate.asked == 2 && gate.ends.last.status == QVT_UNIMPLEMENTED);
+    EXPECT_EQUAL(gate.asked, 2);
+    EXPECT_EQUAL(gate.ends.last.status, QVT_UNIMPLEMENTED);
     raw_client_close(&fixture.client);
     stop(&fixture, 3600000);
     finish(&fixture);
@@ -449,15 +457,15 @@ static void metadata_has_its_time(void)
     while (fixture.waiting == NULL) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
-    CU_ASSERT_EQUAL(qvt_rpc_server_call_add_initial(fixture.waiting, &bad), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(qvt_rpc_server_call_add_initial(fixture.waiting, &good), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_call_send_initial(fixture.waiting), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_call_send_initial(fixture.waiting), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_call_add_initial(fixture.waiting, &good), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(qvt_rpc_server_call_add_initial(fixture.waiting, &bad), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_rpc_server_call_add_initial(fixture.waiting, &good), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_call_send_initial(fixture.waiting), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_call_send_initial(fixture.waiting), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_call_add_initial(fixture.waiting, &good), QVT_FAILED_PRECONDITION);
     for (int i = 0; i < 64; i++) {
-        CU_ASSERT_EQUAL(qvt_rpc_server_call_add_trailing(fixture.waiting, &good), QVT_OK);
+        EXPECT_EQUAL(qvt_rpc_server_call_add_trailing(fixture.waiting, &good), QVT_OK);
     }
-    CU_ASSERT_EQUAL(qvt_rpc_server_call_add_trailing(fixture.waiting, &good), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(qvt_rpc_server_call_add_trailing(fixture.waiting, &good), QVT_INVALID_ARGUMENT);
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_HEADERS, 1));
     qvt_rpc_server_call_finish(fixture.waiting, NULL);
     raw_client_close(&fixture.client);

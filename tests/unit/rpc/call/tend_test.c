@@ -78,13 +78,13 @@ static const qvt_rpc_handler work_handler = {.on_request = work};
 static void start(struct fixture *fixture, const qvt_rpc_server_options *options)
 {
     fixture->waiting = NULL;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, options), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &wait_method, &wait_handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &flood_method, &flood_handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &work_method, &work_handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, options), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &echo_method, &echo_handler, fixture), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &wait_method, &wait_handler, fixture), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &flood_method, &flood_handler, fixture), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &work_method, &work_handler, fixture), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
     raw_client_connect(&fixture->client, qvt_rpc_server_address(fixture->server));
     raw_client_send_preface(&fixture->client);
 }
@@ -117,8 +117,8 @@ static void expect_goaway(struct fixture *fixture, uint8_t code, const char *deb
     qvt_slice payload = {NULL, 0};
     CU_ASSERT_TRUE_FATAL(wait_for(fixture, TYPE_GOAWAY, 0));
     CU_ASSERT_TRUE(raw_client_has(&fixture->client, TYPE_GOAWAY, 0, &payload));
-    CU_ASSERT_TRUE_FATAL(payload.len >= 8);
-    CU_ASSERT_EQUAL(payload.data[7], code);
+    EXPECT_COMPARE_FATAL(payload.len, >=, 8);
+    EXPECT_EQUAL(payload.data[7], code);
     EXPECT_SLICE(qvt_slice_make(payload.data + 8, payload.len - 8), debug);
 }
 
@@ -129,7 +129,7 @@ static void expect_end(struct fixture *fixture)
 
 static void expect_count(const struct fixture *fixture, qvt_rpc_limit limit, uint64_t count)
 {
-    CU_ASSERT_EQUAL(qvt_rpc_server_limit_count(fixture->server, limit), count);
+    EXPECT_EQUAL(qvt_rpc_server_limit_count(fixture->server, limit), count);
 }
 
 /* Whatever limit was reached, the next client is served: on a slow machine not the first, because the limits are short. */
@@ -258,7 +258,7 @@ static void connection_with_a_call_is_not_idle(void)
     start(&fixture, &options);
     ask(&fixture, 1, "/test.A/Wait");
     expect_goaway(&fixture, 0, "max_age");
-    CU_ASSERT_TRUE(uv_hrtime() - before >= 1350000000);
+    EXPECT_COMPARE(uv_hrtime() - before, >=, 1350000000);
     CU_ASSERT_PTR_NOT_NULL_FATAL(fixture.waiting);
     qvt_rpc_server_call_finish(fixture.waiting, NULL);
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_HEADERS, 1));
@@ -329,7 +329,7 @@ static void headers_that_are_not_read_are_not_late(void)
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_NOWAIT);
         qvt_rpc_server_read_counters(fixture.server, &counters);
     } while (recv(fixture.client.fd, taken, sizeof(taken), 0) != 0 && counters.bytes_sent < LARGE);
-    CU_ASSERT_TRUE(counters.bytes_sent >= LARGE);
+    EXPECT_COMPARE(counters.bytes_sent, >=, LARGE);
     expect_count(&fixture, QVT_RPC_LIMIT_HEADER_TIMEOUT, 0);
     stop(&fixture);
 }
@@ -347,7 +347,7 @@ static void client_that_takes_no_bytes_is_left(void)
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
         qvt_rpc_server_read_counters(fixture.server, &counters);
     } while (counters.connections_total == 0 || counters.connections_open > 0);
-    CU_ASSERT_TRUE(counters.bytes_sent > 0);
+    EXPECT_COMPARE(counters.bytes_sent, >, 0);
     expect_count(&fixture, QVT_RPC_LIMIT_WRITE_TIMEOUT, 1);
     stop(&fixture);
 }
@@ -407,7 +407,7 @@ static void call_that_waits_for_its_turn_does_not_look_like_a_client_that_takes_
     options.max_age_ms = 100;
     start(&fixture, &options);
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_SETTINGS, 0));
-    CU_ASSERT_EQUAL(setsockopt(fixture.client.fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)), 0);
+    EXPECT_EQUAL(setsockopt(fixture.client.fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)), 0);
     let_pass(&fixture, 40);
     ask(&fixture, 1, "/test.A/Work");
     ask(&fixture, 3, "/test.A/Wait");

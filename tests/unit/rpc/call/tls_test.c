@@ -93,7 +93,7 @@ static void use_server_files(struct world *world, const struct certificate_files
     if (status != QVT_OK) {
         (void)fprintf(stderr, "%s\n", error.message);
     }
-    CU_ASSERT_EQUAL_FATAL(status, QVT_OK);
+    EXPECT_EQUAL_FATAL(status, QVT_OK);
     qvt_rpc_server_use_tls(world->server, tls);
     qvt_rpc_tls_unref(tls);
 }
@@ -129,7 +129,7 @@ static void world_stop(struct world *world)
 {
     qvt_rpc_server_shutdown(world->server, 1000, on_closed, &world->closed);
     qvt_rpc_runtime_run(world->runtime);
-    CU_ASSERT_EQUAL(world->closed, 1);
+    EXPECT_EQUAL(world->closed, 1);
     qvt_rpc_server_free(world->server);
     qvt_rpc_runtime_free(world->runtime);
     certificates_deinit(&world->certificates);
@@ -150,9 +150,9 @@ static qvt_rpc_channel *connect_with(struct world *world, const struct certifica
         tls.certificate_file = own == NULL ? NULL : own->certificate;
         tls.key_file = own == NULL ? NULL : own->key;
         tls.server_name = server_name;
-        CU_ASSERT_EQUAL_FATAL(qvt_rpc_tls_new_client(&options.tls, &tls, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(qvt_rpc_tls_new_client(&options.tls, &tls, NULL), QVT_OK);
     }
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_channel_new(&channel, world->runtime, endpoints, 1, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_channel_new(&channel, world->runtime, endpoints, 1, &options, NULL), QVT_OK);
     qvt_rpc_tls_unref(options.tls);
     return channel;
 }
@@ -175,7 +175,7 @@ static void expect_failure(struct world *world, qvt_rpc_channel *channel, const 
 {
     qvt_blob *response = NULL;
     qvt_error error;
-    CU_ASSERT_EQUAL(
+    EXPECT_EQUAL(
         qvt_rpc_call_blocking(world->runtime, channel, &who_method, qvt_slice_text(""), NULL, &response, &error),
         QVT_UNAVAILABLE);
     const char *reason = strchr(error.message, ':');
@@ -199,8 +199,8 @@ static void a_call_goes_over_tls(void)
     expect_answer(&world, channel, "cn=");
     expect_answer(&world, channel, "cn=");
     qvt_rpc_channel_close_blocking(world.runtime, channel);
-    CU_ASSERT_EQUAL(counters(&world).handshakes_done, 1);
-    CU_ASSERT_EQUAL(counters(&world).handshakes_failed, 0);
+    EXPECT_EQUAL(counters(&world).handshakes_done, 1);
+    EXPECT_EQUAL(counters(&world).handshakes_failed, 0);
     world_stop(&world);
 }
 
@@ -215,11 +215,12 @@ static void long_messages_arrive_whole(void)
     }
     world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_OFF);
     qvt_rpc_channel *channel = connect_with(&world, &world.authority, NULL, NULL);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_call_blocking(world.runtime, channel, &echo_method,
-                                                qvt_slice_make(message, LONG_MESSAGE), NULL, &response, NULL),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_call_blocking(world.runtime, channel, &echo_method,
+                                             qvt_slice_make(message, LONG_MESSAGE), NULL, &response, NULL),
+                       QVT_OK);
     qvt_slice got = qvt_blob_slice(response);
-    CU_ASSERT_TRUE(got.len == LONG_MESSAGE && memcmp(got.data, message, LONG_MESSAGE) == 0);
+    EXPECT_EQUAL(got.len, LONG_MESSAGE);
+    CU_ASSERT(memcmp(got.data, message, LONG_MESSAGE) == 0);
     qvt_blob_unref(response);
     free(message);
     qvt_rpc_channel_close_blocking(world.runtime, channel);
@@ -258,7 +259,7 @@ static void a_requested_certificate_that_is_bad_is_refused(void)
     certificates_make(&world.certificates, &foreign, &facts, &world.other_authority);
     expect_failure(&world, connect_with(&world, &world.authority, &foreign, NULL),
                    "the server does not accept our certificate (CA is unknown)");
-    CU_ASSERT_EQUAL(counters(&world).handshakes_failed, 1);
+    EXPECT_EQUAL(counters(&world).handshakes_failed, 1);
     world_stop(&world);
 }
 
@@ -268,7 +269,7 @@ static void a_required_certificate_may_not_be_left_out(void)
     world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_REQUIRE);
     expect_failure(&world, connect_with(&world, &world.authority, NULL, NULL),
                    "the server requires a certificate of ours, and none was given");
-    CU_ASSERT_EQUAL(counters(&world).handshakes_failed, 1);
+    EXPECT_EQUAL(counters(&world).handshakes_failed, 1);
     world_stop(&world);
 }
 
@@ -312,7 +313,7 @@ static void expect_time_failure(struct world *world, const char *expected)
     qvt_rpc_channel *channel = connect_with(world, &world->authority, NULL, NULL);
     qvt_blob *response = NULL;
     qvt_error error;
-    CU_ASSERT_EQUAL(
+    EXPECT_EQUAL(
         qvt_rpc_call_blocking(world->runtime, channel, &who_method, qvt_slice_text(""), NULL, &response, &error),
         QVT_UNAVAILABLE);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, expected));
@@ -340,7 +341,7 @@ static void ends_that_disagree_about_tls_say_so(void)
     struct world world;
     world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_OFF);
     expect_failure(&world, connect_with(&world, NULL, NULL, NULL), "closed by the peer, which seems to speak TLS");
-    CU_ASSERT_EQUAL(counters(&world).handshakes_failed, 1);
+    EXPECT_EQUAL(counters(&world).handshakes_failed, 1);
     qvt_rpc_server_use_tls(world.server, NULL);
     expect_failure(&world, connect_with(&world, &world.authority, NULL, NULL), "the server speaks plain text, not TLS");
     world_stop(&world);
@@ -360,7 +361,7 @@ static void new_credentials_leave_open_connections_alone(void)
     qvt_rpc_channel *new = connect_with(&world, &world.other_authority, NULL, NULL);
     expect_answer(&world, new, "cn=");
     expect_answer(&world, old, "cn=");
-    CU_ASSERT_EQUAL(counters(&world).handshakes_done, 2);
+    EXPECT_EQUAL(counters(&world).handshakes_done, 2);
     qvt_rpc_channel_close_blocking(world.runtime, old);
     qvt_rpc_channel_close_blocking(world.runtime, new);
     world_stop(&world);
@@ -395,7 +396,7 @@ static void names_live_as_long_as_the_call(void)
     qvt_rpc_client_call *call = NULL;
     world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_REQUIRE);
     qvt_rpc_channel *channel = connect_with(&world, &world.authority, &world.client_files, NULL);
-    CU_ASSERT_EQUAL_FATAL(
+    EXPECT_EQUAL_FATAL(
         qvt_rpc_client_call_unary(&call, channel, &late_method, qvt_slice_text(""), NULL, &callbacks, &late), QVT_OK);
     uv_loop_t *loop = qvt_rpc_runtime_loop(world.runtime);
     while (world.late == NULL) {
@@ -405,7 +406,7 @@ static void names_live_as_long_as_the_call(void)
     while (counters(&world).connections_open > 0) {
         uv_run(loop, UV_RUN_ONCE);
     }
-    CU_ASSERT_EQUAL(late.ends, 1);
+    EXPECT_EQUAL(late.ends, 1);
     EXPECT_TEXT(qvt_rpc_server_call_peer_names(world.late)->common_name, "orders");
     qvt_rpc_server_call_finish(world.late, NULL);
     world_stop(&world);
@@ -421,12 +422,12 @@ static void narrow_client(const struct world *world)
     while (strcmp(text, qvt_rpc_server_address(world->server)) != 0) {
         struct sockaddr_storage peer = {0};
         socklen_t len = sizeof(peer);
-        CU_ASSERT_FATAL(++fd < FDS_MAX);
+        EXPECT_COMPARE_FATAL(++fd, <, FDS_MAX);
         if (getpeername(fd, (struct sockaddr *)&peer, &len) == 0 && peer.ss_family == AF_INET) {
             net_address_format(text, &peer);
         }
     }
-    CU_ASSERT_EQUAL(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof(small)), 0);
+    EXPECT_EQUAL(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof(small)), 0);
 }
 
 /* The client still says how much it has read when the server has sent all of it. */
@@ -441,7 +442,7 @@ static void last_answer_of_a_stopped_server_arrives_whole(void)
     QVT_ASSERT(answer.data != NULL);
     world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_OFF);
     qvt_rpc_channel *channel = connect_with(&world, &world.authority, NULL, NULL);
-    CU_ASSERT_EQUAL_FATAL(
+    EXPECT_EQUAL_FATAL(
         qvt_rpc_client_call_unary(&call, channel, &late_method, qvt_slice_text(""), NULL, &callbacks, &late), QVT_OK);
     uv_loop_t *loop = qvt_rpc_runtime_loop(world.runtime);
     while (world.late == NULL) {
@@ -456,7 +457,7 @@ static void last_answer_of_a_stopped_server_arrives_whole(void)
     while (late.ends == 0 || world.closed == 0) {
         uv_run(loop, UV_RUN_ONCE);
     }
-    CU_ASSERT_EQUAL(late.message_len, ANSWER_BYTES);
+    EXPECT_EQUAL(late.message_len, ANSWER_BYTES);
     qvt_rpc_channel_close_blocking(world.runtime, channel);
     union {
         const uint8_t *given;
@@ -480,7 +481,7 @@ static void silent_connection_does_not_hold_the_stop_up(void)
     }
     qvt_rpc_server_shutdown(world.server, GRACE_MS, on_closed, &world.closed);
     qvt_rpc_runtime_run(world.runtime);
-    CU_ASSERT_EQUAL(world.closed, 1);
+    EXPECT_EQUAL(world.closed, 1);
     raw_client_close(&silent);
     qvt_rpc_server_free(world.server);
     qvt_rpc_runtime_free(world.runtime);
@@ -500,8 +501,8 @@ static void silent_handshake_times_out_with_an_idle_limit(void)
     while (counters(&world).connections_total == 0 || counters(&world).connections_open > 0) {
         uv_run(qvt_rpc_runtime_loop(world.runtime), UV_RUN_ONCE);
     }
-    CU_ASSERT_EQUAL(counters(&world).handshakes_failed, 1);
-    CU_ASSERT_EQUAL(qvt_rpc_server_limit_count(world.server, QVT_RPC_LIMIT_IDLE), 0);
+    EXPECT_EQUAL(counters(&world).handshakes_failed, 1);
+    EXPECT_EQUAL(qvt_rpc_server_limit_count(world.server, QVT_RPC_LIMIT_IDLE), 0);
     raw_client_close(&silent);
     world_stop(&world);
 }
@@ -580,7 +581,7 @@ static void bad_files_are_named(void)
         int middle_len = (int)(last == NULL ? strlen(middle) : (size_t)(last - middle));
         (void)snprintf(expected, sizeof(expected), "%.*s%s%.*s%s", head, format, cases[i].first, middle_len, middle,
                        cases[i].second);
-        CU_ASSERT_EQUAL(qvt_rpc_tls_new_server(&tls, &cases[i].options, &error), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(qvt_rpc_tls_new_server(&tls, &cases[i].options, &error), QVT_INVALID_ARGUMENT);
         EXPECT_TEXT(error.message, expected);
     }
     CU_ASSERT_PTR_NULL(tls);

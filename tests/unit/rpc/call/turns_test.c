@@ -46,10 +46,10 @@ static void start(struct fixture *fixture, size_t answer_bytes)
     fixture->answer_bytes = answer_bytes;
     options.max_queued_bytes = QUEUED_MAX;
     options.max_resets = 0; /* any number, so that only back-pressure bounds them */
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, &runtime), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, &options), QVT_OK);
-    CU_ASSERT_EQUAL(qvt_rpc_server_add_method(fixture->server, &method, &handler, fixture), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture->runtime, &runtime), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture->server, fixture->runtime, &options), QVT_OK);
+    EXPECT_EQUAL(qvt_rpc_server_add_method(fixture->server, &method, &handler, fixture), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(fixture->server, "127.0.0.1:0", NULL), QVT_OK);
     raw_client_connect(&fixture->client, qvt_rpc_server_address(fixture->server));
     raw_client_send_preface(&fixture->client);
     CU_ASSERT_TRUE(raw_client_wait(&fixture->client, qvt_rpc_runtime_loop(fixture->runtime), TYPE_SETTINGS, 0));
@@ -92,10 +92,10 @@ static void large_answers_are_spread_over_turns(void)
     ask(&fixture, 100);
     unsigned turns = 0;
     while (fixture.calls < 100) {
-        CU_ASSERT_FATAL(turn(&fixture) <= TURN_LARGE_CALLS);
+        EXPECT_COMPARE_FATAL(turn(&fixture), <=, TURN_LARGE_CALLS);
         turns++;
     }
-    CU_ASSERT(turns >= 100 / TURN_LARGE_CALLS);
+    EXPECT_COMPARE(turns, >=, 100 / TURN_LARGE_CALLS);
     stop(&fixture);
 }
 
@@ -109,7 +109,7 @@ static void many_calls_are_spread_over_turns(void)
         unsigned calls = turn(&fixture);
         most = calls > most ? calls : most;
     }
-    CU_ASSERT(most <= TURN_CALLS);
+    EXPECT_COMPARE(most, <=, TURN_CALLS);
     stop(&fixture);
 }
 
@@ -121,12 +121,12 @@ static void closed_windows_do_not_stop_the_turns(void)
     raw_client_send_frame(&fixture.client, TYPE_SETTINGS, 0, 0, qvt_slice_make("\0\4\0\0\0\0", 6));
     ask(&fixture, 100);
     while (fixture.calls < QUEUED_MAX / ANSWER_BYTES) {
-        CU_ASSERT_FATAL(turn(&fixture) <= TURN_LARGE_CALLS);
+        EXPECT_COMPARE_FATAL(turn(&fixture), <=, TURN_LARGE_CALLS);
     }
     for (unsigned i = 0; i < 10; i++) {
-        CU_ASSERT_EQUAL(turn(&fixture), 0);
+        EXPECT_EQUAL(turn(&fixture), 0);
     }
-    CU_ASSERT(qvt_rpc_server_limit_count(fixture.server, QVT_RPC_LIMIT_QUEUED_BYTES) > 0);
+    EXPECT_COMPARE(qvt_rpc_server_limit_count(fixture.server, QVT_RPC_LIMIT_QUEUED_BYTES), >, 0);
     stop(&fixture);
 }
 
@@ -141,14 +141,14 @@ static void waiting_calls_begin_when_there_is_room(void)
         turn(&fixture);
     }
     for (unsigned i = 0; i < 10; i++) {
-        CU_ASSERT_EQUAL(turn(&fixture), 0);
+        EXPECT_EQUAL(turn(&fixture), 0);
     }
     raw_client_send_frame(&fixture.client, TYPE_WINDOW_UPDATE, 0, 1, qvt_slice_make("\0\0\x10\0", 4));
     unsigned begun = 0;
     for (unsigned i = 0; i < 1000 && begun == 0; i++) {
         begun = turn(&fixture);
     }
-    CU_ASSERT_EQUAL(begun, 1);
+    EXPECT_EQUAL(begun, 1);
     stop(&fixture);
 }
 
@@ -181,7 +181,7 @@ static size_t flood(struct fixture *fixture, qvt_slice frame, size_t most)
     enum { FRAMES = 1000, PATIENCE = 20 };
     struct buf frames = BUF_INIT;
     for (unsigned i = 0; i < FRAMES; i++) {
-        CU_ASSERT_EQUAL_FATAL(buf_append_slice(&frames, frame), QVT_OK);
+        EXPECT_EQUAL_FATAL(buf_append_slice(&frames, frame), QVT_OK);
     }
     size_t total = 0;
     for (unsigned refused = 0; refused < PATIENCE && total < most;) {
@@ -202,10 +202,10 @@ static void end_flood(struct fixture *fixture, qvt_slice frame, size_t sent)
     int waiting = 1;
     while (waiting > 0) {
         (void)turn(fixture);
-        CU_ASSERT_EQUAL_FATAL(ioctl(fixture->client.fd, SIOCOUTQ, &waiting), 0);
+        EXPECT_EQUAL_FATAL(ioctl(fixture->client.fd, SIOCOUTQ, &waiting), 0);
     }
     size_t at = sent % frame.len;
-    CU_ASSERT_EQUAL(send(fixture->client.fd, frame.data + at, frame.len - at, MSG_NOSIGNAL), (ssize_t)(frame.len - at));
+    EXPECT_EQUAL(send(fixture->client.fd, frame.data + at, frame.len - at, MSG_NOSIGNAL), (ssize_t)(frame.len - at));
 }
 
 /* The server answers DATA for a stream that the client has reset with a reset, which costs memory until it is sent. */
@@ -215,7 +215,7 @@ static void client_that_does_not_read_is_not_read_either(void)
     const int small = SMALL;
     struct fixture fixture;
     start(&fixture, ANSWER_BYTES);
-    CU_ASSERT_EQUAL(setsockopt(fixture.client.fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof(small)), 0);
+    EXPECT_EQUAL(setsockopt(fixture.client.fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof(small)), 0);
     open_windows(&fixture);
     uint32_t stream = block(&fixture);
     raw_client_send_headers(&fixture.client, stream, "/test.A/Get", "application/grpc");
@@ -223,7 +223,7 @@ static void client_that_does_not_read_is_not_read_either(void)
     const uint8_t data[] = {0, 0, 1, 0, 0, 0, 0, (uint8_t)(stream >> 8), (uint8_t)stream, 'x'};
     qvt_slice frame = qvt_slice_make(data, sizeof(data));
     size_t sent = flood(&fixture, frame, MOST);
-    CU_ASSERT(sent < MOST);
+    EXPECT_COMPARE(sent, <, MOST);
     end_flood(&fixture, frame, sent);
     unsigned calls = fixture.calls;
     raw_client_send_request(&fixture.client, stream + 2, "/test.A/Get", qvt_slice_make("\0\0\0\0\0", 5));

@@ -35,7 +35,7 @@ static void put_fixed(struct buf *out, size_t size)
 {
     uint8_t bytes[8];
     entropy_fill(&entropy, bytes, sizeof(bytes));
-    CU_ASSERT_EQUAL_FATAL(buf_append(out, bytes, size), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_append(out, bytes, size), QVT_OK);
 }
 
 static unsigned wire_type_of(ProtobufCType type)
@@ -134,14 +134,14 @@ static void random_messages_are_put_together_as_by_protobuf_c(void)
         struct buf wire = BUF_INIT;
         size_t used = 0;
         put_random(&wire, type, 0);
-        CU_ASSERT_EQUAL(precheck_run(&facts, type, buf_slice(&wire), BUDGET, NULL), QVT_OK);
+        EXPECT_EQUAL(precheck_run(&facts, type, buf_slice(&wire), BUDGET, NULL), QVT_OK);
         if (!facts.irregular) {
             regular++;
             CU_ASSERT(assembles_alike(type, buf_slice(&wire), facts.cost, &used));
         }
         buf_deinit(&wire);
     }
-    CU_ASSERT(regular > ROUNDS / 2);
+    EXPECT_COMPARE(regular, >, ROUNDS / 2);
 }
 
 /* The caller frees *block. */
@@ -149,7 +149,7 @@ static qvt_status assemble_old(Qvt__Fixture__Old **out, struct buf *wire, void *
 {
     struct precheck facts = {0};
     ProtobufCMessage *message = NULL;
-    CU_ASSERT_EQUAL_FATAL(precheck_run(&facts, OLD, buf_slice(wire), BUDGET, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(precheck_run(&facts, OLD, buf_slice(wire), BUDGET, NULL), QVT_OK);
     struct assemble_block room = {malloc(facts.cost), facts.cost, 0};
     *block = room.memory;
     qvt_status status = assemble_run(&message, OLD, buf_slice(wire), &room, error);
@@ -165,14 +165,14 @@ static void missing_required_field_is_named(void)
     qvt_error error;
     void *block;
     put_text(&wire, 1, "n");
-    CU_ASSERT_EQUAL(assemble_old(&old, &wire, &block, &error), QVT_INTERNAL);
+    EXPECT_EQUAL(assemble_old(&old, &wire, &block, &error), QVT_INTERNAL);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "number is required"));
     free(block);
     wire = (struct buf)BUF_INIT;
     put_text(&wire, 1, "n");
     put_uint(&wire, 2, 1);
     put_bytes(&wire, 11, qvt_slice_make(NULL, 0));
-    CU_ASSERT_EQUAL(assemble_old(&old, &wire, &block, &error), QVT_INTERNAL);
+    EXPECT_EQUAL(assemble_old(&old, &wire, &block, &error), QVT_INTERNAL);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "is_set is required"));
     free(block);
 }
@@ -188,14 +188,16 @@ static void defaults_stay_and_what_is_there_is_noted(void)
     put_uint(&wire, 8, 0);
     put_text(&wire, 12, "one");
     put_uint(&wire, 13, 5);
-    CU_ASSERT_EQUAL_FATAL(assemble_old(&old, &wire, &block, &error), QVT_OK);
-    CU_ASSERT_STRING_EQUAL(old->kind, "plain");
-    CU_ASSERT_STRING_EQUAL(old->text, "fallback");
-    CU_ASSERT(!old->has_count && old->count == -5);
-    CU_ASSERT(!old->has_blob && old->blob.len == 3);
+    EXPECT_EQUAL_FATAL(assemble_old(&old, &wire, &block, &error), QVT_OK);
+    EXPECT_TEXT(old->kind, "plain");
+    EXPECT_TEXT(old->text, "fallback");
+    CU_ASSERT_FALSE(old->has_count);
+    EXPECT_EQUAL(old->count, -5);
+    CU_ASSERT_FALSE(old->has_blob);
+    EXPECT_EQUAL(old->blob.len, 3);
     CU_ASSERT(old->has_flag && !old->flag);
-    CU_ASSERT_EQUAL(old->either_case, QVT__FIXTURE__OLD__EITHER_TWO);
-    CU_ASSERT_EQUAL(old->two, 5);
+    EXPECT_EQUAL(old->either_case, QVT__FIXTURE__OLD__EITHER_TWO);
+    EXPECT_EQUAL(old->two, 5);
     free(block);
 }
 
@@ -207,11 +209,11 @@ static void too_small_a_block_is_an_error(void)
     ProtobufCMessage *message = NULL;
     size_t used = 0;
     put_everything(&wire);
-    CU_ASSERT_EQUAL_FATAL(precheck_run(&facts, EVERYTHING, buf_slice(&wire), BUDGET, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(precheck_run(&facts, EVERYTHING, buf_slice(&wire), BUDGET, NULL), QVT_OK);
     CU_ASSERT_TRUE(assembles_alike(EVERYTHING, buf_slice(&wire), facts.cost, &used));
     for (size_t size = 0; size < used; size += PRECHECK_GRAIN) {
         struct assemble_block block = {malloc(size == 0 ? 1 : size), size, 0};
-        CU_ASSERT_EQUAL(assemble_run(&message, EVERYTHING, buf_slice(&wire), &block, NULL), QVT_INTERNAL);
+        EXPECT_EQUAL(assemble_run(&message, EVERYTHING, buf_slice(&wire), &block, NULL), QVT_INTERNAL);
         free(block.memory);
     }
     buf_deinit(&wire);

@@ -24,7 +24,7 @@ static void take_reply(qvt_rpc_unary *unary, const qvt_slice *parts, size_t part
     struct fake *fake = (struct fake *)(void *)unary;
     fake->answers++;
     for (size_t i = 0; i < part_count; i++) {
-        CU_ASSERT_EQUAL(buf_append_slice(&fake->reply, parts[i]), QVT_OK);
+        EXPECT_EQUAL(buf_append_slice(&fake->reply, parts[i]), QVT_OK);
     }
 }
 
@@ -59,7 +59,7 @@ static Qvt__Fixture__Everything *decode(struct fake *fake, struct buf *wire)
 {
     ProtobufCMessage *message = NULL;
     qvt_error error;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_unary_decode(&fake->unary, EVERYTHING, buf_slice(wire), &message, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_unary_decode(&fake->unary, EVERYTHING, buf_slice(wire), &message, &error), QVT_OK);
     CU_ASSERT_PTR_NOT_NULL_FATAL(message);
     return (Qvt__Fixture__Everything *)(void *)message;
 }
@@ -71,17 +71,17 @@ static void decoded_message_has_the_values_of_every_field(void)
     fake_init(&fake, 1 << 20);
     put_everything(&wire);
     Qvt__Fixture__Everything *all = decode(&fake, &wire);
-    CU_ASSERT_EQUAL(all->f_uint32, UINT32_MAX);
-    CU_ASSERT_EQUAL(all->f_color, 99);
-    CU_ASSERT_EQUAL(all->n_varints, 4);
-    CU_ASSERT_EQUAL(all->varints[1], 150);
-    CU_ASSERT_EQUAL(all->varints[3], 7);
-    CU_ASSERT_EQUAL(all->n_strings, 40);
-    CU_ASSERT_STRING_EQUAL(all->leaves[1]->name, "second");
-    CU_ASSERT_EQUAL(all->leaves[1]->n_numbers, 3);
-    CU_ASSERT_STRING_EQUAL(all->labels[0]->value, "red");
-    CU_ASSERT_EQUAL(all->choice_case, QVT__FIXTURE__EVERYTHING__CHOICE_LEAF_CHOICE);
-    CU_ASSERT_EQUAL(all->base.n_unknown_fields, 4);
+    EXPECT_EQUAL(all->f_uint32, UINT32_MAX);
+    EXPECT_EQUAL(all->f_color, 99);
+    EXPECT_EQUAL(all->n_varints, 4);
+    EXPECT_EQUAL(all->varints[1], 150);
+    EXPECT_EQUAL(all->varints[3], 7);
+    EXPECT_EQUAL(all->n_strings, 40);
+    EXPECT_TEXT(all->leaves[1]->name, "second");
+    EXPECT_EQUAL(all->leaves[1]->n_numbers, 3);
+    EXPECT_TEXT(all->labels[0]->value, "red");
+    EXPECT_EQUAL(all->choice_case, QVT__FIXTURE__EVERYTHING__CHOICE_LEAF_CHOICE);
+    EXPECT_EQUAL(all->base.n_unknown_fields, 4);
     buf_deinit(&wire);
     fake_deinit(&fake);
 }
@@ -97,11 +97,11 @@ static void second_singular_message_is_merged_into_the_first(void)
                              7));
     put_bytes(&wire, 17, qvt_slice_make("\x18\x02\x20\x02", 4));
     Qvt__Fixture__Everything *all = decode(&fake, &wire);
-    CU_ASSERT_STRING_EQUAL(all->leaf->name, "a");
-    CU_ASSERT_EQUAL(all->leaf->number, 2);
-    CU_ASSERT_EQUAL_FATAL(all->leaf->n_numbers, 2);
-    CU_ASSERT_EQUAL(all->leaf->numbers[0], 1);
-    CU_ASSERT_EQUAL(all->leaf->numbers[1], 2);
+    EXPECT_TEXT(all->leaf->name, "a");
+    EXPECT_EQUAL(all->leaf->number, 2);
+    EXPECT_EQUAL_FATAL(all->leaf->n_numbers, 2);
+    EXPECT_EQUAL(all->leaf->numbers[0], 1);
+    EXPECT_EQUAL(all->leaf->numbers[1], 2);
     buf_deinit(&wire);
     fake_deinit(&fake);
 }
@@ -117,8 +117,8 @@ static void merge_reaches_messages_inside_the_merged_ones(void)
                              7));
     put_bytes(&wire, 18, qvt_slice_make("\x0a\x04\x1a\x02\x18\x05", 6));
     Qvt__Fixture__Everything *all = decode(&fake, &wire);
-    CU_ASSERT_STRING_EQUAL(all->node->child->leaf->name, "n");
-    CU_ASSERT_EQUAL(all->node->child->leaf->number, 5);
+    EXPECT_TEXT(all->node->child->leaf->name, "n");
+    EXPECT_EQUAL(all->node->child->leaf->number, 5);
     buf_deinit(&wire);
     fake_deinit(&fake);
 }
@@ -133,13 +133,13 @@ static void last_member_of_a_oneof_wins_and_equal_messages_merge(void)
     put_bytes(&wire, 41, qvt_slice_make("\x20\x02", 2));
     put_bytes(&wire, 41, qvt_slice_make("\x20\x03", 2));
     Qvt__Fixture__Everything *all = decode(&fake, &wire);
-    CU_ASSERT_EQUAL_FATAL(all->choice_case, QVT__FIXTURE__EVERYTHING__CHOICE_LEAF_CHOICE);
-    CU_ASSERT_EQUAL(all->leaf_choice->number, 0);
-    CU_ASSERT_EQUAL(all->leaf_choice->n_numbers, 2);
+    EXPECT_EQUAL_FATAL(all->choice_case, QVT__FIXTURE__EVERYTHING__CHOICE_LEAF_CHOICE);
+    EXPECT_EQUAL(all->leaf_choice->number, 0);
+    EXPECT_EQUAL(all->leaf_choice->n_numbers, 2);
     put_uint(&wire, 42, 7);
     all = decode(&fake, &wire);
-    CU_ASSERT_EQUAL(all->choice_case, QVT__FIXTURE__EVERYTHING__CHOICE_NUMBER);
-    CU_ASSERT_EQUAL(all->number, 7);
+    EXPECT_EQUAL(all->choice_case, QVT__FIXTURE__EVERYTHING__CHOICE_NUMBER);
+    EXPECT_EQUAL(all->number, 7);
     buf_deinit(&wire);
     fake_deinit(&fake);
 }
@@ -154,8 +154,8 @@ static void unknown_groups_are_skipped(void)
     put_tag(&wire, 1000, GROUP_END);
     put_text(&wire, 14, "outside");
     Qvt__Fixture__Everything *all = decode(&fake, &wire);
-    CU_ASSERT_STRING_EQUAL(all->f_string, "outside");
-    CU_ASSERT_EQUAL(all->base.n_unknown_fields, 0);
+    EXPECT_TEXT(all->f_string, "outside");
+    EXPECT_EQUAL(all->base.n_unknown_fields, 0);
     buf_deinit(&wire);
     fake_deinit(&fake);
 }
@@ -168,9 +168,9 @@ static void message_that_the_call_cannot_hold_is_refused(void)
     qvt_error error;
     fake_init(&fake, 1000);
     put_everything(&wire);
-    CU_ASSERT_EQUAL(qvt_rpc_unary_decode(&fake.unary, EVERYTHING, buf_slice(&wire), &message, &error),
-                    QVT_RESOURCE_EXHAUSTED);
-    CU_ASSERT_EQUAL(error.status, QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(qvt_rpc_unary_decode(&fake.unary, EVERYTHING, buf_slice(&wire), &message, &error),
+                 QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(error.status, QVT_RESOURCE_EXHAUSTED);
     CU_ASSERT_PTR_NULL(message);
     buf_deinit(&wire);
     fake_deinit(&fake);
@@ -184,7 +184,7 @@ static void reply_is_the_packed_message(void)
     put_text(&wire, 14, "text");
     put_uint(&wire, 24, 5);
     qvt_rpc_unary_reply_message(&fake.unary, &decode(&fake, &wire)->base);
-    CU_ASSERT_EQUAL(fake.answers, 1);
+    EXPECT_EQUAL(fake.answers, 1);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&fake.reply), buf_slice(&wire)));
     buf_deinit(&wire);
     fake_deinit(&fake);
@@ -201,8 +201,8 @@ static void reply_that_the_call_cannot_hold_fails_the_call(void)
     qvt__fixture__everything__init(&all);
     all.f_string = text;
     qvt_rpc_unary_reply_message(&fake.unary, &all.base);
-    CU_ASSERT_EQUAL(fake.answers, 1);
-    CU_ASSERT_EQUAL(fake.failed, QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(fake.answers, 1);
+    EXPECT_EQUAL(fake.failed, QVT_RESOURCE_EXHAUSTED);
     fake_deinit(&fake);
 }
 

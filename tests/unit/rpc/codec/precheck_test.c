@@ -21,7 +21,7 @@ static qvt_status judge(const ProtobufCMessageDescriptor *type, struct buf *wire
     qvt_error_clear(&error);
     facts = (struct precheck){0};
     qvt_status status = precheck_run(&facts, type, buf_slice(wire), BUDGET, &error);
-    CU_ASSERT_EQUAL(error.status, status);
+    EXPECT_EQUAL(error.status, status);
     return status;
 }
 
@@ -38,18 +38,18 @@ static void every_kind_of_field_passes_and_costs_what_it_takes(void)
     struct buf wire = BUF_INIT;
     size_t used = 0;
     put_everything(&wire);
-    CU_ASSERT_EQUAL(judge(EVERYTHING, &wire), QVT_OK);
+    EXPECT_EQUAL(judge(EVERYTHING, &wire), QVT_OK);
     CU_ASSERT_FALSE(facts.irregular);
     CU_ASSERT_TRUE(assembles_alike(EVERYTHING, buf_slice(&wire), facts.cost, &used));
-    CU_ASSERT_TRUE(facts.cost <= used + used / 8);
+    EXPECT_COMPARE(facts.cost, <=, used + used / 8);
     buf_deinit(&wire);
 }
 
 static void empty_message_passes(void)
 {
     struct buf wire = BUF_INIT;
-    CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_OK);
-    CU_ASSERT_EQUAL(facts.cost, precheck_round(sizeof(Qvt__Fixture__Everything)));
+    EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_OK);
+    EXPECT_EQUAL(facts.cost, precheck_round(sizeof(Qvt__Fixture__Everything)));
 }
 
 /* A cut between two members leaves a shorter message; every other cut is an error, and protobuf-c agrees on each. */
@@ -64,12 +64,12 @@ static void message_cut_at_every_length_is_judged_as_protobuf_c_does(void)
         memcpy(copy, wire.data, len);
         qvt_slice cut = qvt_slice_make(copy, len);
         qvt_status status = precheck_run(&facts, EVERYTHING, cut, BUDGET, &error);
-        CU_ASSERT_EQUAL(status == QVT_OK, can_unpack(EVERYTHING, cut));
+        EXPECT_EQUAL(status == QVT_OK, can_unpack(EVERYTHING, cut));
         CU_ASSERT_TRUE(status == QVT_OK || status == QVT_INTERNAL);
         refused += status == QVT_OK ? 0 : 1;
         free(copy);
     }
-    CU_ASSERT_TRUE(refused > wire.len / 2);
+    EXPECT_COMPARE(refused, >, wire.len / 2);
     buf_deinit(&wire);
 }
 
@@ -77,10 +77,10 @@ static void messages_nest_64_deep_and_no_deeper(void)
 {
     struct buf wire = BUF_INIT;
     put_nested(&wire, 1, 63);
-    CU_ASSERT_EQUAL(judge_once(NODE, &wire), QVT_OK);
+    EXPECT_EQUAL(judge_once(NODE, &wire), QVT_OK);
     wire = (struct buf)BUF_INIT;
     put_nested(&wire, 1, 64);
-    CU_ASSERT_EQUAL(judge_once(NODE, &wire), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(judge_once(NODE, &wire), QVT_INVALID_ARGUMENT);
     CU_ASSERT_TRUE(strncmp(error.field, "child.child.", 12) == 0);
 }
 
@@ -88,7 +88,7 @@ static void ten_thousand_levels_are_refused(void)
 {
     struct buf wire = BUF_INIT;
     put_nested(&wire, 2, 10000);
-    CU_ASSERT_EQUAL(judge_once(NODE, &wire), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(judge_once(NODE, &wire), QVT_INVALID_ARGUMENT);
     CU_ASSERT_TRUE(strncmp(error.field, "children[0].children[0]", 23) == 0);
 }
 
@@ -98,7 +98,7 @@ static void hundred_thousand_open_groups_are_refused(void)
     for (unsigned i = 0; i < 100000; i++) {
         put_tag(&wire, 1000, GROUP);
     }
-    CU_ASSERT_EQUAL(judge_once(NODE, &wire), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(judge_once(NODE, &wire), QVT_INVALID_ARGUMENT);
 }
 
 static qvt_status judge_text(const char *bytes, size_t len)
@@ -110,15 +110,15 @@ static qvt_status judge_text(const char *bytes, size_t len)
 
 static void string_must_be_utf8_without_nul(void)
 {
-    CU_ASSERT_EQUAL(judge_text("plain", 5), QVT_OK);
-    CU_ASSERT_EQUAL(judge_text("\xf0\x9f\x8c\x8d", 4), QVT_OK);
-    CU_ASSERT_EQUAL(judge_text("\xf4\x8f\xbf\xbf", 4), QVT_OK);
-    CU_ASSERT_EQUAL(judge_text("\xff\xfe", 2), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_STRING_EQUAL(error.field, "f_string");
-    CU_ASSERT_STRING_EQUAL(error.message, "f_string is not UTF-8");
-    CU_ASSERT_EQUAL(judge_text("\xc0\x80", 2), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(judge_text("\xed\xa0\x80", 3), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(judge_text("12345678\xe2\x82", 10), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(judge_text("plain", 5), QVT_OK);
+    EXPECT_EQUAL(judge_text("\xf0\x9f\x8c\x8d", 4), QVT_OK);
+    EXPECT_EQUAL(judge_text("\xf4\x8f\xbf\xbf", 4), QVT_OK);
+    EXPECT_EQUAL(judge_text("\xff\xfe", 2), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(error.field, "f_string");
+    EXPECT_TEXT(error.message, "f_string is not UTF-8");
+    EXPECT_EQUAL(judge_text("\xc0\x80", 2), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(judge_text("\xed\xa0\x80", 3), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(judge_text("12345678\xe2\x82", 10), QVT_INVALID_ARGUMENT);
 }
 
 static void nul_is_found_at_every_place_of_a_string(void)
@@ -128,8 +128,8 @@ static void nul_is_found_at_every_place_of_a_string(void)
             char text[40];
             memset(text, 'x', sizeof(text));
             text[at] = '\0';
-            CU_ASSERT_EQUAL(judge_text(text, len), QVT_INVALID_ARGUMENT);
-            CU_ASSERT_STRING_EQUAL(error.message, "f_string holds a NUL character");
+            EXPECT_EQUAL(judge_text(text, len), QVT_INVALID_ARGUMENT);
+            EXPECT_TEXT(error.message, "f_string holds a NUL character");
         }
     }
 }
@@ -143,12 +143,12 @@ static void error_names_the_field_inside_repeated_and_nested_messages(void)
     put_uint(&wire, 1000, 1);
     put_bytes(&wire, 27, qvt_slice_make(NULL, 0));
     put_bytes(&wire, 27, buf_slice(&leaf));
-    CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_STRING_EQUAL(error.field, "leaves[2].name");
+    EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(error.field, "leaves[2].name");
     wire = (struct buf)BUF_INIT;
     put_bytes(&wire, 29, buf_slice(&leaf));
-    CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_STRING_EQUAL(error.field, "labels[0].key");
+    EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(error.field, "labels[0].key");
     buf_deinit(&leaf);
 }
 
@@ -156,13 +156,13 @@ static void broken_bytes_name_the_message_they_are_in(void)
 {
     struct buf wire = BUF_INIT;
     put_bytes(&wire, 17, qvt_slice_make("\x0a\x05", 2));
-    CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INTERNAL);
-    CU_ASSERT_STRING_EQUAL(error.field, "leaf");
+    EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INTERNAL);
+    EXPECT_TEXT(error.field, "leaf");
     wire = (struct buf)BUF_INIT;
     put_tag(&wire, 17, BYTES);
-    CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INTERNAL);
+    EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INTERNAL);
     CU_ASSERT_STRING_EQUAL(error.field, "");
-    CU_ASSERT_STRING_EQUAL(error.message, "qvt.fixture.Everything is not an encoded message");
+    EXPECT_TEXT(error.message, "qvt.fixture.Everything is not an encoded message");
 }
 
 static void known_field_of_another_wire_type_is_refused(void)
@@ -177,8 +177,8 @@ static void known_field_of_another_wire_type_is_refused(void)
         struct buf wire = BUF_INIT;
         put_tag(&wire, wrong[i].number, wrong[i].wire_type);
         size_t len = wrong[i].wire_type == VARINT ? 1 : wrong[i].wire_type == FIXED32 ? 4 : 8;
-        CU_ASSERT_EQUAL(buf_append(&wire, value, len), QVT_OK);
-        CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INTERNAL);
+        EXPECT_EQUAL(buf_append(&wire, value, len), QVT_OK);
+        EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INTERNAL);
         CU_ASSERT_TRUE(strstr(error.message, "has another wire type") != NULL);
     }
 }
@@ -206,8 +206,8 @@ static void broken_wire_syntax_is_refused(void)
     };
     for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++) {
         struct buf wire = BUF_INIT;
-        CU_ASSERT_EQUAL(buf_append(&wire, broken[i].bytes, broken[i].len), QVT_OK);
-        CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INTERNAL);
+        EXPECT_EQUAL(buf_append(&wire, broken[i].bytes, broken[i].len), QVT_OK);
+        EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_INTERNAL);
     }
 }
 
@@ -218,7 +218,7 @@ static void expect_bomb_is_refused(uint32_t number, qvt_slice payload, size_t si
     while (wire.len < size) {
         put_bytes(&wire, number, payload);
     }
-    CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_RESOURCE_EXHAUSTED);
 }
 
 static void amplification_bombs_are_refused(void)
@@ -239,17 +239,17 @@ static void unknown_varint_bomb_is_refused(void)
     while (wire.len < 4 << 20) {
         put_uint(&wire, 50, 1);
     }
-    CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_RESOURCE_EXHAUSTED);
 }
 
 static void budget_is_exact(void)
 {
     struct buf wire = BUF_INIT;
     put_everything(&wire);
-    CU_ASSERT_EQUAL(judge(EVERYTHING, &wire), QVT_OK);
+    EXPECT_EQUAL(judge(EVERYTHING, &wire), QVT_OK);
     size_t cost = facts.cost;
-    CU_ASSERT_EQUAL(precheck_run(&facts, EVERYTHING, buf_slice(&wire), cost, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(precheck_run(&facts, EVERYTHING, buf_slice(&wire), cost - 1, NULL), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(precheck_run(&facts, EVERYTHING, buf_slice(&wire), cost, NULL), QVT_OK);
+    EXPECT_EQUAL(precheck_run(&facts, EVERYTHING, buf_slice(&wire), cost - 1, NULL), QVT_RESOURCE_EXHAUSTED);
     buf_deinit(&wire);
 }
 
@@ -261,14 +261,14 @@ static void group_and_second_singular_message_are_irregular(void)
     put_tag(&wire, 7, GROUP);
     put_tag(&wire, 7, GROUP_END);
     put_tag(&wire, 1000, GROUP_END);
-    CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_OK);
+    EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_OK);
     CU_ASSERT_TRUE(facts.irregular);
     wire = (struct buf)BUF_INIT;
     put_text(&wire, 17, "");
-    CU_ASSERT_EQUAL(judge(EVERYTHING, &wire), QVT_OK);
+    EXPECT_EQUAL(judge(EVERYTHING, &wire), QVT_OK);
     CU_ASSERT_FALSE(facts.irregular);
     put_text(&wire, 17, "");
-    CU_ASSERT_EQUAL(judge_once(EVERYTHING, &wire), QVT_OK);
+    EXPECT_EQUAL(judge_once(EVERYTHING, &wire), QVT_OK);
     CU_ASSERT_TRUE(facts.irregular);
 }
 
@@ -299,10 +299,10 @@ static void expect_promise_kept(qvt_slice wire)
     }
     struct buf regular = BUF_INIT;
     if (promise.irregular) {
-        CU_ASSERT_EQUAL(normalize_run(&regular, EVERYTHING, wire), QVT_OK);
-        CU_ASSERT_TRUE(regular.len <= wire.len);
+        EXPECT_EQUAL(normalize_run(&regular, EVERYTHING, wire), QVT_OK);
+        EXPECT_COMPARE(regular.len, <=, wire.len);
         wire = buf_slice(&regular);
-        CU_ASSERT_EQUAL(precheck_run(&promise, EVERYTHING, wire, BUDGET, NULL), QVT_OK);
+        EXPECT_EQUAL(precheck_run(&promise, EVERYTHING, wire, BUDGET, NULL), QVT_OK);
         CU_ASSERT_FALSE(promise.irregular);
     }
     CU_ASSERT_TRUE(assembles_alike(EVERYTHING, wire, promise.cost, &used));
@@ -317,7 +317,7 @@ static void whatever_passes_is_put_together_as_by_protobuf_c_within_its_cost(voi
     put_everything(&original);
     for (unsigned round = 0; round < 20000; round++) {
         struct buf wire = BUF_INIT;
-        CU_ASSERT_EQUAL_FATAL(buf_append_slice(&wire, buf_slice(&original)), QVT_OK);
+        EXPECT_EQUAL_FATAL(buf_append_slice(&wire, buf_slice(&original)), QVT_OK);
         damage(&wire, &entropy);
         expect_promise_kept(buf_slice(&wire));
         buf_deinit(&wire);

@@ -6,14 +6,14 @@
 #include "tests/support/suite.h"
 #include "tests/unit/rpc/http2/pair.h"
 
-#define OK(call) CU_ASSERT_EQUAL((call), QVT_OK)
+#define OK(call) EXPECT_EQUAL((call), QVT_OK)
 
 enum { WINDOW = 65535 };
 
 static void start(struct pair *pair)
 {
-    CU_ASSERT_EQUAL_FATAL(pair_init(pair), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(pair_run(pair), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_init(pair), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_run(pair), QVT_OK);
     (void)pair_log(&pair->client);
     (void)pair_log(&pair->server);
 }
@@ -26,11 +26,11 @@ static void data_stop_where_the_receiver_does_not_consume(void)
     OK(pair_open(&pair, 0));
     OK(pair_send(&pair.client.streams[0], 200000));
     OK(pair_run(&pair));
-    CU_ASSERT_EQUAL(pair.client.streams[0].queue.size, 200005 - WINDOW);
-    CU_ASSERT_EQUAL(http2_session_queued(pair.client.session), 200005 - WINDOW);
+    EXPECT_EQUAL(pair.client.streams[0].queue.size, 200005 - WINDOW);
+    EXPECT_EQUAL(http2_session_queued(pair.client.session), 200005 - WINDOW);
     OK(http2_stream_consume(&pair.server.streams[0], WINDOW));
     OK(pair_run(&pair));
-    CU_ASSERT_EQUAL(pair.client.streams[0].queue.size, 200005 - 2 * WINDOW);
+    EXPECT_EQUAL(pair.client.streams[0].queue.size, 200005 - 2 * WINDOW);
     pair_deinit(&pair);
 }
 
@@ -47,8 +47,8 @@ static void one_held_stream_does_not_stop_the_others(void)
     OK(pair_send(&pair.client.streams[1], 500000));
     OK(http2_stream_end(&pair.client.streams[1]));
     OK(pair_run(&pair));
-    CU_ASSERT_EQUAL(pair.client.streams[1].queue.size, 0);
-    CU_ASSERT_EQUAL(pair.client.streams[0].queue.size, 200005 - WINDOW);
+    EXPECT_EQUAL(pair.client.streams[1].queue.size, 0);
+    EXPECT_EQUAL(pair.client.streams[0].queue.size, 200005 - WINDOW);
     pair_deinit(&pair);
 }
 
@@ -60,7 +60,7 @@ static void consumed_data_let_more_come(void)
     OK(pair_send(&pair.client.streams[0], 1000000));
     OK(http2_stream_end(&pair.client.streams[0]));
     OK(pair_run(&pair));
-    CU_ASSERT_EQUAL(http2_session_queued(pair.client.session), 0);
+    EXPECT_EQUAL(http2_session_queued(pair.client.session), 0);
     CU_ASSERT_TRUE(pair.server.streams[0].remote_ended);
     pair_deinit(&pair);
 }
@@ -78,12 +78,12 @@ static void blobs_are_sent_from_where_they_are(void)
     OK(http2_stream_send_blob(&pair.client.streams[0], blob));
     qvt_blob_unref(blob);
     OK(pair_collect(&pair, &pair.client, &sent));
-    CU_ASSERT_EQUAL(http2_session_queued(pair.client.session), 0);
+    EXPECT_EQUAL(http2_session_queued(pair.client.session), 0);
     size_t found = 0;
     for (size_t i = 0; i < sent.len; i++) {
         found += sent.data[i] == 'b' ? 1 : 0;
     }
-    CU_ASSERT_TRUE(found >= 20000);
+    EXPECT_COMPARE(found, >=, 20000);
     buf_deinit(&sent);
     pair_deinit(&pair);
 }
@@ -115,7 +115,7 @@ static void dropped_data_are_not_sent(void)
     OK(pair_run(&pair));
     OK(pair_send(stream, 1));
     http2_stream_drop(stream);
-    CU_ASSERT_EQUAL(http2_session_queued(pair.server.session), 0);
+    EXPECT_EQUAL(http2_session_queued(pair.server.session), 0);
     OK(http2_stream_end(stream));
     OK(pair_run(&pair));
     CU_ASSERT_PTR_NULL(stream->session);
@@ -174,7 +174,7 @@ static void headers_of_many_frames_arrive_whole(void)
         CU_ASSERT_PTR_NOT_NULL_FATAL(log);
         log++;
     }
-    CU_ASSERT_EQUAL(pair_open_streams(&pair.client), 0);
+    EXPECT_EQUAL(pair_open_streams(&pair.client), 0);
     pair_deinit(&pair);
 }
 
@@ -198,7 +198,7 @@ static void long_trailers_fit_behind_data_that_fill_the_batch(void)
     OK(http2_stream_end(&pair.server.streams[1]));
     OK(pair_run(&pair));
     CU_ASSERT_PTR_NULL(pair.server.streams[1].session);
-    CU_ASSERT_EQUAL(http2_session_queued(pair.server.session), 0);
+    EXPECT_EQUAL(http2_session_queued(pair.server.session), 0);
     pair_deinit(&pair);
 }
 

@@ -15,11 +15,11 @@ static void expect(const nghttp2_frame_hd *head, size_t number)
         {.length = 3, .type = 0, .flags = 1, .stream_id = 1},
         {.length = 0, .type = 4, .flags = 0, .stream_id = 0},
     };
-    CU_ASSERT_TRUE_FATAL(number < 2);
-    CU_ASSERT_EQUAL(head->length, expected[number].length);
-    CU_ASSERT_EQUAL(head->type, expected[number].type);
-    CU_ASSERT_EQUAL(head->flags, expected[number].flags);
-    CU_ASSERT_EQUAL(head->stream_id, expected[number].stream_id);
+    EXPECT_COMPARE_FATAL(number, <, 2);
+    EXPECT_EQUAL(head->length, expected[number].length);
+    EXPECT_EQUAL(head->type, expected[number].type);
+    EXPECT_EQUAL(head->flags, expected[number].flags);
+    EXPECT_EQUAL(head->stream_id, expected[number].stream_id);
 }
 
 static size_t follow(size_t step)
@@ -43,7 +43,7 @@ static size_t follow(size_t step)
 static void heads_are_found_in_pieces_of_any_size(void)
 {
     for (size_t step = 1; step <= INPUT_LEN; step++) {
-        CU_ASSERT_EQUAL(follow(step), 2);
+        EXPECT_EQUAL(follow(step), 2);
     }
 }
 
@@ -55,8 +55,8 @@ static void reserved_bit_of_the_stream_is_ignored(void)
     http2_frames_init(&frames, 0);
     const nghttp2_frame_hd *head = http2_frames_next(&frames, qvt_slice_make(head_bytes, sizeof(head_bytes)), &at);
     CU_ASSERT_PTR_NOT_NULL_FATAL(head);
-    CU_ASSERT_EQUAL(head->length, 256);
-    CU_ASSERT_EQUAL(head->stream_id, INT32_MAX);
+    EXPECT_EQUAL(head->length, 256);
+    EXPECT_EQUAL(head->stream_id, INT32_MAX);
 }
 
 /* HEADERS and CONTINUATION of a byte each, HEADERS that end at once, without payload, and DATA. */
@@ -69,9 +69,9 @@ static void header_block_is_open_until_its_last_byte(void)
     for (size_t i = 0; i < sizeof(bytes) - 1; i++) {
         size_t at = 0;
         (void)http2_frames_next(&frames, qvt_slice_make(&bytes[i], 1), &at);
-        CU_ASSERT_EQUAL(http2_frames_in_block(&frames), i + 1 >= FIRST_HEAD && i + 1 < BLOCK_END);
+        EXPECT_EQUAL(http2_frames_in_block(&frames), i + 1 >= FIRST_HEAD && i + 1 < BLOCK_END);
     }
-    CU_ASSERT_EQUAL(frames.blocks, 2);
+    EXPECT_EQUAL(frames.blocks, 2);
 }
 
 SUITE_MAIN("rpc/http2/frames", SUITE_CASE(header_block_is_open_until_its_last_byte),

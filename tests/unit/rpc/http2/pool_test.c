@@ -23,7 +23,7 @@ static void freed_block_is_used_again(void)
     http2_pool_free(first, &pool);
     alloc_fail_at(0);
     void *second = http2_pool_malloc(97, &pool);
-    CU_ASSERT_EQUAL(alloc_count(), KEEPS ? 0 : 1);
+    EXPECT_EQUAL(alloc_count(), KEEPS ? 0 : 1);
     http2_pool_free(second, &pool);
     http2_pool_free(NULL, &pool);
     http2_pool_deinit(&pool);
@@ -37,7 +37,7 @@ static void zeroed_memory_is_zero_also_the_second_time(void)
         uint8_t *memory = http2_pool_calloc(5, 20, &pool);
         CU_ASSERT_PTR_NOT_NULL_FATAL(memory);
         for (size_t i = 0; i < 100; i++) {
-            CU_ASSERT_EQUAL(memory[i], 0);
+            EXPECT_EQUAL(memory[i], 0);
         }
         memset(memory, 0xff, 100);
         http2_pool_free(memory, &pool);
@@ -75,7 +75,7 @@ static void growth_keeps_the_content(void)
         memory[size - 1] = (uint8_t)(size - 1);
     }
     for (size_t i = 0; i < 3000; i++) {
-        CU_ASSERT_EQUAL(memory[i], (uint8_t)i);
+        EXPECT_EQUAL(memory[i], (uint8_t)i);
     }
     http2_pool_free(memory, &pool);
     http2_pool_deinit(&pool);
@@ -93,7 +93,7 @@ static void without_memory_a_block_stays_as_it_was(void)
     alloc_fail_at(1);
     CU_ASSERT_PTR_NULL(http2_pool_malloc(600, &pool));
     alloc_fail_at(0);
-    CU_ASSERT_EQUAL(memcmp(memory, "0123456789", 10), 0);
+    EXPECT_EQUAL(memcmp(memory, "0123456789", 10), 0);
     http2_pool_free(memory, &pool);
     http2_pool_deinit(&pool);
 }
@@ -110,7 +110,7 @@ static void random_use_never_mixes_blocks(void)
     for (int step = 0; step < STEPS; step++) {
         size_t i = entropy_u64(&entropy) % BLOCKS;
         for (size_t j = 0; j < sizes[i]; j++) {
-            CU_ASSERT_EQUAL_FATAL(blocks[i][j], (uint8_t)i);
+            EXPECT_EQUAL_FATAL(blocks[i][j], (uint8_t)i);
         }
         sizes[i] = entropy_u64(&entropy) % 700;
         http2_pool_free(blocks[i], &pool);

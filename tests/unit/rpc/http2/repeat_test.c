@@ -10,7 +10,7 @@
 #include "rpc/http2/session_private.h"
 #include "tests/support/suite.h"
 
-#define OK(call) CU_ASSERT_EQUAL((call), QVT_OK)
+#define OK(call) EXPECT_EQUAL((call), QVT_OK)
 
 /* `:method POST`, `:scheme http`, `:path /` and `:authority a`, as in RFC 7541 §6. */
 #define PSEUDO                                                                                                         \
@@ -159,7 +159,7 @@ static void headers_that_repeat_are_told_each_time(void)
                        id, id, id, id, id, id, id);
         EXPECT_TEXT(take_log(&server), expected);
     }
-    CU_ASSERT_EQUAL(server.session->repeat.state, HTTP2_REPEAT_KNOWN);
+    EXPECT_EQUAL(server.session->repeat.state, HTTP2_REPEAT_KNOWN);
     buf_deinit(&bytes);
     stop(&server);
 }
@@ -178,7 +178,7 @@ static void known_headers_are_forgotten_when_the_table_changes(void)
         add_request(&bytes, id, entry_62, "");
     }
     OK(receive(&server, buf_slice(&bytes), SIZE_MAX));
-    CU_ASSERT_EQUAL(server.session->repeat.state, HTTP2_REPEAT_KNOWN);
+    EXPECT_EQUAL(server.session->repeat.state, HTTP2_REPEAT_KNOWN);
     CU_ASSERT_PTR_NOT_NULL(strstr(take_log(&server), "\n9 x=one\n"));
     buf_clear(&bytes);
     add_request(&bytes, 11, two, "");
@@ -216,7 +216,7 @@ static qvt_slice deflate(nghttp2_hd_deflater *deflater, uint64_t choice, uint8_t
         field(names[choice / 96 % 4], values[choice / 384 % 3], flags),
     };
     ssize_t len = nghttp2_hd_deflate_hd(deflater, block, cap, fields, sizeof(fields) / sizeof(fields[0]));
-    CU_ASSERT_TRUE_FATAL(len > 0);
+    EXPECT_COMPARE_FATAL(len, >, 0);
     return qvt_slice_make(block, (size_t)len);
 }
 
@@ -242,12 +242,12 @@ static void make_random_requests(struct buf *out, struct entropy *entropy)
     nghttp2_hd_deflater *deflater = NULL;
     uint8_t block[500];
     uint64_t choice = 0;
-    CU_ASSERT_EQUAL_FATAL(nghttp2_hd_deflate_new(&deflater, 4096), 0);
+    EXPECT_EQUAL_FATAL(nghttp2_hd_deflate_new(&deflater, 4096), 0);
     add_preface(out);
     for (int32_t id = 1; id < 2 * REQUESTS; id += 2) {
         choice = entropy_u64(entropy) % 4 == 0 ? entropy_u64(entropy) : choice;
         if (entropy_u64(entropy) % 50 == 0) {
-            CU_ASSERT_EQUAL(nghttp2_hd_deflate_change_table_size(deflater, entropy_u64(entropy) % 4096), 0);
+            EXPECT_EQUAL(nghttp2_hd_deflate_change_table_size(deflater, entropy_u64(entropy) % 4096), 0);
         }
         add_random_headers(out, entropy_u64(entropy), id, deflate(deflater, choice, block, sizeof(block)));
         add_frame(out, NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, id, qvt_slice_text("12345"));
@@ -262,8 +262,8 @@ static void expect_same_output(struct server *a, struct server *b)
     OK(http2_session_send(a->session, &outputs[0]));
     current = b;
     OK(http2_session_send(b->session, &outputs[1]));
-    CU_ASSERT_EQUAL_FATAL(outputs[0].len, outputs[1].len);
-    CU_ASSERT_EQUAL(memcmp(outputs[0].buffer, outputs[1].buffer, outputs[0].len), 0);
+    EXPECT_EQUAL_FATAL(outputs[0].len, outputs[1].len);
+    EXPECT_EQUAL(memcmp(outputs[0].buffer, outputs[1].buffer, outputs[0].len), 0);
     http2_output_clear(&outputs[0]);
     http2_output_clear(&outputs[1]);
 }

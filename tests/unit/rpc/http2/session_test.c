@@ -8,14 +8,14 @@
 #include "tests/support/suite.h"
 #include "tests/unit/rpc/http2/pair.h"
 
-#define OK(call) CU_ASSERT_EQUAL((call), QVT_OK)
+#define OK(call) EXPECT_EQUAL((call), QVT_OK)
 
 #define REQUEST_FIELDS ":method=POST :scheme=http :path=/a/B :authority=peer"
 
 static void start(struct pair *pair)
 {
-    CU_ASSERT_EQUAL_FATAL(pair_init(pair), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(pair_run(pair), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_init(pair), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_run(pair), QVT_OK);
     EXPECT_TEXT(pair_log(&pair->client), "settings");
     EXPECT_TEXT(pair_log(&pair->server), "settings");
 }
@@ -46,9 +46,9 @@ static void unary_call_in_any_pieces(void)
         const char *server = pair_log(&pair.server);
         CU_ASSERT_PTR_NOT_NULL(strstr(server, "request " REQUEST_FIELDS " headers data:"));
         CU_ASSERT_PTR_NOT_NULL(strstr(server, " end close:0"));
-        CU_ASSERT_EQUAL(pair_open_streams(&pair.client), 0);
-        CU_ASSERT_EQUAL(pair_open_streams(&pair.server), 0);
-        CU_ASSERT_EQUAL(http2_session_queued(pair.client.session), 0);
+        EXPECT_EQUAL(pair_open_streams(&pair.client), 0);
+        EXPECT_EQUAL(pair_open_streams(&pair.server), 0);
+        EXPECT_EQUAL(http2_session_queued(pair.client.session), 0);
         pair_deinit(&pair);
     }
 }
@@ -193,11 +193,11 @@ static void streams_over_the_peers_limit_wait(void)
         OK(http2_stream_end(&pair.client.streams[i]));
     }
     OK(pair_run(&pair));
-    CU_ASSERT_EQUAL(pair.server.stream_count, 4);
-    CU_ASSERT_EQUAL(pair_open_streams(&pair.client), 5);
+    EXPECT_EQUAL(pair.server.stream_count, 4);
+    EXPECT_EQUAL(pair_open_streams(&pair.client), 5);
     OK(pair_respond(&pair.server.streams[0], true));
     OK(pair_run(&pair));
-    CU_ASSERT_EQUAL(pair.server.stream_count, 5);
+    EXPECT_EQUAL(pair.server.stream_count, 5);
     pair_deinit(&pair);
 }
 
@@ -213,7 +213,7 @@ static void waiting_stream_may_be_reset(void)
     OK(http2_stream_reset(&pair.client.streams[0], HTTP2_CANCEL));
     OK(pair_run(&pair));
     EXPECT_TEXT(pair_log(&pair.client), "close:8 close:8");
-    CU_ASSERT_EQUAL(pair_open_streams(&pair.client), 3);
+    EXPECT_EQUAL(pair_open_streams(&pair.client), 3);
     pair_deinit(&pair);
 }
 
@@ -267,7 +267,7 @@ static void only_a_token_makes_the_server_wipe_its_memory(void)
         pair.pool.holds_secrets = false;
         OK(http2_stream_open(&pair.client.streams[0], pair.client.session, headers, count));
         OK(pair_run(&pair));
-        CU_ASSERT_EQUAL(pair.pool.holds_secrets, count == 5);
+        EXPECT_EQUAL(pair.pool.holds_secrets, count == 5);
         pair_deinit(&pair);
     }
 }
@@ -275,9 +275,9 @@ static void only_a_token_makes_the_server_wipe_its_memory(void)
 static void what_is_not_http2_is_refused(void)
 {
     struct pair pair;
-    CU_ASSERT_EQUAL_FATAL(pair_init(&pair), QVT_OK);
-    CU_ASSERT_EQUAL(http2_session_receive(pair.server.session, qvt_slice_text("GET / HTTP/1.1\r\n\r\n")),
-                    QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL_FATAL(pair_init(&pair), QVT_OK);
+    EXPECT_EQUAL(http2_session_receive(pair.server.session, qvt_slice_text("GET / HTTP/1.1\r\n\r\n")),
+                 QVT_INVALID_ARGUMENT);
     pair_deinit(&pair);
 }
 
@@ -303,7 +303,7 @@ static void every_failing_allocation_ends_cleanly(void)
         CU_ASSERT_TRUE(status == QVT_OK || (failed && status == QVT_NO_MEMORY));
         pair_deinit(&pair);
     }
-    CU_ASSERT_TRUE(nth > 30);
+    EXPECT_COMPARE(nth, >, 30);
 }
 
 static void client_forbids_pushes(void)
@@ -313,7 +313,7 @@ static void client_forbids_pushes(void)
     static const uint8_t no_push[SETTING_LEN] = {0, 2, 0, 0, 0, 0};
     struct pair pair;
     struct buf sent = BUF_INIT;
-    CU_ASSERT_EQUAL_FATAL(pair_init(&pair), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_init(&pair), QVT_OK);
     OK(pair_collect(&pair, &pair.client, &sent));
 
     bool forbids = false;

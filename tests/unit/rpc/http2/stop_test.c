@@ -6,12 +6,12 @@
 #include "tests/support/suite.h"
 #include "tests/unit/rpc/http2/pair.h"
 
-#define OK(call) CU_ASSERT_EQUAL((call), QVT_OK)
+#define OK(call) EXPECT_EQUAL((call), QVT_OK)
 
 static void start(struct pair *pair)
 {
-    CU_ASSERT_EQUAL_FATAL(pair_init(pair), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(pair_run(pair), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_init(pair), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_run(pair), QVT_OK);
     CU_ASSERT_TRUE(http2_session_is_ready(pair->client.session) && http2_session_is_ready(pair->server.session));
     (void)pair_log(&pair->client);
     (void)pair_log(&pair->server);
@@ -36,7 +36,7 @@ static void announced_stop_still_serves_what_was_on_its_way(void)
     OK(pair_run(&pair));
     EXPECT_TEXT(pair_log(&pair.client), "goaway:2147483647:0:");
     CU_ASSERT_PTR_NOT_NULL(strstr(pair_log(&pair.server), "pong-of-stop"));
-    CU_ASSERT_EQUAL(pair.server.stream_count, 1);
+    EXPECT_EQUAL(pair.server.stream_count, 1);
     OK(pair_run(&pair));
     pair_deinit(&pair);
 }
@@ -62,10 +62,10 @@ static void ping_follows_the_announcement(void)
     start(&pair);
     OK(http2_session_announce_stop(pair.server.session, ""));
     OK(pair_collect(&pair, &pair.server, &sent));
-    CU_ASSERT_EQUAL_FATAL(sent.len, 17 + 17);
-    CU_ASSERT_EQUAL(sent.data[3], 7);
-    CU_ASSERT_EQUAL(sent.data[17 + 3], 6);
-    CU_ASSERT_EQUAL(memcmp(sent.data + 17 + 9, "qvt stop", 8), 0);
+    EXPECT_EQUAL_FATAL(sent.len, 17 + 17);
+    EXPECT_EQUAL(sent.data[3], 7);
+    EXPECT_EQUAL(sent.data[17 + 3], 6);
+    EXPECT_EQUAL(memcmp(sent.data + 17 + 9, "qvt stop", 8), 0);
     buf_deinit(&sent);
     pair_deinit(&pair);
 }
@@ -108,7 +108,7 @@ static void stopped_session_takes_no_new_stream(void)
     start(&pair);
     OK(http2_session_goaway(pair.server.session, HTTP2_NO_ERROR, qvt_slice_text("")));
     OK(pair_run(&pair));
-    CU_ASSERT_EQUAL(pair_open(&pair, 0), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(pair_open(&pair, 0), QVT_UNAVAILABLE);
     CU_ASSERT_PTR_NULL(pair.client.streams[0].session);
     pair_deinit(&pair);
 }
@@ -121,7 +121,7 @@ static void streams_above_the_last_id_did_not_start(void)
         OK(pair_open(&pair, i));
     }
     OK(pair_run(&pair));
-    CU_ASSERT_EQUAL(pair.server.stream_count, 4);
+    EXPECT_EQUAL(pair.server.stream_count, 4);
     (void)pair_log(&pair.client);
     OK(http2_session_goaway(pair.server.session, HTTP2_NO_ERROR, qvt_slice_text("")));
     OK(pair_run(&pair));
@@ -130,7 +130,7 @@ static void streams_above_the_last_id_did_not_start(void)
         http2_stream_reset_when_sent(&pair.server.streams[i], HTTP2_NO_ERROR);
     }
     OK(pair_run(&pair));
-    CU_ASSERT_EQUAL(pair_open_streams(&pair.client), 0);
+    EXPECT_EQUAL(pair_open_streams(&pair.client), 0);
     const char *log = pair_log(&pair.client);
     CU_ASSERT_PTR_NOT_NULL(strstr(log, "close:7 close:7"));
     pair_deinit(&pair);

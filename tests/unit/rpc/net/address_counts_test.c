@@ -9,7 +9,7 @@
 static struct sockaddr_storage address(const char *text)
 {
     struct sockaddr_storage out;
-    CU_ASSERT_EQUAL_FATAL(net_address_parse(&out, text), QVT_OK);
+    EXPECT_EQUAL_FATAL(net_address_parse(&out, text), QVT_OK);
     return out;
 }
 
@@ -25,13 +25,13 @@ static void each_address_has_its_own_limit(void)
     static struct net_address_counts addresses;
     struct net_address_count *counts[3];
     struct net_address_count *none = NULL;
-    CU_ASSERT_EQUAL(take(&addresses, "10.0.0.1:1000", 2, &counts[0]), QVT_OK);
-    CU_ASSERT_EQUAL(take(&addresses, "10.0.0.1:1001", 2, &counts[1]), QVT_OK);
-    CU_ASSERT_EQUAL(take(&addresses, "10.0.0.1:1002", 2, &none), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(take(&addresses, "10.0.0.1:1000", 2, &counts[0]), QVT_OK);
+    EXPECT_EQUAL(take(&addresses, "10.0.0.1:1001", 2, &counts[1]), QVT_OK);
+    EXPECT_EQUAL(take(&addresses, "10.0.0.1:1002", 2, &none), QVT_RESOURCE_EXHAUSTED);
     CU_ASSERT_PTR_NULL(none);
-    CU_ASSERT_EQUAL(take(&addresses, "10.0.0.2:1000", 2, &counts[2]), QVT_OK);
+    EXPECT_EQUAL(take(&addresses, "10.0.0.2:1000", 2, &counts[2]), QVT_OK);
     net_address_counts_release(&addresses, counts[0]);
-    CU_ASSERT_EQUAL(take(&addresses, "10.0.0.1:1003", 2, &counts[0]), QVT_OK);
+    EXPECT_EQUAL(take(&addresses, "10.0.0.1:1003", 2, &counts[0]), QVT_OK);
     for (size_t i = 0; i < 3; i++) {
         net_address_counts_release(&addresses, counts[i]);
     }
@@ -43,9 +43,9 @@ static void ipv6_address_counts_as_its_net(void)
     static struct net_address_counts addresses;
     struct net_address_count *first = NULL;
     struct net_address_count *second = NULL;
-    CU_ASSERT_EQUAL(take(&addresses, "[2001:db8:1:2::1]:1", 1, &first), QVT_OK);
-    CU_ASSERT_EQUAL(take(&addresses, "[2001:db8:1:2:ffff::1]:1", 1, &second), QVT_RESOURCE_EXHAUSTED);
-    CU_ASSERT_EQUAL(take(&addresses, "[2001:db8:1:3::1]:1", 1, &second), QVT_OK);
+    EXPECT_EQUAL(take(&addresses, "[2001:db8:1:2::1]:1", 1, &first), QVT_OK);
+    EXPECT_EQUAL(take(&addresses, "[2001:db8:1:2:ffff::1]:1", 1, &second), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(take(&addresses, "[2001:db8:1:3::1]:1", 1, &second), QVT_OK);
     net_address_counts_release(&addresses, first);
     net_address_counts_release(&addresses, second);
 }
@@ -55,9 +55,9 @@ static void mapped_ipv4_address_is_that_address(void)
     static struct net_address_counts addresses;
     struct net_address_count *first = NULL;
     struct net_address_count *second = NULL;
-    CU_ASSERT_EQUAL(take(&addresses, "10.0.0.1:1", 1, &first), QVT_OK);
-    CU_ASSERT_EQUAL(take(&addresses, "[::ffff:10.0.0.1]:1", 1, &second), QVT_RESOURCE_EXHAUSTED);
-    CU_ASSERT_EQUAL(take(&addresses, "[::ffff:10.0.0.2]:1", 1, &second), QVT_OK);
+    EXPECT_EQUAL(take(&addresses, "10.0.0.1:1", 1, &first), QVT_OK);
+    EXPECT_EQUAL(take(&addresses, "[::ffff:10.0.0.1]:1", 1, &second), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(take(&addresses, "[::ffff:10.0.0.2]:1", 1, &second), QVT_OK);
     net_address_counts_release(&addresses, first);
     net_address_counts_release(&addresses, second);
 }
@@ -69,11 +69,11 @@ static void loopback_and_no_limit_are_not_counted(void)
     struct net_address_count *count = NULL;
     for (size_t i = 0; i < 4; i++) {
         for (int times = 0; times < 3; times++) {
-            CU_ASSERT_EQUAL(take(&addresses, texts[i], 1, &count), QVT_OK);
+            EXPECT_EQUAL(take(&addresses, texts[i], 1, &count), QVT_OK);
             CU_ASSERT_PTR_NULL(count);
         }
     }
-    CU_ASSERT_EQUAL(take(&addresses, "10.0.0.1:1", 0, &count), QVT_OK);
+    EXPECT_EQUAL(take(&addresses, "10.0.0.1:1", 0, &count), QVT_OK);
     CU_ASSERT_PTR_NULL(count);
 }
 
@@ -88,9 +88,9 @@ static void many_addresses_come_and_go(void)
         uint8_t *bytes = ((struct sockaddr_in6 *)&peer)->sin6_addr.s6_addr;
         bytes[6] = (uint8_t)(i >> 8);
         bytes[7] = (uint8_t)i;
-        CU_ASSERT_EQUAL_FATAL(net_address_counts_acquire(&addresses, &peer, 1, &counts[i]), QVT_OK);
+        EXPECT_EQUAL_FATAL(net_address_counts_acquire(&addresses, &peer, 1, &counts[i]), QVT_OK);
         struct net_address_count *again = NULL;
-        CU_ASSERT_EQUAL(net_address_counts_acquire(&addresses, &peer, 1, &again), QVT_RESOURCE_EXHAUSTED);
+        EXPECT_EQUAL(net_address_counts_acquire(&addresses, &peer, 1, &again), QVT_RESOURCE_EXHAUSTED);
     }
     for (size_t i = 0; i < COUNT; i++) {
         net_address_counts_release(&addresses, counts[i * 7 % COUNT]);

@@ -11,7 +11,7 @@ static void numeric_addresses_read_back_as_written(void)
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
         struct sockaddr_storage address;
         char text[NET_ADDRESS_TEXT_MAX];
-        CU_ASSERT_EQUAL(net_address_parse(&address, good[i]), QVT_OK);
+        EXPECT_EQUAL(net_address_parse(&address, good[i]), QVT_OK);
         net_address_format(text, &address);
         EXPECT_TEXT(text, good[i]);
     }
@@ -38,7 +38,7 @@ static void anything_else_is_refused(void)
                                "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa:1"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         struct sockaddr_storage address;
-        CU_ASSERT_EQUAL(net_address_parse(&address, bad[i]), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(net_address_parse(&address, bad[i]), QVT_INVALID_ARGUMENT);
     }
 }
 

@@ -67,7 +67,7 @@ static void on_data(struct http2_stream *stream, qvt_slice bytes)
 {
     active->received += bytes.len;
     if (active->ping_on_data) {
-        CU_ASSERT_EQUAL(http2_session_ping(stream->session), QVT_OK);
+        EXPECT_EQUAL(http2_session_ping(stream->session), QVT_OK);
     }
 }
 
@@ -143,7 +143,7 @@ static const struct net_conn_events conn_events = {
 static void on_accept(struct net_listener *listener, int fd, const struct sockaddr_storage *peer)
 {
     (void)listener;
-    CU_ASSERT_EQUAL(net_conn_accept(&active->server, &active->server_setup, fd, peer), QVT_OK);
+    EXPECT_EQUAL(net_conn_accept(&active->server, &active->server_setup, fd, peer), QVT_OK);
     active->accepted = true;
 }
 
@@ -170,8 +170,8 @@ static void start(struct fixture *fixture)
                                             .stream_window = 65535,
                                             .connection_window = 65535}};
     active = fixture;
-    CU_ASSERT_EQUAL_FATAL(uv_loop_init(&fixture->uv), 0);
-    CU_ASSERT_EQUAL_FATAL(net_loop_new(&fixture->loop, &fixture->uv), QVT_OK);
+    EXPECT_EQUAL_FATAL(uv_loop_init(&fixture->uv), 0);
+    EXPECT_EQUAL_FATAL(net_loop_new(&fixture->loop, &fixture->uv), QVT_OK);
     fixture->client_setup = make_setup(fixture, HTTP2_CLIENT);
     fixture->server_setup = make_setup(fixture, HTTP2_SERVER);
     fixture->listener.on_accept = on_accept;
@@ -179,16 +179,16 @@ static void start(struct fixture *fixture)
     http2_stream_init(&fixture->stream);
     http2_stream_init(&fixture->requests[0]);
     http2_stream_init(&fixture->requests[1]);
-    CU_ASSERT_EQUAL_FATAL(net_listener_open(&fixture->listener, &fixture->uv, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(net_listener_open(&fixture->listener, &fixture->uv, "127.0.0.1:0", NULL), QVT_OK);
     fixture->listening = true;
 }
 
 static void connect_to(struct fixture *fixture, const char *text)
 {
     struct sockaddr_storage address;
-    CU_ASSERT_EQUAL_FATAL(net_address_parse(&address, text), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(net_conn_connect(&fixture->client, &fixture->client_setup, &address), QVT_OK);
-    CU_ASSERT_EQUAL(fixture->connects, 0);
+    EXPECT_EQUAL_FATAL(net_address_parse(&address, text), QVT_OK);
+    EXPECT_EQUAL_FATAL(net_conn_connect(&fixture->client, &fixture->client_setup, &address), QVT_OK);
+    EXPECT_EQUAL(fixture->connects, 0);
 }
 
 static void run_until_ready(struct fixture *fixture)
@@ -197,7 +197,7 @@ static void run_until_ready(struct fixture *fixture)
     while (fixture->settings < 2) {
         uv_run(&fixture->uv, UV_RUN_ONCE);
     }
-    CU_ASSERT_EQUAL(fixture->connected, QVT_OK);
+    EXPECT_EQUAL(fixture->connected, QVT_OK);
     EXPECT_TEXT(fixture->client.peer, fixture->listener.address);
 }
 
@@ -209,7 +209,7 @@ static void open_stream(struct fixture *fixture)
         {qvt_slice_text(":path"), qvt_slice_text("/"), true},
         {qvt_slice_text(":authority"), qvt_slice_text("peer"), true},
     };
-    CU_ASSERT_EQUAL(http2_stream_open(&fixture->stream, fixture->client.session, headers, 4), QVT_OK);
+    EXPECT_EQUAL(http2_stream_open(&fixture->stream, fixture->client.session, headers, 4), QVT_OK);
 }
 
 static void finish(struct fixture *fixture, unsigned conns)
@@ -222,8 +222,8 @@ static void finish(struct fixture *fixture, unsigned conns)
     }
     net_loop_close(fixture->loop);
     uv_run(&fixture->uv, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(uv_loop_close(&fixture->uv), 0);
-    CU_ASSERT_EQUAL(fixture->closed, conns);
+    EXPECT_EQUAL(uv_loop_close(&fixture->uv), 0);
+    EXPECT_EQUAL(fixture->closed, conns);
     http2_stream_deinit(&fixture->stream);
     http2_stream_deinit(&fixture->requests[0]);
     http2_stream_deinit(&fixture->requests[1]);
@@ -236,7 +236,7 @@ static void close_of_one_side_ends_the_other(void)
     run_until_ready(&fixture);
     net_conn_close(&fixture.client);
     finish(&fixture, 2);
-    CU_ASSERT_EQUAL(fixture.ended, 1);
+    EXPECT_EQUAL(fixture.ended, 1);
 }
 
 static void streams_open_at_the_close_are_closed(void)
@@ -249,9 +249,9 @@ static void streams_open_at_the_close_are_closed(void)
         uv_run(&fixture.uv, UV_RUN_ONCE);
     }
     net_conn_close(&fixture.server);
-    CU_ASSERT_EQUAL(fixture.stream_closes, 1);
+    EXPECT_EQUAL(fixture.stream_closes, 1);
     finish(&fixture, 2);
-    CU_ASSERT_EQUAL(fixture.stream_closes, 2);
+    EXPECT_EQUAL(fixture.stream_closes, 2);
 }
 
 static void close_inside_an_event_waits_for_its_end(void)
@@ -262,7 +262,7 @@ static void close_inside_an_event_waits_for_its_end(void)
     fixture.close_in_event = true;
     open_stream(&fixture);
     finish(&fixture, 2);
-    CU_ASSERT_EQUAL(fixture.stream_closes, 2);
+    EXPECT_EQUAL(fixture.stream_closes, 2);
 }
 
 static void refused_connection_is_told_once(void)
@@ -275,9 +275,9 @@ static void refused_connection_is_told_once(void)
     uv_run(&fixture.uv, UV_RUN_NOWAIT);
     connect_to(&fixture, address);
     finish(&fixture, 1);
-    CU_ASSERT_EQUAL(fixture.connects, 1);
-    CU_ASSERT_EQUAL(fixture.connected, QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(fixture.ended, 0);
+    EXPECT_EQUAL(fixture.connects, 1);
+    EXPECT_EQUAL(fixture.connected, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(fixture.ended, 0);
 }
 
 static void connection_may_be_closed_while_connecting(void)
@@ -290,7 +290,7 @@ static void connection_may_be_closed_while_connecting(void)
         uv_run(&fixture.uv, UV_RUN_ONCE);
     }
     finish(&fixture, 2);
-    CU_ASSERT_EQUAL(fixture.connects, 0);
+    EXPECT_EQUAL(fixture.connects, 0);
 }
 
 static void taken_address_is_named(void)
@@ -299,10 +299,10 @@ static void taken_address_is_named(void)
     struct net_listener second = {.on_accept = on_accept, .on_closed = on_listener_closed};
     qvt_error error;
     start(&fixture);
-    CU_ASSERT_EQUAL(net_listener_open(&second, &fixture.uv, fixture.listener.address, &error), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(net_listener_open(&second, &fixture.uv, fixture.listener.address, &error), QVT_UNAVAILABLE);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, fixture.listener.address));
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "in use"));
-    CU_ASSERT_EQUAL(net_listener_open(&second, &fixture.uv, "nowhere", &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(net_listener_open(&second, &fixture.uv, "nowhere", &error), QVT_INVALID_ARGUMENT);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "nowhere"));
     finish(&fixture, 0);
 }
@@ -314,7 +314,7 @@ static void descriptor_for_refusals_is_had_again(void)
     close(fixture.listener.spare_fd);
     fixture.listener.spare_fd = -1; /* as when the whole system has none left */
     run_until_ready(&fixture);
-    CU_ASSERT_TRUE(fixture.listener.spare_fd >= 0);
+    EXPECT_COMPARE(fixture.listener.spare_fd, >=, 0);
     net_conn_close(&fixture.client);
     finish(&fixture, 2);
 }
@@ -327,17 +327,17 @@ static void listener_pauses_while_no_descriptor_is_free(void)
     struct rlimit before;
     start(&fixture);
     connect_to(&fixture, fixture.listener.address);
-    CU_ASSERT_EQUAL_FATAL(getrlimit(RLIMIT_NOFILE, &before), 0);
+    EXPECT_EQUAL_FATAL(getrlimit(RLIMIT_NOFILE, &before), 0);
     int lowest = fixture.listener.spare_fd;
     close(lowest);
     fixture.listener.spare_fd = -1;
     const struct rlimit none = {(rlim_t)lowest, before.rlim_max};
-    CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_NOFILE, &none), 0);
+    EXPECT_EQUAL_FATAL(setrlimit(RLIMIT_NOFILE, &none), 0);
     for (int i = 0; i < TURNS_MAX && uv_is_active((uv_handle_t *)&fixture.listener.poll); i++) {
         uv_run(&fixture.uv, UV_RUN_NOWAIT);
     }
     CU_ASSERT_FALSE(uv_is_active((uv_handle_t *)&fixture.listener.poll));
-    CU_ASSERT_EQUAL(setrlimit(RLIMIT_NOFILE, &before), 0);
+    EXPECT_EQUAL(setrlimit(RLIMIT_NOFILE, &before), 0);
     while (fixture.settings < 2) {
         uv_run(&fixture.uv, UV_RUN_ONCE);
     }
@@ -350,9 +350,9 @@ static void session_that_is_done_ends_the_connection(void)
     struct fixture fixture;
     start(&fixture);
     run_until_ready(&fixture);
-    CU_ASSERT_EQUAL(http2_session_goaway(fixture.server.session, HTTP2_NO_ERROR, qvt_slice_text("")), QVT_OK);
+    EXPECT_EQUAL(http2_session_goaway(fixture.server.session, HTTP2_NO_ERROR, qvt_slice_text("")), QVT_OK);
     finish(&fixture, 2);
-    CU_ASSERT_EQUAL(fixture.ended, 2);
+    EXPECT_EQUAL(fixture.ended, 2);
 }
 
 /* Whatever the server sent before it reset the connection is there to be read. */
@@ -362,12 +362,12 @@ static void bytes_before_a_reset_are_read(void)
     struct fixture fixture;
     start(&fixture);
     run_until_ready(&fixture);
-    CU_ASSERT_EQUAL(setsockopt(fixture.server.fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once)), 0);
-    CU_ASSERT_EQUAL(http2_session_goaway(fixture.server.session, HTTP2_NO_ERROR, qvt_slice_text("")), QVT_OK);
+    EXPECT_EQUAL(setsockopt(fixture.server.fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once)), 0);
+    EXPECT_EQUAL(http2_session_goaway(fixture.server.session, HTTP2_NO_ERROR, qvt_slice_text("")), QVT_OK);
     net_conn_flush(&fixture.server);
     finish(&fixture, 2);
-    CU_ASSERT_EQUAL(fixture.goaways, 1);
-    CU_ASSERT_EQUAL(fixture.ended, 2);
+    EXPECT_EQUAL(fixture.goaways, 1);
+    EXPECT_EQUAL(fixture.ended, 2);
 }
 
 static void use_tls(struct fixture *fixture)
@@ -385,8 +385,8 @@ static void use_tls(struct fixture *fixture)
     client.authority_file = authority.certificate;
     server.certificate_file = files.certificate;
     server.key_file = files.key;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_tls_new_server(&fixture->server_setup.tls, &server, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_tls_new_client(&fixture->client_setup.tls, &client, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_tls_new_server(&fixture->server_setup.tls, &server, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_tls_new_client(&fixture->client_setup.tls, &client, NULL), QVT_OK);
     fixture->client_setup.tls_host = "localhost";
     certificates_deinit(&certificates);
 }
@@ -405,15 +405,15 @@ static void tls_records_that_have_come_are_read_although_nothing_can_be_sent(voi
     while (fixture.request_count == 0) {
         uv_run(&fixture.uv, UV_RUN_ONCE);
     }
-    CU_ASSERT_EQUAL(http2_stream_respond(&fixture.requests[0], &status, 1, false), QVT_OK);
+    EXPECT_EQUAL(http2_stream_respond(&fixture.requests[0], &status, 1, false), QVT_OK);
     for (int i = 0; i < PIECES; i++) {
-        CU_ASSERT_EQUAL(http2_stream_send_bytes(&fixture.requests[0], qvt_slice_make(piece, PIECE)), QVT_OK);
+        EXPECT_EQUAL(http2_stream_send_bytes(&fixture.requests[0], qvt_slice_make(piece, PIECE)), QVT_OK);
         net_conn_flush(&fixture.server);
     }
     fixture.ping_on_data = true;
-    CU_ASSERT_EQUAL(shutdown(fixture.client.fd, SHUT_WR), 0);
+    EXPECT_EQUAL(shutdown(fixture.client.fd, SHUT_WR), 0);
     finish(&fixture, 2);
-    CU_ASSERT_EQUAL(fixture.received, PIECE * PIECES);
+    EXPECT_EQUAL(fixture.received, PIECE * PIECES);
     qvt_rpc_tls_unref(fixture.server_setup.tls);
     qvt_rpc_tls_unref(fixture.client_setup.tls);
 }

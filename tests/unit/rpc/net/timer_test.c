@@ -31,7 +31,7 @@ static void start(struct fixture *fixture)
 {
     *fixture = (struct fixture){.fired = 0};
     active = fixture;
-    CU_ASSERT_EQUAL_FATAL(uv_loop_init(&fixture->loop), 0);
+    EXPECT_EQUAL_FATAL(uv_loop_init(&fixture->loop), 0);
     net_timers_init(&fixture->timers, &fixture->loop);
     for (size_t i = 0; i < COUNT; i++) {
         fixture->many[i].on_due = on_due;
@@ -42,7 +42,7 @@ static void finish(struct fixture *fixture)
 {
     uv_close((uv_handle_t *)&fixture->timers.handle, NULL);
     uv_run(&fixture->loop, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(uv_loop_close(&fixture->loop), 0);
+    EXPECT_EQUAL(uv_loop_close(&fixture->loop), 0);
 }
 
 static void timers_fire_in_order_and_not_early(void)
@@ -55,9 +55,9 @@ static void timers_fire_in_order_and_not_early(void)
         net_timer_start(&fixture.timers, &fixture.many[i], entropy_u64(&entropy) % 30);
     }
     uv_run(&fixture.loop, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(fixture.fired, COUNT);
-    CU_ASSERT_EQUAL(fixture.early, 0);
-    CU_ASSERT_EQUAL(fixture.unordered, 0);
+    EXPECT_EQUAL(fixture.fired, COUNT);
+    EXPECT_EQUAL(fixture.early, 0);
+    EXPECT_EQUAL(fixture.unordered, 0);
     finish(&fixture);
 }
 
@@ -80,8 +80,8 @@ static void stopped_timers_do_not_fire(void)
         }
     }
     uv_run(&fixture.loop, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(fixture.fired, COUNT - stopped);
-    CU_ASSERT_EQUAL(fixture.unordered, 0);
+    EXPECT_EQUAL(fixture.fired, COUNT - stopped);
+    EXPECT_EQUAL(fixture.unordered, 0);
     finish(&fixture);
 }
 
@@ -94,8 +94,8 @@ static void started_again_a_timer_moves(void)
     net_timer_start(&fixture.timers, &fixture.many[0], 1);
     net_timer_start(&fixture.timers, &fixture.many[1], 2);
     uv_run(&fixture.loop, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(fixture.fired, 2);
-    CU_ASSERT_EQUAL(fixture.unordered, 0);
+    EXPECT_EQUAL(fixture.fired, 2);
+    EXPECT_EQUAL(fixture.unordered, 0);
     finish(&fixture);
 }
 
@@ -117,7 +117,7 @@ static void timer_may_be_started_again_when_it_fires(void)
     fixture.many[0].on_due = start_again;
     net_timer_start(&fixture.timers, &fixture.many[0], 0);
     uv_run(&fixture.loop, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(rounds, 3);
+    EXPECT_EQUAL(rounds, 3);
     finish(&fixture);
 }
 
@@ -126,9 +126,9 @@ static void loop_ends_when_the_last_timer_is_stopped(void)
     struct fixture fixture;
     start(&fixture);
     net_timer_start(&fixture.timers, &fixture.many[0], 3600000);
-    CU_ASSERT_NOT_EQUAL(uv_loop_alive(&fixture.loop), 0);
+    EXPECT_COMPARE(uv_loop_alive(&fixture.loop), !=, 0);
     net_timer_stop(&fixture.timers, &fixture.many[0]);
-    CU_ASSERT_EQUAL(uv_loop_alive(&fixture.loop), 0);
+    EXPECT_EQUAL(uv_loop_alive(&fixture.loop), 0);
     finish(&fixture);
 }
 

@@ -154,11 +154,11 @@ static void bytes_may_be_cut_anywhere(void)
 {
     for (size_t piece = 1; piece < 3000; piece = piece < 64 ? piece + 1 : piece * 2) {
         struct pair pair;
-        CU_ASSERT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, piece), QVT_OK);
+        EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, piece), QVT_OK);
         shake(&pair);
         CU_ASSERT_TRUE_FATAL(pair.client.session->open && pair.server.session->open);
-        CU_ASSERT_EQUAL(tls_session_write(pair.client.session, qvt_slice_text("question"), &pair.client.out), QVT_OK);
-        CU_ASSERT_EQUAL(tls_session_write(pair.server.session, qvt_slice_text("answer"), &pair.server.out), QVT_OK);
+        EXPECT_EQUAL(tls_session_write(pair.client.session, qvt_slice_text("question"), &pair.client.out), QVT_OK);
+        EXPECT_EQUAL(tls_session_write(pair.server.session, qvt_slice_text("answer"), &pair.server.out), QVT_OK);
         run(&pair);
         EXPECT_SLICE(buf_slice(&pair.server.plain), "question");
         EXPECT_SLICE(buf_slice(&pair.client.plain), "answer");
@@ -174,11 +174,12 @@ static void long_texts_become_several_records(void)
     for (size_t i = 0; i < PLAIN_MAX; i++) {
         text[i] = (char)(i * 7 + (i >> 9));
     }
-    CU_ASSERT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 65536), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 65536), QVT_OK);
     shake(&pair);
-    CU_ASSERT_EQUAL(tls_session_write(pair.server.session, qvt_slice_make(text, PLAIN_MAX), &pair.server.out), QVT_OK);
+    EXPECT_EQUAL(tls_session_write(pair.server.session, qvt_slice_make(text, PLAIN_MAX), &pair.server.out), QVT_OK);
     run(&pair);
-    CU_ASSERT_TRUE(pair.client.plain.len == PLAIN_MAX && memcmp(pair.client.plain.data, text, PLAIN_MAX) == 0);
+    EXPECT_EQUAL(pair.client.plain.len, PLAIN_MAX);
+    CU_ASSERT(memcmp(pair.client.plain.data, text, PLAIN_MAX) == 0);
     free(text);
     pair_stop(&pair);
 }
@@ -186,13 +187,13 @@ static void long_texts_become_several_records(void)
 static void an_end_says_goodbye(void)
 {
     struct pair pair;
-    CU_ASSERT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
     shake(&pair);
-    CU_ASSERT_EQUAL(tls_session_write(pair.server.session, qvt_slice_text("last"), &pair.server.out), QVT_OK);
+    EXPECT_EQUAL(tls_session_write(pair.server.session, qvt_slice_text("last"), &pair.server.out), QVT_OK);
     tls_session_close(pair.server.session, &pair.server.out);
     run(&pair);
     EXPECT_SLICE(buf_slice(&pair.client.plain), "last");
-    CU_ASSERT_EQUAL(pair.client.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(pair.client.status, QVT_UNAVAILABLE);
     EXPECT_TEXT(pair.client.session->failure, "closed by the peer");
     pair_stop(&pair);
 }
@@ -200,11 +201,11 @@ static void an_end_says_goodbye(void)
 static void ends_that_agree_on_no_protocol_say_so(void)
 {
     struct pair pair;
-    CU_ASSERT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP1, 4096), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP1, 4096), QVT_OK);
     shake(&pair);
-    CU_ASSERT_EQUAL(pair.client.status, QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(pair.client.status, QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(pair.client.session->failure, "the server does not offer HTTP/2 (ALPN h2)");
-    CU_ASSERT_EQUAL(pair.server.status, QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(pair.server.status, QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(pair.server.session->failure, "the client does not offer HTTP/1.1 (ALPN http/1.1)");
     pair_stop(&pair);
 }
@@ -212,14 +213,14 @@ static void ends_that_agree_on_no_protocol_say_so(void)
 static void a_changed_byte_ends_the_session(void)
 {
     struct pair pair;
-    CU_ASSERT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
     shake(&pair);
-    CU_ASSERT_EQUAL(tls_session_write(pair.client.session, qvt_slice_text("question"), &pair.client.out), QVT_OK);
+    EXPECT_EQUAL(tls_session_write(pair.client.session, qvt_slice_text("question"), &pair.client.out), QVT_OK);
     pair.client.out.data[pair.client.out.len - 1] ^= 1;
     run(&pair);
-    CU_ASSERT_EQUAL(pair.server.status, QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(pair.server.plain.len, 0);
-    CU_ASSERT_EQUAL(pair.client.status, QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(pair.server.status, QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(pair.server.plain.len, 0);
+    EXPECT_EQUAL(pair.client.status, QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(pair.client.session->failure, "the server ended the TLS session (Bad record MAC)");
     pair_stop(&pair);
 }
@@ -228,16 +229,16 @@ static void a_changed_byte_ends_the_session(void)
 static void a_damaged_first_flight_is_harmless(void)
 {
     struct pair first;
-    CU_ASSERT_EQUAL_FATAL(pair_start(&first, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
-    CU_ASSERT_EQUAL(take(&first.client, qvt_slice_make(NULL, 0)), QVT_OK);
+    EXPECT_EQUAL_FATAL(pair_start(&first, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
+    EXPECT_EQUAL(take(&first.client, qvt_slice_make(NULL, 0)), QVT_OK);
     for (size_t i = 0; i < first.client.out.len; i++) {
         struct pair pair;
-        CU_ASSERT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
+        EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
         QVT_ASSERT(buf_append_slice(&pair.client.out, buf_slice(&first.client.out)) == QVT_OK);
         pair.client.out.data[i] ^= 0x40;
         hand_over(&pair, &pair.client, &pair.server);
         CU_ASSERT_FALSE(pair.server.session->open);
-        CU_ASSERT_EQUAL(pair.server.status == QVT_OK, pair.server.session->failure[0] == '\0');
+        EXPECT_EQUAL(pair.server.status == QVT_OK, pair.server.session->failure[0] == '\0');
         pair_stop(&pair);
     }
     pair_stop(&first);
@@ -261,14 +262,14 @@ static void without_memory_there_is_a_status(void)
         }
         bool failed = alloc_failed();
         alloc_fail_at(0);
-        CU_ASSERT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
         tls_names_free(names);
         pair_stop(&pair);
         if (!failed) {
             break;
         }
     }
-    CU_ASSERT_TRUE(nth > 5);
+    EXPECT_COMPARE(nth, >, 5);
 }
 
 int main(int argc, char **argv)

@@ -54,7 +54,7 @@ static void sweep(qvt_status (*use)(qvt_rpc_server *server))
         qvt_status status = use(server);
         failed = alloc_failed();
         alloc_fail_at(0);
-        CU_ASSERT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
         CU_ASSERT_TRUE(nth > 1 || failed);
         qvt_rpc_server_free(server);
     }
@@ -80,7 +80,7 @@ static void sweep_answer(const struct files *files, answer_request *request)
         qvt_status status = answer_init(&answer, files, request);
         failed = alloc_failed();
         alloc_fail_at(0);
-        CU_ASSERT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
         answer_deinit(&answer);
     }
 }

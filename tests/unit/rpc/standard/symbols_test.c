@@ -53,7 +53,7 @@ static bool expect_x(void *data, qvt_slice extendee, int32_t number)
 {
     unsigned *count = data;
     EXPECT_SLICE(extendee, "p.M");
-    CU_ASSERT_EQUAL(number, 7);
+    EXPECT_EQUAL(number, 7);
     (*count)++;
     return true;
 }
@@ -62,7 +62,7 @@ static void extensions_are_told(void)
 {
     unsigned count = 0;
     CU_ASSERT_TRUE(symbols_each_extension(sample(), expect_x, &count));
-    CU_ASSERT_EQUAL(count, 1);
+    EXPECT_EQUAL(count, 1);
 }
 
 static void services_and_package_are_told(void)
@@ -87,7 +87,7 @@ static void cut_files_end_the_search(void)
         qvt_slice rest = qvt_slice_make(cut, len);
         qvt_slice name;
         while (symbols_next_import(&rest, &name)) {
-            CU_ASSERT_TRUE(name.len > 0);
+            EXPECT_COMPARE(name.len, >, 0);
         }
         free(cut);
     }

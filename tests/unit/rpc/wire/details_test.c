@@ -19,12 +19,12 @@ static void make_full(qvt_error *error)
 
 static void expect_full(const struct details *read)
 {
-    CU_ASSERT_EQUAL(read->error.status, QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(read->error.status, QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(read->error.message, "port 70000 is not 1 to 65535");
     EXPECT_TEXT(read->error.reason, "BAD_PORT");
     EXPECT_TEXT(read->error.field, "silo.port");
-    CU_ASSERT_EQUAL(read->error.retry_delay_ms, 2500);
-    CU_ASSERT_EQUAL_FATAL(read->error.fact_count, 2);
+    EXPECT_EQUAL(read->error.retry_delay_ms, 2500);
+    EXPECT_EQUAL_FATAL(read->error.fact_count, 2);
     EXPECT_TEXT(read->error.facts[0].name, "etag");
     EXPECT_TEXT(read->error.facts[0].value, "42");
     EXPECT_TEXT(read->error.facts[1].name, "silo");
@@ -38,8 +38,8 @@ static void full_error_reads_back_as_written(void)
     struct buf bytes = BUF_INIT;
     make_full(&error);
     CU_ASSERT_TRUE(details_are_needed(&error));
-    CU_ASSERT_EQUAL(details_write(&bytes, &error), QVT_OK);
-    CU_ASSERT_EQUAL(details_read(&read, buf_slice(&bytes)), QVT_OK);
+    EXPECT_EQUAL(details_write(&bytes, &error), QVT_OK);
+    EXPECT_EQUAL(details_read(&read, buf_slice(&bytes)), QVT_OK);
     expect_full(&read);
     buf_deinit(&bytes);
 }
@@ -51,12 +51,12 @@ static void plain_error_needs_no_details(void)
     struct buf bytes = BUF_INIT;
     qvt_error_set(&error, QVT_NOT_FOUND, NULL, "no such silo");
     CU_ASSERT_FALSE(details_are_needed(&error));
-    CU_ASSERT_EQUAL(details_write(&bytes, &error), QVT_OK);
-    CU_ASSERT_EQUAL(details_read(&read, buf_slice(&bytes)), QVT_OK);
-    CU_ASSERT_EQUAL(read.error.status, QVT_NOT_FOUND);
+    EXPECT_EQUAL(details_write(&bytes, &error), QVT_OK);
+    EXPECT_EQUAL(details_read(&read, buf_slice(&bytes)), QVT_OK);
+    EXPECT_EQUAL(read.error.status, QVT_NOT_FOUND);
     EXPECT_TEXT(read.error.message, "no such silo");
     CU_ASSERT_PTR_NULL(read.error.reason);
-    CU_ASSERT_EQUAL(read.error.fact_count, 0);
+    EXPECT_EQUAL(read.error.fact_count, 0);
     buf_deinit(&bytes);
 }
 
@@ -66,8 +66,8 @@ static void bytes_of_another_writer_are_read(void)
     static const char bytes[] = "\x08\x05\x12\x04gone\x1a\x30\x0a\x28type.googleapis.com/google.rpc.ErrorInfo"
                                 "\x12\x04\x0a\x02RR\x32\x01x";
     struct details read;
-    CU_ASSERT_EQUAL(details_read(&read, qvt_slice_make(bytes, sizeof(bytes) - 1)), QVT_OK);
-    CU_ASSERT_EQUAL(read.error.status, QVT_NOT_FOUND);
+    EXPECT_EQUAL(details_read(&read, qvt_slice_make(bytes, sizeof(bytes) - 1)), QVT_OK);
+    EXPECT_EQUAL(read.error.status, QVT_NOT_FOUND);
     EXPECT_TEXT(read.error.message, "gone");
     EXPECT_TEXT(read.error.reason, "RR");
 }
@@ -78,10 +78,10 @@ static void cut_anywhere_never_reads_outside(void)
     struct details read;
     struct buf bytes = BUF_INIT;
     make_full(&error);
-    CU_ASSERT_EQUAL(details_write(&bytes, &error), QVT_OK);
+    EXPECT_EQUAL(details_write(&bytes, &error), QVT_OK);
     for (size_t len = 0; len < bytes.len; len++) {
         struct buf cut = BUF_INIT;
-        CU_ASSERT_EQUAL(buf_append(&cut, bytes.data, len), QVT_OK);
+        EXPECT_EQUAL(buf_append(&cut, bytes.data, len), QVT_OK);
         qvt_status status = details_read(&read, buf_slice(&cut));
         CU_ASSERT_TRUE(status == QVT_OK || (status == QVT_INTERNAL && read.error.status == QVT_INTERNAL));
         buf_deinit(&cut);
@@ -96,12 +96,12 @@ static void texts_are_cut_and_escaped(void)
     char text[QVT_ERROR_MESSAGE_MAX * 2];
     memset(text, 'm', sizeof(text));
     memcpy(text, "a\n\x7f", 3);
-    CU_ASSERT_EQUAL(wire_put_varint(&bytes, 1, 99), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_bytes(&bytes, 2, qvt_slice_make(text, sizeof(text))), QVT_OK);
-    CU_ASSERT_EQUAL(details_read(&read, buf_slice(&bytes)), QVT_OK);
-    CU_ASSERT_EQUAL(read.error.status, QVT_UNKNOWN);
-    CU_ASSERT_EQUAL(strlen(read.error.message), QVT_ERROR_MESSAGE_MAX - 1);
-    CU_ASSERT_EQUAL(memcmp(read.error.message, "a\n\\x7fm", 7), 0);
+    EXPECT_EQUAL(wire_put_varint(&bytes, 1, 99), QVT_OK);
+    EXPECT_EQUAL(wire_put_bytes(&bytes, 2, qvt_slice_make(text, sizeof(text))), QVT_OK);
+    EXPECT_EQUAL(details_read(&read, buf_slice(&bytes)), QVT_OK);
+    EXPECT_EQUAL(read.error.status, QVT_UNKNOWN);
+    EXPECT_EQUAL(strlen(read.error.message), QVT_ERROR_MESSAGE_MAX - 1);
+    EXPECT_EQUAL(memcmp(read.error.message, "a\n\\x7fm", 7), 0);
     buf_deinit(&bytes);
 }
 
@@ -114,12 +114,12 @@ static void every_failing_allocation_leaves_the_output_alone(void)
         make_full(&error);
         alloc_fail_at(nth++);
         qvt_status status = details_write(&bytes, &error);
-        CU_ASSERT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
-        CU_ASSERT_EQUAL(bytes.len == 0, status != QVT_OK);
+        EXPECT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(bytes.len == 0, status != QVT_OK);
         buf_deinit(&bytes);
     } while (alloc_failed());
     alloc_fail_at(0);
-    CU_ASSERT_TRUE(nth > 2);
+    EXPECT_COMPARE(nth, >, 2);
 }
 
 SUITE_MAIN("rpc/wire/details", SUITE_CASE(full_error_reads_back_as_written), SUITE_CASE(plain_error_needs_no_details),

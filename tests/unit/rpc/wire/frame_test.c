@@ -37,11 +37,11 @@ static qvt_status feed(struct frame_decoder *decoder, qvt_slice input, struct se
             return status;
         }
         if (whole) {
-            CU_ASSERT_FATAL(seen->count < 4);
+            EXPECT_COMPARE_FATAL(seen->count, <, 4);
             seen->lengths[seen->count] = decoder->message.len;
             seen->compressed[seen->count++] = frame_decoder_is_compressed(decoder);
             for (size_t i = 0; i < decoder->message.len; i++) {
-                CU_ASSERT_EQUAL(decoder->message.data[i], (uint8_t)('a' + i));
+                EXPECT_EQUAL(decoder->message.data[i], (uint8_t)('a' + i));
             }
         }
     }
@@ -50,10 +50,10 @@ static qvt_status feed(struct frame_decoder *decoder, qvt_slice input, struct se
 
 static void expect_three(const struct seen *seen)
 {
-    CU_ASSERT_EQUAL_FATAL(seen->count, 3);
-    CU_ASSERT_EQUAL(seen->lengths[0], 0);
-    CU_ASSERT_EQUAL(seen->lengths[1], 3);
-    CU_ASSERT_EQUAL(seen->lengths[2], 300);
+    EXPECT_EQUAL_FATAL(seen->count, 3);
+    EXPECT_EQUAL(seen->lengths[0], 0);
+    EXPECT_EQUAL(seen->lengths[1], 3);
+    EXPECT_EQUAL(seen->lengths[2], 300);
     CU_ASSERT_FALSE(seen->compressed[0]);
     CU_ASSERT_TRUE(seen->compressed[1]);
     CU_ASSERT_FALSE(seen->compressed[2]);
@@ -63,9 +63,9 @@ static void prefix_is_flag_and_big_endian_length(void)
 {
     uint8_t prefix[FRAME_PREFIX_LEN];
     frame_write_prefix(prefix, true, 0x01020304);
-    CU_ASSERT_EQUAL(memcmp(prefix, "\1\1\2\3\4", sizeof(prefix)), 0);
+    EXPECT_EQUAL(memcmp(prefix, "\1\1\2\3\4", sizeof(prefix)), 0);
     frame_write_prefix(prefix, false, UINT32_MAX);
-    CU_ASSERT_EQUAL(memcmp(prefix, "\0\377\377\377\377", sizeof(prefix)), 0);
+    EXPECT_EQUAL(memcmp(prefix, "\0\377\377\377\377", sizeof(prefix)), 0);
 }
 
 static void whole_stream_gives_its_messages(void)
@@ -74,7 +74,7 @@ static void whole_stream_gives_its_messages(void)
     struct seen seen = {0};
     struct frame_decoder decoder;
     frame_decoder_init(&decoder, MAX_LEN);
-    CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make(bytes, make_stream(bytes)), &seen), QVT_OK);
+    EXPECT_EQUAL(feed(&decoder, qvt_slice_make(bytes, make_stream(bytes)), &seen), QVT_OK);
     expect_three(&seen);
     CU_ASSERT_FALSE(frame_decoder_is_inside(&decoder));
     frame_decoder_deinit(&decoder);
@@ -88,7 +88,7 @@ static void one_byte_at_a_time_gives_the_same(void)
     struct frame_decoder decoder;
     frame_decoder_init(&decoder, MAX_LEN);
     for (size_t i = 0; i < len; i++) {
-        CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make(bytes + i, 1), &seen), QVT_OK);
+        EXPECT_EQUAL(feed(&decoder, qvt_slice_make(bytes + i, 1), &seen), QVT_OK);
     }
     expect_three(&seen);
     frame_decoder_deinit(&decoder);
@@ -102,10 +102,10 @@ static void cut_anywhere_gives_the_same(void)
         struct seen seen = {0};
         struct frame_decoder decoder;
         frame_decoder_init(&decoder, MAX_LEN);
-        CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make(bytes, cut), &seen), QVT_OK);
+        EXPECT_EQUAL(feed(&decoder, qvt_slice_make(bytes, cut), &seen), QVT_OK);
         bool boundary = cut == 0 || cut == 5 || cut == 13 || cut == len;
-        CU_ASSERT_EQUAL(frame_decoder_is_inside(&decoder), !boundary);
-        CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make(bytes + cut, len - cut), &seen), QVT_OK);
+        EXPECT_EQUAL(frame_decoder_is_inside(&decoder), !boundary);
+        EXPECT_EQUAL(feed(&decoder, qvt_slice_make(bytes + cut, len - cut), &seen), QVT_OK);
         expect_three(&seen);
         frame_decoder_deinit(&decoder);
     }
@@ -118,10 +118,10 @@ static void limit_is_judged_from_the_prefix_alone(void)
     struct frame_decoder decoder;
     frame_decoder_init(&decoder, MAX_LEN);
     frame_write_prefix(prefix, false, MAX_LEN);
-    CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make(prefix, sizeof(prefix)), &seen), QVT_OK);
+    EXPECT_EQUAL(feed(&decoder, qvt_slice_make(prefix, sizeof(prefix)), &seen), QVT_OK);
     frame_decoder_reset(&decoder, 0);
     frame_write_prefix(prefix, false, MAX_LEN + 1);
-    CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make(prefix, sizeof(prefix)), &seen), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(feed(&decoder, qvt_slice_make(prefix, sizeof(prefix)), &seen), QVT_RESOURCE_EXHAUSTED);
     frame_decoder_deinit(&decoder);
 }
 
@@ -130,7 +130,7 @@ static void unknown_flag_is_refused(void)
     struct seen seen = {0};
     struct frame_decoder decoder;
     frame_decoder_init(&decoder, MAX_LEN);
-    CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make("\2\0\0\0\0", 5), &seen), QVT_INTERNAL);
+    EXPECT_EQUAL(feed(&decoder, qvt_slice_make("\2\0\0\0\0", 5), &seen), QVT_INTERNAL);
     frame_decoder_deinit(&decoder);
 }
 
@@ -141,9 +141,9 @@ static void promised_length_costs_nothing_before_it_comes(void)
     struct frame_decoder decoder;
     frame_decoder_init(&decoder, UINT32_MAX);
     frame_write_prefix(prefix, false, UINT32_MAX);
-    CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make(prefix, sizeof(prefix)), &seen), QVT_OK);
-    CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make("abc", 3), &seen), QVT_OK);
-    CU_ASSERT_TRUE(decoder.message.cap < 1024);
+    EXPECT_EQUAL(feed(&decoder, qvt_slice_make(prefix, sizeof(prefix)), &seen), QVT_OK);
+    EXPECT_EQUAL(feed(&decoder, qvt_slice_make("abc", 3), &seen), QVT_OK);
+    EXPECT_COMPARE(decoder.message.cap, <, 1024);
     frame_decoder_deinit(&decoder);
 }
 
@@ -152,11 +152,11 @@ static void reset_forgets_half_a_message(void)
     struct seen seen = {0};
     struct frame_decoder decoder;
     frame_decoder_init(&decoder, MAX_LEN);
-    CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make("\0\0\0\0\5abc", 8), &seen), QVT_OK);
+    EXPECT_EQUAL(feed(&decoder, qvt_slice_make("\0\0\0\0\5abc", 8), &seen), QVT_OK);
     frame_decoder_reset(&decoder, MAX_LEN);
     CU_ASSERT_FALSE(frame_decoder_is_inside(&decoder));
-    CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make("\0\0\0\0\1a", 6), &seen), QVT_OK);
-    CU_ASSERT_EQUAL(seen.count, 1);
+    EXPECT_EQUAL(feed(&decoder, qvt_slice_make("\0\0\0\0\1a", 6), &seen), QVT_OK);
+    EXPECT_EQUAL(seen.count, 1);
     frame_decoder_deinit(&decoder);
 }
 
@@ -166,7 +166,7 @@ static void without_memory_it_says_so(void)
     struct frame_decoder decoder;
     frame_decoder_init(&decoder, MAX_LEN);
     alloc_fail_at(1);
-    CU_ASSERT_EQUAL(feed(&decoder, qvt_slice_make("\0\0\0\0\1a", 6), &seen), QVT_NO_MEMORY);
+    EXPECT_EQUAL(feed(&decoder, qvt_slice_make("\0\0\0\0\1a", 6), &seen), QVT_NO_MEMORY);
     alloc_fail_at(0);
     frame_decoder_deinit(&decoder);
 }

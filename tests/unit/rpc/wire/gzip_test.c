@@ -22,9 +22,9 @@ static void expect_round_trip(size_t len)
     struct buf packed = BUF_INIT;
     struct buf back = BUF_INIT;
     qvt_slice parts[] = {qvt_slice_make(text, len / 3), qvt_slice_make(text + len / 3, len - len / 3)};
-    CU_ASSERT_EQUAL_FATAL(gzip_deflate(&packed, parts, 2), QVT_OK);
-    CU_ASSERT_EQUAL(gzip_inflate(&back, buf_slice(&packed), (uint32_t)len), QVT_OK);
-    CU_ASSERT_EQUAL(back.len, len);
+    EXPECT_EQUAL_FATAL(gzip_deflate(&packed, parts, 2), QVT_OK);
+    EXPECT_EQUAL(gzip_inflate(&back, buf_slice(&packed), (uint32_t)len), QVT_OK);
+    EXPECT_EQUAL(back.len, len);
     CU_ASSERT_TRUE(len == 0 || memcmp(back.data, text, len) == 0);
     buf_deinit(&packed);
     buf_deinit(&back);
@@ -45,11 +45,11 @@ static void longer_than_allowed_is_refused(void)
     struct buf back = BUF_INIT;
     fill();
     qvt_slice whole = qvt_slice_make(text, LONG);
-    CU_ASSERT_EQUAL_FATAL(gzip_deflate(&packed, &whole, 1), QVT_OK);
-    CU_ASSERT_EQUAL(gzip_inflate(&back, buf_slice(&packed), LONG - 1), QVT_RESOURCE_EXHAUSTED);
-    CU_ASSERT_TRUE(back.len <= LONG);
+    EXPECT_EQUAL_FATAL(gzip_deflate(&packed, &whole, 1), QVT_OK);
+    EXPECT_EQUAL(gzip_inflate(&back, buf_slice(&packed), LONG - 1), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_COMPARE(back.len, <=, LONG);
     buf_clear(&back);
-    CU_ASSERT_EQUAL(gzip_inflate(&back, buf_slice(&packed), 0), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(gzip_inflate(&back, buf_slice(&packed), 0), QVT_RESOURCE_EXHAUSTED);
     buf_deinit(&packed);
     buf_deinit(&back);
 }
@@ -59,15 +59,15 @@ static void cut_changed_or_continued_is_corrupt(void)
     struct buf packed = BUF_INIT;
     struct buf back = BUF_INIT;
     qvt_slice part = qvt_slice_text("some message that is to be sent");
-    CU_ASSERT_EQUAL_FATAL(gzip_deflate(&packed, &part, 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(gzip_deflate(&packed, &part, 1), QVT_OK);
     for (size_t len = 0; len < packed.len; len++) {
-        CU_ASSERT_EQUAL(gzip_inflate(&back, qvt_slice_make(packed.data, len), 1000), QVT_INTERNAL);
+        EXPECT_EQUAL(gzip_inflate(&back, qvt_slice_make(packed.data, len), 1000), QVT_INTERNAL);
     }
     packed.data[packed.len - 5] ^= 1;
-    CU_ASSERT_EQUAL(gzip_inflate(&back, buf_slice(&packed), 1000), QVT_INTERNAL);
+    EXPECT_EQUAL(gzip_inflate(&back, buf_slice(&packed), 1000), QVT_INTERNAL);
     packed.data[packed.len - 5] ^= 1;
-    CU_ASSERT_EQUAL(buf_append_byte(&packed, 0), QVT_OK);
-    CU_ASSERT_EQUAL(gzip_inflate(&back, buf_slice(&packed), 1000), QVT_INTERNAL);
+    EXPECT_EQUAL(buf_append_byte(&packed, 0), QVT_OK);
+    EXPECT_EQUAL(gzip_inflate(&back, buf_slice(&packed), 1000), QVT_INTERNAL);
     buf_deinit(&packed);
     buf_deinit(&back);
 }
@@ -77,11 +77,11 @@ static void framed_message_has_its_prefix(void)
     struct buf out = BUF_INIT;
     struct buf back = BUF_INIT;
     qvt_slice parts[] = {qvt_slice_text("some "), qvt_slice_text("message")};
-    CU_ASSERT_EQUAL_FATAL(buf_append_byte(&out, 'x'), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(gzip_frame(&out, parts, 2), QVT_OK);
-    CU_ASSERT_EQUAL(out.data[1], 1);
-    CU_ASSERT_EQUAL(out.data[5], out.len - 6);
-    CU_ASSERT_EQUAL(gzip_inflate(&back, qvt_slice_make(out.data + 6, out.len - 6), 1000), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_append_byte(&out, 'x'), QVT_OK);
+    EXPECT_EQUAL_FATAL(gzip_frame(&out, parts, 2), QVT_OK);
+    EXPECT_EQUAL(out.data[1], 1);
+    EXPECT_EQUAL(out.data[5], out.len - 6);
+    EXPECT_EQUAL(gzip_inflate(&back, qvt_slice_make(out.data + 6, out.len - 6), 1000), QVT_OK);
     EXPECT_SLICE(buf_slice(&back), "some message");
     buf_deinit(&out);
     buf_deinit(&back);

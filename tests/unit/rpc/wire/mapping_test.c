@@ -14,9 +14,9 @@ static void resets_map_as_grpc_says(void)
         QVT_INTERNAL, QVT_RESOURCE_EXHAUSTED, QVT_PERMISSION_DENIED, QVT_UNKNOWN,   QVT_UNKNOWN,
     };
     for (uint32_t code = 0; code < sizeof(expected) / sizeof(expected[0]); code++) {
-        CU_ASSERT_EQUAL(mapping_from_http2(code), expected[code]);
+        EXPECT_EQUAL(mapping_from_http2(code), expected[code]);
     }
-    CU_ASSERT_EQUAL(mapping_from_http2(UINT32_MAX), QVT_UNKNOWN);
+    EXPECT_EQUAL(mapping_from_http2(UINT32_MAX), QVT_UNKNOWN);
     EXPECT_TEXT(mapping_http2_name(HTTP2_REFUSED_STREAM), "REFUSED_STREAM");
     EXPECT_TEXT(mapping_http2_name(99), "unknown code");
 }
@@ -32,7 +32,7 @@ static void http_maps_as_grpc_says(void)
         {200, QVT_UNKNOWN},     {500, QVT_UNKNOWN},         {415, QVT_UNKNOWN},           {-1, QVT_UNKNOWN},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        CU_ASSERT_EQUAL(mapping_from_http(cases[i].code), cases[i].status);
+        EXPECT_EQUAL(mapping_from_http(cases[i].code), cases[i].status);
     }
 }
 
@@ -41,12 +41,12 @@ static void grpc_status_is_a_decimal_of_0_to_16(void)
     for (int code = 0; code <= 16; code++) {
         char text[16];
         snprintf(text, sizeof(text), "%d", code);
-        CU_ASSERT_EQUAL((int)mapping_from_grpc_text(qvt_slice_text(text)), code);
+        EXPECT_EQUAL((int)mapping_from_grpc_text(qvt_slice_text(text)), code);
         EXPECT_TEXT(mapping_to_grpc_text((qvt_status)code), text);
     }
     const char *const bad[] = {"", "17", "-1", "00", "1 ", "x"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        CU_ASSERT_EQUAL(mapping_from_grpc_text(qvt_slice_text(bad[i])), QVT_UNKNOWN);
+        EXPECT_EQUAL(mapping_from_grpc_text(qvt_slice_text(bad[i])), QVT_UNKNOWN);
     }
     EXPECT_TEXT(mapping_to_grpc_text(QVT_NO_MEMORY), "8");
 }

@@ -18,9 +18,9 @@ static void order_and_duplicates_are_kept(void)
     for (int i = 0; i < 100; i++) {
         char value[16];
         snprintf(value, sizeof(value), "%d", i);
-        CU_ASSERT_EQUAL(metadata_list_add(&list, text(i % 2 == 0 ? "even" : "odd"), text(value)), QVT_OK);
+        EXPECT_EQUAL(metadata_list_add(&list, text(i % 2 == 0 ? "even" : "odd"), text(value)), QVT_OK);
     }
-    CU_ASSERT_EQUAL_FATAL(list.view.count, 100);
+    EXPECT_EQUAL_FATAL(list.view.count, 100);
     for (int i = 0; i < 100; i++) {
         char value[16];
         snprintf(value, sizeof(value), "%d", i);
@@ -35,11 +35,11 @@ static void order_and_duplicates_are_kept(void)
 static void binary_values_are_split_and_decoded(void)
 {
     struct metadata_list list = METADATA_LIST_INIT;
-    CU_ASSERT_EQUAL(metadata_list_add_wire(&list, text("a-bin"), text("YQ==,Yg , !,,Yw")), QVT_OK);
-    CU_ASSERT_EQUAL(metadata_list_add_wire(&list, text("b-bin"), text("")), QVT_OK);
-    CU_ASSERT_EQUAL(metadata_list_add_wire(&list, text("plain"), text("YQ==,Yg")), QVT_OK);
+    EXPECT_EQUAL(metadata_list_add_wire(&list, text("a-bin"), text("YQ==,Yg , !,,Yw")), QVT_OK);
+    EXPECT_EQUAL(metadata_list_add_wire(&list, text("b-bin"), text("")), QVT_OK);
+    EXPECT_EQUAL(metadata_list_add_wire(&list, text("plain"), text("YQ==,Yg")), QVT_OK);
     const char *const values[] = {"a", "b", "", "c", "", "YQ==,Yg"};
-    CU_ASSERT_EQUAL_FATAL(list.view.count, 6);
+    EXPECT_EQUAL_FATAL(list.view.count, 6);
     for (size_t i = 0; i < 6; i++) {
         EXPECT_SLICE(list.view.entries[i].value, values[i]);
     }
@@ -49,11 +49,11 @@ static void binary_values_are_split_and_decoded(void)
 static void clear_keeps_nothing_but_memory(void)
 {
     struct metadata_list list = METADATA_LIST_INIT;
-    CU_ASSERT_EQUAL(metadata_list_add(&list, text("a"), text("b")), QVT_OK);
+    EXPECT_EQUAL(metadata_list_add(&list, text("a"), text("b")), QVT_OK);
     metadata_list_clear(&list);
-    CU_ASSERT_EQUAL(list.view.count, 0);
+    EXPECT_EQUAL(list.view.count, 0);
     alloc_fail_at(1);
-    CU_ASSERT_EQUAL(metadata_list_add(&list, text("c"), text("d")), QVT_OK);
+    EXPECT_EQUAL(metadata_list_add(&list, text("c"), text("d")), QVT_OK);
     alloc_fail_at(0);
     EXPECT_SLICE(list.view.entries[0].name, "c");
     metadata_list_deinit(&list);
@@ -82,16 +82,16 @@ static qvt_status check(const char *name, const char *value)
 
 static void only_what_the_wire_can_carry_may_be_sent(void)
 {
-    CU_ASSERT_EQUAL(check("x-a_b.9", "printable ~"), QVT_OK);
-    CU_ASSERT_EQUAL(check("x-bin", "\x01\xff\n"), QVT_OK);
-    CU_ASSERT_EQUAL(check("x", ""), QVT_OK);
-    CU_ASSERT_EQUAL(check("X", "v"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(check("x y", "v"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(check("", "v"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(check("grpc-status", "0"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(check("content-type", "text"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(check("x", "\n"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(check("x", "\xc3\xa9"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(check("x-a_b.9", "printable ~"), QVT_OK);
+    EXPECT_EQUAL(check("x-bin", "\x01\xff\n"), QVT_OK);
+    EXPECT_EQUAL(check("x", ""), QVT_OK);
+    EXPECT_EQUAL(check("X", "v"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(check("x y", "v"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(check("", "v"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(check("grpc-status", "0"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(check("content-type", "text"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(check("x", "\n"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(check("x", "\xc3\xa9"), QVT_INVALID_ARGUMENT);
 }
 
 static qvt_status fill(struct metadata_list *list)
@@ -112,7 +112,7 @@ static void every_failing_allocation_leaves_a_sound_list(void)
         struct metadata_list list = METADATA_LIST_INIT;
         alloc_fail_at(nth++);
         qvt_status status = fill(&list);
-        CU_ASSERT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
         for (size_t i = 0; i < list.view.count; i++) {
             EXPECT_SLICE(list.view.entries[i].name, "name-bin");
             EXPECT_SLICE(list.view.entries[i].value, i % 2 == 0 ? "abcdefghijklmnop" : "a");
@@ -120,7 +120,7 @@ static void every_failing_allocation_leaves_a_sound_list(void)
         metadata_list_deinit(&list);
     } while (alloc_failed());
     alloc_fail_at(0);
-    CU_ASSERT_TRUE(nth > 3);
+    EXPECT_COMPARE(nth, >, 3);
 }
 
 SUITE_MAIN("rpc/wire/metadata", SUITE_CASE(order_and_duplicates_are_kept),

@@ -23,8 +23,8 @@ static void every_unit_is_known(void)
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         int64_t ns = -1;
-        CU_ASSERT_EQUAL(timeout_parse(qvt_slice_text(cases[i].text), &ns), QVT_OK);
-        CU_ASSERT_EQUAL(ns, cases[i].ns);
+        EXPECT_EQUAL(timeout_parse(qvt_slice_text(cases[i].text), &ns), QVT_OK);
+        EXPECT_EQUAL(ns, cases[i].ns);
     }
 }
 
@@ -34,7 +34,7 @@ static void anything_else_is_refused(void)
                                "+1S", "1.5S", " 1S", "1S ", "0x1S", "SS"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         int64_t ns = 0;
-        CU_ASSERT_EQUAL(timeout_parse(qvt_slice_text(bad[i]), &ns), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(timeout_parse(qvt_slice_text(bad[i]), &ns), QVT_INVALID_ARGUMENT);
     }
 }
 
@@ -54,7 +54,7 @@ static void format_takes_the_finest_unit_that_fits(void)
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         char text[TIMEOUT_TEXT_MAX];
-        CU_ASSERT_EQUAL(timeout_format(cases[i].ns, text), strlen(cases[i].text));
+        EXPECT_EQUAL(timeout_format(cases[i].ns, text), strlen(cases[i].text));
         EXPECT_TEXT(text, cases[i].text);
     }
 }
@@ -65,8 +65,9 @@ static void formatting_never_shortens(void)
         char text[TIMEOUT_TEXT_MAX];
         int64_t back = 0;
         size_t len = timeout_format(ns, text);
-        CU_ASSERT_EQUAL(timeout_parse(qvt_slice_make(text, len), &back), QVT_OK);
-        CU_ASSERT_TRUE(back >= ns && back / 2 < ns);
+        EXPECT_EQUAL(timeout_parse(qvt_slice_make(text, len), &back), QVT_OK);
+        EXPECT_COMPARE(back, >=, ns);
+        EXPECT_COMPARE(back / 2, <, ns);
     }
 }
 

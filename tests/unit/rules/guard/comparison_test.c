@@ -44,54 +44,54 @@ static enum comparison_verdict judge(struct comparison_calls target, struct comp
 
 static void a_finding_needs_five_bad_calls_and_a_comparison_200_calls(void)
 {
-    CU_ASSERT_EQUAL(judge(calls_of(4, 1000, 0), calls_of(100000, 0, 0)), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge(calls_of(5, 1000, 0), calls_of(100000, 0, 0)), COMPARISON_FAILS_MORE);
-    CU_ASSERT_EQUAL(judge(calls_of(199, 0, 0), calls_of(200, 0, 0)), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge(calls_of(200, 0, 0), calls_of(199, 0, 0)), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge(calls_of(200, 0, 0), calls_of(200, 0, 0)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge(calls_of(4, 1000, 0), calls_of(100000, 0, 0)), COMPARISON_TOO_FEW);
+    EXPECT_EQUAL(judge(calls_of(5, 1000, 0), calls_of(100000, 0, 0)), COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(judge(calls_of(199, 0, 0), calls_of(200, 0, 0)), COMPARISON_TOO_FEW);
+    EXPECT_EQUAL(judge(calls_of(200, 0, 0), calls_of(199, 0, 0)), COMPARISON_TOO_FEW);
+    EXPECT_EQUAL(judge(calls_of(200, 0, 0), calls_of(200, 0, 0)), COMPARISON_NOT_WORSE);
 }
 
 static void actors_that_failed_before_they_moved_are_not_the_targets_fault(void)
 {
     const struct comparison_calls target = calls_of(1000, 100, 0), current = calls_of(99000, 0, 0);
-    CU_ASSERT_EQUAL(judge_after(target, current, calls_of(1000000, 1, 0)), COMPARISON_NOT_WORSE);
-    CU_ASSERT_EQUAL(judge_after(target, current, calls_of(1000000, 0, 0)), COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(judge_after(target, current, calls_of(1000000, 1, 0)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge_after(target, current, calls_of(1000000, 0, 0)), COMPARISON_FAILS_MORE);
 }
 
 static void without_calls_of_the_current_version_the_baseline_is_the_control(void)
 {
     const struct comparison_calls none = calls_of(0, 0, 0), baseline = calls_of(100000, 10, 0);
-    CU_ASSERT_EQUAL(judge_after(calls_of(100000, 25, 0), none, baseline), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge_after(calls_of(100000, 35, 0), none, baseline), COMPARISON_FAILS_MORE);
-    CU_ASSERT_EQUAL(judge(calls_of(1000, 800, 0), none), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge(calls_of(1000, 900, 0), none), COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(judge_after(calls_of(100000, 25, 0), none, baseline), COMPARISON_TOO_FEW);
+    EXPECT_EQUAL(judge_after(calls_of(100000, 35, 0), none, baseline), COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(judge(calls_of(1000, 800, 0), none), COMPARISON_TOO_FEW);
+    EXPECT_EQUAL(judge(calls_of(1000, 900, 0), none), COMPARISON_FAILS_MORE);
 }
 
 static void a_control_with_cold_caches_does_not_excuse_slow_calls(void)
 {
     const struct comparison_calls cold = {.ok = 1000}, baseline = calls_of(100000, 0, 0);
-    CU_ASSERT_EQUAL(judge_after(calls_of(1000, 0, 1000), cold, baseline), COMPARISON_SLOWER);
-    CU_ASSERT_EQUAL(judge_after(calls_of(1000, 0, 0), cold, baseline), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge_after(calls_of(1000, 0, 1000), cold, baseline), COMPARISON_SLOWER);
+    EXPECT_EQUAL(judge_after(calls_of(1000, 0, 0), cold, baseline), COMPARISON_NOT_WORSE);
 }
 
 static void a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it(void)
 {
-    CU_ASSERT_EQUAL(judge(calls_of(1000000, 14, 0), calls_of(1000000, 10, 0)), COMPARISON_NOT_WORSE);
-    CU_ASSERT_EQUAL(judge(calls_of(1000000, 15, 0), calls_of(1000000, 10, 0)), COMPARISON_FAILS_MORE);
-    CU_ASSERT_EQUAL(judge(calls_of(1000, 15, 0), calls_of(1000, 10, 0)), COMPARISON_NOT_WORSE);
-    CU_ASSERT_EQUAL(judge(calls_of(1000000, 10, 0), calls_of(1000000, 15, 0)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge(calls_of(1000000, 14, 0), calls_of(1000000, 10, 0)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge(calls_of(1000000, 15, 0), calls_of(1000000, 10, 0)), COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(judge(calls_of(1000, 15, 0), calls_of(1000, 10, 0)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge(calls_of(1000000, 10, 0), calls_of(1000000, 15, 0)), COMPARISON_NOT_WORSE);
 }
 
 static void a_version_is_slower_if_more_calls_lie_above_the_others_99th_percentile(void)
 {
-    CU_ASSERT_EQUAL(judge(calls_of(10000, 0, 100), calls_of(10000, 0, 5)), COMPARISON_SLOWER);
-    CU_ASSERT_EQUAL(judge(calls_of(10000, 0, 5), calls_of(10000, 0, 5)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge(calls_of(10000, 0, 100), calls_of(10000, 0, 5)), COMPARISON_SLOWER);
+    EXPECT_EQUAL(judge(calls_of(10000, 0, 5), calls_of(10000, 0, 5)), COMPARISON_NOT_WORSE);
     struct comparison_calls target = calls_of(10000, 0, 100);
     struct comparison_calls current = calls_of(10000, 0, 5);
     struct comparison comparison = comparison_make(&target, &current);
-    CU_ASSERT_EQUAL(comparison.slow_above_ms, 4);
-    CU_ASSERT_EQUAL(comparison.target_slow, 1000);
-    CU_ASSERT_EQUAL(comparison.current_slow, 50);
+    EXPECT_EQUAL(comparison.slow_above_ms, 4);
+    EXPECT_EQUAL(comparison.target_slow, 1000);
+    EXPECT_EQUAL(comparison.current_slow, 50);
 }
 
 /* The current version's median is 2 to 4 ms, its 90th percentile 8 to 16 ms, and its 99th 256 to 512 ms. */
@@ -101,12 +101,16 @@ static void a_version_is_slower_if_more_calls_take_twice_the_median_or_the_90th_
     const struct comparison_calls hardly = {.ok = 10000, .buckets = {[3] = 7000, [5] = 2500, [9] = 500}};
     const struct comparison_calls usual = {.ok = 10000, .buckets = {[4] = 9500, [9] = 500}};
     const struct comparison_calls upper = {.ok = 10000, .buckets = {[2] = 7000, [6] = 2500, [9] = 500}};
-    CU_ASSERT_EQUAL(judge(hardly, current), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge(hardly, current), COMPARISON_NOT_WORSE);
     struct comparison found = compare((struct comparison_sides){usual, current}, current, NOTHING);
-    CU_ASSERT(found.verdict == COMPARISON_SLOWER && found.slow_above_ms == 8 && found.target_slow == 10000);
+    EXPECT_EQUAL(found.verdict, COMPARISON_SLOWER);
+    EXPECT_EQUAL(found.slow_above_ms, 8);
+    EXPECT_EQUAL(found.target_slow, 10000);
     found = compare((struct comparison_sides){upper, current}, current, NOTHING);
-    CU_ASSERT(found.verdict == COMPARISON_SLOWER && found.slow_above_ms == 32 && found.target_slow == 3000);
-    CU_ASSERT_EQUAL(comparison_make(&upper, &current).slow_above_ms, 32);
+    EXPECT_EQUAL(found.verdict, COMPARISON_SLOWER);
+    EXPECT_EQUAL(found.slow_above_ms, 32);
+    EXPECT_EQUAL(found.target_slow, 3000);
+    EXPECT_EQUAL(comparison_make(&upper, &current).slow_above_ms, 32);
 }
 
 static void what_is_tolerated_stops_nothing(void)
@@ -114,19 +118,19 @@ static void what_is_tolerated_stops_nothing(void)
     const struct comparison_calls good = calls_of(100000, 1, 0);
     const struct comparison_sides few = {calls_of(100000, 5, 0), good}, more = {calls_of(100000, 7, 0), good};
     const struct comparison_sides slow = {calls_of(100000, 1, 1000), good}; /* 64 to 128 ms */
-    CU_ASSERT_EQUAL(compare(few, good, NOTHING).verdict, COMPARISON_FAILS_MORE);
-    CU_ASSERT_EQUAL(compare(few, good, (struct comparison_tolerance){0.005, 0}).verdict, COMPARISON_NOT_WORSE);
-    CU_ASSERT_EQUAL(compare(more, good, (struct comparison_tolerance){0.005, 0}).verdict, COMPARISON_FAILS_MORE);
-    CU_ASSERT_EQUAL(compare(slow, good, (struct comparison_tolerance){0, 64}).verdict, COMPARISON_SLOWER);
-    CU_ASSERT_EQUAL(compare(slow, good, (struct comparison_tolerance){0, 65}).verdict, COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(compare(few, good, NOTHING).verdict, COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(compare(few, good, (struct comparison_tolerance){0.005, 0}).verdict, COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(compare(more, good, (struct comparison_tolerance){0.005, 0}).verdict, COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(compare(slow, good, (struct comparison_tolerance){0, 64}).verdict, COMPARISON_SLOWER);
+    EXPECT_EQUAL(compare(slow, good, (struct comparison_tolerance){0, 65}).verdict, COMPARISON_NOT_WORSE);
 }
 
 static void calls_without_latency_are_compared_by_their_failures(void)
 {
     struct comparison_calls target = {.ok = 500, .failed = 500};
     struct comparison_calls current = {.ok = 1000};
-    CU_ASSERT_EQUAL(judge(target, current), COMPARISON_FAILS_MORE);
-    CU_ASSERT_EQUAL(judge(current, target), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge(target, current), COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(judge(current, target), COMPARISON_NOT_WORSE);
 }
 
 static void reports_may_count_a_call_in_its_bucket_or_in_all_later_ones_too(void)
@@ -137,24 +141,24 @@ static void reports_may_count_a_call_in_its_bucket_or_in_all_later_ones_too(void
     struct comparison_calls b = {.ok = 0};
     comparison_add(&a, 8, 2, once, 4);
     comparison_add(&b, 8, 2, often, 4);
-    CU_ASSERT_EQUAL(a.failed, 2);
-    CU_ASSERT_EQUAL(a.buckets[2], 5);
-    CU_ASSERT_EQUAL(memcmp(&a, &b, sizeof a), 0);
+    EXPECT_EQUAL(a.failed, 2);
+    EXPECT_EQUAL(a.buckets[2], 5);
+    EXPECT_EQUAL(memcmp(&a, &b, sizeof a), 0);
 }
 
 static void huge_reports_do_not_wrap_a_sum_around(void)
 {
     struct comparison_calls calls = {.failed = 7};
     comparison_add(&calls, UINT64_MAX, UINT64_MAX - 6, NULL, 0);
-    CU_ASSERT(calls.failed > 7 && comparison_count(&calls) > calls.failed);
+    EXPECT_COMPARE(calls.failed, >, 7);
+    EXPECT_COMPARE(comparison_count(&calls), >, calls.failed);
 }
 
 static void an_outage_in_the_baseline_does_not_excuse_the_target_in_the_first_step(void)
 {
-    CU_ASSERT_EQUAL(judge_after(calls_of(500, 1000, 0), calls_of(50000, 0, 0), calls_of(50000, 50, 0)),
-                    COMPARISON_FAILS_MORE);
-    CU_ASSERT_EQUAL(judge_after(calls_of(500, 0, 1000), calls_of(50000, 0, 0), calls_of(50000, 0, 50)),
-                    COMPARISON_SLOWER);
+    EXPECT_EQUAL(judge_after(calls_of(500, 1000, 0), calls_of(50000, 0, 0), calls_of(50000, 50, 0)),
+                 COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(judge_after(calls_of(500, 0, 1000), calls_of(50000, 0, 0), calls_of(50000, 0, 50)), COMPARISON_SLOWER);
 }
 
 static void a_baseline_leaves_out_an_outage_only_if_it_is_over(void)
@@ -163,9 +167,9 @@ static void a_baseline_leaves_out_an_outage_only_if_it_is_over(void)
                                   slow = calls_of(1000, 10, 100);
     const struct comparison_calls *over[] = {&usual, &failing, &usual, &usual}, *lasting[] = {&usual, &usual, &failing};
     const struct comparison_calls *slow_for_a_while[] = {&usual, &usual, &usual, &usual, &usual, &slow, &usual};
-    CU_ASSERT_EQUAL(comparison_sum_usual(over, 4).failed, 30);
-    CU_ASSERT_EQUAL(comparison_sum_usual(lasting, 3).failed, 220);
-    CU_ASSERT_EQUAL(comparison_sum_usual(slow_for_a_while, 7).buckets[7], 0);
+    EXPECT_EQUAL(comparison_sum_usual(over, 4).failed, 30);
+    EXPECT_EQUAL(comparison_sum_usual(lasting, 3).failed, 220);
+    EXPECT_EQUAL(comparison_sum_usual(slow_for_a_while, 7).buckets[7], 0);
 }
 
 static enum comparison_verdict judge_successes(struct comparison_calls target, struct comparison_calls current)
@@ -175,21 +179,21 @@ static enum comparison_verdict judge_successes(struct comparison_calls target, s
 
 static void the_speed_of_failed_calls_does_not_count(void)
 {
-    CU_ASSERT_EQUAL(judge_successes(calls_of(1000, 0, 1000), calls_of(1000, 1000, 0)), COMPARISON_NOT_WORSE);
-    CU_ASSERT_EQUAL(judge_successes(calls_of(1000, 0, 1000), calls_of(1000, 600, 400)), COMPARISON_NOT_WORSE);
-    CU_ASSERT_EQUAL(judge_successes(calls_of(1000, 300, 300), calls_of(1000, 300, 0)), COMPARISON_NOT_WORSE);
-    CU_ASSERT_EQUAL(judge_successes(calls_of(1000, 300, 700), calls_of(1000, 300, 0)), COMPARISON_SLOWER);
+    EXPECT_EQUAL(judge_successes(calls_of(1000, 0, 1000), calls_of(1000, 1000, 0)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge_successes(calls_of(1000, 0, 1000), calls_of(1000, 600, 400)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge_successes(calls_of(1000, 300, 300), calls_of(1000, 300, 0)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge_successes(calls_of(1000, 300, 700), calls_of(1000, 300, 0)), COMPARISON_SLOWER);
 }
 
 static void few_old_calls_prove_nothing_about_speed(void)
 {
     const struct comparison_calls slow = calls_of(60, 0, 1000), few = calls_of(13, 0, 0);
-    CU_ASSERT_EQUAL(judge(slow, few), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge(calls_of(1000, 0, 1000), few), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge(slow, calls_of(20, 0, 0)), COMPARISON_SLOWER);
-    CU_ASSERT_EQUAL(judge_after(slow, few, calls_of(1000, 0, 500)), COMPARISON_TOO_FEW);
-    CU_ASSERT_EQUAL(judge_after(slow, few, calls_of(1000, 0, 0)), COMPARISON_SLOWER);
-    CU_ASSERT_EQUAL(judge_after(slow, calls_of(13, 0, 1000), calls_of(1000, 0, 0)), COMPARISON_TOO_FEW);
+    EXPECT_EQUAL(judge(slow, few), COMPARISON_TOO_FEW);
+    EXPECT_EQUAL(judge(calls_of(1000, 0, 1000), few), COMPARISON_TOO_FEW);
+    EXPECT_EQUAL(judge(slow, calls_of(20, 0, 0)), COMPARISON_SLOWER);
+    EXPECT_EQUAL(judge_after(slow, few, calls_of(1000, 0, 500)), COMPARISON_TOO_FEW);
+    EXPECT_EQUAL(judge_after(slow, few, calls_of(1000, 0, 0)), COMPARISON_SLOWER);
+    EXPECT_EQUAL(judge_after(slow, calls_of(13, 0, 1000), calls_of(1000, 0, 0)), COMPARISON_TOO_FEW);
 }
 
 static void the_calls_of_a_process_that_warms_up_count_as_100_ms_shorter(void)

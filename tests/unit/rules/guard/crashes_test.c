@@ -12,10 +12,12 @@ static void expiries_within_one_lease_time_are_one_crash(void)
     struct crashes crashes = {.count = 0};
     crashes_add(&crashes, (struct crash){.silos = 4, .lease_us = 15, .ended_us = 85, .now_us = 100});
     crashes_add(&crashes, (struct crash){.silos = 3, .lease_us = 15, .ended_us = 99, .now_us = 114});
-    CU_ASSERT(crashes.count == 1 && crashes.processes == 2 && crashes.silos == 4);
+    EXPECT_EQUAL(crashes.count, 1);
+    EXPECT_EQUAL(crashes.processes, 2);
+    EXPECT_EQUAL(crashes.silos, 4);
     crashes_add(&crashes, (struct crash){.silos = 3, .now_us = 114}); /* another process took the id */
     crashes_add(&crashes, (struct crash){.silos = 3, .lease_us = 15, .ended_us = 100, .now_us = 115});
-    CU_ASSERT_EQUAL(crashes.count, 3);
+    EXPECT_EQUAL(crashes.count, 3);
 }
 
 static void a_crash_is_late_after_two_minutes_without_the_lease(void)
@@ -23,9 +25,9 @@ static void a_crash_is_late_after_two_minutes_without_the_lease(void)
     struct crashes crashes = {.count = 0};
     crashes_add(&crashes,
                 (struct crash){.lease_us = MINUTE_US, .ended_us = 2 * MINUTE_US - 1, .now_us = 3 * MINUTE_US - 1});
-    CU_ASSERT_EQUAL(crashes.late, 0);
+    EXPECT_EQUAL(crashes.late, 0);
     crashes_add(&crashes, (struct crash){.ended_us = 2 * MINUTE_US});
-    CU_ASSERT_EQUAL(crashes.late, 1);
+    EXPECT_EQUAL(crashes.late, 1);
 }
 
 /* So many silos have run for an hour. */

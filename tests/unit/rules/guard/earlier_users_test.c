@@ -68,8 +68,8 @@ static void failures_count_at_once_and_among_all_answers(void)
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_LOGGING_IN), "");
 
     answer(WITHOUT_COOKIE, NEW, 40, 500);
-    CU_ASSERT_STRING_EQUAL(finding(EARLIER_LOGGING_IN), "POST /save answered 500 for 40 of 40 users, against 0 of 40");
-    CU_ASSERT_EQUAL(earlier.moved_users, 41);
+    EXPECT_TEXT(finding(EARLIER_LOGGING_IN), "POST /save answered 500 for 40 of 40 users, against 0 of 40");
+    EXPECT_EQUAL(earlier.moved_users, 41);
 }
 
 static void refusals_count_after_a_cookie_and_the_time_to_log_in(void)
@@ -82,8 +82,8 @@ static void refusals_count_after_a_cookie_and_the_time_to_log_in(void)
 
     answer(LOGGED_IN, NEW, 40, 403);
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_LOGGING_IN), "");
-    CU_ASSERT_STRING_EQUAL(finding(EARLIER_SETTLED),
-                           "The service answered 403 for 40 of 40 users, against 0 of 40, most clearly at POST /save");
+    EXPECT_TEXT(finding(EARLIER_SETTLED),
+                "The service answered 403 for 40 of 40 users, against 0 of 40, most clearly at POST /save");
 }
 
 static void a_stale_form_is_no_finding(void)
@@ -121,10 +121,10 @@ static const struct earlier_question WAITING = {.recorded = EARLIER_USERS_AWAITE
 static void pins_end_at_the_limit_if_a_proxy_hears_it(void)
 {
     struct earlier_question question = WAITING;
-    CU_ASSERT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_AWAITED);
+    EXPECT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_AWAITED);
 
     question.waited_us = question.limit_us;
-    CU_ASSERT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_MOVED);
+    EXPECT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_MOVED);
     CU_ASSERT(earlier_wait_decide(&question).holds_step);
 
     question.has_proxies = false;
@@ -135,7 +135,7 @@ static void the_wait_ends_with_the_old_silos_or_their_users(void)
 {
     struct earlier_question question = WAITING;
     question.holds_pins = false;
-    CU_ASSERT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_MOVED);
+    EXPECT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_MOVED);
 
     question.is_used = false;
     CU_ASSERT_FALSE(earlier_wait_decide(&question).holds_step);

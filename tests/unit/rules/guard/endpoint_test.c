@@ -26,7 +26,7 @@ static void requests_fold_without_ids_tokens_and_queries(void)
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         struct endpoint_name name;
         endpoint_fold(&name, qvt_slice_text(CASES[i][0]), qvt_slice_text(CASES[i][1]));
-        CU_ASSERT_STRING_EQUAL(name.text, CASES[i][2]);
+        EXPECT_TEXT(name.text, CASES[i][2]);
     }
 }
 
@@ -38,7 +38,8 @@ static void long_names_are_cut_and_stay_valid(void)
         text[i] = "/ä"[i % 3];
     }
     endpoint_fold(&name, qvt_slice_text("GET"), qvt_slice_text(text));
-    CU_ASSERT(endpoint_is_valid(name.text) && strlen(name.text) == ENDPOINT_NAME_MAX);
+    CU_ASSERT(endpoint_is_valid(name.text));
+    EXPECT_EQUAL(strlen(name.text), ENDPOINT_NAME_MAX);
     for (size_t len = 1; len <= 3; len++) {
         endpoint_name_method(&name, qvt_slice_text(text), qvt_slice_make("Pay", len));
         CU_ASSERT(endpoint_is_valid(name.text) && strstr(name.text, "ä.P") != NULL);

@@ -11,7 +11,7 @@
 static void verdicts_have_no_gaps_and_each_has_a_row_with_its_name(void)
 {
     const ProtobufCEnumDescriptor *verdicts = &quark__version__v1__verdict__descriptor;
-    CU_ASSERT_EQUAL(verdicts->n_values, VERDICT_ARRAY_SIZE);
+    EXPECT_EQUAL(verdicts->n_values, VERDICT_ARRAY_SIZE);
     for (unsigned i = 0; i < verdicts->n_values; i++) {
         const char *name = finding_kind_of(verdicts->values[i].value)->name;
         CU_ASSERT(name != NULL && strcmp(name, verdicts->values[i].name + strlen("VERDICT_")) == 0);
@@ -21,10 +21,10 @@ static void verdicts_have_no_gaps_and_each_has_a_row_with_its_name(void)
 static void an_unknown_verdict_is_a_finding_without_bad_calls(void)
 {
     const struct finding_kind *kind = finding_kind_of(VERDICT_ARRAY_SIZE);
-    CU_ASSERT_STRING_EQUAL(kind->name, "UNKNOWN");
-    CU_ASSERT_EQUAL(kind->basis, FINDING_WITHOUT_NUMBERS);
+    EXPECT_TEXT(kind->name, "UNKNOWN");
+    EXPECT_EQUAL(kind->basis, FINDING_WITHOUT_NUMBERS);
     CU_ASSERT_FALSE(finding_counts_calls(kind));
-    CU_ASSERT_EQUAL(finding_bad_calls(kind, 3, 5), 0);
+    EXPECT_EQUAL(finding_bad_calls(kind, 3, 5), 0);
     CU_ASSERT_PTR_EQUAL(finding_kind_of(-1), kind);
 }
 

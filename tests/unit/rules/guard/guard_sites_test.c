@@ -44,7 +44,8 @@ static void expect_outcome(const struct played_build *build, double heavy_share,
     }
     const unsigned plain = sum.counts[JUDGES_VOTES][expected], waited = sum.counts[JUDGES_VOTES_AND_WAIT][expected];
     printf("\n%s: %u of %u as expected, and %u with the wait", build->name, plain, runs, waited);
-    CU_ASSERT(plain == runs && waited == runs);
+    EXPECT_EQUAL(plain, runs);
+    EXPECT_EQUAL(waited, runs);
 }
 
 static void good_builds_complete_and_bad_ones_stop_and_a_refused_endpoint_asks(void)

@@ -54,13 +54,15 @@ static void five_users_make_a_finding_however_often_four_ask(void)
         answer("POST /pay", NEW, 4, 500, 20);
         CU_ASSERT_STRING_EQUAL(finding(), "");
     }
-    CU_ASSERT_STRING_EQUAL(tally.most_failed.text, "POST /pay answered 500 for 4 of 4 users, against 0 of 60");
+    EXPECT_TEXT(tally.most_failed.text, "POST /pay answered 500 for 4 of 4 users, against 0 of 60");
     question.step--;
     answer("POST /pay", NEW, 5, 500, 20);
-    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay answered 500 for 5 of 5 users, against 0 of 60");
-    CU_ASSERT(!tally.finding.is_question && tally.finding.verdict == COMPARISON_FAILS_MORE);
-    CU_ASSERT_STRING_EQUAL(tally.rows[0].endpoint.text, "POST /pay");
-    CU_ASSERT(tally.unseen == 1 && tally.rows[0].is_unseen);
+    EXPECT_TEXT(finding(), "POST /pay answered 500 for 5 of 5 users, against 0 of 60");
+    CU_ASSERT_FALSE(tally.finding.is_question);
+    EXPECT_EQUAL(tally.finding.verdict, COMPARISON_FAILS_MORE);
+    EXPECT_TEXT(tally.rows[0].endpoint.text, "POST /pay");
+    EXPECT_EQUAL(tally.unseen, 1);
+    CU_ASSERT(tally.rows[0].is_unseen);
 }
 
 static void one_refused_endpoint_is_a_question_until_it_is_accepted(void)
@@ -70,13 +72,13 @@ static void one_refused_endpoint_is_a_question_until_it_is_accepted(void)
     begin();
     answer("GET /", NEW, 60, 404, 20);
     answer("POST /pay", NEW, 3, 200, 20);
-    CU_ASSERT_STRING_EQUAL(finding(), "GET / answered 404 for 60 of 60 users, against 0 of 60");
+    EXPECT_TEXT(finding(), "GET / answered 404 for 60 of 60 users, against 0 of 60");
     CU_ASSERT(tally.finding.is_question);
     question.accepted = (Quark__Version__V1__EndpointFinding *[]){&accepted};
     question.accepted_count = 1;
     CU_ASSERT_STRING_EQUAL(finding(), "");
     answer("POST /pay", NEW, 20, 302, 20);
-    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay redirected with 302 for 17 of 20 users, against 0 of 60");
+    EXPECT_TEXT(finding(), "POST /pay redirected with 302 for 17 of 20 users, against 0 of 60");
     question = (struct tally_question){.step = 0};
 }
 
@@ -87,13 +89,13 @@ static void a_process_that_warms_up_may_take_100_ms_more_until_it_is_warm(void)
     answer("GET /", NEW, 20, 200, 110);
     CU_ASSERT_STRING_EQUAL(finding(), "");
     answer("POST /pay", NEW, 20, 200, 120);
-    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay took 40 ms or more for 20 of 20 users, against 0 of 60");
+    EXPECT_TEXT(finding(), "POST /pay took 40 ms or more for 20 of 20 users, against 0 of 60");
 
     begin();
     answer("GET /", NEW, 20, 200, 60);
     is_warming = false;
     answer("GET /", NEW, 10, 200, 60);
-    CU_ASSERT_STRING_EQUAL(finding(), "GET / took 40 ms or more for 10 of 20 users, against 0 of 60");
+    EXPECT_TEXT(finding(), "GET / took 40 ms or more for 10 of 20 users, against 0 of 60");
 }
 
 static void a_regression_is_a_question_unless_it_is_tolerated(void)
@@ -102,9 +104,10 @@ static void a_regression_is_a_question_unless_it_is_tolerated(void)
     answer("POST /pay", NEW, 1, 200, 300);
     votes_add(&votes, &(struct votes_report){"POST /pay", .is_target = true,
                                              .regression = {.kind = VOTE_KIND_GOOD, .time_ms = 300}});
-    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay took at least twice the usual time again and again for a user whom "
-                                      "the current build served well there");
-    CU_ASSERT(tally.finding.is_question && tally.finding.verdict == COMPARISON_SLOWER);
+    EXPECT_TEXT(finding(), "POST /pay took at least twice the usual time again and again for a user whom "
+                           "the current build served well there");
+    CU_ASSERT(tally.finding.is_question);
+    EXPECT_EQUAL(tally.finding.verdict, COMPARISON_SLOWER);
 
     question.tolerance.latency_ms = 500;
     CU_ASSERT_STRING_EQUAL(finding(), "");
@@ -118,7 +121,7 @@ static void a_few_tokens_that_only_the_target_refuses_are_a_question(void)
     CU_ASSERT_STRING_EQUAL(finding(), "");
 
     answer("GET /refs", NEW, 4, 403, 20);
-    CU_ASSERT_STRING_EQUAL(finding(), "GET /refs answered 403 for 4 of 4 users, against 0 of 5");
+    EXPECT_TEXT(finding(), "GET /refs answered 403 for 4 of 4 users, against 0 of 5");
     CU_ASSERT(tally.finding.is_question);
 
     answer("GET /refs", OLD, 1, 403, 20);
@@ -130,8 +133,7 @@ static void harm_to_all_endpoints_is_no_question(void)
     begin();
     answer("GET /", NEW, 9, 401, 20);
     answer("POST /pay", NEW, 3, 401, 20);
-    CU_ASSERT_STRING_EQUAL(finding(),
-                           "The service answered 401 for 9 of 9 users, against 0 of 60, most clearly at GET /");
+    EXPECT_TEXT(finding(), "The service answered 401 for 9 of 9 users, against 0 of 60, most clearly at GET /");
     CU_ASSERT_FALSE(tally.finding.is_question);
 }
 
@@ -139,12 +141,18 @@ static void a_question_waits_a_little_for_the_other_endpoints(void)
 {
     begin();
     answer("GET /", NEW, 9, 401, 20);
-    CU_ASSERT(finding()[0] != '\0' && !tally_stops(&tally.finding, false) && tally_stops(&tally.finding, true));
+    EXPECT_COMPARE(finding()[0], !=, '\0');
+    CU_ASSERT(!tally_stops(&tally.finding, false));
+    CU_ASSERT(tally_stops(&tally.finding, true));
     answer("POST /pay", NEW, 1, 200, 20);
-    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question && tally_stops(&tally.finding, false));
+    EXPECT_COMPARE(finding()[0], !=, '\0');
+    CU_ASSERT(tally.finding.is_question);
+    CU_ASSERT(tally_stops(&tally.finding, false));
     begin();
     answer("GET /", NEW, 30, 401, 20);
-    CU_ASSERT(finding()[0] != '\0' && tally.finding.is_question && tally_stops(&tally.finding, false));
+    EXPECT_COMPARE(finding()[0], !=, '\0');
+    CU_ASSERT(tally.finding.is_question);
+    CU_ASSERT(tally_stops(&tally.finding, false));
 }
 
 static void an_outage_is_no_finding_although_the_current_build_voted_before_it(void)
@@ -173,13 +181,13 @@ static void tolerate_holds_for_votes(void)
     static char name[] = "/pay", *names[] = {name};
     begin();
     answer("GET /", NEW, 10, 200, 100);
-    CU_ASSERT_STRING_EQUAL(finding(), "GET / took 40 ms or more for 10 of 10 users, against 0 of 60");
+    EXPECT_TEXT(finding(), "GET / took 40 ms or more for 10 of 10 users, against 0 of 60");
     question.tolerance = (struct comparison_tolerance){.failures = 0.6, .latency_ms = 70};
     answer("POST /pay", NEW, 30, 500, 20);
     answer("POST /pay", NEW, 60, 200, 20);
     CU_ASSERT_STRING_EQUAL(finding(), "");
     question.tolerance.failures = 0.4;
-    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay answered 500 for 30 of 60 users, against 0 of 60");
+    EXPECT_TEXT(finding(), "POST /pay answered 500 for 30 of 60 users, against 0 of 60");
     question.tolerated = (struct endpoint_list){names, 1};
     CU_ASSERT_STRING_EQUAL(finding(), "");
 }
@@ -207,7 +215,7 @@ static void a_post_that_no_longer_redirects_is_a_question(void)
     CU_ASSERT_STRING_EQUAL(finding(), "");
 
     answer(name, NEW, 4, 200, 20);
-    CU_ASSERT_STRING_EQUAL(finding(), "POST /login no longer redirected for 4 of 4 users, against 0 of 5");
+    EXPECT_TEXT(finding(), "POST /login no longer redirected for 4 of 4 users, against 0 of 5");
     CU_ASSERT(tally.finding.is_question && tally_stops(&tally.finding, false));
 
     question =
@@ -253,7 +261,7 @@ static void trackers_merge_votes_without_counting_twice(void)
     answer("POST /pay", NEW, 3, 502, 20);
     votes_merge(&votes, "POST /pay", &told);
     votes_merge(&votes, "POST /pay", &told);
-    CU_ASSERT_STRING_EQUAL(finding(), "POST /pay answered 502 for 7 of 7 users, against 0 of 60");
+    EXPECT_TEXT(finding(), "POST /pay answered 502 for 7 of 7 users, against 0 of 60");
 }
 
 static void a_told_endpoint_replaces_only_one_with_fewer_voters(void)
@@ -270,12 +278,12 @@ static void a_told_endpoint_replaces_only_one_with_fewer_voters(void)
     for (int i = 0; i < 5; i++) {
         votes_merge(&votes, "GET /same", &told);
     }
-    CU_ASSERT_EQUAL(endpoint_table_find(&votes.table, "GET /same"), ENDPOINT_OTHER);
+    EXPECT_EQUAL(endpoint_table_find(&votes.table, "GET /same"), ENDPOINT_OTHER);
 
     answer("GET /", OLD, 200, 200, 20);
     told = votes.endpoints[0];
     votes_merge(&votes, "GET /more", &told);
-    CU_ASSERT_NOT_EQUAL(endpoint_table_find(&votes.table, "GET /more"), ENDPOINT_OTHER);
+    EXPECT_COMPARE(endpoint_table_find(&votes.table, "GET /more"), !=, ENDPOINT_OTHER);
 }
 
 SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_four_ask),

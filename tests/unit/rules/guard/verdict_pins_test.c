@@ -127,16 +127,16 @@ static struct outcome play_releases(struct build target, size_t first_step)
 
 static void slow_and_failing_logins_do_not_hold_a_good_build(void)
 {
-    CU_ASSERT(play_releases(GOOD, 0).held <= 2);
-    CU_ASSERT(play_releases(GOOD, 3).held <= 2);
+    EXPECT_COMPARE(play_releases(GOOD, 0).held, <=, 2);
+    EXPECT_COMPARE(play_releases(GOOD, 3).held, <=, 2);
 }
 
 static void a_build_that_fails_or_is_slow_for_newcomers_is_stopped(void)
 {
     const struct build bad[] = {{1, 0.001, 0}, {0.1, 0.1, 0}, {0.1, 0.001, 3}};
     for (size_t i = 0; i < 3; i++) {
-        CU_ASSERT(play_releases(bad[i], 0).stopped >= RELEASES - 2);
-        CU_ASSERT(play_releases(bad[i], 3).stopped >= RELEASES - 2);
+        EXPECT_COMPARE(play_releases(bad[i], 0).stopped, >=, RELEASES - 2);
+        EXPECT_COMPARE(play_releases(bad[i], 3).stopped, >=, RELEASES - 2);
     }
 }
 

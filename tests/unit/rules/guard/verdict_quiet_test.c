@@ -44,19 +44,19 @@ static enum verdict_move play(const char *target, const char *current)
 
 static void the_step_waits_while_both_versions_fail(void)
 {
-    CU_ASSERT_EQUAL(play("ooxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx", "o     x         x         x"), VERDICT_STAYS);
-    CU_ASSERT_EQUAL(play("ooxxxxxxxxoooo", "ooxxxxxxxxoooo"), VERDICT_CLEARS);
-    CU_ASSERT_EQUAL(play("ooxxxxxxxxoooo", "o x"), VERDICT_CLEARS);
-    CU_ASSERT_EQUAL(play("ooxx      oooo", "ooxxooooooooo"), VERDICT_CLEARS);
-    CU_ASSERT_EQUAL(play("ooxxxxxxxxoooo", "o x       o"), VERDICT_CLEARS);
+    EXPECT_EQUAL(play("ooxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx", "o     x         x         x"), VERDICT_STAYS);
+    EXPECT_EQUAL(play("ooxxxxxxxxoooo", "ooxxxxxxxxoooo"), VERDICT_CLEARS);
+    EXPECT_EQUAL(play("ooxxxxxxxxoooo", "o x"), VERDICT_CLEARS);
+    EXPECT_EQUAL(play("ooxx      oooo", "ooxxooooooooo"), VERDICT_CLEARS);
+    EXPECT_EQUAL(play("ooxxxxxxxxoooo", "o x       o"), VERDICT_CLEARS);
 }
 
 static void one_failed_call_does_not_excuse_a_broken_target_for_good(void)
 {
-    CU_ASSERT_EQUAL(play("ooxxx", "ooooo"), VERDICT_FINDS);
-    CU_ASSERT_EQUAL(play("ooxxxxxxx", "oooxooooo"), VERDICT_FINDS);
-    CU_ASSERT_EQUAL(play("ooxxxxxxxxxxxxxxxx", "ooox"), VERDICT_FINDS);
-    CU_ASSERT_EQUAL(play("ooxx            ", "ooox"), VERDICT_FINDS);
+    EXPECT_EQUAL(play("ooxxx", "ooooo"), VERDICT_FINDS);
+    EXPECT_EQUAL(play("ooxxxxxxx", "oooxooooo"), VERDICT_FINDS);
+    EXPECT_EQUAL(play("ooxxxxxxxxxxxxxxxx", "ooox"), VERDICT_FINDS);
+    EXPECT_EQUAL(play("ooxx            ", "ooox"), VERDICT_FINDS);
 }
 
 SUITE_MAIN("rules/verdict_quiet", SUITE_CASE(the_step_waits_while_both_versions_fail),

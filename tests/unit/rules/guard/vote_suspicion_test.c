@@ -91,35 +91,40 @@ static enum ending play_site(struct site site)
 
 static void the_control_confirms_a_fault_of_the_target(void)
 {
-    CU_ASSERT(play_site((struct site){7, .status = 500}) == STOPS && now_s < 30);
-    CU_ASSERT_STRING_EQUAL(suspicion.finding.endpoint.text, "PUT /save");
-    CU_ASSERT(play_site((struct site){7, 500, .has_single_step = true}) == STOPS);
-    CU_ASSERT(play_site((struct site){7, 500, .restart_s = 8}) == STOPS);
-    CU_ASSERT(play_site((struct site){20, .status = 200}) == STOPS && now_s >= 35);
+    EXPECT_EQUAL(play_site((struct site){7, .status = 500}), STOPS);
+    EXPECT_COMPARE(now_s, <, 30);
+    EXPECT_TEXT(suspicion.finding.endpoint.text, "PUT /save");
+    EXPECT_EQUAL(play_site((struct site){7, 500, .has_single_step = true}), STOPS);
+    EXPECT_EQUAL(play_site((struct site){7, 500, .restart_s = 8}), STOPS);
+    EXPECT_EQUAL(play_site((struct site){20, .status = 200}), STOPS);
+    EXPECT_COMPARE(now_s, >=, 35);
 }
 
 static void one_user_asks_only_with_a_regression(void)
 {
-    CU_ASSERT(play_site((struct site){1, .status = 500}) == COMPLETES);
-    CU_ASSERT(play_site((struct site){1, 500, .has_regression = true}) == ASKS);
+    EXPECT_EQUAL(play_site((struct site){1, .status = 500}), COMPLETES);
+    EXPECT_EQUAL(play_site((struct site){1, 500, .has_regression = true}), ASKS);
 }
 
 static void without_a_control_the_rollout_asks_after_two_minutes(void)
 {
-    CU_ASSERT(play_site((struct site){7, 500, .control_from_s = NEVER_S}) == ASKS);
-    CU_ASSERT(now_s > 120 && now_s < 145);
+    EXPECT_EQUAL(play_site((struct site){7, 500, .control_from_s = NEVER_S}), ASKS);
+    EXPECT_COMPARE(now_s, >, 120);
+    EXPECT_COMPARE(now_s, <, 145);
 }
 
 static void a_shared_outage_holds_the_step_until_it_is_over(void)
 {
-    CU_ASSERT(play_site((struct site){7, 503, .is_shared = true}) == WAITS);
+    EXPECT_EQUAL(play_site((struct site){7, 503, .is_shared = true}), WAITS);
 
     for (int until_s = 6; until_s < 200; until_s += until_s / 2) {
         for (int kind = 0; kind < 3; kind++) {
             const struct site site = {
                 10, 503, until_s, .is_shared = true, .has_pins = kind == 1, .has_new_users = kind == 2};
-            CU_ASSERT(play_site(site) == COMPLETES && clearings == 1);
-            CU_ASSERT(now_s > until_s && now_s < until_s + 50);
+            EXPECT_EQUAL(play_site(site), COMPLETES);
+            EXPECT_EQUAL(clearings, 1);
+            EXPECT_COMPARE(now_s, >, until_s);
+            EXPECT_COMPARE(now_s, <, until_s + 50);
         }
     }
 }
@@ -127,28 +132,31 @@ static void a_shared_outage_holds_the_step_until_it_is_over(void)
 static void a_control_that_comes_after_the_outage_confirms_nothing(void)
 {
     for (int until_s = 6; until_s < 22; until_s++) {
-        CU_ASSERT(play_site((struct site){40, 503, until_s, .control_from_s = until_s}) == COMPLETES);
+        EXPECT_EQUAL(play_site((struct site){40, 503, until_s, .control_from_s = until_s}), COMPLETES);
     }
 }
 
 static void a_trouble_that_ends_needs_no_control(void)
 {
-    CU_ASSERT(play_site((struct site){7, 500, .until_s = 30, .control_from_s = NEVER_S, .has_pins = true}) ==
-              COMPLETES);
-    CU_ASSERT_EQUAL(tally.rows[0].sides[true].of_kind[VOTE_KIND_FAILED], 0);
+    EXPECT_EQUAL(play_site((struct site){7, 500, .until_s = 30, .control_from_s = NEVER_S, .has_pins = true}),
+                 COMPLETES);
+    EXPECT_EQUAL(tally.rows[0].sides[true].of_kind[VOTE_KIND_FAILED], 0);
 }
 
 static void what_both_builds_refuse_or_have_always_failed_is_cleared(void)
 {
-    CU_ASSERT(play_site((struct site){20, 404, .is_shared = true}) == COMPLETES && clearings == 1);
-    CU_ASSERT(play_site((struct site){20, 500, .is_shared = true, .has_single_step = true}) == COMPLETES &&
-              clearings == 1);
+    EXPECT_EQUAL(play_site((struct site){20, 404, .is_shared = true}), COMPLETES);
+    EXPECT_EQUAL(clearings, 1);
+    EXPECT_EQUAL(play_site((struct site){20, 500, .is_shared = true, .has_single_step = true}), COMPLETES);
+    EXPECT_EQUAL(clearings, 1);
 }
 
 static void a_fix_and_the_votes_of_actors_raise_no_suspicion(void)
 {
-    CU_ASSERT(play_site((struct site){20, 500, .is_fix = true}) == COMPLETES && now_s == STEP_S);
-    CU_ASSERT(play_site((struct site){20, 500, .is_method = true}) == COMPLETES && now_s == STEP_S);
+    EXPECT_EQUAL(play_site((struct site){20, 500, .is_fix = true}), COMPLETES);
+    EXPECT_EQUAL(now_s, STEP_S);
+    EXPECT_EQUAL(play_site((struct site){20, 500, .is_method = true}), COMPLETES);
+    EXPECT_EQUAL(now_s, STEP_S);
 }
 
 SUITE_MAIN("rules/vote_suspicion", SUITE_CASE(the_control_confirms_a_fault_of_the_target),

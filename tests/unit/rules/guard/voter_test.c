@@ -79,9 +79,9 @@ static void a_million_paths_of_single_users_get_no_place(void)
     for (unsigned i = 0; i < 100; i++) {
         ask("/secret", i % 2, 200, false);
     }
-    CU_ASSERT_STRING_EQUAL(endpoint_table_name(&voter.table, 0), "GET /");
+    EXPECT_TEXT(endpoint_table_name(&voter.table, 0), "GET /");
     CU_ASSERT_STRING_EQUAL(endpoint_table_name(&voter.table, 1), "");
-    CU_ASSERT_EQUAL(voter.batches[ENDPOINT_OTHER][false].count, VOTES_REPORTED_MAX);
+    EXPECT_EQUAL(voter.batches[ENDPOINT_OTHER][false].count, VOTES_REPORTED_MAX);
 }
 
 static void a_busy_name_takes_the_place_of_a_rare_one(void)
@@ -94,8 +94,9 @@ static void a_busy_name_takes_the_place_of_a_rare_one(void)
         ask("/late", slot, 200, false);
     }
     const size_t index = endpoint_table_find(&voter.table, "GET /late");
-    CU_ASSERT(index != ENDPOINT_OTHER && voter.batches[index][false].votes[0].kind == VOTE_KIND_GOOD);
-    CU_ASSERT_EQUAL(endpoint_table_find(&voter.table, "GET /"), 0);
+    EXPECT_COMPARE(index, !=, ENDPOINT_OTHER);
+    EXPECT_EQUAL(voter.batches[index][false].votes[0].kind, VOTE_KIND_GOOD);
+    EXPECT_EQUAL(endpoint_table_find(&voter.table, "GET /"), 0);
 }
 
 /* ---- sums ---- */
@@ -116,28 +117,28 @@ static unsigned count_uses(enum voter_use use, const char *path, int users, unsi
 static void repeated_failures_need_a_second_user_unless_the_target_serves_nobody_else(void)
 {
     begin_canary(2);
-    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 99);
+    EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 99);
     begin_canary(20);
-    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 2, 500, 5), 3);
+    EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 2, 500, 5), 3);
     begin_canary(1);
-    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 0);
+    EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 0);
 }
 
 static void requests_without_an_id_always_count(void)
 {
     begin_canary(20);
     for (int i = 0; i < 20; i++) {
-        CU_ASSERT_EQUAL(answer("/", -1, 500, 5, true), VOTER_UNTIMED);
-        CU_ASSERT_EQUAL(answer("/", -1, 200, 2000, true), VOTER_TIMED);
+        EXPECT_EQUAL(answer("/", -1, 500, 5, true), VOTER_UNTIMED);
+        EXPECT_EQUAL(answer("/", -1, 200, 2000, true), VOTER_TIMED);
     }
 }
 
 static void slow_calls_need_five_users(void)
 {
     begin_canary(20);
-    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/", 4, 200, 2000), 0);
+    EXPECT_EQUAL(count_uses(VOTER_TIMED, "/", 4, 200, 2000), 0);
     begin_canary(20);
-    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/", 5, 200, 2000), 95);
+    EXPECT_EQUAL(count_uses(VOTER_TIMED, "/", 5, 200, 2000), 95);
 }
 
 static void a_trouble_that_the_current_build_has_too_needs_clearly_more_users_or_half_of_them(void)
@@ -151,7 +152,7 @@ static void a_trouble_that_the_current_build_has_too_needs_clearly_more_users_or
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         begin_canary(100);
         serve(500, CASES[i].current_users, 500, false);
-        CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", CASES[i].target_users, 500, 5), CASES[i].excused);
+        EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", CASES[i].target_users, 500, 5), CASES[i].excused);
     }
 }
 
@@ -161,18 +162,18 @@ static void users_who_have_left_hide_no_late_fault(void)
     serve(500, 2, 500, false);
     now_s += 100;
     pass_second();
-    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 3, 500, 5), 2);
+    EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 3, 500, 5), 2);
 }
 
 static void a_slot_does_not_collect_the_failures_of_its_visitors(void)
 {
     begin_canary(20);
-    CU_ASSERT_EQUAL(answer("/", 0, 500, 5, true), VOTER_UNTIMED);
-    CU_ASSERT_EQUAL(answer("/", VOTES_SLOTS, 500, 5, true), VOTER_EXCUSED);
+    EXPECT_EQUAL(answer("/", 0, 500, 5, true), VOTER_UNTIMED);
+    EXPECT_EQUAL(answer("/", VOTES_SLOTS, 500, 5, true), VOTER_EXCUSED);
 
     now_s += 15;
     pass_second();
-    CU_ASSERT_EQUAL(answer("/", 2 * VOTES_SLOTS, 500, 5, true), VOTER_UNTIMED);
+    EXPECT_EQUAL(answer("/", 2 * VOTES_SLOTS, 500, 5, true), VOTER_UNTIMED);
 }
 
 static void one_user_adds_few_failures_if_everybody_has_some(void)
@@ -181,41 +182,41 @@ static void one_user_adds_few_failures_if_everybody_has_some(void)
     for (int i = 0; i < 20; i++) {
         serve(0, 20, i == 0 ? 500 : 200, true);
     }
-    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 97);
+    EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 97);
 }
 
 static void one_of_many_users_cannot_hide_an_outage_with_good_calls(void)
 {
     begin_rollout(50);
-    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 200, 5), 79);
+    EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 200, 5), 79);
     begin_rollout(49);
-    CU_ASSERT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 200, 5), 0);
+    EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 200, 5), 0);
 }
 
 static void only_endpoints_that_both_builds_serve_are_timed(void)
 {
     begin_canary(50);
     ask("/new", 1, 404, false);
-    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/new", 50, 200, 5), 1);
-    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/", 50, 200, 5), 100);
+    EXPECT_EQUAL(count_uses(VOTER_TIMED, "/new", 50, 200, 5), 1);
+    EXPECT_EQUAL(count_uses(VOTER_TIMED, "/", 50, 200, 5), 100);
 
     begin_rollout(0); /* a proxy that starts at 100 % does not know the current build */
     serve(0, 50, 200, true);
-    CU_ASSERT_EQUAL(count_uses(VOTER_TIMED, "/", 50, 200, 5), 100);
+    EXPECT_EQUAL(count_uses(VOTER_TIMED, "/", 50, 200, 5), 100);
 }
 
 static void a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_after_pins_end(void)
 {
     begin_rollout(3);
-    CU_ASSERT_EQUAL(answer("/", -1, 200, 400, true), VOTER_UNTIMED);
+    EXPECT_EQUAL(answer("/", -1, 200, 400, true), VOTER_UNTIMED);
     for (int i = 1; i < 1000; i++) {
         CU_ASSERT(voter_is_warming(&voter, &processes[true]));
-        CU_ASSERT_EQUAL(answer("/", -1, 200, 5, true), VOTER_TIMED);
+        EXPECT_EQUAL(answer("/", -1, 200, 5, true), VOTER_TIMED);
     }
 
     CU_ASSERT(!voter_is_warming(&voter, &processes[true]));
-    CU_ASSERT_EQUAL(answer("/rare", -1, 200, 400, true), VOTER_UNTIMED);
-    CU_ASSERT_EQUAL(answer("/rare", -1, 200, 400, true), VOTER_TIMED);
+    EXPECT_EQUAL(answer("/rare", -1, 200, 400, true), VOTER_UNTIMED);
+    EXPECT_EQUAL(answer("/rare", -1, 200, 400, true), VOTER_TIMED);
 
     voter_update(&voter, 1, 10000, ++now_s);
     CU_ASSERT(!voter_is_warming(&voter, &processes[true]));
@@ -231,15 +232,15 @@ static void failures_of_both_builds_count_and_get_a_name_if_the_endpoint_has_wor
     begin_canary(20);
     answer("/calendar/1", -1, 500, 5, false);
     for (int i = 1; i <= 10; i++) {
-        CU_ASSERT_EQUAL(answer("/calendar/2", -i, 500, 5, i % 2 == 1), VOTER_EXCUSED);
-        CU_ASSERT_EQUAL(answer("/new", -i, 500, 5, true), VOTER_UNTIMED);
-        CU_ASSERT_EQUAL(answer("/", -i, 500, 5, i % 2 == 1), VOTER_UNTIMED);
+        EXPECT_EQUAL(answer("/calendar/2", -i, 500, 5, i % 2 == 1), VOTER_EXCUSED);
+        EXPECT_EQUAL(answer("/new", -i, 500, 5, true), VOTER_UNTIMED);
+        EXPECT_EQUAL(answer("/", -i, 500, 5, i % 2 == 1), VOTER_UNTIMED);
     }
-    CU_ASSERT_STRING_EQUAL(voter.failing.text, "GET /");
+    EXPECT_TEXT(voter.failing.text, "GET /");
 
     begin_rollout(0); /* a proxy that starts in an outage does not know what has worked */
     answer("/", -1, 500, 5, false);
-    CU_ASSERT_EQUAL(answer("/", -2, 500, 5, true), VOTER_UNTIMED);
+    EXPECT_EQUAL(answer("/", -2, 500, 5, true), VOTER_UNTIMED);
 }
 
 /* ---- regressions ---- */
@@ -272,7 +273,7 @@ static void failures_are_a_regression_for_up_to_four_users(void)
             serve(0, users, 500, true);
             serve(10, 1, 200, true);
         }
-        CU_ASSERT_EQUAL(voter.batches[0][true].regression.kind != 0, users == 4);
+        EXPECT_EQUAL(voter.batches[0][true].regression.kind != 0, users == 4);
     }
 }
 
@@ -282,7 +283,7 @@ static void a_regression_must_last_while_the_current_build_works(void)
     for (int second = 0; second < 60; second++) {
         ask("/", 0, 500, true);
         serve(500, 1, second < 30 ? 500 : 200, false);
-        CU_ASSERT_EQUAL(voter.batches[0][true].regression.kind != 0, second >= 45);
+        EXPECT_EQUAL(voter.batches[0][true].regression.kind != 0, second >= 45);
     }
 }
 

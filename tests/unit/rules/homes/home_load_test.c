@@ -68,7 +68,8 @@ static uint32_t end_moves(struct type *type)
     for (struct home_slot *slot = type->slots; slot < type->slots + HOME_SLOTS; slot++) {
         slot->term = slot->term == HOME_TERM_NEW ? (uint64_t)now_us : slot->term;
         if (slot->target != 0) {
-            CU_ASSERT(silos[slot->target - 1].role == HOME_TAKES && slot->target != slot->holder);
+            EXPECT_EQUAL(silos[slot->target - 1].role, HOME_TAKES);
+            EXPECT_COMPARE(slot->target, !=, slot->holder);
             reports[slot->target - 1].got_slot_us = now_us;
             slot->target_term = (uint64_t)now_us;
             home_slot_hand_over(slot);
@@ -82,10 +83,10 @@ static uint32_t end_moves(struct type *type)
 static void settle(void)
 {
     int64_t due_us = INT64_MAX;
-    CU_ASSERT_FATAL(home_joins_update(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us) == QVT_OK);
+    EXPECT_EQUAL_FATAL(home_joins_update(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us), QVT_OK);
     for (struct type *type = types; type < types + type_count; type++) {
         do {
-            CU_ASSERT_FATAL(home_plan(&scene, type->slots) == QVT_OK);
+            EXPECT_EQUAL_FATAL(home_plan(&scene, type->slots), QVT_OK);
         } while (end_moves(type) > 0);
     }
 }
@@ -114,7 +115,7 @@ static void run_round(void)
     for (uint32_t t = 0; t < type_count; t++) {
         loads[t].silos = list;
         loads[t].now_us = now_us;
-        CU_ASSERT_FATAL(home_load_plan(&scene, &loads[t], types[t].slots) == QVT_OK);
+        EXPECT_EQUAL_FATAL(home_load_plan(&scene, &loads[t], types[t].slots), QVT_OK);
         (void)end_moves(&types[t]);
     }
     for (uint32_t i = 0; i < scene.silo_count; i++) {
@@ -190,18 +191,20 @@ static void skewed_load_on_50_silos_is_even_after_three_minutes_and_stays(void)
     noise = 0.01;
     (void)run_for(180);
     CU_ASSERT(busiest() <= 1.16 || busiest() <= 1.01 * hottest * 50 / total);
-    CU_ASSERT(moves > 0 && moves < 300);
+    EXPECT_COMPARE(moves, >, 0);
+    EXPECT_COMPARE(moves, <, 300);
     noise = 0;
     (void)run_for(180);
-    CU_ASSERT(run_for(300) == 0);
+    EXPECT_EQUAL(run_for(300), 0);
 }
 
 static void noise_moves_nothing_after_a_silo_has_given(void)
 {
     begin_uneven();
-    CU_ASSERT(run_for(60) > 0 && busiest() <= 1.05);
+    EXPECT_COMPARE(run_for(60), >, 0);
+    EXPECT_COMPARE(busiest(), <=, 1.05);
     noise = 0.3;
-    CU_ASSERT(run_for(300) == 0);
+    EXPECT_EQUAL(run_for(300), 0);
 }
 
 static void a_slot_that_is_too_hot_for_any_silo_gets_one_for_itself(void)
@@ -210,10 +213,13 @@ static void a_slot_that_is_too_hot_for_any_silo_gets_one_for_itself(void)
     load_slots(0, 0, HOME_SLOTS, 1000);
     types[0].loads[7] = 1000000;
     (void)run_for(180);
-    CU_ASSERT(slots[7].holder == 1 && held_by(0) == 1 && run_for(300) == 0);
+    EXPECT_EQUAL(slots[7].holder, 1);
+    EXPECT_EQUAL(held_by(0), 1);
+    EXPECT_EQUAL(run_for(300), 0);
     add_silo(HOME_CURRENT);
     (void)run_for(180);
-    CU_ASSERT(slots[7].holder == 1 && held_by(10) > 50);
+    EXPECT_EQUAL(slots[7].holder, 1);
+    EXPECT_COMPARE(held_by(10), >, 50);
 }
 
 static void another_silo_makes_room_for_one_of_two_hot_slots(void)
@@ -222,7 +228,9 @@ static void another_silo_makes_room_for_one_of_two_hot_slots(void)
     load_slots(0, 32, HOME_SLOTS - 32, 10000);
     load_slots(0, 0, 2, 270000);
     (void)run_for(180);
-    CU_ASSERT(slots[0].holder != slots[1].holder && busiest() <= 1.15 && run_for(300) == 0);
+    EXPECT_COMPARE(slots[0].holder, !=, slots[1].holder);
+    EXPECT_COMPARE(busiest(), <=, 1.15);
+    EXPECT_EQUAL(run_for(300), 0);
 }
 
 static void loads_add_up_over_types_and_follow_weights(void)
@@ -230,25 +238,28 @@ static void loads_add_up_over_types_and_follow_weights(void)
     begin_with(2, 2);
     load_slots(0, 0, 512, 1000);
     load_slots(1, 512, 512, 1000);
-    CU_ASSERT(run_for(120) == 0);
+    EXPECT_EQUAL(run_for(120), 0);
     reports[1].weight = 3;
     (void)run_for(180);
-    CU_ASSERT(busiest() <= 1.15 && load_of(1) > 2 * load_of(0) && run_for(300) == 0);
+    EXPECT_COMPARE(busiest(), <=, 1.15);
+    EXPECT_COMPARE(load_of(1), >, 2 * load_of(0));
+    EXPECT_EQUAL(run_for(300), 0);
 }
 
 static void nothing_moves_without_enough_evidence(void)
 {
     begin_with(4, 1);
     load_slots(0, 0, 256, 70); /* idle */
-    CU_ASSERT(run_for(120) == 0);
+    EXPECT_EQUAL(run_for(120), 0);
     begin_uneven();
     call_us = 1000000; /* a few long calls */
-    CU_ASSERT(run_for(120) == 0);
+    EXPECT_EQUAL(run_for(120), 0);
     begin_uneven();
     reports[2].is_missing = reports[3].is_missing = true;
-    CU_ASSERT(run_for(120) == 0);
+    EXPECT_EQUAL(run_for(120), 0);
     reports[2].is_missing = false;
-    CU_ASSERT(run_for(60) > 0 && held_by(3) == 256);
+    EXPECT_COMPARE(run_for(60), >, 0);
+    EXPECT_EQUAL(held_by(3), 256);
 }
 
 static void a_short_peak_moves_nothing(void)
@@ -259,30 +270,36 @@ static void a_short_peak_moves_nothing(void)
     load_slots(0, 0, 256, 2000);
     (void)run_for(15);
     load_slots(0, 0, 256, 1000);
-    CU_ASSERT(run_for(60) == 0 && moves == 0);
+    EXPECT_EQUAL(run_for(60), 0);
+    EXPECT_EQUAL(moves, 0);
 }
 
 static void counting_does_not_undo_moves_for_load_unless_the_policy_says_so(void)
 {
     begin_uneven();
-    CU_ASSERT(run_for(60) > 0 && held_by(0) < 200);
+    EXPECT_COMPARE(run_for(60), >, 0);
+    EXPECT_COMPARE(held_by(0), <, 200);
     load_slots(0, 0, HOME_SLOTS, 0);
     home_joins_deinit(&joins);
-    CU_ASSERT(run_for(300) == 0);
+    EXPECT_EQUAL(run_for(300), 0);
     scene.counts_only = true;
     load_slots(0, 0, 256, 2000);
     silos[1].is_unhealthy = true;
     (void)run_for(60);
-    CU_ASSERT(held_by(0) == 256 && held_by(1) == 256 && held_by(2) == 256 && run_for(120) == 0);
+    EXPECT_EQUAL(held_by(0), 256);
+    EXPECT_EQUAL(held_by(1), 256);
+    EXPECT_EQUAL(held_by(2), 256);
+    EXPECT_EQUAL(run_for(120), 0);
 }
 
 static void a_moved_slot_rests(void)
 {
     begin_with(2, 1);
     load_slots(0, 0, 512, 1000);
-    CU_ASSERT(run_for(30) == 128);
+    EXPECT_EQUAL(run_for(30), 128);
     load_slots(0, 128, 384, 0);
-    CU_ASSERT(run_for(115) == 0 && run_for(10) > 0);
+    EXPECT_EQUAL(run_for(115), 0);
+    EXPECT_COMPARE(run_for(10), >, 0);
 }
 
 static void pins_cordons_versions_and_links_come_first(void)
@@ -291,15 +308,18 @@ static void pins_cordons_versions_and_links_come_first(void)
     for (uint32_t i = 0; i < 256; i++) {
         slots[i].is_pinned = true;
     }
-    CU_ASSERT(run_for(60) == 0);
+    EXPECT_EQUAL(run_for(60), 0);
     begin_uneven();
     silos[0].role = HOME_KEEPS;
-    CU_ASSERT(run_for(60) == 0);
+    EXPECT_EQUAL(run_for(60), 0);
     begin_uneven();
     silos[1].role = HOME_KEEPS;
     home_links_put(&scene.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
     add_silo(HOME_TARGET);
-    CU_ASSERT(run_for(60) > 0 && held_by(1) == 256 && held_by(2) == 256 && held_by(4) == 0);
+    EXPECT_COMPARE(run_for(60), >, 0);
+    EXPECT_EQUAL(held_by(1), 256);
+    EXPECT_EQUAL(held_by(2), 256);
+    EXPECT_EQUAL(held_by(4), 0);
 }
 
 /* ---- health ---- */
@@ -308,21 +328,25 @@ static void an_unhealthy_silo_keeps_half_of_its_share_and_gets_load_back_later(v
 {
     begin_with(16, 1);
     silos[0].is_unhealthy = true;
-    CU_ASSERT(run_for(60) == 32 && held_by(0) == 32);
+    EXPECT_EQUAL(run_for(60), 32);
+    EXPECT_EQUAL(held_by(0), 32);
     silos[0].is_unhealthy = false;
     load_slots(0, 0, HOME_SLOTS, 5000);
-    CU_ASSERT(run_for(55) == 0);
-    CU_ASSERT(run_for(60) > 0 && held_by(0) >= 57 && run_for(300) == 0);
+    EXPECT_EQUAL(run_for(55), 0);
+    EXPECT_COMPARE(run_for(60), >, 0);
+    EXPECT_COMPARE(held_by(0), >=, 57);
+    EXPECT_EQUAL(run_for(300), 0);
 }
 
 static void few_healthy_silos_are_not_crushed(void)
 {
     begin_uneven();
     silos[0].is_unhealthy = silos[1].is_unhealthy = silos[2].is_unhealthy = silos[3].is_unhealthy = true;
-    CU_ASSERT(run_for(120) == 0);
+    EXPECT_EQUAL(run_for(120), 0);
     load_slots(0, 0, HOME_SLOTS, 0);
     silos[3].is_unhealthy = false;
-    CU_ASSERT(run_for(120) == 128 && held_by(3) == 384);
+    EXPECT_EQUAL(run_for(120), 128);
+    EXPECT_EQUAL(held_by(3), 384);
 }
 
 /* ---- replacing silos ---- */
@@ -340,7 +364,7 @@ static void leave(uint32_t silo)
     now_us += 2 * SECOND_US;
     silos[silo].role = HOME_LEAVES;
     settle();
-    CU_ASSERT(held_by(silo) == 0);
+    EXPECT_EQUAL(held_by(silo), 0);
     silos[silo].role = HOME_GONE;
 }
 
@@ -362,7 +386,7 @@ static void replacing_all_silos_moves_each_slot_about_once(void)
             }
         }
         (void)run_for(10);
-        CU_ASSERT(moves <= HOME_SLOTS * 13 / 10);
+        EXPECT_COMPARE(moves, <=, HOME_SLOTS * 13 / 10);
         for (uint32_t i = 10; i < 20; i++) {
             CU_ASSERT(held_by(i) == 102 || held_by(i) == 103);
         }
@@ -374,16 +398,17 @@ static void a_new_silo_waits_only_after_another_has_left(void)
     int64_t due_us = INT64_MAX;
     begin_with(3, 1);
     join(HOME_CURRENT, 0);
-    CU_ASSERT(held_by(3) == 256);
+    EXPECT_EQUAL(held_by(3), 256);
     leave(0);
     join(HOME_CURRENT, 0);
-    CU_ASSERT(home_joins_update(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us) == QVT_OK);
-    CU_ASSERT(held_by(4) == 0 && due_us == now_us + WAIT_S * SECOND_US);
-    CU_ASSERT(run_for(300) == 256);
+    EXPECT_EQUAL(home_joins_update(&joins, &scene, WAIT_S * SECOND_US, now_us, &due_us), QVT_OK);
+    EXPECT_EQUAL(held_by(4), 0);
+    EXPECT_EQUAL(due_us, now_us + WAIT_S * SECOND_US);
+    EXPECT_EQUAL(run_for(300), 256);
     leave(1);
     (void)run_for(300);
     join(HOME_CURRENT, 0);
-    CU_ASSERT(held_by(5) == 256);
+    EXPECT_EQUAL(held_by(5), 256);
 }
 
 static void a_new_silo_waits_for_the_slots_of_one_that_has_crashed(void)
@@ -393,10 +418,13 @@ static void a_new_silo_waits_for_the_slots_of_one_that_has_crashed(void)
     join(HOME_CURRENT, 0);
     (void)run_for(30);
     silos[0].role = HOME_GONE;
-    CU_ASSERT(run_for(10) == 0 && moves == 0 && held_by(4) == 256);
+    EXPECT_EQUAL(run_for(10), 0);
+    EXPECT_EQUAL(moves, 0);
+    EXPECT_EQUAL(held_by(4), 256);
     silos[1].role = HOME_ENDED;
     join(HOME_CURRENT, 0);
-    CU_ASSERT(run_for(55) == 0 && run_for(5) > 0);
+    EXPECT_EQUAL(run_for(55), 0);
+    EXPECT_COMPARE(run_for(5), >, 0);
     home_joins_deinit(&joins);
 }
 

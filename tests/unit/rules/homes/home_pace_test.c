@@ -72,7 +72,7 @@ static void begin_move(uint32_t slot)
 static bool plan_once(void)
 {
     bool has_begun = false;
-    CU_ASSERT_FATAL(home_pace_plan(&world.pace, &world.scene, world.slots, world.now_us) == QVT_OK);
+    EXPECT_EQUAL_FATAL(home_pace_plan(&world.pace, &world.scene, world.slots, world.now_us), QVT_OK);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         if (world.slots[i].target_term == HOME_TERM_NEW) {
             begin_move(i);
@@ -128,7 +128,7 @@ static struct outcome scale_out(struct holder holder, bool is_paced)
     }
     while (end_due_moves() < HOME_SLOTS / 2 - holder.stuck && world.now_us - began_us < INT64_C(600000) * MS) {
         world.now_us = plan_moves();
-        CU_ASSERT_FATAL(world.now_us != INT64_MAX);
+        EXPECT_COMPARE_FATAL(world.now_us, !=, INT64_MAX);
     }
     (void)plan_moves();
     world.outcome.took_us = world.now_us - began_us;
@@ -141,36 +141,39 @@ static const struct holder FULL = {.lanes = 1, .save_us = 26 * MS, .travel_us = 
 static void callers_of_a_full_silo_wait_little_and_it_is_never_idle(void)
 {
     const struct outcome fixed = scale_out(FULL, false), paced = scale_out(FULL, true);
-    CU_ASSERT(fixed.longest_wait_us > 3000 * MS);
-    CU_ASSERT(paced.longest_wait_us < 250 * MS);
-    CU_ASSERT(paced.took_us == fixed.took_us);
+    EXPECT_COMPARE(fixed.longest_wait_us, >, 3000 * MS);
+    EXPECT_COMPARE(paced.longest_wait_us, <, 250 * MS);
+    EXPECT_EQUAL(paced.took_us, fixed.took_us);
 }
 
 static void quick_moves_soon_reach_the_most_and_the_next_scale_out_begins_anew(void)
 {
     const struct outcome quick = scale_out((struct holder){.lanes = 1, .travel_us = 5 * MS}, true);
-    CU_ASSERT(quick.most_moves == HOME_PACE_MOST && quick.took_us == 9 * 5 * MS);
+    EXPECT_EQUAL(quick.most_moves, HOME_PACE_MOST);
+    EXPECT_EQUAL(quick.took_us, 9 * 5 * MS);
     CU_ASSERT(world.pace.moves == NULL);
-    CU_ASSERT(scale_out(FULL, true).longest_wait_us < 250 * MS);
+    EXPECT_COMPARE(scale_out(FULL, true).longest_wait_us, <, 250 * MS);
 }
 
 static void slow_moves_without_a_queue_reach_the_most_too(void)
 {
     const struct outcome slow_store = scale_out((struct holder){.lanes = 1, .travel_us = 400 * MS}, true);
     /* The waves have 3, 6, 12, 21, 36, 60, 99, 128, 128 and 19 slots. */
-    CU_ASSERT(slow_store.most_moves == HOME_PACE_MOST && slow_store.took_us == 10 * 400 * MS);
+    EXPECT_EQUAL(slow_store.most_moves, HOME_PACE_MOST);
+    EXPECT_EQUAL(slow_store.took_us, 10 * 400 * MS);
     const struct holder slow_saves = {.lanes = 32, .save_us = 500 * MS, .travel_us = 5 * MS, .empty = 7};
     const struct outcome fixed = scale_out(slow_saves, false), paced = scale_out(slow_saves, true);
-    CU_ASSERT(paced.took_us <= fixed.took_us + 3 * slow_saves.save_us);
+    EXPECT_COMPARE(paced.took_us, <=, fixed.took_us + 3 * slow_saves.save_us);
 }
 
 static void a_silo_behind_proxies_begins_with_more_moves_and_is_paced_too(void)
 {
     const struct holder proxied = {.lanes = 1, .travel_us = 900 * MS, .awaits_proxies = true};
-    CU_ASSERT(scale_out(proxied, true).took_us == 7 * proxied.travel_us);
+    EXPECT_EQUAL(scale_out(proxied, true).took_us, 7 * proxied.travel_us);
     const struct holder busy = {.lanes = 8, .save_us = 1000 * MS, .travel_us = 900 * MS, .awaits_proxies = true};
     const struct outcome fixed = scale_out(busy, false), paced = scale_out(busy, true);
-    CU_ASSERT(paced.took_us <= fixed.took_us + busy.save_us && paced.longest_wait_us < fixed.longest_wait_us / 2);
+    EXPECT_COMPARE(paced.took_us, <=, fixed.took_us + busy.save_us);
+    EXPECT_COMPARE(paced.longest_wait_us, <, fixed.longest_wait_us / 2);
 }
 
 static void overtaken_moves_do_not_hold_up_the_others(void)
@@ -178,7 +181,7 @@ static void overtaken_moves_do_not_hold_up_the_others(void)
     struct holder holder = FULL;
     holder.stuck = 32;
     holder.stuck_gap = 9;
-    CU_ASSERT(scale_out(holder, true).took_us == (512 - 32) * FULL.save_us + FULL.travel_us);
+    EXPECT_EQUAL(scale_out(holder, true).took_us, (512 - 32) * FULL.save_us + FULL.travel_us);
     home_pace_deinit(&world.pace);
 }
 
@@ -186,7 +189,7 @@ static void slots_that_fail_again_and_again_do_not_keep_the_others_from_moving(v
 {
     struct holder holder = FULL;
     holder.stuck = HOME_PACE_LEAST;
-    CU_ASSERT(scale_out(holder, true).took_us < 60000 * MS);
+    EXPECT_COMPARE(scale_out(holder, true).took_us, <, 60000 * MS);
     home_pace_deinit(&world.pace);
 }
 

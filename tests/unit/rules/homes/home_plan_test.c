@@ -70,7 +70,7 @@ static uint32_t plan(void)
     static struct home_slot before[HOME_SLOTS];
     uint32_t leaving[SILOS_MAX + 1] = {0}, arriving[SILOS_MAX + 1] = {0}, changed = 0;
     memcpy(before, slots, sizeof before);
-    CU_ASSERT_FATAL(home_plan(&scene, slots) == QVT_OK);
+    EXPECT_EQUAL_FATAL(home_plan(&scene, slots), QVT_OK);
     last_term++;
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         struct home_slot *slot = &slots[i];
@@ -81,7 +81,8 @@ static uint32_t plan(void)
             changed++;
         }
         if (slot->target != 0) {
-            CU_ASSERT_FATAL(++leaving[slot->holder] <= scene.moves_from && ++arriving[slot->target] <= scene.moves_to);
+            EXPECT_COMPARE_FATAL(++leaving[slot->holder], <=, scene.moves_from);
+            EXPECT_COMPARE_FATAL(++arriving[slot->target], <=, scene.moves_to);
         }
     }
     for (uint32_t first = 0; first < HOME_SLOTS; first += HOME_BLOCK_SLOTS) {
@@ -107,7 +108,7 @@ static uint32_t settle(void)
 {
     uint32_t moves = release_every(1);
     for (uint32_t rounds = 0; plan() > 0; rounds++) {
-        CU_ASSERT_FATAL(rounds < 200);
+        EXPECT_COMPARE_FATAL(rounds, <, 200);
         moves += release_every(1);
     }
     return moves;
@@ -120,17 +121,19 @@ static void begin_with(uint32_t count)
     while (scene.silo_count < count) {
         (void)add_silo(HOME_CURRENT);
     }
-    CU_ASSERT(settle() == 0);
+    EXPECT_EQUAL(settle(), 0);
 }
 
 static void first_holders_get_even_runs_of_slots(void)
 {
     begin_with(4);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        CU_ASSERT(slots[i].holder == 1 + i / 256);
+        EXPECT_EQUAL(slots[i].holder, 1 + i / 256);
     }
     begin_with(SILOS_MAX);
-    CU_ASSERT(held_by(1) == 1 && held_by(HOME_SLOTS) == 1 && held_by(0) == 0);
+    EXPECT_EQUAL(held_by(1), 1);
+    EXPECT_EQUAL(held_by(HOME_SLOTS), 1);
+    EXPECT_EQUAL(held_by(0), 0);
 }
 
 static void only_the_share_of_a_silo_moves_when_it_comes_or_goes(void)
@@ -138,15 +141,17 @@ static void only_the_share_of_a_silo_moves_when_it_comes_or_goes(void)
     begin_with(1);
     for (uint32_t count = 2; count <= 40; count++) {
         (void)add_silo(HOME_CURRENT);
-        CU_ASSERT(settle() == HOME_SLOTS / count && held_by(count) == HOME_SLOTS / count);
+        EXPECT_EQUAL(settle(), HOME_SLOTS / count);
+        EXPECT_EQUAL(held_by(count), HOME_SLOTS / count);
     }
     for (uint32_t leaver = 1; leaver < 40; leaver++) {
         uint32_t share = held_by(leaver);
         silos[leaver - 1].role = HOME_LEAVES;
-        CU_ASSERT(settle() == share && held_by(leaver) == 0);
+        EXPECT_EQUAL(settle(), share);
+        EXPECT_EQUAL(held_by(leaver), 0);
     }
     silos[39].role = HOME_LEAVES;
-    CU_ASSERT(plan() == 0);
+    EXPECT_EQUAL(plan(), 0);
 }
 
 /* Real incarnations and terms are longer, and the releases put the blocks again. A watcher gets several times as much. */
@@ -164,7 +169,7 @@ static void replacing_one_of_100_silos_changes_few_blocks(void)
             (void)settle();
             silos[oldest].role = HOME_LEAVES;
             (void)settle();
-            CU_ASSERT(put_bytes < 2048);
+            EXPECT_COMPARE(put_bytes, <, 2048);
         }
     }
 }
@@ -173,16 +178,19 @@ static void slots_wait_for_the_leases_of_holder_and_target(void)
 {
     begin_with(1);
     (void)add_silo(HOME_CURRENT);
-    CU_ASSERT(plan() == 100);
+    EXPECT_EQUAL(plan(), 100);
     silos[0].role = silos[1].role = HOME_ENDED;
     (void)add_silo(HOME_CURRENT);
-    CU_ASSERT(plan() == 0);
+    EXPECT_EQUAL(plan(), 0);
     silos[0].role = HOME_GONE;
-    CU_ASSERT(plan() == HOME_SLOTS - 100);
+    EXPECT_EQUAL(plan(), HOME_SLOTS - 100);
     silos[1].role = HOME_GONE;
-    CU_ASSERT(plan() == 100 && held_by(3) == HOME_SLOTS);
+    EXPECT_EQUAL(plan(), 100);
+    EXPECT_EQUAL(held_by(3), HOME_SLOTS);
     silos[2].role = HOME_GONE;
-    CU_ASSERT(plan() == HOME_SLOTS && held_by(0) == HOME_SLOTS && plan() == 0);
+    EXPECT_EQUAL(plan(), HOME_SLOTS);
+    EXPECT_EQUAL(held_by(0), HOME_SLOTS);
+    EXPECT_EQUAL(plan(), 0);
 }
 
 static void pinned_and_resting_slots_do_not_move_for_balance(void)
@@ -191,9 +199,13 @@ static void pinned_and_resting_slots_do_not_move_for_balance(void)
     slots[0].is_pinned = true;
     scene.rests[1] = true;
     (void)add_silo(HOME_CURRENT);
-    CU_ASSERT(settle() == 511 && slots[0].holder == 1 && slots[1].holder == 1);
+    EXPECT_EQUAL(settle(), 511);
+    EXPECT_EQUAL(slots[0].holder, 1);
+    EXPECT_EQUAL(slots[1].holder, 1);
     silos[0].role = HOME_LEAVES;
-    CU_ASSERT(settle() == 512 && slots[1].holder == 1 && !slots[0].is_pinned);
+    EXPECT_EQUAL(settle(), 512);
+    EXPECT_EQUAL(slots[1].holder, 1);
+    CU_ASSERT_FALSE(slots[0].is_pinned);
 }
 
 static void no_move_takes_a_barred_link(void)
@@ -201,24 +213,27 @@ static void no_move_takes_a_barred_link(void)
     begin_with(2);
     (void)add_silo(HOME_CURRENT);
     home_links_put(&scene.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
-    CU_ASSERT(plan() == 0);
+    EXPECT_EQUAL(plan(), 0);
     silos[0].role = HOME_LEAVES;
-    CU_ASSERT(settle() == 512 && held_by(2) == HOME_SLOTS);
+    EXPECT_EQUAL(settle(), 512);
+    EXPECT_EQUAL(held_by(2), HOME_SLOTS);
     home_links_put(&scene.links, (struct home_link){2, 3, MOVE_FAILURE_UNSPECIFIED});
-    CU_ASSERT(settle() == 512 && held_by(3) == 512);
+    EXPECT_EQUAL(settle(), 512);
+    EXPECT_EQUAL(held_by(3), 512);
     home_links_put(&scene.links, (struct home_link){2, 3, MOVE_FAILURE_NO_PROGRESS});
     silos[1].role = HOME_GONE;
-    CU_ASSERT(plan() == 512 && held_by(3) == HOME_SLOTS);
+    EXPECT_EQUAL(plan(), 512);
+    EXPECT_EQUAL(held_by(3), HOME_SLOTS);
 }
 
 static void moves_over_a_barred_link_count_for_their_holder(void)
 {
     begin_with(2);
     (void)add_silo(HOME_CURRENT);
-    CU_ASSERT(plan() > 0);
+    EXPECT_COMPARE(plan(), >, 0);
     home_links_put(&scene.links, (struct home_link){1, 3, MOVE_FAILURE_UNREACHABLE});
     home_links_put(&scene.links, (struct home_link){2, 3, MOVE_FAILURE_UNREACHABLE});
-    CU_ASSERT(plan() == 0);
+    EXPECT_EQUAL(plan(), 0);
 }
 
 static void a_failure_is_forgotten_when_the_slot_need_not_move(void)
@@ -226,9 +241,10 @@ static void a_failure_is_forgotten_when_the_slot_need_not_move(void)
     begin_with(2);
     slots[0].failure = MOVE_FAILURE_SAVE_FAILED;
     slots[0].is_from_storage = scene.rests[0] = true;
-    CU_ASSERT(plan() == 0);
+    EXPECT_EQUAL(plan(), 0);
     scene.rests[0] = false;
-    CU_ASSERT(home_plan(&scene, slots) == QVT_OK && home_slot_equal(&slots[0], &slots[1]));
+    EXPECT_EQUAL(home_plan(&scene, slots), QVT_OK);
+    CU_ASSERT(home_slot_equal(&slots[0], &slots[1]));
 }
 
 static void slots_follow_a_rollout_and_its_rollback(void)
@@ -236,16 +252,17 @@ static void slots_follow_a_rollout_and_its_rollback(void)
     begin_with(3);
     scene.rollout = 7;
     scene.shares[0] = rollout_share(2500);
-    CU_ASSERT(plan() == 0);
+    EXPECT_EQUAL(plan(), 0);
     struct home_silo *newer = add_silo(HOME_TARGET);
-    CU_ASSERT(settle() >= 256);
+    EXPECT_COMPARE(settle(), >=, 256);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        CU_ASSERT((slots[i].holder == 4) == rollout_takes(7, 2500, i));
-        CU_ASSERT(home_plan_allows(&scene, slots, i, &silos[0], newer) == rollout_takes(7, 2500, i));
+        EXPECT_EQUAL((slots[i].holder == 4), rollout_takes(7, 2500, i));
+        EXPECT_EQUAL(home_plan_allows(&scene, slots, i, &silos[0], newer), rollout_takes(7, 2500, i));
     }
     newer->rank = HOME_ROLLED_BACK;
     scene.shares[0] = 0;
-    CU_ASSERT(settle() == 256 && held_by(4) == 0);
+    EXPECT_EQUAL(settle(), 256);
+    EXPECT_EQUAL(held_by(4), 0);
 }
 
 static void each_build_with_a_share_holds_that_many_slots(void)
@@ -257,10 +274,14 @@ static void each_build_with_a_share_holds_that_many_slots(void)
     scene.shares[1] = 100;
     scene.shares[2] = 300;
     (void)settle();
-    CU_ASSERT(held_by(3) == 100 && held_by(4) == 300 && held_by(5) == 0);
+    EXPECT_EQUAL(held_by(3), 100);
+    EXPECT_EQUAL(held_by(4), 300);
+    EXPECT_EQUAL(held_by(5), 0);
     scene.shares[1] = 300;
     scene.shares[2] = 100;
-    CU_ASSERT(settle() == 200 && held_by(3) == 300 && held_by(4) == 100);
+    EXPECT_EQUAL(settle(), 200);
+    EXPECT_EQUAL(held_by(3), 300);
+    EXPECT_EQUAL(held_by(4), 100);
 }
 
 static void a_build_without_a_share_ranks_by_its_standing_and_not_by_the_state_of_the_type(void)
@@ -279,7 +300,7 @@ static void a_build_without_a_share_ranks_by_its_standing_and_not_by_the_state_o
     const struct placement_state state = {.current = &current, .target = &target, .rollout = 1};
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         const struct placement_candidate silo = {.version = &target, .build = &CASES[i].build};
-        CU_ASSERT_EQUAL(home_silo_make(1, &silo, &state).rank, CASES[i].rank);
+        EXPECT_EQUAL(home_silo_make(1, &silo, &state).rank, CASES[i].rank);
     }
 }
 
@@ -291,9 +312,9 @@ static void another_version_takes_slots_only_if_it_reads_their_states(void)
     silos[0].has_schema = other->has_schema = true;
     silos[0].schema = state_schema_make(1, 2, 2);
     other->schema = state_schema_make(1, 1, 1);
-    CU_ASSERT(plan() == 0);
+    EXPECT_EQUAL(plan(), 0);
     other->schema.reads_max = 2;
-    CU_ASSERT(settle() == HOME_SLOTS);
+    EXPECT_EQUAL(settle(), HOME_SLOTS);
 }
 
 static void change_something(const struct entropy *dice, bool has_schemas)
@@ -338,7 +359,7 @@ static void random_stories_are_safe_and_come_to_an_even_end(void)
         }
         (void)add_silo(HOME_OTHER);
         (void)settle();
-        CU_ASSERT(held_by(0) == 0);
+        EXPECT_EQUAL(held_by(0), 0);
         if (story % 2 == 0) {
             check_even();
         }

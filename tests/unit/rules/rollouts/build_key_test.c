@@ -28,7 +28,7 @@ static void keys_are_those_of_the_test_vectors(void)
         for (size_t k = 0; k < 2 && VECTORS[i].types[k][0] != NULL; k++) {
             build_key_add(&key, qvt_slice_text(VECTORS[i].types[k][0]), qvt_slice_text(VECTORS[i].types[k][1]));
         }
-        CU_ASSERT_EQUAL(key.value, VECTORS[i].key);
+        EXPECT_EQUAL(key.value, VECTORS[i].key);
     }
 }
 

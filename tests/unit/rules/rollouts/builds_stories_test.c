@@ -518,7 +518,7 @@ static void random_stories_keep_the_promises_and_seldom_need_a_person(void)
         persons += play.needed_person;
     }
     (void)printf("%u of %d stories need a person ", persons, RANDOM_STORIES);
-    CU_ASSERT(persons <= RANDOM_STORIES / 200);
+    EXPECT_COMPARE(persons, <=, RANDOM_STORIES / 200);
 }
 
 SUITE_MAIN("rules/builds_stories", SUITE_CASE(named_stories_keep_the_promises_and_need_no_person),

@@ -47,7 +47,7 @@ static void a_completion_keeps_four_proven_builds_and_all_builds_with_silos(void
     lineup_complete(lineup, 't', NOW_US);
     EXPECT_TEXT(lineup_text(lineup), "proven t: 9 silos, proven d: 1 silo, proven c: 0 silos, proven b: 0 silos, "
                                      "proven a: 1 silo, untried u: 1 silo, rejected r: 0 silos");
-    CU_ASSERT(lineup_find(lineup, 'u')->left_us == NOW_US);
+    EXPECT_EQUAL(lineup_find(lineup, 'u')->left_us, NOW_US);
 }
 
 static void a_rollback_after_the_end_makes_the_build_before_current(void)
@@ -102,7 +102,7 @@ static void a_current_build_that_is_gone_yields_to_the_last_proven_one_that_can_
         CU_ASSERT(!lineup_replace_gone_current(lineup, NOW_US));
         pass_time(lineup, 1);
         const bool has_changed = lineup_replace_gone_current(lineup, NOW_US);
-        CU_ASSERT_EQUAL(has_changed, lineup_current(lineup)->key != 'c');
+        EXPECT_EQUAL(has_changed, lineup_current(lineup)->key != 'c');
         EXPECT_TEXT(lineup_text(lineup), CASES[i].after);
     }
 }
@@ -197,7 +197,7 @@ static void a_lineup_of_rejected_builds_settles_until_another_build_comes(void)
 static void of_builds_from_another_history_the_largest_becomes_current(void)
 {
     struct lineup *lineup = given_settling("proven a: 2 silos, proven b: 7 silos, proven c: 0 silos");
-    CU_ASSERT_EQUAL(start_silo(lineup, 'd', NOW_US)->standing, STANDING_PROVEN);
+    EXPECT_EQUAL(start_silo(lineup, 'd', NOW_US)->standing, STANDING_PROVEN);
     lineup_settle(lineup, NOW_US);
     EXPECT_TEXT(lineup_text(lineup), "proven b: 7 silos, untried a: 2 silos, untried d: 1 silo");
     CU_ASSERT_PTR_EQUAL(lineup_next_start(lineup), lineup_find(lineup, 'd'));

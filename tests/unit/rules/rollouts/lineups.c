@@ -6,6 +6,8 @@
 
 #include <CUnit/CUnit.h>
 
+#include "tests/support/suite.h"
+
 enum kind { PROVEN, UNTRIED, TARGET, FROZEN, REJECTED, ABSOLUTE, KIND_COUNT };
 
 static const struct {
@@ -42,7 +44,8 @@ static const char *add_build(struct lineup *lineup, const char *text)
     char *end = NULL;
     const enum kind kind = read_kind(&text);
     struct build *build = lineup_add(lineup, (uint64_t)text[0], qvt_slice_make(text, 1));
-    CU_ASSERT_FATAL(build != NULL && text[1] == ':');
+    CU_ASSERT_PTR_NOT_NULL_FATAL(build);
+    EXPECT_EQUAL_FATAL(text[1], ':');
     const uint32_t silos = (uint32_t)strtoul(text + 2, &end, 10);
     text = end;
     CU_ASSERT_FATAL(skip_words(&text, silos == 1 ? " silo" : " silos"));
@@ -77,7 +80,7 @@ static enum kind kind_of(const struct lineup *lineup, const struct build *build)
     if (lineup_is_target(lineup, build)) {
         return lineup->rollout.state == ROLLOUT_STATE_FROZEN ? FROZEN : TARGET;
     }
-    CU_ASSERT_NOT_EQUAL(build->standing, STANDING_UNSPECIFIED);
+    EXPECT_COMPARE(build->standing, !=, STANDING_UNSPECIFIED);
     if (build->is_absolute) {
         return ABSOLUTE;
     }

@@ -68,7 +68,7 @@ static void an_actor_goes_to_the_build_that_has_its_slot(void)
     EXPECT_TEXT(find_rank(100), "rejected");
     EXPECT_TEXT(find_rank(299), "rejected");
     EXPECT_TEXT(find_rank(300), "current");
-    CU_ASSERT_EQUAL(scene.drops[1], DROP_REASON_ROLLOUT);
+    EXPECT_EQUAL(scene.drops[1], DROP_REASON_ROLLOUT);
     EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){0}), "current target rejected");
 }
 
@@ -122,9 +122,9 @@ static void services_that_share_a_type_each_follow_their_own_slots(void)
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         const uint32_t rank = rollout_rank(ORDERS_ORDER, slot);
         (void)find_slot((struct placement_question){0}, slot);
-        CU_ASSERT_EQUAL_FATAL(scene.chosen, 2);
-        CU_ASSERT_EQUAL(scene.order[0], rollout_rank(CARTS_ORDER, slot) < 512 ? 1 : 3);
-        CU_ASSERT_EQUAL(scene.order[1], rank < 100 ? 0 : rank < 300 ? 4 : 2);
+        EXPECT_EQUAL_FATAL(scene.chosen, 2);
+        EXPECT_EQUAL(scene.order[0], rollout_rank(CARTS_ORDER, slot) < 512 ? 1 : 3);
+        EXPECT_EQUAL(scene.order[1], rank < 100 ? 0 : rank < 300 ? 4 : 2);
     }
 }
 
@@ -146,11 +146,13 @@ static void services_share_the_routes_of_a_type_whatever_their_versions(void)
     (void)add_silo("o-current", "1.0.0", &ORDERS_CURRENT);
     (void)add_silo("c-current", "1.1.0", &CARTS_CURRENT);
     (void)add_silo("plain", "1.2.0", NULL);
-    CU_ASSERT_EQUAL_FATAL(routes_new(&routes, &(struct placement_question){0}, scene.silo, scene.count, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(routes_new(&routes, &(struct placement_question){0}, scene.silo, scene.count, NULL), QVT_OK);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         slots[routes->silos[routes->slots[slot].silos[0]]]++;
     }
-    CU_ASSERT(slots[0] > 300 && slots[1] > 300 && slots[2] > 300);
+    EXPECT_COMPARE(slots[0], >, 300);
+    EXPECT_COMPARE(slots[1], >, 300);
+    EXPECT_COMPARE(slots[2], >, 300);
     free(routes);
 }
 
@@ -158,13 +160,13 @@ static void expect_routes_like_finds(const struct placement_state *state)
 {
     const struct placement_question question = {.state = state};
     struct routes *routes = NULL;
-    CU_ASSERT_EQUAL_FATAL(routes_new(&routes, &question, scene.silo, scene.count, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(routes_new(&routes, &question, scene.silo, scene.count, NULL), QVT_OK);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         const struct route *route = &routes->slots[slot];
         (void)find_slot(question, slot);
-        CU_ASSERT_EQUAL(route->count, scene.chosen);
+        EXPECT_EQUAL(route->count, scene.chosen);
         for (uint32_t i = 0; i < route->count; i++) {
-            CU_ASSERT_EQUAL(scene.drops[routes->silos[route->silos[i]]], DROP_REASON_UNSPECIFIED);
+            EXPECT_EQUAL(scene.drops[routes->silos[route->silos[i]]], DROP_REASON_UNSPECIFIED);
         }
     }
     free(routes);

@@ -33,7 +33,7 @@ static const char *ask(struct given *given, struct placement_request request)
     struct placement_asked asked;
     const struct placement_rules rules = {.mode = COMPATIBILITY_MODE_MAJOR};
     request.actor_type = qvt_slice_text("Order");
-    CU_ASSERT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given->state, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given->state, NULL), QVT_OK);
     const char *answer = scene_ask(&given->scene, &asked.question);
     given->other_version =
         placement_is_other_version(&asked.question, given->scene.silo, given->scene.order, given->scene.chosen);
@@ -60,10 +60,10 @@ static void an_actor_gets_silos_of_the_version_that_its_slot_belongs_to(void)
     given_rollout(&given);
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, true)}), "v2");
     CU_ASSERT_FALSE(given.other_version);
-    CU_ASSERT_EQUAL(given.scene.drops[0], DROP_REASON_ROLLOUT);
-    CU_ASSERT_EQUAL(given.scene.drops[1], DROP_REASON_ROLLOUT);
+    EXPECT_EQUAL(given.scene.drops[0], DROP_REASON_ROLLOUT);
+    EXPECT_EQUAL(given.scene.drops[1], DROP_REASON_ROLLOUT);
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, false)}), "v1");
-    CU_ASSERT_EQUAL(given.scene.drops[2], DROP_REASON_ROLLOUT);
+    EXPECT_EQUAL(given.scene.drops[2], DROP_REASON_ROLLOUT);
     for (int selector = SELECTOR_ALL; selector < SELECTOR_RAMP; selector++) {
         struct placement_request request = {
             .actor_id = actor(&given, true), .version = qvt_slice_text("1.0.0"), .selector = selector};
@@ -163,11 +163,11 @@ static void an_open_rollout_overrides_the_ramp_of_the_policy(void)
     const struct placement_request request = {.actor_type = qvt_slice_text("Order")};
     const struct placement_rules rules = {.ramp_target = qvt_slice_text("3.0.0-rc.1"), .ramp_basis_points = 100};
     given_rollout(&given);
-    CU_ASSERT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given.state, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given.state, NULL), QVT_OK);
     CU_ASSERT_PTR_EQUAL(asked.question.ramp_target, &given.target);
     given.state.target = NULL;
-    CU_ASSERT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given.state, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(asked.question.ramp_target->part[0], 3);
+    EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given.state, NULL), QVT_OK);
+    EXPECT_EQUAL(asked.question.ramp_target->part[0], 3);
 }
 
 static void silos_that_cannot_read_the_floor_are_ruled_out(void)
@@ -180,7 +180,7 @@ static void silos_that_cannot_read_the_floor_are_ruled_out(void)
         given.scene.silo[i].schema = state_schema_make(1, 2 + i, 2);
     }
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1");
-    CU_ASSERT_EQUAL(given.scene.drops[0], DROP_REASON_STATE_SCHEMA);
+    EXPECT_EQUAL(given.scene.drops[0], DROP_REASON_STATE_SCHEMA);
     given.scene.silo[0].schema = state_schema_make(0, 0, 3);
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1 v0");
     given.scene.silo[0].schema = state_schema_make(4, 5, 0);

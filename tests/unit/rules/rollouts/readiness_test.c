@@ -49,27 +49,27 @@ static void the_target_has_one_place_less_than_it_needs_silos(void)
 {
     struct lineup *lineup = given_lineup("proven a: 8 silos, target x: 3 silos");
     lineup_find(lineup, 'x')->silos.ready = 2;
-    CU_ASSERT_EQUAL(judge_silo(lineup, false, readiness_places(3, 2, false)), READINESS_NO_PLACE);
-    CU_ASSERT_EQUAL(judge_silo(lineup, false, readiness_places(4, 2, false)), READINESS_READY);
+    EXPECT_EQUAL(judge_silo(lineup, false, readiness_places(3, 2, false)), READINESS_NO_PLACE);
+    EXPECT_EQUAL(judge_silo(lineup, false, readiness_places(4, 2, false)), READINESS_READY);
     lineup->keeps_current = true;
-    CU_ASSERT_EQUAL(judge_silo(lineup, false, readiness_places(4, 2, false)), READINESS_KEEPS_CURRENT);
-    CU_ASSERT_EQUAL(readiness_places(0, 0, false), 0);
+    EXPECT_EQUAL(judge_silo(lineup, false, readiness_places(4, 2, false)), READINESS_KEEPS_CURRENT);
+    EXPECT_EQUAL(readiness_places(0, 0, false), 0);
 }
 
 static void in_a_pause_only_successors_get_a_place(void)
 {
     struct lineup *lineup = given_lineup("proven a: 8 silos, target x: 3 silos");
     lineup_find(lineup, 'x')->silos.ready = 2;
-    CU_ASSERT_EQUAL(judge_silo(lineup, false, readiness_places(5, 2, true)), READINESS_NO_PLACE);
-    CU_ASSERT_EQUAL(judge_silo(lineup, false, readiness_places(5, 3, true)), READINESS_READY);
+    EXPECT_EQUAL(judge_silo(lineup, false, readiness_places(5, 2, true)), READINESS_NO_PLACE);
+    EXPECT_EQUAL(judge_silo(lineup, false, readiness_places(5, 3, true)), READINESS_READY);
 }
 
 static void a_stuck_rollout_lets_untried_silos_in_again(void)
 {
     struct lineup *lineup = given_lineup("proven a: 5 silos, untried x: 4 silos, target b: 1 silo");
     lineup->rollout.lacked_us = GIVEN_GONE_US;
-    CU_ASSERT_EQUAL(judge_silo(lineup, true, 0), READINESS_READY);
-    CU_ASSERT_EQUAL(judge_silo(lineup, false, 0), READINESS_UNTRIED);
+    EXPECT_EQUAL(judge_silo(lineup, true, 0), READINESS_READY);
+    EXPECT_EQUAL(judge_silo(lineup, false, 0), READINESS_UNTRIED);
 }
 
 SUITE_MAIN("rules/readiness", SUITE_CASE(readiness_follows_the_standing_of_the_build),

@@ -26,7 +26,7 @@ static void silos_needed_are_min_ready_and_the_share_rounded_up(void)
         if (needed != TABLE[i].needed) {
             printf("row %zu: %u\n", i, (unsigned)needed);
         }
-        CU_ASSERT_EQUAL(needed, TABLE[i].needed);
+        EXPECT_EQUAL(needed, TABLE[i].needed);
     }
 }
 
@@ -57,8 +57,8 @@ static void check_rows(const struct row *rows, size_t count)
         if (plan.next != rows[i].next || plan.waits_for != rows[i].waits_for) {
             printf("%s: next %d, waits for %d\n", rows[i].name, (int)plan.next, (int)plan.waits_for);
         }
-        CU_ASSERT_EQUAL(plan.next, rows[i].next);
-        CU_ASSERT_EQUAL(plan.waits_for, rows[i].waits_for);
+        EXPECT_EQUAL(plan.next, rows[i].next);
+        EXPECT_EQUAL(plan.waits_for, rows[i].waits_for);
     }
 }
 
@@ -145,7 +145,7 @@ static void impaired_silos_count_only_if_the_current_version_is_no_better(void)
     };
     for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
         const struct rollout_plan_type type = {.target = TABLE[i].target, .current = TABLE[i].current};
-        CU_ASSERT_EQUAL(rollout_silos_counted(&type), TABLE[i].counted);
+        EXPECT_EQUAL(rollout_silos_counted(&type), TABLE[i].counted);
     }
 }
 
@@ -154,13 +154,13 @@ static void share_follows_the_type_that_can_carry_the_least(void)
     static const struct rollout_plan_type TYPES[] = {{SILOS(6, 3, 3)}, {SILOS(20, 16, 4)}, {SILOS(2, 1, 2)}};
     struct rollout_plan_question question = {RUNNING(500, 5000), .types = TYPES, .count = 3};
     struct rollout_plan plan = rollout_plan_make(&question);
-    CU_ASSERT_EQUAL(plan.next, ROLLOUT_GROWS);
-    CU_ASSERT_EQUAL(plan.basis_points, 2000);
-    CU_ASSERT_EQUAL(plan.type, 1);
-    CU_ASSERT_EQUAL(plan.needed, 10);
+    EXPECT_EQUAL(plan.next, ROLLOUT_GROWS);
+    EXPECT_EQUAL(plan.basis_points, 2000);
+    EXPECT_EQUAL(plan.type, 1);
+    EXPECT_EQUAL(plan.needed, 10);
     question.has_passed = true;
     question.basis_points = 3000;
-    CU_ASSERT_EQUAL(rollout_plan_make(&question).basis_points, 3000);
+    EXPECT_EQUAL(rollout_plan_make(&question).basis_points, 3000);
 }
 
 SUITE_MAIN("rules/rollout_plan", SUITE_CASE(silos_needed_are_min_ready_and_the_share_rounded_up),

@@ -26,15 +26,15 @@ static void the_share_is_exact_to_one_slot_rounded_up(void)
     for (uint64_t number = 1; number < 10; number++) {
         for (uint32_t basis_points = 0; basis_points <= ROLLOUT_BASIS_POINTS_ALL; basis_points += 61) {
             uint32_t taken = count_taken(number, basis_points);
-            CU_ASSERT(taken * ROLLOUT_BASIS_POINTS_ALL >= basis_points * ROLLOUT_SLOTS);
+            EXPECT_COMPARE(taken * ROLLOUT_BASIS_POINTS_ALL, >=, basis_points * ROLLOUT_SLOTS);
             CU_ASSERT(taken == 0 || (taken - 1) * ROLLOUT_BASIS_POINTS_ALL < basis_points * ROLLOUT_SLOTS);
         }
     }
-    CU_ASSERT_EQUAL(count_taken(7, 0), 0);
-    CU_ASSERT_EQUAL(count_taken(7, 1), 1);
-    CU_ASSERT_EQUAL(count_taken(7, 5000), 512);
-    CU_ASSERT_EQUAL(count_taken(7, 10000), 1024);
-    CU_ASSERT_EQUAL(count_taken(7, UINT32_MAX), 1024);
+    EXPECT_EQUAL(count_taken(7, 0), 0);
+    EXPECT_EQUAL(count_taken(7, 1), 1);
+    EXPECT_EQUAL(count_taken(7, 5000), 512);
+    EXPECT_EQUAL(count_taken(7, 10000), 1024);
+    EXPECT_EQUAL(count_taken(7, UINT32_MAX), 1024);
 }
 
 static void a_growing_share_takes_no_slot_back(void)
@@ -48,7 +48,7 @@ static void a_growing_share_takes_no_slot_back(void)
             taken = now;
         }
     }
-    CU_ASSERT_EQUAL(taken_back, 0);
+    EXPECT_EQUAL(taken_back, 0);
 }
 
 static void no_two_slots_have_one_rank(void)
@@ -65,7 +65,7 @@ static void no_two_slots_have_one_rank(void)
             seen[rank] = true;
         }
     }
-    CU_ASSERT_EQUAL(repeated, 0);
+    EXPECT_EQUAL(repeated, 0);
 }
 
 static void rollouts_begin_with_other_slots(void)
@@ -74,7 +74,7 @@ static void rollouts_begin_with_other_slots(void)
     for (uint64_t number = 1; number <= 100; number++) {
         first_again += rollout_rank(number, 0) < 11;
     }
-    CU_ASSERT(first_again < 10);
+    EXPECT_COMPARE(first_again, <, 10);
 }
 
 static void actors_spread_over_all_slots(void)
@@ -86,14 +86,15 @@ static void actors_spread_over_all_slots(void)
         actors[rollout_slot(qvt_slice_text("OrderActor"), qvt_slice_text(id))]++;
     }
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
-        CU_ASSERT(actors[slot] > 50 && actors[slot] < 160);
+        EXPECT_COMPARE(actors[slot], >, 50);
+        EXPECT_COMPARE(actors[slot], <, 160);
     }
 }
 
 static void type_and_id_are_kept_apart(void)
 {
-    CU_ASSERT_NOT_EQUAL(rollout_slot(qvt_slice_text("ab"), qvt_slice_text("c")),
-                        rollout_slot(qvt_slice_text("a"), qvt_slice_text("bc")));
+    EXPECT_COMPARE(rollout_slot(qvt_slice_text("ab"), qvt_slice_text("c")), !=,
+                   rollout_slot(qvt_slice_text("a"), qvt_slice_text("bc")));
 }
 
 /* The least share with which a slot of this rank belongs to the target. */
@@ -123,7 +124,7 @@ static void the_slot_is_the_hash_of_type_zero_and_id_at_every_length(void)
             wrong += slot_hash(&start, id) != hash;
         }
     }
-    CU_ASSERT_EQUAL(wrong, 0);
+    EXPECT_EQUAL(wrong, 0);
 }
 
 /* Prints the row that is not there, so that a change of the rules can be published. */

@@ -48,10 +48,10 @@ static uint32_t size_of(const char *text, bool keeps_current)
 
 static void size_changes_only_to_stay_within_its_bounds(void)
 {
-    CU_ASSERT_EQUAL(size_of("proven a: 6 silos, target b: 5 silos", false), 10);
-    CU_ASSERT_EQUAL(size_of("proven a: 6 silos, rejected b: 15 silos", false), 15);
-    CU_ASSERT_EQUAL(size_of("proven a: 3 silos, target b: 4 silos", false), 7);
-    CU_ASSERT_EQUAL(size_of("proven a: 6 silos, target b: 5 silos", true), 6);
+    EXPECT_EQUAL(size_of("proven a: 6 silos, target b: 5 silos", false), 10);
+    EXPECT_EQUAL(size_of("proven a: 6 silos, rejected b: 15 silos", false), 15);
+    EXPECT_EQUAL(size_of("proven a: 3 silos, target b: 4 silos", false), 7);
+    EXPECT_EQUAL(size_of("proven a: 6 silos, target b: 5 silos", true), 6);
 }
 
 static void actors_go_to_the_most_trusted_builds_that_can_carry_them(void)
@@ -137,7 +137,7 @@ static void of_versions_at_most_two_have_actors(void)
         struct lineup *lineup = given_step(CASES[i].shares.lineup, CASES[i].shares.step_percent);
         const struct build *second = shares_give_to_two(lineup);
         EXPECT_TEXT(percents_of(lineup), CASES[i].shares.percents);
-        CU_ASSERT_EQUAL(second == NULL ? 0 : second->key, CASES[i].second);
+        EXPECT_EQUAL(second == NULL ? 0 : second->key, CASES[i].second);
     }
 }
 
@@ -169,11 +169,12 @@ static void the_status_knows_how_many_proven_silos_are_missing(void)
 {
     struct lineup *lineup = given_step("proven a: 1 silo, untried b: 2 silos, target c: 7 silos", 5);
     shares_give(lineup);
-    CU_ASSERT_EQUAL(shares_unproven(lineup), 7500);
-    CU_ASSERT_EQUAL(shares_silos_missing(lineup), 4);
-    CU_ASSERT_DOUBLE_EQUAL(shares_load(lineup, lineup_current(lineup)), 2, 1e-9);
+    EXPECT_EQUAL(shares_unproven(lineup), 7500);
+    EXPECT_EQUAL(shares_silos_missing(lineup), 4);
+    EXPECT_NEAR(shares_load(lineup, lineup_current(lineup)), 2, 1e-9);
     shares_give(given_step("proven a: 5 silos, untried b: 2 silos, target c: 3 silos", 5));
-    CU_ASSERT(shares_unproven(lineup) == 0 && shares_silos_missing(lineup) == 0);
+    EXPECT_EQUAL(shares_unproven(lineup), 0);
+    EXPECT_EQUAL(shares_silos_missing(lineup), 0);
 }
 
 SUITE_MAIN("rules/shares", SUITE_CASE(size_changes_only_to_stay_within_its_bounds),

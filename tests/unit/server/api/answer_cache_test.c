@@ -17,8 +17,8 @@ static uint64_t last_caller;
 static void on_served(void *data, const struct cluster *by, uint64_t caller, qvt_slice request, uint64_t served)
 {
     (void)data;
-    CU_ASSERT_NOT_EQUAL(request.len, 0);
-    CU_ASSERT_NOT_EQUAL(served, 0);
+    EXPECT_COMPARE(request.len, !=, 0);
+    EXPECT_COMPARE(served, !=, 0);
     demand[by == &other] += served;
     last_caller = caller;
 }
@@ -59,7 +59,7 @@ static void an_answer_is_given_for_exactly_its_request(void)
     CU_ASSERT_TRUE_FATAL(get("ab", &answer));
     EXPECT_SLICE(answer, "two");
     CU_ASSERT_TRUE_FATAL(get("empty", &answer));
-    CU_ASSERT_EQUAL(answer.len, 0);
+    EXPECT_EQUAL(answer.len, 0);
     CU_ASSERT_FALSE(get("b", &answer));
     CU_ASSERT_FALSE(get("", &answer));
     answer_cache_deinit(&cache);
@@ -79,7 +79,7 @@ static void a_change_of_the_cluster_ends_its_answers(void)
     put("a", "two");
     CU_ASSERT_TRUE_FATAL(get("a", &answer));
     EXPECT_SLICE(answer, "two");
-    CU_ASSERT_EQUAL(cache.bytes, bytes); /* the first answer is gone */
+    EXPECT_EQUAL(cache.bytes, bytes); /* the first answer is gone */
     answer_cache_deinit(&cache);
 }
 
@@ -93,7 +93,7 @@ static void forgetting_a_cluster_leaves_the_others(void)
     CU_ASSERT_FALSE(get("a", &answer));
     CU_ASSERT_TRUE(get("b", &answer));
     answer_cache_deinit(&cache);
-    CU_ASSERT_EQUAL(cache.bytes, 0);
+    EXPECT_EQUAL(cache.bytes, 0);
 }
 
 static void every_repeated_answer_counts_as_demand(void)
@@ -108,10 +108,10 @@ static void every_repeated_answer_counts_as_demand(void)
     CU_ASSERT_FALSE(get("a", &answer));
     put("a", "two");
     CU_ASSERT_TRUE(get("b", &answer));
-    CU_ASSERT_EQUAL(demand[0], 2);
+    EXPECT_EQUAL(demand[0], 2);
     answer_cache_deinit(&cache);
-    CU_ASSERT_EQUAL(demand[0], 2);
-    CU_ASSERT_EQUAL(demand[1], 1);
+    EXPECT_EQUAL(demand[0], 2);
+    EXPECT_EQUAL(demand[1], 1);
 }
 
 static void answers_that_stay_are_counted_once(void)
@@ -121,12 +121,12 @@ static void answers_that_stay_are_counted_once(void)
     put("a", "one");
     CU_ASSERT_TRUE(get("a", &answer));
     answer_cache_count(&cache);
-    CU_ASSERT_EQUAL(demand[0], 1);
+    EXPECT_EQUAL(demand[0], 1);
     answer_cache_count(&cache);
-    CU_ASSERT_EQUAL(demand[0], 1);
+    EXPECT_EQUAL(demand[0], 1);
     CU_ASSERT_TRUE(get("a", &answer));
     answer_cache_deinit(&cache);
-    CU_ASSERT_EQUAL(demand[0], 2);
+    EXPECT_EQUAL(demand[0], 2);
 }
 
 static void callers_are_counted_apart(void)
@@ -138,8 +138,8 @@ static void callers_are_counted_apart(void)
     CU_ASSERT_PTR_NULL(answer_cache_get(&cache, 8, request, &answer));
     CU_ASSERT_PTR_NOT_NULL(answer_cache_get(&cache, 7, request, &answer));
     answer_cache_count(&cache);
-    CU_ASSERT_EQUAL(last_caller, 7);
-    CU_ASSERT_EQUAL(demand[0], 1);
+    EXPECT_EQUAL(last_caller, 7);
+    EXPECT_EQUAL(demand[0], 1);
     answer_cache_deinit(&cache);
 }
 
@@ -154,11 +154,11 @@ static void memory_stays_within_the_bound(void)
     for (int i = 0; i < 20000; i++) {
         snprintf(request, sizeof(request), "request %d", i);
         put(request, answer);
-        CU_ASSERT_FATAL(cache.bytes <= cache.bytes_max);
+        EXPECT_COMPARE_FATAL(cache.bytes, <=, cache.bytes_max);
         CU_ASSERT_TRUE_FATAL(get(request, &found));
     }
     answer_cache_deinit(&cache);
-    CU_ASSERT_EQUAL(cache.bytes, 0);
+    EXPECT_EQUAL(cache.bytes, 0);
 }
 
 static void an_answer_over_the_bound_is_not_kept(void)

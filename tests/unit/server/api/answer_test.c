@@ -14,7 +14,7 @@ static unsigned expect_number(const char *name, uint32_t number)
         const ProtobufCFieldDescriptor *field =
             protobuf_c_message_descriptor_get_field_by_name(binding->response->descriptor, name);
         if (binding->dispatch != NULL && field != NULL) {
-            CU_ASSERT_EQUAL(field->id, number);
+            EXPECT_EQUAL(field->id, number);
             count++;
         }
     }
@@ -23,10 +23,10 @@ static unsigned expect_number(const char *name, uint32_t number)
 
 static void all_responses_have_the_same_numbers_for_their_common_fields(void)
 {
-    CU_ASSERT_TRUE(expect_number("position", ANSWER_POSITION) > 1);
-    CU_ASSERT_TRUE(expect_number("cache_ttl", ANSWER_CACHE_TTL) > 1);
-    CU_ASSERT_TRUE(expect_number("age", ANSWER_AGE) > 1);
-    CU_ASSERT_TRUE(expect_number("next_page_token", ANSWER_NEXT_PAGE) > 1);
+    EXPECT_COMPARE(expect_number("position", ANSWER_POSITION), >, 1);
+    EXPECT_COMPARE(expect_number("cache_ttl", ANSWER_CACHE_TTL), >, 1);
+    EXPECT_COMPARE(expect_number("age", ANSWER_AGE), >, 1);
+    EXPECT_COMPARE(expect_number("next_page_token", ANSWER_NEXT_PAGE), >, 1);
 }
 
 SUITE_MAIN("server/api/answer", SUITE_CASE(all_responses_have_the_same_numbers_for_their_common_fields))

@@ -35,7 +35,7 @@ static Quark__Version__V1__FindCompatibleSilosResponse *find(const char *cluster
     request.actor_type = text(actor_type);
     request.version = text(version);
     api_handlers()->find_compatible_silos(fixture.api, &call.unary, &request);
-    CU_ASSERT_EQUAL_FATAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(call.error.status, QVT_OK);
     Quark__Version__V1__FindCompatibleSilosResponse *answer =
         quark__version__v1__find_compatible_silos_response__unpack(NULL, call.answer.len, call.answer.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(answer);
@@ -51,9 +51,9 @@ static void drop(Quark__Version__V1__FindCompatibleSilosResponse *answer)
 static void the_api_is_ready_once_its_clusters_are_loaded(void)
 {
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL(fixture.ready, 1);
-    CU_ASSERT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(cluster_count(), 0);
+    EXPECT_EQUAL(fixture.ready, 1);
+    EXPECT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
+    EXPECT_EQUAL(cluster_count(), 0);
     fixture_close(&fixture);
 }
 
@@ -61,28 +61,28 @@ static void a_cluster_that_nobody_created_reads_as_empty(void)
 {
     fixture_open(&fixture, NULL);
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("blue", "Order", "");
-    CU_ASSERT_EQUAL(answer->position->revision, 0);
-    CU_ASSERT_EQUAL(answer->n_silos, 0);
-    CU_ASSERT_EQUAL(answer->empty_reason, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNKNOWN_TYPE);
-    CU_ASSERT_EQUAL(answer->cache_ttl->seconds, 10);
+    EXPECT_EQUAL(answer->position->revision, 0);
+    EXPECT_EQUAL(answer->n_silos, 0);
+    EXPECT_EQUAL(answer->empty_reason, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNKNOWN_TYPE);
+    EXPECT_EQUAL(answer->cache_ttl->seconds, 10);
     drop(answer);
-    CU_ASSERT_EQUAL(cluster_count(), 0);
+    EXPECT_EQUAL(cluster_count(), 0);
     fixture_close(&fixture);
 }
 
 static void a_registration_creates_the_cluster_and_is_found(void)
 {
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "blue", "silo-1", "Order", "1.0.0"), 1);
-    CU_ASSERT_EQUAL(cluster_count(), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "blue", "silo-1", "Order", "1.0.0"), 1);
+    EXPECT_EQUAL(cluster_count(), 1);
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("blue", "Order", "1.0.0");
-    CU_ASSERT_EQUAL_FATAL(answer->n_silos, 1);
+    EXPECT_EQUAL_FATAL(answer->n_silos, 1);
     EXPECT_TEXT(answer->silos[0]->silo_id, "silo-1");
     EXPECT_TEXT(answer->silos[0]->version, "1.0.0");
-    CU_ASSERT_EQUAL(answer->position->revision, 1);
+    EXPECT_EQUAL(answer->position->revision, 1);
     drop(answer);
     answer = find("", "Order", "1.0.0");
-    CU_ASSERT_EQUAL(answer->n_silos, 0);
+    EXPECT_EQUAL(answer->n_silos, 0);
     drop(answer);
     fixture_close(&fixture);
 }
@@ -90,20 +90,20 @@ static void a_registration_creates_the_cluster_and_is_found(void)
 static void a_refused_write_creates_no_cluster(void)
 {
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "blue", "silo-1", "Order", "no version"), 0);
-    CU_ASSERT_EQUAL(fixture_unregister(&fixture, "blue", "silo-1"), 0);
-    CU_ASSERT_EQUAL(cluster_count(), 0);
+    EXPECT_EQUAL(fixture_register(&fixture, "blue", "silo-1", "Order", "no version"), 0);
+    EXPECT_EQUAL(fixture_unregister(&fixture, "blue", "silo-1"), 0);
+    EXPECT_EQUAL(cluster_count(), 0);
     fixture_close(&fixture);
 }
 
 static void there_is_a_limit_to_clusters(void)
 {
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "b", "silo-1", "", ""), 1);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "c", "silo-1", "", ""), 1);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "d", "silo-1", "", ""), 0);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "c", "silo-2", "", ""), 2);
+    EXPECT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "b", "silo-1", "", ""), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "c", "silo-1", "", ""), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "d", "silo-1", "", ""), 0);
+    EXPECT_EQUAL(fixture_register(&fixture, "c", "silo-2", "", ""), 2);
     fixture_close(&fixture);
 }
 
@@ -111,11 +111,11 @@ static void a_cluster_that_is_only_watched_goes_with_its_watcher(void)
 {
     struct fake_watch watch = {.room = 100};
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "blue", NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(cluster_count(), 1);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "blue", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL(cluster_count(), 1);
     watcher_free(watch.watcher);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(cluster_count(), 0);
+    EXPECT_EQUAL(cluster_count(), 0);
     fixture_close(&fixture);
 }
 
@@ -125,13 +125,13 @@ static void watches_of_what_nobody_created_do_not_use_up_the_limit(void)
     const char *const names[4] = {"w1", "w2", "w3", "w4"};
     fixture_open(&fixture, NULL);
     for (size_t i = 0; i < 3; i++) {
-        CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watches[i], names[i], NULL, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watches[i], names[i], NULL, NULL), QVT_OK);
     }
-    CU_ASSERT_EQUAL(fake_watch_start(&fixture, &watches[3], names[3], NULL, NULL), QVT_RESOURCE_EXHAUSTED);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "b", "silo-1", "", ""), 1);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "w1", "silo-1", "", ""), 1);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "w2", "silo-1", "", ""), 0);
+    EXPECT_EQUAL(fake_watch_start(&fixture, &watches[3], names[3], NULL, NULL), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "b", "silo-1", "", ""), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "w1", "silo-1", "", ""), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "w2", "silo-1", "", ""), 0);
     for (size_t i = 0; i < 3; i++) {
         watcher_free(watches[i].watcher);
     }
@@ -141,11 +141,11 @@ static void watches_of_what_nobody_created_do_not_use_up_the_limit(void)
 static void an_expired_silo_is_no_longer_found(void)
 {
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "1.0.0"), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "1.0.0"), 1);
     fixture_advance_ms(&fixture, 20000);
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("", "Order", "1.0.0");
-    CU_ASSERT_EQUAL(answer->n_silos, 0);
-    CU_ASSERT_EQUAL(answer->empty_reason, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_ALL_DEAD);
+    EXPECT_EQUAL(answer->n_silos, 0);
+    EXPECT_EQUAL(answer->empty_reason, QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_ALL_DEAD);
     drop(answer);
     fixture_close(&fixture);
 }
@@ -160,7 +160,7 @@ static void the_selector_ramp_is_refused_because_none_is_needed(void)
     request.selector = QUARK__VERSION__V1__SELECTOR__SELECTOR_RAMP;
     fake_call_init(&call);
     api_handlers()->find_compatible_silos(fixture.api, &call.unary, &request);
-    CU_ASSERT_EQUAL(call.error.status, QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(call.error.status, QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(call.error.field, "selector");
     EXPECT_TEXT(call.error.message, "selector: leave out the selector RAMP: finds follow rollouts with every selector");
     fake_call_deinit(&call);
@@ -186,7 +186,7 @@ static void set_policy_with_ramp(const char *actor_type, int mode, int selector,
     fake_call_init(&call);
     api_handlers()->set_policy(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
 }
 
@@ -203,7 +203,7 @@ static Quark__Version__V1__GetPolicyResponse *get_policy(const char *actor_type)
     request.actor_type = text(actor_type);
     fake_call_init(&call);
     api_handlers()->get_policy(fixture.api, &call.unary, &request);
-    CU_ASSERT_EQUAL_FATAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(call.error.status, QVT_OK);
     Quark__Version__V1__GetPolicyResponse *answer =
         quark__version__v1__get_policy_response__unpack(NULL, call.answer.len, call.answer.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(answer);
@@ -214,19 +214,19 @@ static Quark__Version__V1__GetPolicyResponse *get_policy(const char *actor_type)
 static void the_policy_in_force_is_merged_with_the_clusters_default(void)
 {
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "2.0.0"), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "2.0.0"), 1);
     set_policy("Order", 0, SELECTOR_LATEST);
     set_policy("", COMPATIBILITY_MODE_MAJOR, 0);
     Quark__Version__V1__GetPolicyResponse *shown = get_policy("Order");
     EXPECT_TEXT(shown->policy->actor_type, "Order");
-    CU_ASSERT_EQUAL((int)shown->policy->mode, COMPATIBILITY_MODE_MAJOR);
-    CU_ASSERT_EQUAL((int)shown->policy->selector, SELECTOR_LATEST);
-    CU_ASSERT_EQUAL(shown->policy->min_ready, 2);
-    CU_ASSERT_EQUAL(shown->policy->mod_revision, 2);
-    CU_ASSERT(shown->policy->etag[0] != 0);
+    EXPECT_EQUAL((int)shown->policy->mode, COMPATIBILITY_MODE_MAJOR);
+    EXPECT_EQUAL((int)shown->policy->selector, SELECTOR_LATEST);
+    EXPECT_EQUAL(shown->policy->min_ready, 2);
+    EXPECT_EQUAL(shown->policy->mod_revision, 2);
+    EXPECT_COMPARE(shown->policy->etag[0], !=, 0);
     quark__version__v1__get_policy_response__free_unpacked(shown, NULL);
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("", "Order", "1.0.0");
-    CU_ASSERT_EQUAL(answer->n_silos, 1);
+    EXPECT_EQUAL(answer->n_silos, 1);
     drop(answer);
     fixture_close(&fixture);
 }
@@ -234,25 +234,25 @@ static void the_policy_in_force_is_merged_with_the_clusters_default(void)
 static void a_ramp_of_the_clusters_default_names_prereleases_of_every_type(void)
 {
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "2.1.0-rc.1"), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "2.1.0-rc.1"), 1);
     set_policy("Order", COMPATIBILITY_MODE_MINOR, 0);
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("", "Order", "2.0.0");
-    CU_ASSERT_EQUAL(answer->n_silos, 0);
+    EXPECT_EQUAL(answer->n_silos, 0);
     drop(answer);
     set_policy_with_ramp("", 0, 0, "2.1.0-rc.1");
     answer = find("", "Order", "2.0.0");
-    CU_ASSERT_EQUAL(answer->n_silos, 1);
+    EXPECT_EQUAL(answer->n_silos, 1);
     drop(answer);
     Quark__Version__V1__GetPolicyResponse *shown = get_policy("Order");
     EXPECT_TEXT(shown->policy->ramp->target_version, "2.1.0-rc.1");
-    CU_ASSERT_EQUAL(shown->policy->ramp->basis_points, 500);
+    EXPECT_EQUAL(shown->policy->ramp->basis_points, 500);
     quark__version__v1__get_policy_response__free_unpacked(shown, NULL);
     fixture_close(&fixture);
 }
 
 static void expect_unknown(const struct fake_call *call)
 {
-    CU_ASSERT_EQUAL(call->error.status, QVT_NOT_FOUND);
+    EXPECT_EQUAL(call->error.status, QVT_NOT_FOUND);
     EXPECT_TEXT(call->error.reason, "SILO_NOT_FOUND");
     EXPECT_TEXT(call->error.message, "silo \"nobody\" is not known");
 }
@@ -265,7 +265,7 @@ static void every_operation_says_the_same_of_an_unknown_silo(void)
     Quark__Version__V1__GetSiloCapabilitiesRequest capabilities;
     Quark__Version__V1__HeartbeatRequest beat;
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "1.0.0"), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "1.0.0"), 1);
     quark__version__v1__get_silo_request__init(&get);
     quark__version__v1__get_silo_capabilities_request__init(&capabilities);
     quark__version__v1__heartbeat_request__init(&beat);
@@ -300,17 +300,17 @@ static void where_others_write_too_only_the_store_knows_which_clusters_there_are
     fixture.store->shared = true;
     struct api *first = fixture.api;
     const struct api_options options = first->options;
-    CU_ASSERT_EQUAL_FATAL(api_new(&late, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(api_new(&late, &options), QVT_OK);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "", "s1", "Order", "1.0.0"), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "", "s1", "Order", "1.0.0"), 1);
     fake_call_init(&call);
     api_handlers()->unregister_silo(late, &call.unary, &request);
     for (int i = 0; i < 10; i++) {
         api_turn(late);
         api_turn(first);
     }
-    CU_ASSERT_EQUAL(call.error.status, QVT_OK);
-    CU_ASSERT_EQUAL(mirror_head(replica_mirror(cluster_find(first, "default")->replica))->revision, 2);
+    EXPECT_EQUAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL(mirror_head(replica_mirror(cluster_find(first, "default")->replica))->revision, 2);
     fake_call_deinit(&call);
     api_close(late, ignore_closed, NULL);
     fixture_close(&fixture);
@@ -325,28 +325,28 @@ static void the_limit_holds_for_new_clusters_and_never_for_those_that_exist(void
     struct api *other = NULL;
     struct api_options options = first->options;
     options.clusters_max = 4;
-    CU_ASSERT_EQUAL_FATAL(api_new(&other, &options), QVT_OK);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "b", "silo-1", "", ""), 1);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "c", "silo-1", "", ""), 1);
+    EXPECT_EQUAL_FATAL(api_new(&other, &options), QVT_OK);
+    EXPECT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "b", "silo-1", "", ""), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "c", "silo-1", "", ""), 1);
     fixture.api = other;
     fixture_advance_ms(&fixture, 1000);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "d", "silo-1", "Order", "1.0.0"), 1);
+    EXPECT_EQUAL(fixture_register(&fixture, "d", "silo-1", "Order", "1.0.0"), 1);
     fixture.api = first;
     /* Not listed yet: only the store knows that it exists. */
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "d", "silo-2", "Order", "1.0.0"), 2);
-    CU_ASSERT_EQUAL(fixture_register(&fixture, "e", "silo-1", "", ""), 0);
+    EXPECT_EQUAL(fixture_register(&fixture, "d", "silo-2", "Order", "1.0.0"), 2);
+    EXPECT_EQUAL(fixture_register(&fixture, "e", "silo-1", "", ""), 0);
     fixture_advance_ms(&fixture, 1000);
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("d", "Order", "1.0.0");
-    CU_ASSERT_EQUAL(answer->n_silos, 2);
+    EXPECT_EQUAL(answer->n_silos, 2);
     drop(answer);
     api_close(other, ignore_closed, NULL);
     api_close(first, ignore_closed, NULL);
     options.clusters_max = 3;
-    CU_ASSERT_EQUAL_FATAL(api_new(&fixture.api, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(api_new(&fixture.api, &options), QVT_OK);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(cluster_count(), 4);
+    EXPECT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
+    EXPECT_EQUAL(cluster_count(), 4);
     fixture_close(&fixture);
 }
 
@@ -378,11 +378,11 @@ static void foreign_names_are_skipped_with_one_warning(void)
     struct api_options options = fixture.api->options;
     options.log = &log;
     api_close(fixture.api, ignore_closed, NULL);
-    CU_ASSERT_EQUAL_FATAL(api_new(&fixture.api, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(api_new(&fixture.api, &options), QVT_OK);
     fixture_advance_ms(&fixture, 5000);
-    CU_ASSERT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(cluster_count(), 1);
-    CU_ASSERT_EQUAL(warnings, 1);
+    EXPECT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
+    EXPECT_EQUAL(cluster_count(), 1);
+    EXPECT_EQUAL(warnings, 1);
     CU_ASSERT_PTR_NOT_NULL(cluster_find(fixture.api, "blue"));
     fixture.store->ops = own;
     fixture_close(&fixture);

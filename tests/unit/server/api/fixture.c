@@ -7,6 +7,7 @@
 #include <CUnit/Basic.h>
 
 #include "server/store/memory.h"
+#include "tests/support/suite.h"
 
 enum { ARENA_MAX = 1 << 20, TURNS_MAX = 1000 };
 
@@ -19,7 +20,7 @@ static void on_wake(void *data)
 static void on_ready(void *data, const qvt_error *error)
 {
     struct fixture *fixture = data;
-    CU_ASSERT_EQUAL(error->status, QVT_OK);
+    EXPECT_EQUAL(error->status, QVT_OK);
     fixture->ready++;
 }
 
@@ -30,7 +31,7 @@ void fixture_open(struct fixture *fixture, const struct cluster_limits *limits)
     virtual_clock_init(&fixture->clock, INT64_C(1700000000000000));
     fixture->seed = 1;
     fixture->entropy = entropy_seeded(&fixture->seed);
-    CU_ASSERT_EQUAL_FATAL(store_memory_new(&fixture->store, &fixture->clock.clock), QVT_OK);
+    EXPECT_EQUAL_FATAL(store_memory_new(&fixture->store, &fixture->clock.clock), QVT_OK);
     const struct api_options options = {
         .store = fixture->store,
         .entropy = &fixture->entropy,
@@ -44,7 +45,7 @@ void fixture_open(struct fixture *fixture, const struct cluster_limits *limits)
         .find_cache_bytes = 1 << 20,
         .observer = {on_wake, on_ready, fixture},
     };
-    CU_ASSERT_EQUAL_FATAL(api_new(&fixture->api, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(api_new(&fixture->api, &options), QVT_OK);
     fixture_settle(fixture);
 }
 
@@ -62,7 +63,7 @@ void fixture_close(struct fixture *fixture)
 void fixture_settle(struct fixture *fixture)
 {
     for (unsigned turns = 0; fixture->wants_turn; turns++) {
-        CU_ASSERT_FATAL(turns < TURNS_MAX);
+        EXPECT_COMPARE_FATAL(turns, <, TURNS_MAX);
         fixture->wants_turn = false;
         api_turn(fixture->api);
     }
@@ -72,7 +73,7 @@ void fixture_advance_ms(struct fixture *fixture, int64_t ms)
 {
     int64_t end = fixture->clock.monotonic_us + ms * 1000;
     for (unsigned turns = 0; fixture->clock.monotonic_us < end; turns++) {
-        CU_ASSERT_FATAL(turns < TURNS_MAX + ms / 1000); /* the clocks of builds tick once a second */
+        EXPECT_COMPARE_FATAL(turns, <, TURNS_MAX + ms / 1000); /* the clocks of builds tick once a second */
         int64_t next = api_deadline_us(fixture->api);
         next = next > end ? end : next;
         if (next > fixture->clock.monotonic_us) {
@@ -114,7 +115,7 @@ void fake_call_init(struct fake_call *call)
 
 void fake_call_deinit(struct fake_call *call)
 {
-    CU_ASSERT_EQUAL(call->ended, 1);
+    EXPECT_EQUAL(call->ended, 1);
     arena_deinit(&call->arena);
     buf_deinit(&call->answer);
 }
@@ -214,7 +215,7 @@ static void take(struct fake_watch *watch, qvt_slice bytes)
     Quark__Version__V1__WatchResponse *message =
         quark__version__v1__watch_response__unpack(NULL, bytes.len, bytes.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(message);
-    CU_ASSERT_FATAL(watch->event_count + 1 < FAKE_EVENTS_MAX);
+    EXPECT_COMPARE_FATAL(watch->event_count + 1, <, FAKE_EVENTS_MAX);
     watch->events[watch->event_count++] = LETTERS[message->event_case];
     watch->events[watch->event_count] = '\0';
     if (message->position != NULL) {

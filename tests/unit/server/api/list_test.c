@@ -50,7 +50,7 @@ static void register_silo(int number)
     request.silo = &silo;
     api_handlers()->register_silo(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
 }
 
@@ -63,7 +63,7 @@ static Quark__Version__V1__ListSilosResponse *list(uint32_t page_size, const cha
     request.page_size = page_size;
     request.page_token = text(token);
     api_handlers()->list_silos(fixture.api, &call.unary, &request);
-    CU_ASSERT_EQUAL_FATAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(call.error.status, QVT_OK);
     Quark__Version__V1__ListSilosResponse *answer =
         quark__version__v1__list_silos_response__unpack(NULL, call.answer.len, call.answer.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(answer);
@@ -76,10 +76,10 @@ static void expect_silo(const Quark__Version__V1__SiloInfo *silo, int number)
     char silo_id[16];
     (void)snprintf(silo_id, sizeof(silo_id), "silo-%d", number);
     EXPECT_TEXT(silo->silo_id, silo_id);
-    CU_ASSERT_EQUAL(silo->n_labels, is_large(number) ? LONG_LABELS : 0);
-    CU_ASSERT_EQUAL(silo->port, 9000);
+    EXPECT_EQUAL(silo->n_labels, is_large(number) ? LONG_LABELS : 0);
+    EXPECT_EQUAL(silo->port, 9000);
     CU_ASSERT_PTR_NOT_NULL(silo->last_heartbeat);
-    CU_ASSERT(silo->lease_remaining_ms > 0);
+    EXPECT_COMPARE(silo->lease_remaining_ms, >, 0);
 }
 
 static void expect_pages(uint32_t page_size)
@@ -88,16 +88,17 @@ static void expect_pages(uint32_t page_size)
     int number = 0;
     do {
         Quark__Version__V1__ListSilosResponse *answer = list(page_size, token);
-        CU_ASSERT(answer->n_silos >= 1 && answer->n_silos <= page_size);
+        EXPECT_COMPARE(answer->n_silos, >=, 1);
+        EXPECT_COMPARE(answer->n_silos, <=, page_size);
         for (size_t i = 0; i < answer->n_silos; i++) {
             expect_silo(answer->silos[i], number++);
         }
-        CU_ASSERT_EQUAL(answer->position->revision, SILOS);
+        EXPECT_EQUAL(answer->position->revision, SILOS);
         (void)snprintf(token, sizeof(token), "%s", answer->next_page_token);
         quark__version__v1__list_silos_response__free_unpacked(answer, NULL);
     } while (token[0] != '\0' && number < SILOS);
-    CU_ASSERT_EQUAL(token[0], '\0');
-    CU_ASSERT_EQUAL(number, SILOS);
+    EXPECT_EQUAL(token[0], '\0');
+    EXPECT_EQUAL(number, SILOS);
 }
 
 static void large_and_small_silos_come_whole_whatever_the_page(void)

@@ -141,10 +141,10 @@ static void every_allocation_may_fail(void)
 {
     unsigned long nth = 1;
     for (; alloc_fail_at(nth), run(), alloc_failed(); nth++) {
-        CU_ASSERT_FATAL(nth < 10000);
+        EXPECT_COMPARE_FATAL(nth, <, 10000);
     }
     alloc_fail_at(0);
-    CU_ASSERT(nth > 50);
+    EXPECT_COMPARE(nth, >, 50);
 }
 
 SUITE_MAIN("server/api/oom", SUITE_CASE(every_allocation_may_fail))

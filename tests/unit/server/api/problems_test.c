@@ -23,7 +23,7 @@ static void register_as_joining(void)
     fake_call_init(&call);
     api_handlers()->register_silo(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
 }
 
@@ -42,12 +42,12 @@ static void joining_silo_is_a_problem_after_a_minute_and_until_it_is_active(void
     fixture_open(&fixture, &limits);
     register_as_joining();
     fixture_advance_ms(&fixture, 59000);
-    CU_ASSERT_EQUAL(count_joining(), 0);
+    EXPECT_EQUAL(count_joining(), 0);
     fixture_advance_ms(&fixture, 2000);
-    CU_ASSERT_EQUAL(count_joining(), 1);
+    EXPECT_EQUAL(count_joining(), 1);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     fixture_advance_ms(&fixture, 61000);
-    CU_ASSERT_EQUAL(count_joining(), 0);
+    EXPECT_EQUAL(count_joining(), 0);
     fixture_close(&fixture);
 }
 

@@ -50,7 +50,7 @@ static void start_with_steps(const char *target, const char *from, Quark__Versio
     fake_call_init(&call);
     api_handlers()->start_rollout(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
 }
 
@@ -72,7 +72,7 @@ static void control(Quark__Version__V1__RolloutAction action)
     fake_call_init(&call);
     api_handlers()->control_rollout(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
 }
 
@@ -90,13 +90,13 @@ static void each_step_begins_when_the_one_before_is_over(void)
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     start_rollout("2.0.0", "");
     for (int i = 0; i < 4; i++) {
-        CU_ASSERT_EQUAL(type_state()->placement.basis_points, SHARES[i]);
+        EXPECT_EQUAL(type_state()->placement.basis_points, SHARES[i]);
         fixture_advance_ms(&fixture, 2 * MINUTE_MS - 1000);
-        CU_ASSERT_EQUAL(type_state()->placement.basis_points, SHARES[i]);
+        EXPECT_EQUAL(type_state()->placement.basis_points, SHARES[i]);
         fixture_advance_ms(&fixture, 1010);
     }
     EXPECT_SLICE(type_state()->current_version, "2.0.0");
-    CU_ASSERT_EQUAL(type_state()->placement.rollout, 0);
+    EXPECT_EQUAL(type_state()->placement.rollout, 0);
     fixture_close(&fixture);
 }
 
@@ -142,7 +142,7 @@ static void state_of_a_retired_type_goes_after_30_days_unless_it_has_a_rollback(
         fixture_advance_ms(&fixture, (int64_t)(30 * 24 * 60 - 1) * MINUTE_MS);
         CU_ASSERT_PTR_NOT_NULL(type_state());
         fixture_advance_ms(&fixture, 2 * MINUTE_MS);
-        CU_ASSERT_EQUAL(type_state() != NULL, is_rolled_back);
+        EXPECT_EQUAL(type_state() != NULL, is_rolled_back);
         fixture_close(&fixture);
     }
 }
@@ -154,7 +154,7 @@ static void states_of_retired_types_make_room_and_a_rollback_stays_for_30_days(v
         replica_mirror(cluster_find(fixture.api, "default")->replica)->bytes_by_kind[RECORD_KIND_ACTOR_TYPE] += 100u
                                                                                                                 << 20;
         fixture_advance_ms(&fixture, MINUTE_MS);
-        CU_ASSERT_EQUAL(type_state() != NULL, is_rolled_back);
+        EXPECT_EQUAL(type_state() != NULL, is_rolled_back);
         fixture_advance_ms(&fixture, (int64_t)30 * 24 * 60 * MINUTE_MS);
         CU_ASSERT_PTR_NULL(type_state());
         fixture_close(&fixture);
@@ -166,10 +166,10 @@ static void put_enum(uint32_t kind, uint32_t record_field, const char *key, uint
 {
     const uint8_t encoded[] = {(uint8_t)(field << 3), value};
     struct image *image;
-    CU_ASSERT_EQUAL_FATAL(image_new(&image, kind, record_field, qvt_slice_text(key),
-                                    qvt_slice_make(encoded, sizeof encoded), (struct image_origin){1, 0}),
-                          QVT_OK);
-    CU_ASSERT_EQUAL(mirror_put_record(replica_mirror(cluster_find(fixture.api, "default")->replica), image), QVT_OK);
+    EXPECT_EQUAL_FATAL(image_new(&image, kind, record_field, qvt_slice_text(key),
+                                 qvt_slice_make(encoded, sizeof encoded), (struct image_origin){1, 0}),
+                       QVT_OK);
+    EXPECT_EQUAL(mirror_put_record(replica_mirror(cluster_find(fixture.api, "default")->replica), image), QVT_OK);
     image_unref(image);
 }
 
@@ -181,8 +181,8 @@ static void metrics_count_each_state_of_a_rollout_and_those_of_newer_trackers_ap
     for (uint8_t state = 1; state < ROLLOUT_STATE_ARRAY_SIZE + 20; state++) {
         put_enum(RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, "1", ROLLOUT_FIELD_STATE, state);
         api_cluster_at(fixture.api, 0, &shown);
-        CU_ASSERT_EQUAL(shown.rollouts[state < ROLLOUT_STATE_ARRAY_SIZE ? state : 0], 1);
-        CU_ASSERT_EQUAL(shown.contested_ids, 0);
+        EXPECT_EQUAL(shown.rollouts[state < ROLLOUT_STATE_ARRAY_SIZE ? state : 0], 1);
+        EXPECT_EQUAL(shown.contested_ids, 0);
     }
     fixture_close(&fixture);
 }
@@ -193,10 +193,10 @@ static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(voi
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     start_rollout("2.0.0", "");
     fixture_advance_ms(&fixture, 3 * MINUTE_MS + 100); /* the step waits for silos */
-    CU_ASSERT_TRUE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us > 500000);
+    EXPECT_COMPARE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us, >, 500000);
     CONTROL(ROLL_BACK);
     fixture_advance_ms(&fixture, 5 * MINUTE_MS); /* the recording of its traffic goes on for a while */
-    CU_ASSERT_TRUE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us > INT64_C(1000) * MINUTE_MS);
+    EXPECT_COMPARE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us, >, INT64_C(1000) * MINUTE_MS);
     fixture_close(&fixture);
 }
 
@@ -217,7 +217,7 @@ static struct rollout_status status_now(void)
 {
     struct rollout_status status;
     struct rollouts *rollouts = controller_rollouts(cluster_find(fixture.api, "default")->controller);
-    CU_ASSERT_EQUAL_FATAL(rollouts_status(rollouts, last_rollout(), &status), QVT_OK);
+    EXPECT_EQUAL_FATAL(rollouts_status(rollouts, last_rollout(), &status), QVT_OK);
     rollout_view_deinit(&status.view);
     return status;
 }
@@ -255,7 +255,7 @@ static void beat(const char *silo_id, const char *version, struct served served)
     fake_call_init(&call);
     api_handlers()->heartbeat(fixture.api, &call.unary, &request);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(call.error.status, QVT_OK);
+    EXPECT_EQUAL(call.error.status, QVT_OK);
     fake_call_deinit(&call);
 }
 
@@ -338,7 +338,7 @@ static void resume_accepts_one_finding_for_one_step(void)
     CU_ASSERT_PTR_NULL(last_rollout()->actor_types[0]->suspicion);
     serve(20, BUSY, SLOW);
     CU_ASSERT_TRUE_FATAL(is(ROLLOUT_STATE_FROZEN, 0));
-    CU_ASSERT_EQUAL((int)last_rollout()->decision->verdict, COMPARISON_SLOWER);
+    EXPECT_EQUAL((int)last_rollout()->decision->verdict, COMPARISON_SLOWER);
     CONTROL(RESUME);
     serve(20, BUSY, SLOW);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
@@ -360,7 +360,7 @@ static void silent_target_holds_the_step_unless_few_actors_are_called(void)
     serve(10, (struct served){.ok = 10000, .actors = 700}, GOOD);
     serve(300, (struct served){.ok = 10000, .actors = 700}, IDLE); /* it hangs after its first calls */
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
-    CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+    EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
     serve(5, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 2));
     fixture_close(&fixture);
@@ -373,7 +373,7 @@ static void last_step_is_judged_by_the_baseline(void)
         CONTROL(ADVANCE);
     }
     serve(300, IDLE, IDLE);
-    CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+    EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
     serve(25, IDLE, (struct served){.ok = 900, .failed = 100}); /* the control reports no call */
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 3));
     fixture_close(&fixture);
@@ -390,7 +390,7 @@ static void release_without_current_silos(struct served before)
     (void)fixture_register_in_service(&fixture, "", "orders", "new", "Order", "2.0.0");
     serve(60, BUSY, (struct served){.ok = 50, .failed = 50});
     const struct mirror *mirror = replica_mirror(cluster_find(fixture.api, "default")->replica);
-    CU_ASSERT_EQUAL(rollout_state_of(mirror_rollout(mirror, 2)), ROLLOUT_STATE_ROLLED_BACK);
+    EXPECT_EQUAL(rollout_state_of(mirror_rollout(mirror, 2)), ROLLOUT_STATE_ROLLED_BACK);
     fixture_close(&fixture);
 }
 
@@ -422,7 +422,7 @@ static void release_after_a_build_has_left(struct served current, struct served 
         beat("new", "2.0.0", target);
     }
     const struct mirror *mirror = replica_mirror(cluster_find(fixture.api, "default")->replica);
-    CU_ASSERT_EQUAL(rollout_state_of(mirror_rollout(mirror, 2)), ROLLOUT_STATE_ROLLED_BACK);
+    EXPECT_EQUAL(rollout_state_of(mirror_rollout(mirror, 2)), ROLLOUT_STATE_ROLLED_BACK);
     fixture_close(&fixture);
 }
 
@@ -458,8 +458,8 @@ static void repeated_report_counts_once(void)
     beat("new", "2.0.0", (struct served){.ok = 5, .report = 2});
     beat("new", "1.0.0", (struct served){.ok = 7, .report = 3}); /* it does not offer this version */
     CONTROL(ADVANCE);
-    CU_ASSERT_EQUAL(last_rollout()->actor_types[0]->steps[0]->target->ok, 15);
-    CU_ASSERT_EQUAL(last_rollout()->actor_types[0]->steps[0]->current->ok, 0);
+    EXPECT_EQUAL(last_rollout()->actor_types[0]->steps[0]->target->ok, 15);
+    EXPECT_EQUAL(last_rollout()->actor_types[0]->steps[0]->current->ok, 0);
     fixture_close(&fixture);
 }
 
@@ -468,7 +468,7 @@ static void harm_to_both_versions_holds_the_step_and_stalls_it(void)
     const struct served old = {.ok = 6000, .failed = 4000}, new = {.ok = 60, .failed = 40};
     begin_rollout(60);
     serve(14 * 60, old, new);
-    CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_RECOVERY);
+    EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_RECOVERY);
     CU_ASSERT_FALSE(status_now().is_stalled);
     serve(2 * 60, old, new);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0) && status_now().is_stalled);
@@ -505,9 +505,10 @@ static void last_step_waits_while_its_control_fails_too(void)
 {
     reach_last_step();
     serve(5, IDLE, FAILING);
-    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 5000);
+    EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
     serve(5 * 60, FAILING, FAILING);
-    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 3) && type_state()->placement.basis_points == 5000);
+    CU_ASSERT(is(ROLLOUT_STATE_RUNNING, 3));
+    EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
     serve(30, GOOD, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_COMPLETED, 3));
     fixture_close(&fixture);
@@ -518,10 +519,11 @@ static void last_step_stops_if_its_control_is_well_and_a_resume_ends_the_control
     reach_last_step();
     serve(5, IDLE, FAILING);
     serve(20, GOOD, FAILING);
-    CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 3) && type_state()->placement.basis_points == 5000);
+    CU_ASSERT(is(ROLLOUT_STATE_FROZEN, 3));
+    EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, 1000);
-    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 10000);
+    EXPECT_EQUAL(type_state()->placement.basis_points, 10000);
     fixture_close(&fixture);
 }
 
@@ -534,7 +536,7 @@ static void fix_completes_without_a_control_while_the_current_version_fails_more
         begin_rollout(60);
         for (int at_s = 0; at_s < 500; at_s += 5) {
             serve(5, last_rollout()->step < 3 ? outages[i / 2] : IDLE, fixes[i % 2]);
-            CU_ASSERT_EQUAL(rollout_control_basis_points(last_rollout()), 0);
+            EXPECT_EQUAL(rollout_control_basis_points(last_rollout()), 0);
         }
         CU_ASSERT_TRUE(is(ROLLOUT_STATE_COMPLETED, 3));
         fixture_close(&fixture);
@@ -555,9 +557,9 @@ static void control_that_fails_more_than_the_target_ends_for_good(void)
 {
     reach_last_step();
     serve(5, IDLE, SLOW);
-    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 5000);
+    EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
     serve(20, FAILING, SLOW);
-    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 10000);
+    EXPECT_EQUAL(type_state()->placement.basis_points, 10000);
     serve(40, IDLE, SLOW);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_COMPLETED, 3));
     fixture_close(&fixture);
@@ -618,16 +620,18 @@ static void share_follows_the_silos_between_two_steps(void)
     start_rollout("2.0.0", "");
     set_silos("new", "2.0.0", 0, 2);
     fixture_advance_ms(&fixture, 5 * MINUTE_MS);
-    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1) && type_state()->placement.basis_points == 1000);
+    CU_ASSERT(is(ROLLOUT_STATE_RUNNING, 1));
+    EXPECT_EQUAL(type_state()->placement.basis_points, 1000);
     set_silos("new", "2.0.0", 2, 4);
-    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 2000);
+    EXPECT_EQUAL(type_state()->placement.basis_points, 2000);
     set_silos("new", "2.0.0", 4, 2);
     CONTROL(PAUSE);
     set_silos("next", "2.0.0", 2, 5);
-    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 2000);
+    EXPECT_EQUAL(type_state()->placement.basis_points, 2000);
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, 200);
-    CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 2) && type_state()->placement.basis_points == 2500);
+    CU_ASSERT(is(ROLLOUT_STATE_RUNNING, 2));
+    EXPECT_EQUAL(type_state()->placement.basis_points, 2500);
     fixture_close(&fixture);
 }
 
@@ -641,15 +645,19 @@ static void only_a_later_good_version_takes_the_overflow(void)
     set_silos("older", "0.9.0", 0, 4);
     set_silos("candidate", "2.1.0-rc.1", 0, 4);
     set_silos("old", "1.0.0", 8, 4);
-    CU_ASSERT(type_state()->size == 8 && type_state()->placement.target == NULL);
+    EXPECT_EQUAL(type_state()->size, 8);
+    CU_ASSERT_PTR_NULL(type_state()->placement.target);
     set_silos("new", "2.0.0", 0, 4);
-    CU_ASSERT(type_state()->placement.rollout == PLACEMENT_OVERFLOW && type_state()->placement.basis_points == 5000);
+    EXPECT_EQUAL(type_state()->placement.rollout, PLACEMENT_OVERFLOW);
+    EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
     EXPECT_SLICE(type_state()->target_version, "2.0.0");
     set_silos("old", "1.0.0", 4, 6);
-    CU_ASSERT(type_state()->placement.rollout == 0 && type_state()->placement.target == NULL);
+    EXPECT_EQUAL(type_state()->placement.rollout, 0);
+    CU_ASSERT_PTR_NULL(type_state()->placement.target);
     set_silos("old", "1.0.0", 6, 2);
     start_rollout("2.0.0", ""); /* an overflow is no open rollout */
-    CU_ASSERT(placement_has_rollout(&type_state()->placement) && type_state()->size == 8);
+    CU_ASSERT(placement_has_rollout(&type_state()->placement));
+    EXPECT_EQUAL(type_state()->size, 8);
     fixture_close(&fixture);
 }
 
@@ -677,7 +685,7 @@ static void each_approval_ends_one_step_and_waiting_for_it_is_no_stall(void)
     for (uint32_t step = 0; step < 2; step++) {
         wait_minutes(16);
         CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, step));
-        CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_APPROVAL);
+        EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_APPROVAL);
         CU_ASSERT_FALSE(status_now().is_stalled);
         CONTROL(APPROVE);
     }
@@ -690,11 +698,11 @@ static void step_that_waits_for_an_approval_notes_its_calls(void)
 {
     begin_with_approvals();
     serve(15, BUSY, GOOD);
-    CU_ASSERT_FATAL(last_rollout()->actor_types[0]->n_steps == 1);
-    CU_ASSERT(last_rollout()->actor_types[0]->steps[0]->target->ok >= 200);
+    EXPECT_EQUAL_FATAL(last_rollout()->actor_types[0]->n_steps, 1);
+    EXPECT_COMPARE(last_rollout()->actor_types[0]->steps[0]->target->ok, >=, 200);
     serve(3600, BUSY, GOOD);
     fixture_advance_ms(&fixture, MINUTE_MS + 1000);
-    CU_ASSERT_EQUAL(last_rollout()->actor_types[0]->steps[0]->target->ok, 3615 / 5 * 100);
+    EXPECT_EQUAL(last_rollout()->actor_types[0]->steps[0]->target->ok, 3615 / 5 * 100);
     const rollout_message *noted = last_rollout();
     fixture_advance_ms(&fixture, 5 * MINUTE_MS); /* without calls, nothing is written */
     CU_ASSERT_PTR_EQUAL(last_rollout(), noted);
@@ -707,7 +715,7 @@ static void approved_step_still_needs_its_evidence(void)
     serve(10, BUSY, IDLE);
     CONTROL(APPROVE);
     serve(10, BUSY, IDLE);
-    CU_ASSERT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+    EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
     serve(60, BUSY, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     fixture_close(&fixture);
@@ -727,9 +735,10 @@ static void freeze_keeps_the_share_and_its_resume_accepts_no_finding(void)
     begin_with_approvals();
     CONTROL(FREEZE);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
-    CU_ASSERT_EQUAL(type_state()->placement.basis_points, 1000);
+    EXPECT_EQUAL(type_state()->placement.basis_points, 1000);
     CONTROL(RESUME);
-    CU_ASSERT(last_rollout()->decision == NULL && last_rollout()->reason[0] == '\0');
+    CU_ASSERT_PTR_NULL(last_rollout()->decision);
+    EXPECT_EQUAL(last_rollout()->reason[0], '\0');
     serve(60, BUSY, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     fixture_close(&fixture);

@@ -21,7 +21,8 @@ static void ask(struct fake_call *call)
 /* The call has been answered once. Frees it, and returns whether the answer has the known digest. */
 static bool has_known_digest(struct fake_call *call, char *digest)
 {
-    CU_ASSERT_FATAL(call->ended == 1 && call->error.status == QVT_OK);
+    EXPECT_EQUAL_FATAL(call->ended, 1);
+    EXPECT_EQUAL_FATAL(call->error.status, QVT_OK);
     Quark__Version__V1__GetRoutesResponse *answer =
         quark__version__v1__get_routes_response__unpack(NULL, call->answer.len, call->answer.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(answer);
@@ -52,10 +53,10 @@ static void a_call_waits_until_its_own_routes_change(void)
     struct fake_call call;
     given_known_routes();
     ask(&call);
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "other", "a", "Order", "1.0.0"), 0);
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), 0);
-    CU_ASSERT_EQUAL(call.ended, 0);
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "c", "Order", "1.0.0"), 0);
+    EXPECT_COMPARE(fixture_register(&fixture, "other", "a", "Order", "1.0.0"), !=, 0);
+    EXPECT_COMPARE(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), !=, 0);
+    EXPECT_EQUAL(call.ended, 0);
+    EXPECT_COMPARE(fixture_register(&fixture, "", "c", "Order", "1.0.0"), !=, 0);
     CU_ASSERT_FALSE(has_known_digest(&call, NULL));
     fixture_close(&fixture);
 }
@@ -66,8 +67,8 @@ static void a_call_gets_the_same_routes_when_its_time_is_over_and_counts_as_a_fi
     given_known_routes();
     ask(&call);
     fixture_advance_ms(&fixture, 29999);
-    CU_ASSERT_EQUAL(call.ended, 0);
-    CU_ASSERT_EQUAL(api_found_us(fixture.api), store_monotonic_us(fixture.store));
+    EXPECT_EQUAL(call.ended, 0);
+    EXPECT_EQUAL(api_found_us(fixture.api), store_monotonic_us(fixture.store));
     fixture_advance_ms(&fixture, 1);
     CU_ASSERT(has_known_digest(&call, NULL));
     fixture_close(&fixture);
@@ -81,11 +82,14 @@ static void waits_have_a_limit_and_end_when_the_tracker_stops(void)
     fixture.api->route_waits.count += ROUTE_WAITS_MAX - 1;
     ask(&calls[1]);
     fixture.api->route_waits.count -= ROUTE_WAITS_MAX - 1;
-    CU_ASSERT(calls[1].ended == 1 && calls[1].error.status == QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(calls[1].ended, 1);
+    EXPECT_EQUAL(calls[1].error.status, QVT_RESOURCE_EXHAUSTED);
     api_drain(fixture.api);
     ask(&calls[2]);
-    CU_ASSERT(calls[0].ended == 1 && calls[0].error.status == QVT_UNAVAILABLE);
-    CU_ASSERT(calls[2].ended == 1 && calls[2].error.status == QVT_UNAVAILABLE);
+    EXPECT_EQUAL(calls[0].ended, 1);
+    EXPECT_EQUAL(calls[0].error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(calls[2].ended, 1);
+    EXPECT_EQUAL(calls[2].error.status, QVT_UNAVAILABLE);
     for (size_t i = 0; i < 3; i++) {
         fake_call_deinit(&calls[i]);
     }
@@ -96,16 +100,16 @@ static void a_change_to_another_type_lets_no_call_look_again(void)
 {
     struct fake_call call;
     given_known_routes();
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "a", "Cart", "1.0.0"), 0);
+    EXPECT_COMPARE(fixture_register(&fixture, "", "a", "Cart", "1.0.0"), !=, 0);
     ask(&call);
     const uint64_t looks = fixture.api->finds_placed;
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), 0);
-    CU_ASSERT_NOT_EQUAL(fixture_unregister(&fixture, "", "a"), 0);
-    CU_ASSERT_EQUAL(fixture.api->finds_placed, looks);
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "b", "Order", "1.0.0"), 0);
+    EXPECT_COMPARE(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), !=, 0);
+    EXPECT_COMPARE(fixture_unregister(&fixture, "", "a"), !=, 0);
+    EXPECT_EQUAL(fixture.api->finds_placed, looks);
+    EXPECT_COMPARE(fixture_register(&fixture, "", "b", "Order", "1.0.0"), !=, 0);
     CU_ASSERT_FALSE(has_known_digest(&call, known_digest));
     ask(&call);
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), 0);
+    EXPECT_COMPARE(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), !=, 0);
     CU_ASSERT_FALSE(has_known_digest(&call, NULL));
     fixture_close(&fixture);
 }
@@ -114,7 +118,7 @@ static void calls_that_ask_the_same_share_a_look_and_all_get_the_change(void)
 {
     static struct fake_call calls[50];
     given_known_routes();
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), 0);
+    EXPECT_COMPARE(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), !=, 0);
     for (size_t i = 0; i < 50; i++) {
         ask(&calls[i]);
     }
@@ -122,9 +126,9 @@ static void calls_that_ask_the_same_share_a_look_and_all_get_the_change(void)
     route_waits_on_change(&fixture.api->route_waits, cluster_find(fixture.api, "default"), NULL);
     api_turn(fixture.api);
     fixture_settle(&fixture);
-    CU_ASSERT(fixture.api->finds_placed > looks);
-    CU_ASSERT(fixture.api->finds_placed - looks < 5);
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "", "c", "Order", "1.0.0"), 0);
+    EXPECT_COMPARE(fixture.api->finds_placed, >, looks);
+    EXPECT_COMPARE(fixture.api->finds_placed - looks, <, 5);
+    EXPECT_COMPARE(fixture_register(&fixture, "", "c", "Order", "1.0.0"), !=, 0);
     for (size_t i = 0; i < 50; i++) {
         CU_ASSERT_FALSE(has_known_digest(&calls[i], NULL));
     }

@@ -85,7 +85,7 @@ static void open_many(void)
     fixture_open(&fixture, NULL);
     for (uint64_t i = 0; i < SILOS; i++) {
         const char *version = PICK("1.2.0", "1.2.0", "1.2.0", "1.3.0", "1.3.0+b", "2.0.0-rc.1", "v1.2.0");
-        CU_ASSERT_NOT_EQUAL_FATAL(fixture_register(&fixture, "", id_of(i), "Order", version), 0);
+        EXPECT_COMPARE_FATAL(fixture_register(&fixture, "", id_of(i), "Order", version), !=, 0);
     }
     for (uint64_t i = 0; i < SILOS / 8; i++) {
         set_scheduling(id_of(roll(SILOS)), QUARK__VERSION__V1__SCHEDULING__SCHEDULING_STAGED);
@@ -109,9 +109,9 @@ static bool is_equal(const struct fake_call *one, const struct fake_call *other)
 
 static void expect_same(const struct fake_call *one, const struct fake_call *other)
 {
-    CU_ASSERT_EQUAL_FATAL(one->ended, 1);
-    CU_ASSERT_EQUAL_FATAL(other->ended, 1);
-    CU_ASSERT_EQUAL(one->error.status, other->error.status);
+    EXPECT_EQUAL_FATAL(one->ended, 1);
+    EXPECT_EQUAL_FATAL(other->ended, 1);
+    EXPECT_EQUAL(one->error.status, other->error.status);
     CU_ASSERT_TRUE(is_equal(one, other));
 }
 
@@ -172,9 +172,9 @@ static void small_requests_are_answered_before_a_long_find_that_came_first(void)
         ask(&large[i], "Order");
     }
     for (unsigned turns = 0; ended < FINDS_AT_ONCE; turns++) {
-        CU_ASSERT_FATAL(turns < 1000);
+        EXPECT_COMPARE_FATAL(turns, <, 1000);
         ask(&small, "None");
-        CU_ASSERT_EQUAL(small.ended, 1);
+        EXPECT_EQUAL(small.ended, 1);
         fake_call_deinit(&small);
         api_turn(fixture.api);
         unsigned before = ended;
@@ -182,7 +182,7 @@ static void small_requests_are_answered_before_a_long_find_that_came_first(void)
         for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
             ended += large[i].ended;
         }
-        CU_ASSERT_TRUE(ended <= before + 1);
+        EXPECT_COMPARE(ended, <=, before + 1);
         CU_ASSERT_TRUE(turns > 3 || ended == 0);
     }
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
@@ -268,7 +268,7 @@ static void expect_one_state(question ask_it, comparison is_alike)
     fixture.api->silos_a_turn = 2;
     ask_it(&during);
     change_silos();
-    CU_ASSERT_EQUAL(during.ended, 0);
+    EXPECT_EQUAL(during.ended, 0);
     fixture_settle(&fixture);
     ask_it(&after);
     fixture_settle(&fixture);
@@ -296,11 +296,11 @@ static void long_finds_are_refused_when_the_api_closes(void)
     fixture.api->silos_a_turn = 1;
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         ask(&large[i], "Order");
-        CU_ASSERT_EQUAL(large[i].ended, 0);
+        EXPECT_EQUAL(large[i].ended, 0);
     }
     fixture_close(&fixture);
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
-        CU_ASSERT_EQUAL(large[i].error.status, QVT_UNAVAILABLE);
+        EXPECT_EQUAL(large[i].error.status, QVT_UNAVAILABLE);
         fake_call_deinit(&large[i]);
     }
 }
@@ -331,7 +331,7 @@ static void each_long_find_counts_once(void)
         ask(&large[i], "Order");
     }
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(count_finds(), FINDS_AT_ONCE);
+    EXPECT_EQUAL(count_finds(), FINDS_AT_ONCE);
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         fake_call_deinit(&large[i]);
     }
@@ -357,10 +357,10 @@ static void nothing_is_found_for_clients_that_have_left(void)
     struct raw_client client;
     open_many();
     fixture.api->silos_a_turn = 1;
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_runtime_new(&runtime, &options), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_new(&server, runtime, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(api_serve(fixture.api, server), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_rpc_server_listen(server, "127.0.0.1:0", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&runtime, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&server, runtime, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(api_serve(fixture.api, server), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(server, "127.0.0.1:0", NULL), QVT_OK);
     raw_client_connect(&client, qvt_rpc_server_address(server));
     raw_client_send_preface(&client);
     for (uint32_t i = 0; i < FINDS_AT_ONCE; i++) {
@@ -377,7 +377,7 @@ static void nothing_is_found_for_clients_that_have_left(void)
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         api_turn(fixture.api);
     }
-    CU_ASSERT_EQUAL(fixture.api->slow_read_count, 0);
+    EXPECT_EQUAL(fixture.api->slow_read_count, 0);
     fixture_settle(&fixture);
     raw_client_end(&client, server, runtime);
     fixture_close(&fixture);

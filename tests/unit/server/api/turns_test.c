@@ -17,18 +17,18 @@ static void open_clusters(void)
     for (int i = 0; i < CLUSTERS; i++) {
         char name[16];
         snprintf(name, sizeof(name), "c%d", i);
-        CU_ASSERT_NOT_EQUAL_FATAL(fixture_register(&fixture, name, "a", "Order", "1.0.0"), 0);
+        EXPECT_COMPARE_FATAL(fixture_register(&fixture, name, "a", "Order", "1.0.0"), !=, 0);
     }
-    CU_ASSERT_EQUAL_FATAL(fixture.api->cluster_count, CLUSTERS);
+    EXPECT_EQUAL_FATAL(fixture.api->cluster_count, CLUSTERS);
 }
 
 static void a_write_gives_no_turn_to_other_clusters(void)
 {
     open_clusters();
     uint64_t visits = fixture.api->visits;
-    CU_ASSERT_NOT_EQUAL(fixture_register(&fixture, "c7", "b", "Order", "1.0.0"), 0);
-    CU_ASSERT_TRUE(fixture.api->visits > visits);
-    CU_ASSERT_TRUE(fixture.api->visits <= visits + 6);
+    EXPECT_COMPARE(fixture_register(&fixture, "c7", "b", "Order", "1.0.0"), !=, 0);
+    EXPECT_COMPARE(fixture.api->visits, >, visits);
+    EXPECT_COMPARE(fixture.api->visits, <=, visits + 6);
     fixture_close(&fixture);
 }
 
@@ -38,7 +38,7 @@ static void each_cluster_has_its_turn_when_it_is_due(void)
     fixture_advance_ms(&fixture, 60000);
     for (size_t i = 0; i < CLUSTERS; i++) {
         const struct mirror *mirror = replica_mirror(fixture.api->clusters[i]->replica);
-        CU_ASSERT_EQUAL(mirror_counts(mirror)->silos_by_status[SILO_STATUS_DEAD], 1);
+        EXPECT_EQUAL(mirror_counts(mirror)->silos_by_status[SILO_STATUS_DEAD], 1);
     }
     fixture_close(&fixture);
 }

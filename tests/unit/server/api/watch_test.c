@@ -16,13 +16,13 @@ static void a_watcher_walks_then_sees_changes(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RrrE");
-    CU_ASSERT_EQUAL(watch.revision, 2);
+    EXPECT_EQUAL(watch.revision, 2);
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
     EXPECT_TEXT(watch.events, "RrrEc");
     EXPECT_TEXT(watch.last_key, "c");
-    CU_ASSERT_EQUAL(watch.revision, 3);
+    EXPECT_EQUAL(watch.revision, 3);
     watcher_free(watch.watcher);
     fixture_close(&fixture);
 }
@@ -33,9 +33,9 @@ static void watchers_with_the_same_filter_share_the_encoding(void)
     struct fake_watch two = {.room = 100};
     struct fake_watch other = {.room = 100};
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &one, "", "Order", NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &two, "", "Order", NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &other, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &one, "", "Order", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &two, "", "Order", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &other, "", NULL, NULL), QVT_OK);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     CU_ASSERT_PTR_NOT_NULL(one.last_blob);
     CU_ASSERT_PTR_EQUAL(one.last_blob, two.last_blob);
@@ -50,7 +50,7 @@ static void a_full_sink_keeps_its_watcher_behind_and_loses_nothing(void)
 {
     struct fake_watch watch = {.room = 3};
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RE");
     for (unsigned i = 0; i < 5; i++) {
         char version[16];
@@ -58,14 +58,14 @@ static void a_full_sink_keeps_its_watcher_behind_and_loses_nothing(void)
         (void)fixture_register(&fixture, "", "a", "Order", version);
     }
     EXPECT_TEXT(watch.events, "REc");
-    CU_ASSERT_EQUAL(watch.revision, 1);
+    EXPECT_EQUAL(watch.revision, 1);
     watch.queued = 0;
     watcher_continue(watch.watcher);
     EXPECT_TEXT(watch.events, "REcccc");
     watch.queued = 0;
     watcher_continue(watch.watcher);
     EXPECT_TEXT(watch.events, "REccccc");
-    CU_ASSERT_EQUAL(watch.revision, 5);
+    EXPECT_EQUAL(watch.revision, 5);
     watcher_free(watch.watcher);
     fixture_close(&fixture);
 }
@@ -76,7 +76,7 @@ static void a_watcher_that_the_history_has_left_behind_walks_again(void)
     struct fake_watch watch = {.room = 2};
     limits.history_changes = 3;
     fixture_open(&fixture, &limits);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     for (unsigned i = 0; i < 10; i++) {
         char id[16];
         snprintf(id, sizeof(id), "silo-%u", i);
@@ -86,7 +86,7 @@ static void a_watcher_that_the_history_has_left_behind_walks_again(void)
     watch.room = 100;
     watcher_continue(watch.watcher);
     EXPECT_TEXT(watch.events, "RERrrrrrrrrrrE");
-    CU_ASSERT_EQUAL(watch.revision, 10);
+    EXPECT_EQUAL(watch.revision, 10);
     watcher_free(watch.watcher);
     fixture_close(&fixture);
 }
@@ -97,13 +97,13 @@ static void what_changes_during_a_walk_comes_before_its_end(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "Rr");
     (void)fixture_register(&fixture, "", "a", "Order", "2.0.0");
     watch.room = 100;
     watcher_continue(watch.watcher);
     EXPECT_TEXT(watch.events, "RrrrE");
-    CU_ASSERT_EQUAL(watch.revision, 3);
+    EXPECT_EQUAL(watch.revision, 3);
     watcher_free(watch.watcher);
     fixture_close(&fixture);
 }
@@ -114,7 +114,7 @@ static void a_silo_that_stops_matching_during_a_walk_is_removed(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", "Order", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", "Order", NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "Rr");
     (void)fixture_register(&fixture, "", "a", "Cart", "1.0.0");
     watch.room = 4;
@@ -131,7 +131,7 @@ static void a_filtered_watcher_is_told_what_left_its_filter_and_nothing_else(voi
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Cart", "1.0.0");
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", "Order", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", "Order", NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RrE");
     (void)fixture_register(&fixture, "", "b", "Cart", "2.0.0");
     EXPECT_TEXT(watch.events, "RrE");
@@ -150,14 +150,14 @@ static void a_quiet_watch_tells_progress_every_four_seconds(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "", "");
     (void)fixture_unregister(&fixture, "", "a");
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RrE");
     fixture_advance_ms(&fixture, 3999);
     EXPECT_TEXT(watch.events, "RrE");
     watch.queued = 0;
     fixture_advance_ms(&fixture, 1);
     EXPECT_TEXT(watch.events, "RrEp");
-    CU_ASSERT_EQUAL(watch.revision, 2);
+    EXPECT_EQUAL(watch.revision, 2);
     watch.queued = 0;
     fixture_advance_ms(&fixture, 8000);
     EXPECT_TEXT(watch.events, "RrEppp");
@@ -169,7 +169,7 @@ static void what_a_filter_hides_does_not_delay_progress(void)
 {
     struct fake_watch watch = {.room = 100};
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", "Order", NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", "Order", NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RE");
     for (unsigned second = 1; second <= 9; second++) {
         char version[16];
@@ -178,7 +178,7 @@ static void what_a_filter_hides_does_not_delay_progress(void)
         (void)fixture_register(&fixture, "", "a", "Cart", version);
     }
     EXPECT_TEXT(watch.events, "REpp");
-    CU_ASSERT_EQUAL(watch.revision, 7);
+    EXPECT_EQUAL(watch.revision, 7);
     watcher_free(watch.watcher);
     fixture_close(&fixture);
 }
@@ -193,13 +193,13 @@ static void a_long_walk_lets_others_have_their_turn(void)
         snprintf(id, sizeof(id), "silo-%u", i);
         (void)fixture_register(&fixture, "", id, "", "");
     }
-    CU_ASSERT_EQUAL_FATAL(fake_watch_begin(&fixture, &watch, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_begin(&fixture, &watch, "", NULL, NULL), QVT_OK);
     api_turn(fixture.api);
-    CU_ASSERT_EQUAL(watch.event_count, 1000);
+    EXPECT_EQUAL(watch.event_count, 1000);
     api_turn(fixture.api);
-    CU_ASSERT_EQUAL(watch.event_count, 2000);
+    EXPECT_EQUAL(watch.event_count, 2000);
     fixture_settle(&fixture);
-    CU_ASSERT_EQUAL(watch.event_count, 1 + 2500 + 1);
+    EXPECT_EQUAL(watch.event_count, 1 + 2500 + 1);
     watcher_free(watch.watcher);
     fixture_close(&fixture);
 }
@@ -216,17 +216,18 @@ static void new_watchers_together_let_others_have_their_turn(void)
     }
     for (unsigned i = 0; i < WATCHERS; i++) {
         watches[i] = (struct fake_watch){.room = FAKE_EVENTS_MAX};
-        CU_ASSERT_EQUAL_FATAL(fake_watch_begin(&fixture, &watches[i], "", NULL, NULL), QVT_OK);
+        EXPECT_EQUAL_FATAL(fake_watch_begin(&fixture, &watches[i], "", NULL, NULL), QVT_OK);
     }
     size_t sent = 0;
     api_turn(fixture.api);
     for (unsigned i = 0; i < WATCHERS; i++) {
         sent += watches[i].event_count;
     }
-    CU_ASSERT_TRUE(sent >= 1000 && sent < 1000 + SILOS + 2);
+    EXPECT_COMPARE(sent, >=, 1000);
+    EXPECT_COMPARE(sent, <, 1000 + SILOS + 2);
     fixture_settle(&fixture);
     for (unsigned i = 0; i < WATCHERS; i++) {
-        CU_ASSERT_EQUAL(watches[i].event_count, 1 + SILOS + 1);
+        EXPECT_EQUAL(watches[i].event_count, 1 + SILOS + 1);
         watcher_free(watches[i].watcher);
     }
     fixture_close(&fixture);
@@ -239,16 +240,16 @@ static void a_watcher_that_takes_nothing_for_a_minute_is_ended(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "", "");
     (void)fixture_unregister(&fixture, "", "a");
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &stalled, "", NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &slow, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &stalled, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &slow, "", NULL, NULL), QVT_OK);
     slow.queued = 1000;
     for (unsigned second = 0; second < 80; second++) {
         fixture_advance_ms(&fixture, 1000);
         slow.queued--;
     }
-    CU_ASSERT_EQUAL(stalled.ended, 1);
+    EXPECT_EQUAL(stalled.ended, 1);
     EXPECT_TEXT(stalled.error.reason, "WATCHER_STALLED");
-    CU_ASSERT_EQUAL(slow.ended, 0);
+    EXPECT_EQUAL(slow.ended, 0);
     watcher_free(slow.watcher);
     fixture_close(&fixture);
 }
@@ -257,17 +258,17 @@ static void a_watcher_whose_queue_is_as_long_at_every_look_takes_something(void)
 {
     struct fake_watch steady = {.room = 3};
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &steady, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &steady, "", NULL, NULL), QVT_OK);
     for (unsigned second = 0; second < 160; second++) {
         (void)fixture_register(&fixture, "", "a", "", "");
         (void)fixture_unregister(&fixture, "", "a");
         if (second % 8 == 0) {
             steady.queued = steady.room - 1;
             watcher_continue(steady.watcher);
-            CU_ASSERT_EQUAL_FATAL(steady.queued, steady.room);
+            EXPECT_EQUAL_FATAL(steady.queued, steady.room);
         }
         fixture_advance_ms(&fixture, 1000);
-        CU_ASSERT_EQUAL_FATAL(steady.ended, 0);
+        EXPECT_EQUAL_FATAL(steady.ended, 0);
     }
     watcher_free(steady.watcher);
     fixture_close(&fixture);
@@ -278,11 +279,11 @@ static void a_shutdown_ends_watches_and_refuses_new_ones(void)
     struct fake_watch watch = {.room = 100};
     struct fake_watch late = {.room = 100};
     fixture_open(&fixture, NULL);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     api_drain(fixture.api);
-    CU_ASSERT_EQUAL(watch.ended, 1);
-    CU_ASSERT_EQUAL(watch.error.status, QVT_UNAVAILABLE);
-    CU_ASSERT_EQUAL(fake_watch_start(&fixture, &late, "", NULL, NULL), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(watch.ended, 1);
+    EXPECT_EQUAL(watch.error.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(fake_watch_start(&fixture, &late, "", NULL, NULL), QVT_UNAVAILABLE);
     fixture_close(&fixture);
 }
 
@@ -294,11 +295,11 @@ static void resuming_in_the_history_skips_the_walk(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &first, "", NULL, &position), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &first, "", NULL, &position), QVT_OK);
     EXPECT_TEXT(first.events, "cc");
     position.revision = 1;
     position.token = 12345;
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &again, "", NULL, &position), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &again, "", NULL, &position), QVT_OK);
     EXPECT_TEXT(again.events, "RrrE");
     watcher_free(first.watcher);
     watcher_free(again.watcher);
@@ -317,11 +318,11 @@ static void what_is_too_old_is_walked_though_nothing_changed_since(void)
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
     fixture_advance_ms(&fixture, limits.history_us / 1000);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &young, "", NULL, &first), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &young, "", NULL, &first), QVT_OK);
     EXPECT_TEXT(young.events, "cc");
     watcher_free(young.watcher);
     fixture_advance_ms(&fixture, 1);
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &old, "", NULL, &first), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &old, "", NULL, &first), QVT_OK);
     EXPECT_TEXT(old.events, "RrrrE");
     watcher_free(old.watcher);
     fixture_close(&fixture);
@@ -346,7 +347,7 @@ static void a_walk_that_is_broken_off_begins_again_whatever_was_seen_before_it(v
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
-    CU_ASSERT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, &third), QVT_OK);
+    EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, &third), QVT_OK);
     EXPECT_TEXT(watch.events, "Rr");
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
     struct cluster *cluster = cluster_find(fixture.api, "default");

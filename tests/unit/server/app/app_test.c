@@ -48,57 +48,57 @@ static qvt_status parse(const char *first, const char *second)
 static void without_flags_the_defaults_of_the_specification_hold(void)
 {
     environment_name = NULL;
-    CU_ASSERT_EQUAL(parse(NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(action, FLAGS_SERVE);
-    CU_ASSERT_STRING_EQUAL(settings.grpc_listen, "127.0.0.1:7070");
-    CU_ASSERT_STRING_EQUAL(settings.http_listen, "127.0.0.1:7080");
+    EXPECT_EQUAL(parse(NULL, NULL), QVT_OK);
+    EXPECT_EQUAL(action, FLAGS_SERVE);
+    EXPECT_TEXT(settings.grpc_listen, "127.0.0.1:7070");
+    EXPECT_TEXT(settings.http_listen, "127.0.0.1:7080");
     CU_ASSERT_PTR_NULL(settings.store);
-    CU_ASSERT_EQUAL(settings.api.cache_ttl_ms, 10000);
-    CU_ASSERT_EQUAL(settings.api.progress_interval_ms, 4000);
-    CU_ASSERT_EQUAL(settings.api.limits.lease_default_ms, 15000);
-    CU_ASSERT_EQUAL(settings.api.limits.silos, 100000);
-    CU_ASSERT_EQUAL(settings.grpc.max_message_bytes, 4u << 20);
-    CU_ASSERT_EQUAL(settings.api.limits.history_bytes, 64u << 20);
-    CU_ASSERT_EQUAL(settings.api.limits.dead_us, INT64_C(7) * 24 * 3600 * 1000 * 1000);
+    EXPECT_EQUAL(settings.api.cache_ttl_ms, 10000);
+    EXPECT_EQUAL(settings.api.progress_interval_ms, 4000);
+    EXPECT_EQUAL(settings.api.limits.lease_default_ms, 15000);
+    EXPECT_EQUAL(settings.api.limits.silos, 100000);
+    EXPECT_EQUAL(settings.grpc.max_message_bytes, 4u << 20);
+    EXPECT_EQUAL(settings.api.limits.history_bytes, 64u << 20);
+    EXPECT_EQUAL(settings.api.limits.dead_us, INT64_C(7) * 24 * 3600 * 1000 * 1000);
 }
 
 static void a_value_follows_as_next_word_or_after_an_equals_sign(void)
 {
     environment_name = NULL;
-    CU_ASSERT_EQUAL(parse("--store", "memory"), QVT_OK);
-    CU_ASSERT_STRING_EQUAL(settings.store, "memory");
-    CU_ASSERT_EQUAL(parse("--store=sqlite:/x=y", NULL), QVT_OK);
-    CU_ASSERT_STRING_EQUAL(settings.store, "sqlite:/x=y");
-    CU_ASSERT_EQUAL(parse("--history-age=90m", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(settings.api.limits.history_us, 5400000000);
-    CU_ASSERT_EQUAL(parse("--history-bytes=128KiB", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(settings.api.limits.history_bytes, 131072);
-    CU_ASSERT_EQUAL(parse("--log-format=json", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(settings.log_format, 1);
+    EXPECT_EQUAL(parse("--store", "memory"), QVT_OK);
+    EXPECT_TEXT(settings.store, "memory");
+    EXPECT_EQUAL(parse("--store=sqlite:/x=y", NULL), QVT_OK);
+    EXPECT_TEXT(settings.store, "sqlite:/x=y");
+    EXPECT_EQUAL(parse("--history-age=90m", NULL), QVT_OK);
+    EXPECT_EQUAL(settings.api.limits.history_us, 5400000000);
+    EXPECT_EQUAL(parse("--history-bytes=128KiB", NULL), QVT_OK);
+    EXPECT_EQUAL(settings.api.limits.history_bytes, 131072);
+    EXPECT_EQUAL(parse("--log-format=json", NULL), QVT_OK);
+    EXPECT_EQUAL(settings.log_format, 1);
 }
 
 static void the_command_line_wins_over_the_environment(void)
 {
     set_environment("QVT_LEASE_TTL", "20s");
-    CU_ASSERT_EQUAL(parse(NULL, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(settings.api.limits.lease_default_ms, 20000);
-    CU_ASSERT_EQUAL(parse("--lease-ttl", "30s"), QVT_OK);
-    CU_ASSERT_EQUAL(settings.api.limits.lease_default_ms, 30000);
+    EXPECT_EQUAL(parse(NULL, NULL), QVT_OK);
+    EXPECT_EQUAL(settings.api.limits.lease_default_ms, 20000);
+    EXPECT_EQUAL(parse("--lease-ttl", "30s"), QVT_OK);
+    EXPECT_EQUAL(settings.api.limits.lease_default_ms, 30000);
 }
 
 static void help_and_version_win_over_faults(void)
 {
     environment_name = NULL;
-    CU_ASSERT_EQUAL(parse("--bogus", "--help"), QVT_OK);
-    CU_ASSERT_EQUAL(action, FLAGS_HELP);
-    CU_ASSERT_EQUAL(parse("--version", NULL), QVT_OK);
-    CU_ASSERT_EQUAL(action, FLAGS_VERSION);
+    EXPECT_EQUAL(parse("--bogus", "--help"), QVT_OK);
+    EXPECT_EQUAL(action, FLAGS_HELP);
+    EXPECT_EQUAL(parse("--version", NULL), QVT_OK);
+    EXPECT_EQUAL(action, FLAGS_VERSION);
 }
 
 static void expect_fault(qvt_status status, const char *message)
 {
-    CU_ASSERT_EQUAL(status, QVT_INVALID_ARGUMENT);
-    CU_ASSERT_STRING_EQUAL(error.message, message);
+    EXPECT_EQUAL(status, QVT_INVALID_ARGUMENT);
+    EXPECT_TEXT(error.message, message);
 }
 
 static void a_fault_names_the_flag_the_value_and_the_rule(void)
@@ -131,21 +131,21 @@ static void an_empty_variable_counts_as_not_set(void)
     static const char *const names[] = {"QVT_LOG_LEVEL", "QVT_STORE", "QVT_CACHE_TTL", "QVT_INSECURE", "QVT_TLS_CERT"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         set_environment(names[i], i % 2 == 0 ? "" : " ");
-        CU_ASSERT_EQUAL(parse(NULL, NULL), QVT_OK);
+        EXPECT_EQUAL(parse(NULL, NULL), QVT_OK);
         CU_ASSERT_PTR_NULL(settings.store);
         CU_ASSERT_PTR_NULL(settings.tls.certificate_file);
     }
     set_environment("QVT_AUTH_FILE", " ");
-    CU_ASSERT_EQUAL(parse(NULL, NULL), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(parse(NULL, NULL), QVT_INVALID_ARGUMENT);
 }
 
 static void blanks_and_quotes_around_a_value_do_not_count(void)
 {
     set_environment("QVT_STORE", "\"memory\"\r");
-    CU_ASSERT_EQUAL(parse("--http-listen= 127.0.0.1:1 ", NULL), QVT_OK);
+    EXPECT_EQUAL(parse("--http-listen= 127.0.0.1:1 ", NULL), QVT_OK);
     EXPECT_TEXT(settings.store, "memory");
     EXPECT_TEXT(settings.http_listen, "127.0.0.1:1");
-    CU_ASSERT_EQUAL(parse("--http-host", "a, b ,c"), QVT_OK);
+    EXPECT_EQUAL(parse("--http-host", "a, b ,c"), QVT_OK);
     EXPECT_TEXT(settings.http.hosts, "a,b,c");
     environment_name = NULL;
 }
@@ -191,7 +191,7 @@ static void the_help_names_every_default(void)
     flags_help(file);
     char text[8192] = "";
     rewind(file);
-    CU_ASSERT(fread(text, 1, sizeof(text) - 1, file) > 1000);
+    EXPECT_COMPARE(fread(text, 1, sizeof(text) - 1, file), >, 1000);
     fclose(file);
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "--grpc-listen ADDR:PORT"));
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "[127.0.0.1:7080]"));
@@ -206,16 +206,16 @@ static void the_state_directory_is_made_for_its_owner_alone(void)
     char expected[256];
     struct stat info;
     set_environment("HOME", base);
-    CU_ASSERT_EQUAL(open_store_default_path(path, sizeof(path), fake_environment, &error), QVT_OK);
+    EXPECT_EQUAL(open_store_default_path(path, sizeof(path), fake_environment, &error), QVT_OK);
     snprintf(expected, sizeof(expected), "%s/.local/state/qvt/qvt.db", base);
-    CU_ASSERT_STRING_EQUAL(path, expected);
+    EXPECT_TEXT(path, expected);
     *strrchr(path, '/') = '\0';
-    CU_ASSERT_EQUAL_FATAL(stat(path, &info), 0);
-    CU_ASSERT_EQUAL(info.st_mode & 0777, 0700);
+    EXPECT_EQUAL_FATAL(stat(path, &info), 0);
+    EXPECT_EQUAL(info.st_mode & 0777, 0700);
     static const char *const LEFT[] = {"/.local/state/qvt", "/.local/state", "/.local", ""};
     for (size_t i = 0; i < 4; i++) {
         snprintf(path, sizeof(path), "%s%s", base, LEFT[i]);
-        CU_ASSERT_EQUAL(rmdir(path), 0);
+        EXPECT_EQUAL(rmdir(path), 0);
     }
 }
 
@@ -223,10 +223,10 @@ static void without_a_home_the_user_is_told_what_to_set(void)
 {
     char path[64];
     set_environment("XDG_STATE_HOME", "relative");
-    CU_ASSERT_EQUAL(open_store_default_path(path, sizeof(path), fake_environment, &error), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(open_store_default_path(path, sizeof(path), fake_environment, &error), QVT_FAILED_PRECONDITION);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "--store"));
     set_environment("XDG_STATE_HOME", "/proc/nowhere");
-    CU_ASSERT_EQUAL(open_store_default_path(path, sizeof(path), fake_environment, &error), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(open_store_default_path(path, sizeof(path), fake_environment, &error), QVT_UNAVAILABLE);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "/proc/nowhere"));
 }
 
@@ -238,12 +238,12 @@ static void random_bytes_are_given_once(void)
     for (size_t i = 0; i < 1000; i++) {
         seen[i] = entropy_u64(&pool.entropy);
         for (size_t j = 0; j < i; j++) {
-            CU_ASSERT_NOT_EQUAL_FATAL(seen[i], seen[j]);
+            EXPECT_COMPARE_FATAL(seen[i], !=, seen[j]);
         }
     }
     static uint8_t large[5000];
     entropy_fill(&pool.entropy, large, sizeof(large));
-    CU_ASSERT_NOT_EQUAL(memcmp(large, large + 2500, 2500), 0);
+    EXPECT_COMPARE(memcmp(large, large + 2500, 2500), !=, 0);
 }
 
 static void every_number_has_a_member_of_its_own_with_room_for_it(void)
@@ -255,52 +255,52 @@ static void every_number_has_a_member_of_its_own_with_room_for_it(void)
         const void *member = (const char *)&settings + flag->offset;
         char text[64];
         for (size_t j = 0; j < i; j++) {
-            CU_ASSERT_NOT_EQUAL(flag_table[j].offset, flag->offset);
+            EXPECT_COMPARE(flag_table[j].offset, !=, flag->offset);
         }
         if (flag->max > 0) {
             uint64_t number = flag->kind == FLAG_DURATION_US ? flag->max / 1000 : flag->max;
             bool is_time = flag->kind == FLAG_DURATION || flag->kind == FLAG_DURATION_US;
             snprintf(text, sizeof(text), "%llu%s", (unsigned long long)number, is_time ? "ms" : "");
-            CU_ASSERT_EQUAL(flag_read(flag, text, &settings, &error), QVT_OK);
-            CU_ASSERT_EQUAL(flag->size == 4 ? *(const uint32_t *)member : *(const uint64_t *)member, flag->max);
+            EXPECT_EQUAL(flag_read(flag, text, &settings, &error), QVT_OK);
+            EXPECT_EQUAL(flag->size == 4 ? *(const uint32_t *)member : *(const uint64_t *)member, flag->max);
             numbers++;
         }
     }
-    CU_ASSERT_TRUE(numbers >= NUMBERS_MIN);
+    EXPECT_COMPARE(numbers, >=, NUMBERS_MIN);
 }
 
 static void beyond_loopback_needs_a_word(void)
 {
     struct settings asked = {.grpc_listen = "127.0.0.1:1", .http_listen = "localhost:1"};
-    CU_ASSERT_EQUAL(listening_check(&asked, &error), QVT_OK);
+    EXPECT_EQUAL(listening_check(&asked, &error), QVT_OK);
     asked.http_listen = "[::]:1";
-    CU_ASSERT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "--http-listen [::]:1"));
     asked.insecure = true;
-    CU_ASSERT_EQUAL(listening_check(&asked, &error), QVT_OK);
+    EXPECT_EQUAL(listening_check(&asked, &error), QVT_OK);
     asked = (struct settings){.grpc_listen = "10.0.0.1:1", .http_listen = "no address"};
-    CU_ASSERT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
     asked.tls.certificate_file = "server.pem";
-    CU_ASSERT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
     asked.auth_file = "credentials";
-    CU_ASSERT_EQUAL(listening_check(&asked, &error), QVT_OK);
+    EXPECT_EQUAL(listening_check(&asked, &error), QVT_OK);
     asked.tls.certificate_file = NULL;
-    CU_ASSERT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
     asked.grpc_listen = "[::1]:1";
-    CU_ASSERT_EQUAL(listening_check(&asked, &error), QVT_OK);
+    EXPECT_EQUAL(listening_check(&asked, &error), QVT_OK);
 }
 
 static void localhost_is_the_loopback_address(void)
 {
     char out[LISTENING_ADDRESS_MAX];
     listening_address(out, "localhost:7080");
-    CU_ASSERT_STRING_EQUAL(out, "127.0.0.1:7080");
+    EXPECT_TEXT(out, "127.0.0.1:7080");
     listening_address(out, "LocalHost:0");
-    CU_ASSERT_STRING_EQUAL(out, "127.0.0.1:0");
+    EXPECT_TEXT(out, "127.0.0.1:0");
     listening_address(out, "localhosts:1");
-    CU_ASSERT_STRING_EQUAL(out, "localhosts:1");
+    EXPECT_TEXT(out, "localhosts:1");
     listening_address(out, "[::1]:1");
-    CU_ASSERT_STRING_EQUAL(out, "[::1]:1");
+    EXPECT_TEXT(out, "[::1]:1");
 }
 
 SUITE_MAIN("server/app", SUITE_CASE(every_number_has_a_member_of_its_own_with_room_for_it),

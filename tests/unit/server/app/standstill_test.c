@@ -36,7 +36,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 static void stop_in_callback(uv_async_t *async)
 {
     const int *peer = async->data;
-    CU_ASSERT_EQUAL(write(*peer, "x", 1), 1);
+    EXPECT_EQUAL(write(*peer, "x", 1), 1);
     uv_sleep(AWAKE_GAP_MS + 100);
     uv_close((uv_handle_t *)async, NULL);
 }
@@ -50,7 +50,8 @@ static void sockets_are_read_before_timers_when_the_process_was_stopped_in_a_cal
     uv_async_t async;
     int ends[2];
     memset(order, 0, sizeof order);
-    CU_ASSERT_FATAL(uv_loop_init(&loop) == 0 && pipe(ends) == 0);
+    EXPECT_EQUAL_FATAL(uv_loop_init(&loop), 0);
+    EXPECT_EQUAL_FATAL(pipe(ends), 0);
     standstill_init(&standstill, &loop);
     uv_timer_init(&loop, &timer);
     uv_timer_start(&timer, on_timer, AWAKE_GAP_MS / 2, 0);
@@ -63,7 +64,7 @@ static void sockets_are_read_before_timers_when_the_process_was_stopped_in_a_cal
     EXPECT_TEXT(order, "st");
     standstill_close(&standstill);
     uv_run(&loop, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(uv_loop_close(&loop), 0);
+    EXPECT_EQUAL(uv_loop_close(&loop), 0);
     close(ends[0]);
     close(ends[1]);
 }

@@ -22,9 +22,9 @@ static void decode(const char *message, qvt_slice bytes, char *decoded)
     char path[] = "/tmp/qvt-exchange-XXXXXX";
     char command[256];
     int file = mkstemp(path);
-    CU_ASSERT_FATAL(file >= 0);
-    CU_ASSERT_EQUAL(write(file, bytes.data, bytes.len), (ssize_t)bytes.len);
-    CU_ASSERT_EQUAL(close(file), 0);
+    EXPECT_COMPARE_FATAL(file, >=, 0);
+    EXPECT_EQUAL(write(file, bytes.data, bytes.len), (ssize_t)bytes.len);
+    EXPECT_EQUAL(close(file), 0);
     (void)snprintf(command, sizeof command,
                    "protoc -Iproto --decode=quark.tracker.v1.%s quark/tracker/v1/exchange.proto <%s | tr -s ' \\n' ' '",
                    message, path);
@@ -32,8 +32,8 @@ static void decode(const char *message, qvt_slice bytes, char *decoded)
     CU_ASSERT_PTR_NOT_NULL_FATAL(output);
     size_t len = fread(decoded, 1, DECODED_MAX - 1, output);
     decoded[len == 0 ? 0 : len - 1] = '\0';
-    CU_ASSERT_EQUAL(pclose(output), 0);
-    CU_ASSERT_EQUAL(unlink(path), 0);
+    EXPECT_EQUAL(pclose(output), 0);
+    EXPECT_EQUAL(unlink(path), 0);
 }
 
 /* A `*` in the pattern stands for a hash or a random id. */
@@ -43,7 +43,7 @@ static void expect_told(const struct exchange *exchange, const char *message, co
     char decoded[DECODED_MAX];
     struct encoder encoder = {.out = &value};
     exchange->subject->encode(exchange->data, &encoder);
-    CU_ASSERT_EQUAL_FATAL(encoder.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(encoder.status, QVT_OK);
     decode(message, buf_slice(&value), decoded);
     buf_deinit(&value);
     if (fnmatch(pattern, decoded, 0) != 0) {
@@ -109,7 +109,7 @@ static void report_calls(struct calls *calls)
     heartbeat.report = 9;
     heartbeat.calls = counts;
     heartbeat.n_calls = 1;
-    CU_ASSERT_EQUAL_FATAL(world_register(&world, "a", 1, 15000), QVT_OK);
+    EXPECT_EQUAL_FATAL(world_register(&world, "a", 1, 15000), QVT_OK);
     world_advance_ms(&world, 1000);
     calls_count_heartbeat(calls, NULL, world_silo(&world, "a"), &heartbeat);
 }
@@ -156,7 +156,7 @@ static void calls_decode_by_the_schema(void)
     world_init(&world);
     calls_init(&calls, world.replica, world.store, "one");
     report_calls(&calls);
-    CU_ASSERT_EQUAL_FATAL(table_reserve(&calls.types, 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(table_reserve(&calls.types, 1), QVT_OK);
     calls_add(&calls, &type);
     expect_told(&calls.exchange, "Calls",
                 "types { actor_type: \"Cart\" rollout: 4 target { ok: 1 bucket_0: 11 bucket_23: 12 } current { ok: 2 } "

@@ -44,10 +44,10 @@ static int send_request(struct MHD_Daemon *daemon)
     static char body[BODY_BYTES];
     static const struct sockaddr address = {.sa_family = AF_UNIX};
     int ends[2];
-    CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
-    CU_ASSERT(dprintf(ends[0], "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n", BODY_BYTES) > 0);
-    CU_ASSERT_EQUAL_FATAL(send(ends[0], body, sizeof(body), 0), BODY_BYTES);
-    CU_ASSERT_EQUAL_FATAL(MHD_add_connection(daemon, ends[1], &address, sizeof(address)), MHD_YES);
+    EXPECT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+    EXPECT_COMPARE(dprintf(ends[0], "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n", BODY_BYTES), >, 0);
+    EXPECT_EQUAL_FATAL(send(ends[0], body, sizeof(body), 0), BODY_BYTES);
+    EXPECT_EQUAL_FATAL(MHD_add_connection(daemon, ends[1], &address, sizeof(address)), MHD_YES);
     return ends[0];
 }
 
@@ -55,26 +55,26 @@ static void a_turn_of_the_loop_reads_only_a_part_of_a_large_body(void)
 {
     uv_loop_t uv;
     struct http_loop loop;
-    CU_ASSERT_EQUAL_FATAL(uv_loop_init(&uv), 0);
+    EXPECT_EQUAL_FATAL(uv_loop_init(&uv), 0);
     struct MHD_Daemon *daemon =
         MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_TURBO | MHD_USE_NO_LISTEN_SOCKET, 0, NULL,
                          NULL, on_request, &loop, MHD_OPTION_END);
     CU_ASSERT_PTR_NOT_NULL_FATAL(daemon);
-    CU_ASSERT_EQUAL_FATAL(http_loop_start(&loop, &uv, daemon, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(http_loop_start(&loop, &uv, daemon, NULL), QVT_OK);
     int client = send_request(daemon);
     http_loop_kick(&loop);
     while (!answered) {
         unsigned before = pieces;
         uv_run(&uv, UV_RUN_ONCE);
-        CU_ASSERT(pieces - before <= 2);
+        EXPECT_COMPARE(pieces - before, <=, 2);
     }
-    CU_ASSERT_EQUAL(received, BODY_BYTES);
-    CU_ASSERT(pieces > 2);
+    EXPECT_EQUAL(received, BODY_BYTES);
+    EXPECT_COMPARE(pieces, >, 2);
     http_loop_stop(&loop, NULL);
     MHD_stop_daemon(daemon);
     close(client);
     uv_run(&uv, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(uv_loop_close(&uv), 0);
+    EXPECT_EQUAL(uv_loop_close(&uv), 0);
 }
 
 SUITE_MAIN("server/gateway/http_loop", SUITE_CASE(a_turn_of_the_loop_reads_only_a_part_of_a_large_body))

@@ -22,7 +22,7 @@ static struct gateway *closing_gateway(void)
 {
     struct gateway *gateway = calloc(1, sizeof(*gateway));
     CU_ASSERT_PTR_NOT_NULL_FATAL(gateway);
-    CU_ASSERT_EQUAL_FATAL(uv_loop_init(&loop), 0);
+    EXPECT_EQUAL_FATAL(uv_loop_init(&loop), 0);
     closed = false;
     gateway->options.loop = &loop;
     gateway->on_closed = on_closed;
@@ -39,21 +39,21 @@ static void connect_pair(int *client, int *server)
     int listener = socket(AF_INET, SOCK_STREAM, 0);
     *client = socket(AF_INET, SOCK_STREAM, 0);
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    CU_ASSERT_EQUAL_FATAL(bind(listener, (struct sockaddr *)&address, len), 0);
-    CU_ASSERT_EQUAL_FATAL(listen(listener, 1), 0);
-    CU_ASSERT_EQUAL_FATAL(getsockname(listener, (struct sockaddr *)&address, &len), 0);
-    CU_ASSERT_EQUAL_FATAL(setsockopt(*client, SOL_SOCKET, SO_RCVBUF, &little, sizeof(little)), 0);
-    CU_ASSERT_EQUAL_FATAL(connect(*client, (struct sockaddr *)&address, len), 0);
+    EXPECT_EQUAL_FATAL(bind(listener, (struct sockaddr *)&address, len), 0);
+    EXPECT_EQUAL_FATAL(listen(listener, 1), 0);
+    EXPECT_EQUAL_FATAL(getsockname(listener, (struct sockaddr *)&address, &len), 0);
+    EXPECT_EQUAL_FATAL(setsockopt(*client, SOL_SOCKET, SO_RCVBUF, &little, sizeof(little)), 0);
+    EXPECT_EQUAL_FATAL(connect(*client, (struct sockaddr *)&address, len), 0);
     *server = accept(listener, NULL, NULL);
-    CU_ASSERT_FATAL(*server >= 0);
-    CU_ASSERT_EQUAL_FATAL(setsockopt(*server, SOL_SOCKET, SO_SNDBUF, &much, sizeof(much)), 0);
+    EXPECT_COMPARE_FATAL(*server, >=, 0);
+    EXPECT_EQUAL_FATAL(setsockopt(*server, SOL_SOCKET, SO_SNDBUF, &much, sizeof(much)), 0);
     close(listener);
 }
 
 /* As MHD_stop_daemon ends a connection. */
 static void stop(struct gateway *gateway, int server)
 {
-    CU_ASSERT_EQUAL(shutdown(server, SHUT_RDWR), 0);
+    EXPECT_EQUAL(shutdown(server, SHUT_RDWR), 0);
     lingering_close_begin(gateway, server);
     close(server);
 }
@@ -66,18 +66,18 @@ static void a_stop_waits_for_an_answer_that_is_on_its_way(void)
     size_t received = 0;
     struct gateway *gateway = closing_gateway();
     connect_pair(&client, &server);
-    CU_ASSERT_EQUAL_FATAL(send(server, answer, sizeof(answer), 0), (ssize_t)sizeof(answer));
+    EXPECT_EQUAL_FATAL(send(server, answer, sizeof(answer), 0), (ssize_t)sizeof(answer));
     stop(gateway, server);
-    CU_ASSERT_EQUAL_FATAL(gateway->lingering_sockets, 1);
+    EXPECT_EQUAL_FATAL(gateway->lingering_sockets, 1);
     uv_run(&loop, UV_RUN_NOWAIT);
     CU_ASSERT_FALSE_FATAL(closed);
     for (ssize_t len = 1; len > 0; received += len > 0 ? (size_t)len : 0) {
         len = recv(client, answer, sizeof(answer), 0);
     }
-    CU_ASSERT_EQUAL(received, sizeof(answer));
+    EXPECT_EQUAL(received, sizeof(answer));
     uv_run(&loop, UV_RUN_DEFAULT);
     CU_ASSERT(closed);
-    CU_ASSERT_EQUAL(uv_loop_close(&loop), 0);
+    EXPECT_EQUAL(uv_loop_close(&loop), 0);
     close(client);
 }
 
@@ -88,8 +88,8 @@ static void a_stop_does_not_wait_for_a_client_that_has_everything(void)
     struct gateway *gateway = closing_gateway();
     connect_pair(&client, &server);
     stop(gateway, server);
-    CU_ASSERT_EQUAL(gateway->lingering_sockets, 0);
-    CU_ASSERT_EQUAL(uv_loop_close(&loop), 0);
+    EXPECT_EQUAL(gateway->lingering_sockets, 0);
+    EXPECT_EQUAL(uv_loop_close(&loop), 0);
     free(gateway);
     close(client);
 }

@@ -15,7 +15,7 @@ static struct buf pack(const ProtobufCMessage *message)
 {
     struct buf out = BUF_INIT;
     size_t len = protobuf_c_message_get_packed_size(message);
-    CU_ASSERT_EQUAL_FATAL(buf_reserve(&out, len + 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_reserve(&out, len + 1), QVT_OK);
     out.len = protobuf_c_message_pack(message, out.data);
     return out;
 }
@@ -28,12 +28,12 @@ static unsigned write_in_parts(const struct json_message_type *type, const Proto
     struct buf parted = BUF_INIT;
     struct buf encoded = pack(message);
     unsigned parts = 1;
-    CU_ASSERT_EQUAL(message_json_write(&whole, type, buf_slice(&encoded)), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(long_json_new(&json, type, &encoded), QVT_OK);
+    EXPECT_EQUAL(message_json_write(&whole, type, buf_slice(&encoded)), QVT_OK);
+    EXPECT_EQUAL_FATAL(long_json_new(&json, type, &encoded), QVT_OK);
     while (!long_json_write(json)) {
         parts++;
     }
-    CU_ASSERT_EQUAL(long_json_take(json, &parted), QVT_OK);
+    EXPECT_EQUAL(long_json_take(json, &parted), QVT_OK);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&whole), buf_slice(&parted)));
     long_json_free(json);
     buf_deinit(&whole);
@@ -63,14 +63,14 @@ static void a_long_find_is_written_in_parts(void)
     response.dropped = dropped_list;
     response.other_version = 1;
     const struct json_message_type *type = &quark_version_v1_find_compatible_silos_response_json_type;
-    CU_ASSERT_EQUAL(write_in_parts(type, &response.base), 1);
+    EXPECT_EQUAL(write_in_parts(type, &response.base), 1);
     response.n_silos = MANY;
     unsigned parts = write_in_parts(type, &response.base);
-    CU_ASSERT_TRUE(parts > 3);
+    EXPECT_COMPARE(parts, >, 3);
     response.n_dropped = MANY;
-    CU_ASSERT_TRUE(write_in_parts(type, &response.base) > parts);
+    EXPECT_COMPARE(write_in_parts(type, &response.base), >, parts);
     response.n_silos = 3; /* short, before a long one */
-    CU_ASSERT_TRUE(write_in_parts(type, &response.base) > 1);
+    EXPECT_COMPARE(write_in_parts(type, &response.base), >, 1);
 }
 
 static void a_long_list_within_a_message_is_written_in_parts(void)
@@ -90,7 +90,7 @@ static void a_long_list_within_a_message_is_written_in_parts(void)
     snapshot.n_records = MANY;
     snapshot.records = list;
     response.snapshot = &snapshot;
-    CU_ASSERT_TRUE(write_in_parts(&quark_version_v1_get_snapshot_response_json_type, &response.base) > 3);
+    EXPECT_COMPARE(write_in_parts(&quark_version_v1_get_snapshot_response_json_type, &response.base), >, 3);
 }
 
 static void a_long_map_is_written_at_once(void)
@@ -113,7 +113,7 @@ static void a_long_map_is_written_at_once(void)
     silo.labels = list;
     response.n_silos = 2;
     response.silos = silos;
-    CU_ASSERT_TRUE(write_in_parts(&quark_version_v1_list_silos_response_json_type, &response.base) > 0);
+    EXPECT_COMPARE(write_in_parts(&quark_version_v1_list_silos_response_json_type, &response.base), >, 0);
 }
 
 SUITE_MAIN("server/gateway/long_json", SUITE_CASE(a_long_find_is_written_in_parts),

@@ -10,7 +10,7 @@ static const uint8_t WALK_END[] = {0x2a, 0x00};
 static void expect(const struct watch_format *format, const struct position *position, const char *text)
 {
     struct buf out = BUF_INIT;
-    CU_ASSERT_EQUAL(format->write(qvt_slice_make(WALK_END, sizeof(WALK_END)), position, &out), QVT_OK);
+    EXPECT_EQUAL(format->write(qvt_slice_make(WALK_END, sizeof(WALK_END)), position, &out), QVT_OK);
     EXPECT_SLICE(buf_slice(&out), text);
     buf_deinit(&out);
 }
@@ -36,8 +36,9 @@ static void a_line_is_one_message(void)
 static void expect_error(const qvt_error *error, const char *json)
 {
     struct buf out = BUF_INIT;
-    CU_ASSERT_EQUAL(message_json_write_error(&out, error), QVT_OK);
-    CU_ASSERT_FATAL(out.len > 0 && out.data[out.len - 1] == '\n');
+    EXPECT_EQUAL(message_json_write_error(&out, error), QVT_OK);
+    EXPECT_COMPARE_FATAL(out.len, >, 0);
+    EXPECT_EQUAL_FATAL(out.data[out.len - 1], '\n');
     out.len--;
     EXPECT_SLICE(buf_slice(&out), json);
     buf_deinit(&out);

@@ -19,7 +19,7 @@ static void begin(void)
 
 static void expect(const char *expected)
 {
-    CU_ASSERT_EQUAL(prometheus.status, QVT_OK);
+    EXPECT_EQUAL(prometheus.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&text), expected);
     buf_deinit(&text);
 }
@@ -70,7 +70,7 @@ static void buckets_of_a_histogram_add_up(void)
     histogram_add(&histogram, &histogram_sizes, 2);
     histogram_add(&histogram, &histogram_sizes, 1000);
     prometheus_histogram(&prometheus, PROMETHEUS_LABELS({"m", "x"}), &histogram, &histogram_sizes);
-    CU_ASSERT_EQUAL(buf_append_byte(&text, 0), QVT_OK);
+    EXPECT_EQUAL(buf_append_byte(&text, 0), QVT_OK);
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)text.data, "h_bucket{m=\"x\",le=\"1\"} 1\n"));
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)text.data, "h_bucket{m=\"x\",le=\"2\"} 2\n"));
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)text.data, "h_bucket{m=\"x\",le=\"100\"} 2\n"));
@@ -83,9 +83,11 @@ static void the_kernel_knows_this_process(void)
 {
     struct process_stats stats;
     process_stats_read(&stats);
-    CU_ASSERT_TRUE(stats.resident_bytes > 100000 && stats.virtual_bytes >= stats.resident_bytes);
-    CU_ASSERT_TRUE(stats.open_fds >= 1 && stats.open_fds <= stats.max_fds);
-    CU_ASSERT_TRUE(stats.started_us > UINT64_C(1500000000000000));
+    EXPECT_COMPARE(stats.resident_bytes, >, 100000);
+    EXPECT_COMPARE(stats.virtual_bytes, >=, stats.resident_bytes);
+    EXPECT_COMPARE(stats.open_fds, >=, 1);
+    EXPECT_COMPARE(stats.open_fds, <=, stats.max_fds);
+    EXPECT_COMPARE(stats.started_us, >, UINT64_C(1500000000000000));
 }
 
 SUITE_MAIN("server/gateway/prometheus", SUITE_CASE(a_family_has_help_type_and_samples), SUITE_CASE(labels_are_escaped),

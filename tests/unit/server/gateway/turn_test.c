@@ -23,7 +23,7 @@ static void open_loop(void)
 {
     runs = 0;
     wanted_again = 0;
-    CU_ASSERT_EQUAL_FATAL(uv_loop_init(&loop), 0);
+    EXPECT_EQUAL_FATAL(uv_loop_init(&loop), 0);
     turn_init(&turn, &loop, on_run, NULL);
 }
 
@@ -31,7 +31,7 @@ static void close_loop(void)
 {
     turn_close(&turn, NULL);
     uv_run(&loop, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(uv_loop_close(&loop), 0);
+    EXPECT_EQUAL(uv_loop_close(&loop), 0);
 }
 
 static void asking_often_runs_once(void)
@@ -41,7 +41,7 @@ static void asking_often_runs_once(void)
     turn_want(&turn);
     uv_run(&loop, UV_RUN_NOWAIT);
     uv_run(&loop, UV_RUN_NOWAIT);
-    CU_ASSERT_EQUAL(runs, 1);
+    EXPECT_EQUAL(runs, 1);
     close_loop();
 }
 
@@ -51,7 +51,7 @@ static void a_wish_taken_back_does_not_run(void)
     turn_want(&turn);
     turn_unwant(&turn);
     uv_run(&loop, UV_RUN_NOWAIT);
-    CU_ASSERT_EQUAL(runs, 0);
+    EXPECT_EQUAL(runs, 0);
     close_loop();
 }
 
@@ -63,7 +63,7 @@ static void asking_from_the_run_runs_again(void)
     for (unsigned i = 0; i < 6; i++) {
         uv_run(&loop, UV_RUN_NOWAIT);
     }
-    CU_ASSERT_EQUAL(runs, 4);
+    EXPECT_EQUAL(runs, 4);
     close_loop();
 }
 
@@ -90,7 +90,7 @@ static void the_loop_does_not_sleep_on_a_wish_made_right_before(void)
     uv_prepare_start(&prepare, on_prepare);
     uv_timer_start(&timer, on_hour, 3600000, 0);
     uv_run(&loop, UV_RUN_ONCE);
-    CU_ASSERT_EQUAL(runs, 1);
+    EXPECT_EQUAL(runs, 1);
     uv_close((uv_handle_t *)&prepare, NULL);
     uv_close((uv_handle_t *)&timer, NULL);
     close_loop();

@@ -24,7 +24,7 @@ static void on_serve(struct work_item *item)
 static void join(size_t count, size_t bytes)
 {
     served = held_each = 0;
-    CU_ASSERT_EQUAL_FATAL(uv_loop_init(&loop), 0);
+    EXPECT_EQUAL_FATAL(uv_loop_init(&loop), 0);
     work_queue_init(&queue, &loop, on_serve, NULL);
     for (size_t i = 0; i < count; i++) {
         work_item_init(&items[i]);
@@ -36,14 +36,14 @@ static void close_queue(void)
 {
     turn_close(&queue.turn, NULL);
     uv_run(&loop, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(uv_loop_close(&loop), 0);
+    EXPECT_EQUAL(uv_loop_close(&loop), 0);
 }
 
 static void each_turn_serves_one_large_body(void)
 {
     join(3, LARGE);
     for (size_t turn = 0; turn < 5; turn++) {
-        CU_ASSERT_EQUAL(served, turn < 3 ? turn : 3);
+        EXPECT_EQUAL(served, turn < 3 ? turn : 3);
         uv_run(&loop, UV_RUN_NOWAIT);
     }
     close_queue();
@@ -53,9 +53,9 @@ static void a_turn_serves_several_smaller_bodies(void)
 {
     join(ITEMS, WORK_QUEUE_BYTES_A_TURN / 4);
     uv_run(&loop, UV_RUN_NOWAIT);
-    CU_ASSERT_EQUAL(served, 4);
+    EXPECT_EQUAL(served, 4);
     work_queue_finish(&queue);
-    CU_ASSERT_EQUAL(served, ITEMS);
+    EXPECT_EQUAL(served, ITEMS);
     close_queue();
 }
 
@@ -66,12 +66,12 @@ static void the_queue_stops_while_served_requests_hold_much_memory(void)
     for (size_t turn = 0; turn < 5; turn++) {
         uv_run(&loop, UV_RUN_NOWAIT);
     }
-    CU_ASSERT_EQUAL(served, 2);
+    EXPECT_EQUAL(served, 2);
     work_queue_remove(&queue, &items[0]);
     for (size_t turn = 0; turn < 5; turn++) {
         uv_run(&loop, UV_RUN_NOWAIT);
     }
-    CU_ASSERT_EQUAL(served, 3);
+    EXPECT_EQUAL(served, 3);
     close_queue();
 }
 
@@ -81,7 +81,7 @@ static void who_leaves_is_not_served(void)
     work_queue_remove(&queue, &items[0]);
     work_queue_remove(&queue, &items[0]);
     uv_run(&loop, UV_RUN_DEFAULT);
-    CU_ASSERT_EQUAL(served, 0);
+    EXPECT_EQUAL(served, 0);
     close_queue();
 }
 

@@ -24,7 +24,7 @@ static void keep_line(void *data, enum log_level level, qvt_slice line)
     (void)data;
     (void)level;
     line_count++;
-    CU_ASSERT_EQUAL(buf_append_slice(&lines, line), QVT_OK);
+    EXPECT_EQUAL(buf_append_slice(&lines, line), QVT_OK);
 }
 
 static const struct log log_kept = {LOG_DEBUG, LOG_TEXT, keep_line, NULL, NULL};
@@ -43,7 +43,7 @@ static struct authorizer *make(uint32_t failures_a_minute)
     buf_deinit(&lines);
     line_count = 0;
     const struct authorizer_options options = {&entropy, &virtual.clock, &log_kept, failures_a_minute, 64};
-    CU_ASSERT_EQUAL_FATAL(authorizer_new(&authorizer, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(authorizer_new(&authorizer, &options), QVT_OK);
     return authorizer;
 }
 
@@ -59,7 +59,7 @@ static struct made make_token(void)
     struct token_record record;
     struct entropy entropy = source();
     token_make(&token, &entropy);
-    CU_ASSERT_EQUAL_FATAL(token_record_make(&record, &token, &entropy), QVT_OK);
+    EXPECT_EQUAL_FATAL(token_record_make(&record, &token, &entropy), QVT_OK);
     memcpy(made.text, "Bearer ", 7);
     token_format(made.text + 7, &token);
     token_record_format(made.record, &record);
@@ -71,10 +71,10 @@ static void use(struct authorizer *authorizer, const char *format, const struct 
     struct buf text = BUF_INIT;
     struct credentials *credentials = NULL;
     const char *at = strchr(format, '$');
-    CU_ASSERT_EQUAL(buf_printf(&text, "%.*s%s%s", (int)(at - format), format, made->record, at + 1), QVT_OK);
-    CU_ASSERT_EQUAL(buf_append_byte(&text, 0), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(credentials_parse(&credentials, "F", (char *)text.data, &error), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(authorizer_use(authorizer, credentials), QVT_OK);
+    EXPECT_EQUAL(buf_printf(&text, "%.*s%s%s", (int)(at - format), format, made->record, at + 1), QVT_OK);
+    EXPECT_EQUAL(buf_append_byte(&text, 0), QVT_OK);
+    EXPECT_EQUAL_FATAL(credentials_parse(&credentials, "F", (char *)text.data, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(authorizer_use(authorizer, credentials), QVT_OK);
 }
 
 static qvt_status identify(struct authorizer *authorizer, const char *authorization, const char *certificate,
@@ -90,9 +90,9 @@ static void refused_for(struct authorizer *authorizer, const char *authorization
                         const char *reason)
 {
     uint64_t caller = 99;
-    CU_ASSERT_EQUAL(identify(authorizer, authorization, certificate, &caller), QVT_UNAUTHENTICATED);
+    EXPECT_EQUAL(identify(authorizer, authorization, certificate, &caller), QVT_UNAUTHENTICATED);
     EXPECT_TEXT(error.reason, reason);
-    CU_ASSERT_EQUAL(caller, 0);
+    EXPECT_EQUAL(caller, 0);
 }
 
 static void a_token_is_known_by_id_and_secret(void)
@@ -102,21 +102,21 @@ static void a_token_is_known_by_id_and_secret(void)
     uint64_t caller = 0;
     refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
     use(authorizer, "x reader clusters=* token=$", &made);
-    CU_ASSERT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+    EXPECT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "x");
     char loose[sizeof made.text + 16];
     snprintf(loose, sizeof loose, "Bearer  %.*s ", (int)TOKEN_TEXT_LEN, made.text + 7);
-    CU_ASSERT_EQUAL(identify(authorizer, loose, NULL, &caller), QVT_OK);
+    EXPECT_EQUAL(identify(authorizer, loose, NULL, &caller), QVT_OK);
     made.text[0] = 'b';
-    CU_ASSERT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+    EXPECT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
     made.text[7 + TOKEN_TEXT_LEN - 1] ^= 1;
     refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     refused_for(authorizer, "", NULL, "TOKEN_MALFORMED");
     refused_for(authorizer, "Bearer", NULL, "TOKEN_MALFORMED");
     refused_for(authorizer, "Bearer ", NULL, "TOKEN_MALFORMED");
-    CU_ASSERT_EQUAL(authorizer_failures(authorizer, DENIAL_TOKEN_UNKNOWN), 2);
-    CU_ASSERT_EQUAL(authorizer_failures(authorizer, DENIAL_TOKEN_MISSING), 1);
+    EXPECT_EQUAL(authorizer_failures(authorizer, DENIAL_TOKEN_UNKNOWN), 2);
+    EXPECT_EQUAL(authorizer_failures(authorizer, DENIAL_TOKEN_MISSING), 1);
     authorizer_free(authorizer);
 }
 
@@ -126,9 +126,9 @@ static void a_token_counts_before_a_certificate(void)
     struct made made = make_token();
     uint64_t caller = 0;
     use(authorizer, "x reader clusters=* certificate=x.example\ny reader clusters=* token=$", &made);
-    CU_ASSERT_EQUAL(identify(authorizer, NULL, "X.example", &caller), QVT_OK);
+    EXPECT_EQUAL(identify(authorizer, NULL, "X.example", &caller), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "x");
-    CU_ASSERT_EQUAL(identify(authorizer, made.text, "x.example", &caller), QVT_OK);
+    EXPECT_EQUAL(identify(authorizer, made.text, "x.example", &caller), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "y");
     refused_for(authorizer, "Bearer nonsense", "x.example", "TOKEN_MALFORMED");
     refused_for(authorizer, NULL, "y.example", "CERTIFICATE_UNKNOWN");
@@ -146,11 +146,11 @@ static void every_name_of_a_certificate_counts(void)
         &made);
     qvt_rpc_peer_names names = {"nobody", DNS, 2, NULL, 0};
     const struct authorizer_shown shown = {qvt_slice_make(NULL, 0), &names, "10.0.0.1:5"};
-    CU_ASSERT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &shown, &caller, &error), QVT_OK);
+    EXPECT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &shown, &caller, &error), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "x");
     names.uris = URIS;
     names.uri_count = 2;
-    CU_ASSERT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &shown, &caller, &error), QVT_OK);
+    EXPECT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &shown, &caller, &error), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "y");
     authorizer_free(authorizer);
 }
@@ -164,17 +164,17 @@ static void a_caller_stays_who_he_is_while_his_proof_does(void)
     uint64_t again = 0;
     uint64_t other = 0;
     use(authorizer, "x reader clusters=* token=$", &first);
-    CU_ASSERT_EQUAL(identify(authorizer, first.text, NULL, &caller), QVT_OK);
+    EXPECT_EQUAL(identify(authorizer, first.text, NULL, &caller), QVT_OK);
     use(authorizer, "a reader clusters=* certificate=a\nz silo clusters=q silos=* token=$", &first);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "z");
-    CU_ASSERT_EQUAL(identify(authorizer, first.text, NULL, &again), QVT_OK);
-    CU_ASSERT_EQUAL(again, caller);
+    EXPECT_EQUAL(identify(authorizer, first.text, NULL, &again), QVT_OK);
+    EXPECT_EQUAL(again, caller);
     use(authorizer, "x reader clusters=* token=$", &second);
     CU_ASSERT_PTR_NULL(authorizer_name(authorizer, caller));
-    CU_ASSERT_EQUAL(authorizer_admit_read(authorizer, caller, "reading", "", &error), QVT_UNAUTHENTICATED);
+    EXPECT_EQUAL(authorizer_admit_read(authorizer, caller, "reading", "", &error), QVT_UNAUTHENTICATED);
     EXPECT_TEXT(error.reason, "CREDENTIAL_REVOKED");
-    CU_ASSERT_EQUAL(identify(authorizer, second.text, NULL, &other), QVT_OK);
-    CU_ASSERT_NOT_EQUAL(other, caller);
+    EXPECT_EQUAL(identify(authorizer, second.text, NULL, &other), QVT_OK);
+    EXPECT_COMPARE(other, !=, caller);
     use(authorizer, "x reader clusters=* token=$", &first);
     CU_ASSERT_PTR_NULL(authorizer_name(authorizer, caller));
     authorizer_free(authorizer);
@@ -188,7 +188,7 @@ static void a_new_secret_under_an_old_id_is_another_caller(void)
     struct made forged = make_token();
     uint64_t caller = 0;
     use(authorizer, "x reader clusters=* token=$", &first);
-    CU_ASSERT_EQUAL(identify(authorizer, first.text, NULL, &caller), QVT_OK);
+    EXPECT_EQUAL(identify(authorizer, first.text, NULL, &caller), QVT_OK);
     memcpy(forged.record, first.record, 7 + TOKEN_ID_LEN);
     use(authorizer, "x reader clusters=* token=$", &forged);
     CU_ASSERT_PTR_NULL(authorizer_name(authorizer, caller));
@@ -200,8 +200,8 @@ static const char *admit(struct authorizer *authorizer, uint64_t caller, const q
                          ProtobufCMessage *request)
 {
     error.reason = "OK";
-    CU_ASSERT_EQUAL(authorizer_admit(authorizer, caller, method, request, &error) == QVT_OK,
-                    strcmp(error.reason, "OK") == 0);
+    EXPECT_EQUAL(authorizer_admit(authorizer, caller, method, request, &error) == QVT_OK,
+                 strcmp(error.reason, "OK") == 0);
     return error.reason;
 }
 
@@ -216,7 +216,7 @@ static void grants_add_up_and_the_refusal_says_how_far_one_came(void)
         "x reader clusters=a token=$\nx silo clusters=b silos=orders-*\nx silo clusters=b silos=carts-*\n"
         "x admin clusters=c,default",
         &made);
-    CU_ASSERT_EQUAL_FATAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+    EXPECT_EQUAL_FATAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
     Quark__Version__V1__HeartbeatRequest beat;
     quark__version__v1__heartbeat_request__init(&beat);
     beat.cluster = cluster;
@@ -234,7 +234,7 @@ static void grants_add_up_and_the_refusal_says_how_far_one_came(void)
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "CLUSTER_NOT_ALLOWED");
     cluster[0] = '\0';
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "OK");
-    CU_ASSERT_EQUAL(authorizer_admit_read(authorizer, caller, "this", NULL, &error), QVT_PERMISSION_DENIED);
+    EXPECT_EQUAL(authorizer_admit_read(authorizer, caller, "this", NULL, &error), QVT_PERMISSION_DENIED);
     CU_ASSERT_FALSE(authorizer_reads_all(authorizer, caller));
     authorizer_free(authorizer);
 }
@@ -270,13 +270,13 @@ static void a_silo_serves_the_actor_types_of_its_lines(void)
         "x silo clusters=default silos=* types=Log token=$\nx silo clusters=default silos=orders-* types=Order*\n"
         "x silo clusters=default silos=free-*\nx reader clusters=*",
         &made);
-    CU_ASSERT_EQUAL_FATAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+    EXPECT_EQUAL_FATAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
     EXPECT_TEXT(admit_types(authorizer, caller, "orders-1", "Log", "OrderLine"), "OK");
     EXPECT_TEXT(admit_types(authorizer, caller, "orders-1", "Order", "Payment"), "ACTOR_TYPE_NOT_ALLOWED");
     EXPECT_TEXT(error.message, "\"x\" may not serve actor type \"Payment\" with silo \"orders-1\"");
     EXPECT_TEXT(admit_types(authorizer, caller, "carts-1", "Log", "Order"), "ACTOR_TYPE_NOT_ALLOWED");
     EXPECT_TEXT(admit_types(authorizer, caller, "free-1", "Payment", "Order"), "OK");
-    CU_ASSERT_EQUAL(authorizer_failures(authorizer, DENIAL_ACTOR_TYPE_NOT_ALLOWED), 2);
+    EXPECT_EQUAL(authorizer_failures(authorizer, DENIAL_ACTOR_TYPE_NOT_ALLOWED), 2);
     use(authorizer, "x admin clusters=* token=$\nx silo clusters=* silos=* types=Log", &made);
     EXPECT_TEXT(admit_types(authorizer, caller, "orders-1", "Order", "Payment"), "OK");
     authorizer_free(authorizer);
@@ -289,8 +289,8 @@ static void a_method_without_a_permission_is_for_nobody(void)
     struct made made = make_token();
     uint64_t caller = 0;
     use(authorizer, "x admin clusters=* token=$", &made);
-    CU_ASSERT_EQUAL_FATAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
-    CU_ASSERT_EQUAL(authorizer_admit(authorizer, caller, &STRANGE, NULL, &error), QVT_PERMISSION_DENIED);
+    EXPECT_EQUAL_FATAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+    EXPECT_EQUAL(authorizer_admit(authorizer, caller, &STRANGE, NULL, &error), QVT_PERMISSION_DENIED);
     authorizer_free(authorizer);
 }
 
@@ -302,18 +302,18 @@ static void who_fails_too_often_is_slowed_down_and_who_is_right_is_not(void)
     use(authorizer, "x admin clusters=* token=$", &made);
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     refused_for(authorizer, "Bearer x", NULL, "TOKEN_MALFORMED");
-    CU_ASSERT_EQUAL(identify(authorizer, NULL, NULL, &caller), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(identify(authorizer, NULL, NULL, &caller), QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(error.reason, "TOO_MANY_FAILURES");
-    CU_ASSERT_EQUAL(error.retry_delay_ms, 30000);
+    EXPECT_EQUAL(error.retry_delay_ms, 30000);
     EXPECT_TEXT(error.message, "a credential is needed: send authorization \"Bearer qvt_ID_SECRET\"; too many calls "
                                "from this address had no valid credential");
-    CU_ASSERT_EQUAL_FATAL(error.fact_count, 1);
+    EXPECT_EQUAL_FATAL(error.fact_count, 1);
     EXPECT_TEXT(error.facts[0].name, "cause");
     EXPECT_TEXT(error.facts[0].value, "TOKEN_MISSING");
-    CU_ASSERT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+    EXPECT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
     virtual_clock_advance_ms(&virtual, 30000);
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
-    CU_ASSERT_EQUAL(identify(authorizer, NULL, NULL, &caller), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(identify(authorizer, NULL, NULL, &caller), QVT_RESOURCE_EXHAUSTED);
     authorizer_free(authorizer);
 }
 
@@ -328,13 +328,13 @@ static void nobody_is_refused_where_everybody_may_come(void)
     EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &shown)), "x");
     shown.authorization = qvt_slice_text("Bearer nonsense");
     for (int i = 0; i < 3; i++) {
-        CU_ASSERT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
+        EXPECT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
     }
     shown.authorization = qvt_slice_make(NULL, 0);
-    CU_ASSERT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
+    EXPECT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
     shown.names = &known;
     EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &shown)), "y");
-    CU_ASSERT_EQUAL(line_count, 0);
+    EXPECT_EQUAL(line_count, 0);
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     authorizer_free(authorizer);
 }
@@ -348,11 +348,11 @@ static void one_line_a_second_tells_of_failures_and_of_no_secret(void)
     for (int i = 0; i < 5; i++) {
         refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
     }
-    CU_ASSERT_EQUAL(line_count, 1);
+    EXPECT_EQUAL(line_count, 1);
     virtual_clock_advance_ms(&virtual, 1000);
     refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
-    CU_ASSERT_EQUAL(line_count, 2);
-    CU_ASSERT_EQUAL(buf_append_byte(&lines, 0), QVT_OK);
+    EXPECT_EQUAL(line_count, 2);
+    EXPECT_EQUAL(buf_append_byte(&lines, 0), QVT_OK);
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)lines.data, "unlogged=4"));
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)lines.data, "credential=x"));
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)lines.data, "peer=10.0.0.1:5"));

@@ -19,7 +19,7 @@ static struct credentials *parse(const char *text)
 {
     struct credentials *credentials = NULL;
     qvt_status status = credentials_parse(&credentials, "F", strdup(text), &error);
-    CU_ASSERT_EQUAL(status == QVT_OK, credentials != NULL);
+    EXPECT_EQUAL(status == QVT_OK, credentials != NULL);
     return credentials;
 }
 
@@ -35,13 +35,13 @@ static void lines_become_credentials_with_grants_and_proofs(void)
                                         "orders reader clusters=* certificate=orders.example\n"
                                         "board\treader\tclusters=a certificate=BOARD certificate=spiffe://x/board");
     CU_ASSERT_PTR_NOT_NULL_FATAL(read);
-    CU_ASSERT_EQUAL(read->count, 3);
-    CU_ASSERT_EQUAL(read->grant_count, 4);
-    CU_ASSERT_EQUAL(read->proof_count, 6);
+    EXPECT_EQUAL(read->count, 3);
+    EXPECT_EQUAL(read->grant_count, 4);
+    EXPECT_EQUAL(read->proof_count, 6);
     const struct proof *orders = credentials_token(read, 2);
     CU_ASSERT_PTR_NOT_NULL_FATAL(orders);
     EXPECT_TEXT(orders->credential->name, "orders");
-    CU_ASSERT_EQUAL(orders->credential->grant_count, 2);
+    EXPECT_EQUAL(orders->credential->grant_count, 2);
     CU_ASSERT_PTR_EQUAL(orders->credential, credentials_token(read, 3)->credential);
     CU_ASSERT_PTR_EQUAL(orders->credential, credentials_certificate(read, "orders.EXAMPLE")->credential);
     EXPECT_TEXT(credentials_certificate(read, "spiffe://x/board")->credential->name, "board");
@@ -104,7 +104,7 @@ static void refused(const char *text, const char *message)
 {
     struct credentials *read = parse(text);
     CU_ASSERT_PTR_NULL(read);
-    CU_ASSERT_EQUAL(error.status, QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(error.status, QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.message, message);
     credentials_free(read);
 }
@@ -192,14 +192,14 @@ static void every_allocation_may_fail(void)
         qvt_status status = credentials_parse(&read, "F", copy, &error);
         failed = alloc_failed();
         alloc_fail_at(0);
-        CU_ASSERT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
-        CU_ASSERT_EQUAL(read == NULL, failed);
+        EXPECT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(read == NULL, failed);
         if (failed) {
             EXPECT_TEXT(error.message, "out of memory for F");
         }
         credentials_free(read);
     }
-    CU_ASSERT_TRUE(nth > 5);
+    EXPECT_COMPARE(nth, >, 5);
 }
 
 SUITE_MAIN("server/identity/credentials", SUITE_CASE(lines_become_credentials_with_grants_and_proofs),

@@ -13,7 +13,7 @@ static struct limiter *make(uint32_t failures, uint32_t addresses)
     static uint64_t state = 3;
     struct entropy source = entropy_seeded(&state);
     struct limiter *limiter = NULL;
-    CU_ASSERT_EQUAL_FATAL(limiter_new(&limiter, failures, addresses, &source), QVT_OK);
+    EXPECT_EQUAL_FATAL(limiter_new(&limiter, failures, addresses, &source), QVT_OK);
     return limiter;
 }
 
@@ -22,16 +22,16 @@ static void so_many_a_minute_and_then_one_as_each_part_of_it_passes(void)
     struct limiter *limiter = make(6, 64);
     int64_t now = 77 * SECOND_US;
     for (int i = 0; i < 6; i++) {
-        CU_ASSERT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now), 0);
+        EXPECT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now), 0);
     }
-    CU_ASSERT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now), 10000);
-    CU_ASSERT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now + 9 * SECOND_US), 1000);
-    CU_ASSERT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now + 10 * SECOND_US), 0);
-    CU_ASSERT_NOT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now + 10 * SECOND_US), 0);
+    EXPECT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now), 10000);
+    EXPECT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now + 9 * SECOND_US), 1000);
+    EXPECT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now + 10 * SECOND_US), 0);
+    EXPECT_COMPARE(limiter_fail(limiter, "10.0.0.1:1000", now + 10 * SECOND_US), !=, 0);
     for (int i = 0; i < 6; i++) {
-        CU_ASSERT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now + 70 * SECOND_US), 0);
+        EXPECT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now + 70 * SECOND_US), 0);
     }
-    CU_ASSERT_NOT_EQUAL(limiter_fail(limiter, "10.0.0.1:1000", now + 70 * SECOND_US), 0);
+    EXPECT_COMPARE(limiter_fail(limiter, "10.0.0.1:1000", now + 70 * SECOND_US), !=, 0);
     limiter_free(limiter);
 }
 
@@ -39,7 +39,7 @@ static void so_many_a_minute_and_then_one_as_each_part_of_it_passes(void)
 static bool share(const char *first, const char *second)
 {
     struct limiter *limiter = make(1, 1024);
-    CU_ASSERT_EQUAL(limiter_fail(limiter, first, SECOND_US), 0);
+    EXPECT_EQUAL(limiter_fail(limiter, first, SECOND_US), 0);
     bool shared = limiter_fail(limiter, second, SECOND_US) != 0;
     limiter_free(limiter);
     return shared;
@@ -60,7 +60,7 @@ static void zero_is_any_number(void)
 {
     struct limiter *limiter = make(0, 8);
     for (int i = 0; i < 1000; i++) {
-        CU_ASSERT_EQUAL(limiter_fail(limiter, "10.0.0.1:1", 0), 0);
+        EXPECT_EQUAL(limiter_fail(limiter, "10.0.0.1:1", 0), 0);
     }
     limiter_free(limiter);
 }
@@ -70,13 +70,13 @@ static void a_flood_of_addresses_does_not_make_it_forget_the_worst(void)
     struct limiter *limiter = make(100, 8);
     char address[32];
     for (int i = 0; i < 100; i++) {
-        CU_ASSERT_EQUAL(limiter_fail(limiter, "10.0.0.1:1", SECOND_US), 0);
+        EXPECT_EQUAL(limiter_fail(limiter, "10.0.0.1:1", SECOND_US), 0);
     }
     for (int i = 0; i < 10000; i++) {
         snprintf(address, sizeof(address), "10.1.%d.%d:1", i / 256, i % 256);
-        CU_ASSERT_EQUAL(limiter_fail(limiter, address, SECOND_US), 0);
+        EXPECT_EQUAL(limiter_fail(limiter, address, SECOND_US), 0);
     }
-    CU_ASSERT_NOT_EQUAL(limiter_fail(limiter, "10.0.0.1:1", SECOND_US), 0);
+    EXPECT_COMPARE(limiter_fail(limiter, "10.0.0.1:1", SECOND_US), !=, 0);
     limiter_free(limiter);
 }
 

@@ -64,10 +64,10 @@ static void a_random_walk_agrees_with_the_definition(void)
         }
         qvt_slice p = qvt_slice_make(pattern, pattern_len);
         qvt_slice t = qvt_slice_make(text, text_len);
-        CU_ASSERT_EQUAL(pattern_matches(p, t), fits_simply(p, t));
+        EXPECT_EQUAL(pattern_matches(p, t), fits_simply(p, t));
         fitting += pattern_matches(p, t) ? 1 : 0;
     }
-    CU_ASSERT_TRUE(fitting > 100);
+    EXPECT_COMPARE(fitting, >, 100);
 }
 
 static void many_stars_take_no_exponential_time(void)

@@ -17,7 +17,7 @@ enum { METHODS = QUARK_VERSION_V1_VERSION_TRACKER_METHOD_COUNT, MESSAGE_MAX = 10
 static bool fill(ProtobufCMessage *message, size_t method, const char *field, char *text)
 {
     const ProtobufCMessageDescriptor *type = quark_version_v1_version_tracker_bindings[method].request->descriptor;
-    CU_ASSERT_FATAL(type->sizeof_message <= MESSAGE_MAX);
+    EXPECT_COMPARE_FATAL(type->sizeof_message, <=, MESSAGE_MAX);
     protobuf_c_message_init(type, message);
     const ProtobufCFieldDescriptor *found = protobuf_c_message_descriptor_get_field_by_name(type, field);
     if (found == NULL || found->type != PROTOBUF_C_TYPE_STRING) {
@@ -37,9 +37,9 @@ static void every_method_has_a_permission(void)
 {
     for (size_t i = 0; i < METHODS; i++) {
         const struct permission *permission = permission_of(&quark_version_v1_version_tracker_methods[i]);
-        CU_ASSERT_NOT_EQUAL(permission->kind, PERMISSION_MISSING);
-        CU_ASSERT_NOT_EQUAL(permission->kind, PERMISSION_OPEN);
-        CU_ASSERT_EQUAL(permission->kind == PERMISSION_ANYONE, is_list_of_clusters(i));
+        EXPECT_COMPARE(permission->kind, !=, PERMISSION_MISSING);
+        EXPECT_COMPARE(permission->kind, !=, PERMISSION_OPEN);
+        EXPECT_EQUAL(permission->kind == PERMISSION_ANYONE, is_list_of_clusters(i));
     }
 }
 
@@ -50,7 +50,7 @@ static void what_has_no_side_effects_is_reading_and_reading_has_none(void)
         /* A readiness check only notes that it succeeded. Probes have no more than a reader's token. */
         bool reads = method->idempotency == QVT_RPC_NO_SIDE_EFFECTS || i == QUARK_VERSION_V1_VERSION_TRACKER_WATCH ||
                      i == QUARK_VERSION_V1_VERSION_TRACKER_CHECK_SILO_READY;
-        CU_ASSERT_EQUAL(permission_of(method)->kind == PERMISSION_READ || is_list_of_clusters(i), reads);
+        EXPECT_EQUAL(permission_of(method)->kind == PERMISSION_READ || is_list_of_clusters(i), reads);
     }
 }
 
@@ -72,8 +72,8 @@ static void every_request_says_what_it_is_about(void)
         bool is_report =
             strncmp(method->name, "Heartbeat", strlen("Heartbeat")) == 0 || strcmp(method->name, "ReportProxy") == 0;
         bool changes = kind != PERMISSION_READ && !is_report;
-        CU_ASSERT_EQUAL(fill(&message.base, i, "who", text), changes);
-        CU_ASSERT_EQUAL(permission_text_field(&message.base, "who") != NULL, changes);
+        EXPECT_EQUAL(fill(&message.base, i, "who", text), changes);
+        EXPECT_EQUAL(permission_text_field(&message.base, "who") != NULL, changes);
         CU_ASSERT_TRUE(!changes || *permission_text_field(&message.base, "who") == text);
         if (kind == PERMISSION_OWN_SILO && i != QUARK_VERSION_V1_VERSION_TRACKER_REGISTER_SILO) {
             CU_ASSERT_TRUE(fill(&message.base, i, "silo_id", text));
@@ -116,11 +116,11 @@ static void a_permission_sees_the_actor_types_that_a_silo_offers(void)
         const struct permission *permission = permission_of(&quark_version_v1_version_tracker_methods[i]);
         if (permission->kind == PERMISSION_OWN_SILO) {
             bool has_types = offers_types(quark_version_v1_version_tracker_bindings[i].request->descriptor);
-            CU_ASSERT_EQUAL(permission->actor_type != NULL, has_types);
+            EXPECT_EQUAL(permission->actor_type != NULL, has_types);
             count += has_types ? 1 : 0;
         }
     }
-    CU_ASSERT_EQUAL(count, 3);
+    EXPECT_EQUAL(count, 3);
 }
 
 static void only_operators_keep_a_new_silo_back(void)
@@ -136,7 +136,7 @@ static void only_operators_keep_a_new_silo_back(void)
     request.silo = &silo;
     for (int scheduling = 0; scheduling < 5; scheduling++) {
         silo.scheduling = (Quark__Version__V1__Scheduling)scheduling;
-        CU_ASSERT_EQUAL(permission->operators_field(&request.base) != NULL, THEIRS[scheduling]);
+        EXPECT_EQUAL(permission->operators_field(&request.base) != NULL, THEIRS[scheduling]);
     }
 }
 
@@ -169,9 +169,9 @@ static void scheduling_is_the_operators_but_for_draining(void)
     enum { UNSPECIFIED, SCHEDULABLE, STAGED, CORDONED, DRAINING, UNKNOWN };
     for (int scheduling = SCHEDULABLE; scheduling <= UNKNOWN; scheduling++) {
         bool theirs = scheduling != DRAINING;
-        CU_ASSERT_EQUAL(operators_field(NULL, scheduling) != NULL, theirs);
-        CU_ASSERT_EQUAL(operators_field("", scheduling) != NULL, theirs);
-        CU_ASSERT_EQUAL(operators_field("scheduling", scheduling) != NULL, theirs);
+        EXPECT_EQUAL(operators_field(NULL, scheduling) != NULL, theirs);
+        EXPECT_EQUAL(operators_field("", scheduling) != NULL, theirs);
+        EXPECT_EQUAL(operators_field("scheduling", scheduling) != NULL, theirs);
         CU_ASSERT_PTR_NULL(operators_field("status", scheduling));
     }
     CU_ASSERT_PTR_NULL(operators_field(NULL, UNSPECIFIED));
@@ -181,9 +181,9 @@ static void scheduling_is_the_operators_but_for_draining(void)
 static void other_services_have_theirs_and_what_nobody_knows_has_none(void)
 {
     static const qvt_rpc_method STRANGE = {.path = "/a.B/C", .name = "C", .index = 0};
-    CU_ASSERT_EQUAL(permission_of(&grpc_health_v1_health.methods[0])->kind, PERMISSION_OPEN);
-    CU_ASSERT_EQUAL(permission_of(&grpc_reflection_v1_server_reflection.methods[0])->kind, PERMISSION_ANYONE);
-    CU_ASSERT_EQUAL(permission_of(&STRANGE)->kind, PERMISSION_MISSING);
+    EXPECT_EQUAL(permission_of(&grpc_health_v1_health.methods[0])->kind, PERMISSION_OPEN);
+    EXPECT_EQUAL(permission_of(&grpc_reflection_v1_server_reflection.methods[0])->kind, PERMISSION_ANYONE);
+    EXPECT_EQUAL(permission_of(&STRANGE)->kind, PERMISSION_MISSING);
 }
 
 SUITE_MAIN("server/identity/permission", SUITE_CASE(every_method_has_a_permission),

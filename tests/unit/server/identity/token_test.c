@@ -18,7 +18,7 @@ static struct token_record record_of(const struct token *token)
 {
     struct entropy source = entropy_seeded(&state);
     struct token_record record;
-    CU_ASSERT_EQUAL_FATAL(token_record_make(&record, token, &source), QVT_OK);
+    EXPECT_EQUAL_FATAL(token_record_make(&record, token, &source), QVT_OK);
     return record;
 }
 
@@ -28,10 +28,10 @@ static void a_token_survives_its_text(void)
     struct token read;
     char text[TOKEN_TEXT_LEN + 1];
     token_format(text, &token);
-    CU_ASSERT_EQUAL(strlen(text), TOKEN_TEXT_LEN);
-    CU_ASSERT_EQUAL_FATAL(token_parse(&read, qvt_slice_text(text)), QVT_OK);
-    CU_ASSERT_EQUAL(read.id, token.id);
-    CU_ASSERT_EQUAL(memcmp(read.secret, token.secret, sizeof(read.secret)), 0);
+    EXPECT_EQUAL(strlen(text), TOKEN_TEXT_LEN);
+    EXPECT_EQUAL_FATAL(token_parse(&read, qvt_slice_text(text)), QVT_OK);
+    EXPECT_EQUAL(read.id, token.id);
+    EXPECT_EQUAL(memcmp(read.secret, token.secret, sizeof(read.secret)), 0);
 }
 
 static void what_is_no_token_is_refused_wherever_it_ends_or_differs(void)
@@ -41,14 +41,14 @@ static void what_is_no_token_is_refused_wherever_it_ends_or_differs(void)
     char text[TOKEN_TEXT_LEN + 2];
     token_format(text, &token);
     for (size_t len = 0; len < TOKEN_TEXT_LEN; len++) {
-        CU_ASSERT_EQUAL(token_parse(&read, qvt_slice_make(text, len)), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(token_parse(&read, qvt_slice_make(text, len)), QVT_INVALID_ARGUMENT);
         char kept = text[len];
         text[len] = 'G';
-        CU_ASSERT_EQUAL(token_parse(&read, qvt_slice_text(text)), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(token_parse(&read, qvt_slice_text(text)), QVT_INVALID_ARGUMENT);
         text[len] = kept;
     }
     text[TOKEN_TEXT_LEN] = '0';
-    CU_ASSERT_EQUAL(token_parse(&read, qvt_slice_make(text, TOKEN_TEXT_LEN + 1)), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(token_parse(&read, qvt_slice_make(text, TOKEN_TEXT_LEN + 1)), QVT_INVALID_ARGUMENT);
 }
 
 static void a_record_survives_its_text_and_knows_its_token(void)
@@ -58,11 +58,11 @@ static void a_record_survives_its_text_and_knows_its_token(void)
     struct token_record read;
     char text[TOKEN_RECORD_LEN + 1];
     token_record_format(text, &record);
-    CU_ASSERT_EQUAL(strlen(text), TOKEN_RECORD_LEN);
-    CU_ASSERT_EQUAL_FATAL(token_record_parse(&read, qvt_slice_text(text)), QVT_OK);
+    EXPECT_EQUAL(strlen(text), TOKEN_RECORD_LEN);
+    EXPECT_EQUAL_FATAL(token_record_parse(&read, qvt_slice_text(text)), QVT_OK);
     CU_ASSERT_TRUE(token_record_matches(&read, &token));
     for (size_t len = 0; len < TOKEN_RECORD_LEN; len++) {
-        CU_ASSERT_EQUAL(token_record_parse(&read, qvt_slice_make(text, len)), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(token_record_parse(&read, qvt_slice_make(text, len)), QVT_INVALID_ARGUMENT);
     }
 }
 
@@ -82,8 +82,8 @@ static void two_records_of_one_token_differ(void)
     struct token token = make();
     struct token_record first = record_of(&token);
     struct token_record second = record_of(&token);
-    CU_ASSERT_NOT_EQUAL(memcmp(first.salt, second.salt, sizeof(first.salt)), 0);
-    CU_ASSERT_NOT_EQUAL(memcmp(first.digest, second.digest, sizeof(first.digest)), 0);
+    EXPECT_COMPARE(memcmp(first.salt, second.salt, sizeof(first.salt)), !=, 0);
+    EXPECT_COMPARE(memcmp(first.digest, second.digest, sizeof(first.digest)), !=, 0);
 }
 
 /* sha256sum of 16 zero bytes and 32 bytes 0x01. */
@@ -94,8 +94,8 @@ static void the_digest_is_sha_256_of_salt_and_secret(void)
     struct token token = {.id = 1};
     struct token_record record;
     memset(token.secret, 1, sizeof(token.secret));
-    CU_ASSERT_EQUAL_FATAL(token_record_parse(&record, qvt_slice_text(RECORD)), QVT_OK);
-    CU_ASSERT_EQUAL(record.id, 1);
+    EXPECT_EQUAL_FATAL(token_record_parse(&record, qvt_slice_text(RECORD)), QVT_OK);
+    EXPECT_EQUAL(record.id, 1);
     CU_ASSERT_TRUE(token_record_matches(&record, &token));
 }
 
@@ -104,7 +104,7 @@ static void a_wiped_token_is_gone(void)
     struct token token = make();
     token_wipe(&token);
     for (size_t i = 0; i < sizeof(token.secret); i++) {
-        CU_ASSERT_EQUAL(token.secret[i], 0);
+        EXPECT_EQUAL(token.secret[i], 0);
     }
 }
 

@@ -20,7 +20,7 @@ static void arrive(const char *silo_id, uint8_t instance, const char *address, u
     given.silo.address = text(address);
     given.silo.port = port;
     struct command command = command_register(&given);
-    CU_ASSERT_EQUAL_FATAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_run(&scene, &command), QVT_OK);
 }
 
 /* What the tracker does when the silo sends a heartbeat. */
@@ -28,7 +28,7 @@ static void offer_again(const char *silo_id)
 {
     struct silo_condition condition = {qvt_slice_text(silo_id), scene_silo(&scene, silo_id)->incarnation, true};
     struct command command = {.kind = COMMAND_OFFER_AGAIN, .conditions = {&condition, 1}};
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
 }
 
 static bool conflict(const char *silo_id, struct mirror_conflict *out)
@@ -45,10 +45,12 @@ static void a_newcomer_displaces_the_silo_at_its_address_in_the_same_change(void
     arrive("new", 2, "10.0.0.5", 5000, "2.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "");
     EXPECT_TEXT(scene_find(&scene, "Order", "2.0.0"), "new");
-    CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
+    EXPECT_EQUAL(scene.last.change->put_count, 2);
     EXPECT_SLICE(image_key(scene.last.image), "new");
     const struct mirror_silo *old = scene_silo(&scene, "old");
-    CU_ASSERT(old->status == SILO_STATUS_ACTIVE && old->scheduling == SCHEDULING_DRAINING && old->suspect);
+    EXPECT_EQUAL(old->status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(old->scheduling, SCHEDULING_DRAINING);
+    CU_ASSERT(old->suspect);
     EXPECT_SLICE(old->displaced_by, "new");
     scene_deinit(&scene);
 }
@@ -64,9 +66,10 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     CU_ASSERT_FALSE(conflict("old", &found));
     offer_again("old");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "old");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_STAGED);
+    EXPECT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_STAGED);
     CU_ASSERT_FATAL(conflict("old", &found));
-    CU_ASSERT(found.kind == MIRROR_CONFLICT_ADDRESS && found.should_log);
+    EXPECT_EQUAL(found.kind, MIRROR_CONFLICT_ADDRESS);
+    CU_ASSERT(found.should_log);
     EXPECT_SLICE(found.other.id, "new");
     EXPECT_SLICE(mirror_shares_address(scene_silo(&scene, "new")), "old");
     offer_again("old");
@@ -125,20 +128,20 @@ static void silos_of_one_batch_see_each_other(void)
     struct batch *batch;
     qvt_error error;
     scene_init(&scene);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (int i = 0; i < 2; i++) {
         struct proposal proposal;
         given_silo(&given[i], i == 0 ? "old" : "new");
         given_types(&given[i], "Order=1.0.0");
         given[i].silo.address = text("10.0.0.5");
         struct command command = command_register(&given[i]);
-        CU_ASSERT_EQUAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &error), QVT_OK);
+        EXPECT_EQUAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &error), QVT_OK);
         proposal_deinit(&proposal);
     }
     size_t count;
     struct change *const *changes = batch_changes(batch, &count);
     for (size_t i = 0; i < count; i++) {
-        CU_ASSERT_EQUAL_FATAL(mirror_apply(scene.mirror, changes[i], scene.now_us), QVT_OK);
+        EXPECT_EQUAL_FATAL(mirror_apply(scene.mirror, changes[i], scene.now_us), QVT_OK);
     }
     batch_free(batch);
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "new");
@@ -172,7 +175,8 @@ static void a_process_that_comes_back_contests_the_id(void)
     CU_ASSERT_FALSE(conflict("s", &found));
     arrive("s", 3, "10.0.0.1", 5000, "1.0.0");
     CU_ASSERT_FATAL(conflict("s", &found));
-    CU_ASSERT(found.kind == MIRROR_CONFLICT_ID && found.should_log);
+    EXPECT_EQUAL(found.kind, MIRROR_CONFLICT_ID);
+    CU_ASSERT(found.should_log);
     EXPECT_SLICE(found.silo->address, "10.0.0.1");
     EXPECT_SLICE(found.other.address, "10.0.0.2");
     for (uint8_t turn = 0; turn < 9; turn++) {
@@ -228,7 +232,7 @@ static void more_than_two_processes_contest_an_id_too(void)
     scene_init(&scene);
     for (uint8_t i = 0; i < 5; i++) {
         arrive("s", (uint8_t)(i + 1), addresses[i % 3], 5000, "1.0.0");
-        CU_ASSERT_EQUAL(conflict("s", &found), i == 4);
+        EXPECT_EQUAL(conflict("s", &found), i == 4);
     }
     scene_deinit(&scene);
 }

@@ -36,12 +36,12 @@ static void start(struct scene *scene, const char *actor_type, const char *other
     if (other_type != NULL) {
         request.type[request.rollout.n_actor_types++].actor_type = text(other_type);
     }
-    CU_ASSERT_EQUAL(scene_start(later(scene), &request), QVT_OK);
+    EXPECT_EQUAL(scene_start(later(scene), &request), QVT_OK);
 }
 
 static void control(struct scene *scene, int action)
 {
-    CU_ASSERT_EQUAL(scene_control(later(scene), "Order", action), QVT_OK);
+    EXPECT_EQUAL(scene_control(later(scene), "Order", action), QVT_OK);
 }
 
 static void complete(struct scene *scene)
@@ -52,7 +52,7 @@ static void complete(struct scene *scene)
 
 static void schedule(struct scene *scene, enum proto_scheduling scheduling)
 {
-    CU_ASSERT_EQUAL(scene_update(later(scene), "s", "scheduling", (int)scheduling), QVT_OK);
+    EXPECT_EQUAL(scene_update(later(scene), "s", "scheduling", (int)scheduling), QVT_OK);
 }
 
 /* An outdated stop check sends a careful drain to the queue. */
@@ -63,7 +63,7 @@ static void drain(struct scene *scene, bool is_queued)
     request.silo_id = text("s");
     request.careful = is_queued;
     const struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = &request}};
-    CU_ASSERT_EQUAL(scene_run(later(scene), &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(later(scene), &command), QVT_OK);
 }
 
 static void cancel(struct scene *scene)
@@ -72,12 +72,12 @@ static void cancel(struct scene *scene)
     quark__version__v1__cancel_drain_request__init(&request);
     request.silo_id = text("s");
     const struct command command = {.kind = COMMAND_CANCEL_DRAIN, .cancel_drain = &request};
-    CU_ASSERT_EQUAL(scene_run(later(scene), &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(later(scene), &command), QVT_OK);
 }
 
 static void register_as(struct scene *scene, uint8_t instance)
 {
-    CU_ASSERT_EQUAL(scene_register(later(scene), "s", instance, TYPES), QVT_OK);
+    EXPECT_EQUAL(scene_register(later(scene), "s", instance, TYPES), QVT_OK);
 }
 
 /* ---- losses ---- */
@@ -95,7 +95,7 @@ static void begin_empty(struct scene *store)
 {
     scene_init(store);
     store->seed = (uint64_t)clock_us;
-    CU_ASSERT_EQUAL(scene_register(later(store), "other", 2, TYPES), QVT_OK);
+    EXPECT_EQUAL(scene_register(later(store), "other", 2, TYPES), QVT_OK);
 }
 
 /* The records of the scene under another store id: a dump, or the mirror of a tracker that sees nothing more. */
@@ -106,14 +106,14 @@ static void copy(struct scene *out, struct scene *scene)
     scene_init(out);
     for (; image != NULL; image = mirror_record_after(scene->mirror, image_kind(image), image_key(image))) {
         struct image *own;
-        CU_ASSERT_EQUAL_FATAL(image_new(&own, image_kind(image), image_field(image), image_key(image),
-                                        image_value(image), image_origin(image)),
-                              QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(mirror_load_record(out->mirror, own), QVT_OK);
+        EXPECT_EQUAL_FATAL(image_new(&own, image_kind(image), image_field(image), image_key(image), image_value(image),
+                                     image_origin(image)),
+                           QVT_OK);
+        EXPECT_EQUAL_FATAL(mirror_load_record(out->mirror, own), QVT_OK);
         image_unref(own);
     }
     position_make_store_id(head.store_id, &scene->entropy);
-    CU_ASSERT_EQUAL_FATAL(mirror_load_end(out->mirror, &head), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_load_end(out->mirror, &head), QVT_OK);
 }
 
 /* Returns how many commands it took. */
@@ -124,7 +124,7 @@ static unsigned put_back(struct decisions *decisions, struct scene *store)
     const struct command command = {.kind = COMMAND_PUT_BACK, .put_back = {decisions, &is_whole}};
     while (!is_whole) {
         count++;
-        CU_ASSERT_EQUAL_FATAL(scene_run(later(store), &command), QVT_OK);
+        EXPECT_EQUAL_FATAL(scene_run(later(store), &command), QVT_OK);
         if (store->last.change != NULL) {
             decisions_on_change(decisions, store->last.change);
         }
@@ -137,8 +137,8 @@ static unsigned put_back(struct decisions *decisions, struct scene *store)
 static void meet(struct scene *tracker, struct scene *store, bool was_emptied)
 {
     struct decisions decisions = {.rollout_count = 0};
-    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker->mirror, store->mirror, was_emptied ? EMPTIED : FAIL_OVER),
-                    QVT_OK);
+    EXPECT_EQUAL(decisions_compare(&decisions, tracker->mirror, store->mirror, was_emptied ? EMPTIED : FAIL_OVER),
+                 QVT_OK);
     scene_deinit(tracker);
     (void)put_back(&decisions, store);
     decisions_deinit(&decisions);
@@ -159,7 +159,7 @@ static unsigned count_entries(const struct scene *store, enum proto_change_event
     uint64_t number = 0;
     struct image *entry = mirror_record_after(store->mirror, RECORD_KIND_AUDIT, qvt_slice_make(NULL, 0));
     for (; entry != NULL; entry = mirror_record_after(store->mirror, RECORD_KIND_AUDIT, image_key(entry))) {
-        CU_ASSERT_EQUAL(audit_view(entry).number, ++number);
+        EXPECT_EQUAL(audit_view(entry).number, ++number);
         count += audit_view(entry).event == (uint32_t)event ? 1 : 0;
     }
     return count;
@@ -199,8 +199,8 @@ static void a_stop_comes_back_although_the_rollout_has_completed_since(void)
         complete(&store);
         meet_both(&tracker, &twin, &store, false, false);
         scene_expect_rollout(&store, "Order", STOPS[i].expected);
-        CU_ASSERT_EQUAL(count_entries(&store, STOPS[i].event), 1);
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_COMPLETED), 1);
+        EXPECT_EQUAL(count_entries(&store, STOPS[i].event), 1);
+        EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_COMPLETED), 1);
         scene_deinit(&store);
     }
 }
@@ -214,7 +214,7 @@ static void begin_with_approvals(struct scene *scene)
     given_step(&request, 10000, 60);
     request.step[0].approval = request.step[1].approval = true;
     begin(scene);
-    CU_ASSERT_EQUAL(scene_start(later(scene), &request), QVT_OK);
+    EXPECT_EQUAL(scene_start(later(scene), &request), QVT_OK);
 }
 
 static bool lacks_approval(const struct scene *store)
@@ -237,8 +237,8 @@ static void an_approval_comes_back_only_for_its_own_step(void)
         scene_expect_rollout(&store, "Order",
                              went_on ? "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 100%"
                                      : "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 10%");
-        CU_ASSERT_EQUAL(lacks_approval(&store), went_on);
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_APPROVED), 1);
+        EXPECT_EQUAL(lacks_approval(&store), went_on);
+        EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_APPROVED), 1);
         scene_deinit(&store);
     }
 }
@@ -265,7 +265,7 @@ static void the_rollback_of_a_completed_rollout_comes_back(void)
     control(&tracker, ACTION(ROLL_BACK));
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 1, current 1.0.0");
-    CU_ASSERT_EQUAL(mirror_type_state(store.mirror, qvt_slice_text("Order"))->placement.rolled_back_count, 1);
+    EXPECT_EQUAL(mirror_type_state(store.mirror, qvt_slice_text("Order"))->placement.rolled_back_count, 1);
     scene_deinit(&store);
 }
 
@@ -282,8 +282,8 @@ static void a_resume_wins_whichever_tracker_comes_first(void)
         control(&all, ACTION(RESUME));
         meet_both(&paused, &all, &store, round % 2 == 1, was_emptied);
         scene_expect_rollout(&store, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 10%");
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_PAUSED), 1);
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 1);
+        EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_PAUSED), 1);
+        EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 1);
         scene_deinit(&store);
     }
 }
@@ -314,7 +314,7 @@ static void a_lost_resume_does_not_end_a_pause_that_the_store_kept(void)
     control(&tracker, ACTION(RESUME));
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
-    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 0);
+    EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_RESUMED), 0);
     scene_deinit(&store);
 }
 
@@ -343,11 +343,11 @@ static void a_rollout_whose_number_was_given_again_gets_the_next_one(void)
     start(&store, "Cart", NULL, "3.0.0");
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#2 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
-    CU_ASSERT_EQUAL(mirror_type_state(store.mirror, qvt_slice_text("Order"))->placement.rollout, 2);
+    EXPECT_EQUAL(mirror_type_state(store.mirror, qvt_slice_text("Order"))->placement.rollout, 2);
     meet(&twin, &store, false);
     scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 1.0.0");
     scene_expect_rollout(&store, "Cart", "#1 RUNNING, step 0, current 1.0.0, target 3.0.0 at 10%");
-    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_STARTED), 2);
+    EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_STARTED), 2);
     scene_deinit(&store);
 }
 
@@ -378,7 +378,7 @@ static void deploy(struct scene *scene, const char *build)
     given.silo.service = text("orders");
     given.silo.build_id = text(build);
     const struct command command = command_register(&given);
-    CU_ASSERT_EQUAL(scene_run(later(scene), &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(later(scene), &command), QVT_OK);
 }
 
 static const service_message *orders_in(const struct scene *scene)
@@ -405,7 +405,7 @@ static void lose_rejection_twice(bool keeps_start)
     meet(&first, &store, false);
     const build_message *last = orders_in(&store)->builds[orders_in(&store)->n_builds - 1];
     EXPECT_TEXT(last->build_id, "bad");
-    CU_ASSERT_EQUAL((int)last->standing, STANDING_REJECTED);
+    EXPECT_EQUAL((int)last->standing, STANDING_REJECTED);
     const rollout_message *open = image_message(mirror_rollout(store.mirror, orders_in(&store)->rollout));
     EXPECT_TEXT(open->target_build->build_id, "next");
     scene_deinit(&store);
@@ -422,20 +422,20 @@ static void start_build(struct scene *scene, const char *target)
     struct start request;
     given_start(&request, target, "Order");
     request.rollout.whole_build = request.request.replace = true;
-    CU_ASSERT_EQUAL(scene_start(later(scene), &request), QVT_OK);
+    EXPECT_EQUAL(scene_start(later(scene), &request), QVT_OK);
 }
 
 static void a_replacement_comes_back_with_the_target_of_each_type(void)
 {
     struct scene tracker, store;
     begin(&tracker);
-    CU_ASSERT_EQUAL(scene_register(later(&tracker), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(later(&tracker), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
     start_build(&tracker, "2.0.0");
     copy(&store, &tracker);
-    CU_ASSERT_EQUAL(scene_register(later(&tracker), "fix", 3, "Order=2.0.1 Cart=1.2.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(later(&tracker), "fix", 3, "Order=2.0.1 Cart=1.2.0"), QVT_OK);
     start_build(&tracker, "2.0.1");
     meet(&tracker, &store, false);
-    CU_ASSERT_EQUAL(rollout_state_of(mirror_rollout(store.mirror, 1)), ROLLOUT_STATE_REPLACED);
+    EXPECT_EQUAL(rollout_state_of(mirror_rollout(store.mirror, 1)), ROLLOUT_STATE_REPLACED);
     scene_expect_rollout(&store, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 1.2.0 at 1%");
     scene_deinit(&store);
 }
@@ -447,7 +447,7 @@ static void a_type_that_joined_after_the_loss_leaves_with_the_rollback(void)
     start_build(&tracker, "2.0.0");
     copy(&store, &tracker);
     control(&tracker, ACTION(ROLL_BACK));
-    CU_ASSERT_EQUAL(scene_register(later(&store), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(later(&store), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Cart", "#1 ROLLED_BACK, step 0, current 1.0.0");
     scene_deinit(&store);
@@ -464,8 +464,8 @@ static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
     control(&tracker, ACTION(ROLL_BACK));
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 2.0.0");
-    CU_ASSERT_EQUAL(rollout_state_of(mirror_record_after(store.mirror, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
-                    ROLLOUT_STATE_COMPLETED);
+    EXPECT_EQUAL(rollout_state_of(mirror_record_after(store.mirror, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
+                 ROLLOUT_STATE_COMPLETED);
     scene_deinit(&store);
 }
 
@@ -480,7 +480,7 @@ static void a_policy_that_was_put_back_outlasts_a_fail_over(void)
     request.policy = &policy;
     begin(&tracker);
     const struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = &request};
-    CU_ASSERT_EQUAL(scene_run(later(&tracker), &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(later(&tracker), &command), QVT_OK);
     begin_empty(&store);
     copy(&standby, &store);
     meet(&tracker, &store, true);
@@ -493,16 +493,16 @@ static void a_crash_counts_once_if_it_comes_back_with_its_rollout(void)
 {
     struct scene tracker, store;
     begin(&tracker);
-    CU_ASSERT_EQUAL(scene_register(later(&tracker), "new", 2, "Order=2.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(later(&tracker), "new", 2, "Order=2.0.0"), QVT_OK);
     copy(&store, &tracker);
     start(&tracker, "Order", NULL, "2.0.0");
-    CU_ASSERT_EQUAL(scene_register(later(&tracker), "new", 3, "Order=2.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(later(&tracker), "new", 3, "Order=2.0.0"), QVT_OK);
     meet(&tracker, &store, false);
     for (uint8_t crashes = 1; crashes <= 2; crashes++) {
-        CU_ASSERT_EQUAL(scene_register(later(&store), "new", (uint8_t)(2 + crashes), "Order=2.0.0"), QVT_OK);
+        EXPECT_EQUAL(scene_register(later(&store), "new", (uint8_t)(2 + crashes), "Order=2.0.0"), QVT_OK);
         const rollout_message *rollout =
             image_message(mirror_last_rollout(store.mirror, owner_type(qvt_slice_text("Order"))));
-        CU_ASSERT_EQUAL(rollout->crashes->count, crashes);
+        EXPECT_EQUAL(rollout->crashes->count, crashes);
     }
     scene_deinit(&store);
 }
@@ -517,14 +517,14 @@ static void decisions_outlast_a_second_loss_before_they_are_back(void)
     copy(&second, &tracker);
     control(&tracker, ACTION(ROLL_BACK));
     drain(&tracker, false);
-    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, first.mirror, FAIL_OVER), QVT_OK);
+    EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, first.mirror, FAIL_OVER), QVT_OK);
     schedule(&first, SCHEDULING_CORDONED);
     decisions_on_change(&decisions, first.last.change);
-    CU_ASSERT_EQUAL(decisions_compare(&decisions, first.mirror, second.mirror, FAIL_OVER), QVT_OK);
+    EXPECT_EQUAL(decisions_compare(&decisions, first.mirror, second.mirror, FAIL_OVER), QVT_OK);
     (void)put_back(&decisions, &second);
     scene_expect_rollout(&second, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     expect_silo(&second, "DRAINING ANNOUNCED");
-    CU_ASSERT_EQUAL(scene_silo(&second, "s")->operator_scheduling, SCHEDULING_CORDONED);
+    EXPECT_EQUAL(scene_silo(&second, "s")->operator_scheduling, SCHEDULING_CORDONED);
     decisions_deinit(&decisions);
     scene_deinit(&tracker);
     scene_deinit(&first);
@@ -549,7 +549,7 @@ static void cordons_come_back_unless_a_tracker_knows_a_later_uncordon(void)
         meet_both(&all, &twin, &store, false, was_emptied);
         register_as(&store, 1);
         expect_silo(&store, "SCHEDULABLE -");
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 2);
+        EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 2);
         scene_deinit(&store);
     }
 }
@@ -598,7 +598,7 @@ static void a_drain_holds_for_the_next_registration_unless_it_names_another_inst
         register_as(&store, CASES[i].instance);
         CU_ASSERT_PTR_EQUAL(store.last.image, scene_silo(&store, "s")->image);
         expect_silo(&store, CASES[i].expected);
-        CU_ASSERT_EQUAL(mirror_awaited_until_us(store.mirror), 0);
+        EXPECT_EQUAL(mirror_awaited_until_us(store.mirror), 0);
         scene_deinit(&store);
     }
 }
@@ -637,13 +637,13 @@ static void a_drain_whose_silo_has_not_come_back_delays_no_other(void)
         struct scene store;
         Quark__Version__V1__DrainSiloRequest request;
         lose_drain(&store, is_queued != 0);
-        CU_ASSERT_EQUAL(scene_register(&store, "other", 2, "Order=1.0.0"), QVT_OK);
+        EXPECT_EQUAL(scene_register(&store, "other", 2, "Order=1.0.0"), QVT_OK);
         quark__version__v1__drain_silo_request__init(&request);
         request.silo_id = text("other");
         request.careful = request.force = true;
         const struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {.request = &request}};
-        CU_ASSERT_EQUAL(scene_run(&store, &command), QVT_OK);
-        CU_ASSERT_EQUAL(mirror_drain(store.mirror, qvt_slice_text("other")).phase, DRAIN_PHASE_ANNOUNCED);
+        EXPECT_EQUAL(scene_run(&store, &command), QVT_OK);
+        EXPECT_EQUAL(mirror_drain(store.mirror, qvt_slice_text("other")).phase, DRAIN_PHASE_ANNOUNCED);
         scene_deinit(&store);
     }
 }
@@ -661,11 +661,11 @@ static void a_drain_is_lost_after_a_lease_time_and_not_before(void)
                                     mirror_drain(store.mirror, qvt_slice_text("s")).announced_revision};
     const struct command steps = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&step, 1}};
     store.now_us += (int64_t)store.limits.lease_default_ms * 1000 - 1;
-    CU_ASSERT_EQUAL(scene_run(&store, &steps), QVT_OK);
-    CU_ASSERT_EQUAL(scene_run(&store, &end), QVT_OK);
+    EXPECT_EQUAL(scene_run(&store, &steps), QVT_OK);
+    EXPECT_EQUAL(scene_run(&store, &end), QVT_OK);
     expect_silo(&store, "- ANNOUNCED");
     store.now_us++;
-    CU_ASSERT_EQUAL(scene_run(&store, &end), QVT_OK);
+    EXPECT_EQUAL(scene_run(&store, &end), QVT_OK);
     register_as(&store, 1);
     expect_silo(&store, "SCHEDULABLE LOST");
     scene_deinit(&store);
@@ -697,14 +697,14 @@ static void a_silo_is_ready_again_only_with_the_same_versions(void)
         request.silo_id = text("s");
         const struct command ready = {.kind = COMMAND_CHECK_READY, .readiness_check = &request};
         begin(&tracker);
-        CU_ASSERT_EQUAL(scene_run(later(&tracker), &ready), QVT_OK);
+        EXPECT_EQUAL(scene_run(later(&tracker), &ready), QVT_OK);
         begin_empty(&store);
-        CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, EMPTIED), QVT_OK);
+        EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, EMPTIED), QVT_OK);
         CU_ASSERT_FALSE(decisions_are_waiting(&decisions));
-        CU_ASSERT_EQUAL(scene_register(later(&store), "s", 1, is_same ? TYPES : "Order=2.0.0"), QVT_OK);
+        EXPECT_EQUAL(scene_register(later(&store), "s", 1, is_same ? TYPES : "Order=2.0.0"), QVT_OK);
         decisions_on_change(&decisions, store.last.change);
         (void)put_back(&decisions, &store);
-        CU_ASSERT_EQUAL(scene_silo(&store, "s")->was_ready, is_same);
+        EXPECT_EQUAL(scene_silo(&store, "s")->was_ready, is_same);
         decisions_deinit(&decisions);
         scene_deinit(&tracker);
         scene_deinit(&store);
@@ -720,18 +720,18 @@ static void many_cordons_come_back_in_several_changes(void)
     begin(&tracker);
     scene_register_many(&tracker, "silo", 3, TYPES);
     for (char silo_id[] = "silo1"; silo_id[4] <= '3'; silo_id[4]++) {
-        CU_ASSERT_EQUAL(scene_update(later(&tracker), silo_id, "scheduling", SCHEDULING_CORDONED), QVT_OK);
+        EXPECT_EQUAL(scene_update(later(&tracker), silo_id, "scheduling", SCHEDULING_CORDONED), QVT_OK);
     }
     scene_init(&store);
     mirror_free(store.mirror);
     store.seed++;
     store.limits.bulk_bytes = 1;
-    CU_ASSERT_EQUAL_FATAL(mirror_new(&store.mirror, &store.limits), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_new(&store.mirror, &store.limits), QVT_OK);
     register_as(&store, 1);
-    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, EMPTIED), QVT_OK);
-    CU_ASSERT_EQUAL(put_back(&decisions, &store), 3);
-    CU_ASSERT_EQUAL(mirror_counts(store.mirror)->dead_cordoned, 3);
-    CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 3);
+    EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, EMPTIED), QVT_OK);
+    EXPECT_EQUAL(put_back(&decisions, &store), 3);
+    EXPECT_EQUAL(mirror_counts(store.mirror)->dead_cordoned, 3);
+    EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 3);
     decisions_deinit(&decisions);
     scene_deinit(&tracker);
     scene_deinit(&store);
@@ -752,12 +752,12 @@ static void a_comparison_without_memory_can_be_repeated(void)
         qvt_status status = decisions_compare(&decisions, tracker.mirror, store.mirror, FAIL_OVER);
         failed = alloc_failed();
         alloc_fail_at(0);
-        CU_ASSERT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
-        CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, FAIL_OVER), QVT_OK);
+        EXPECT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, FAIL_OVER), QVT_OK);
         (void)put_back(&decisions, &store);
         scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
         expect_silo(&store, "DRAINING ANNOUNCED");
-        CU_ASSERT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_ROLLED_BACK), 1);
+        EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_ROLLED_BACK), 1);
         decisions_deinit(&decisions);
         scene_deinit(&tracker);
         scene_deinit(&store);

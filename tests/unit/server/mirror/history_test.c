@@ -25,7 +25,7 @@ static void restart(struct scene *scene, const struct cluster_limits *limits)
 {
     mirror_free(scene->mirror);
     scene->limits = *limits;
-    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene->mirror, limits), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_new(&scene->mirror, limits), QVT_OK);
 }
 
 static void a_position_resumes_while_its_next_change_is_kept(void)
@@ -40,12 +40,12 @@ static void a_position_resumes_while_its_next_change_is_kept(void)
         (void)scene_register(&scene, "a", (uint8_t)(i + 1), "");
         seen[i] = *mirror_head(scene.mirror);
     }
-    CU_ASSERT_EQUAL(mirror_history_first(scene.mirror), 4);
-    CU_ASSERT_EQUAL(mirror_resume(scene.mirror, &seen[1]), RESUME_WALK);
-    CU_ASSERT_EQUAL(mirror_resume(scene.mirror, &seen[2]), RESUME_LIVE);
-    CU_ASSERT_EQUAL(mirror_resume(scene.mirror, &seen[5]), RESUME_LIVE);
+    EXPECT_EQUAL(mirror_history_first(scene.mirror), 4);
+    EXPECT_EQUAL(mirror_resume(scene.mirror, &seen[1]), RESUME_WALK);
+    EXPECT_EQUAL(mirror_resume(scene.mirror, &seen[2]), RESUME_LIVE);
+    EXPECT_EQUAL(mirror_resume(scene.mirror, &seen[5]), RESUME_LIVE);
     seen[3].token ^= 1;
-    CU_ASSERT_EQUAL(mirror_resume(scene.mirror, &seen[3]), RESUME_LOST);
+    EXPECT_EQUAL(mirror_resume(scene.mirror, &seen[3]), RESUME_LOST);
     scene_deinit(&scene);
 }
 
@@ -58,14 +58,15 @@ static void history_is_bounded_by_age_and_bytes(void)
     (void)scene_register(&scene, "b", 1, "");
     scene.now_us += limits.history_us + 1;
     (void)scene_register(&scene, "c", 1, "");
-    CU_ASSERT_EQUAL(mirror_history_first(scene.mirror), 3);
+    EXPECT_EQUAL(mirror_history_first(scene.mirror), 3);
     limits.history_bytes = 2000;
     restart(&scene, &limits);
     for (uint8_t i = 1; i < 60; i++) {
         (void)scene_register(&scene, "a", i, "");
     }
     uint64_t first = mirror_history_first(scene.mirror);
-    CU_ASSERT(first > 40 && first < 59);
+    EXPECT_COMPARE(first, >, 40);
+    EXPECT_COMPARE(first, <, 59);
     CU_ASSERT_PTR_NULL(mirror_change(scene.mirror, first - 1));
     CU_ASSERT_PTR_NOT_NULL(mirror_change(scene.mirror, first));
     scene_deinit(&scene);
@@ -89,7 +90,7 @@ static void delete_policy(struct scene *scene, const char *actor_type)
     quark__version__v1__delete_policy_request__init(&request);
     request.actor_type = text(actor_type);
     struct command command = {.kind = COMMAND_DELETE_POLICY, .delete_policy = &request};
-    CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(scene, &command), QVT_OK);
 }
 
 static void set_policy(struct scene *scene, const char *actor_type)
@@ -101,7 +102,7 @@ static void set_policy(struct scene *scene, const char *actor_type)
     request.actor_type = text(actor_type);
     request.policy = &policy;
     struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = &request};
-    CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(scene, &command), QVT_OK);
 }
 
 static void a_walk_visits_records_in_order_and_changed_ones_again(void)
@@ -114,8 +115,8 @@ static void a_walk_visits_records_in_order_and_changed_ones_again(void)
     (void)scene_register(&scene, "b", 1, "");
     (void)scene_register(&scene, "c", 1, "");
     (void)scene_update(&scene, "a", "port", 1);
-    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &cursor), QVT_OK);
-    CU_ASSERT_EQUAL(mirror_walk_position(cursor)->revision, 4);
+    EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &cursor), QVT_OK);
+    EXPECT_EQUAL(mirror_walk_position(cursor)->revision, 4);
     walk(cursor, seen, 1);
     EXPECT_TEXT(seen, "b");
     (void)scene_update(&scene, "b", "port", 1);
@@ -135,9 +136,9 @@ static void a_walk_tells_of_records_deleted_after_it_began(void)
     scene_init(&scene);
     set_policy(&scene, "P");
     set_policy(&scene, "Q");
-    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &early), QVT_OK);
+    EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &early), QVT_OK);
     delete_policy(&scene, "P");
-    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &late), QVT_OK);
+    EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &late), QVT_OK);
     (void)scene_register(&scene, "a", 1, "");
     set_policy(&scene, "P");
     walk(late, seen, 10);
@@ -146,7 +147,7 @@ static void a_walk_tells_of_records_deleted_after_it_began(void)
     walk(early, seen, 10);
     EXPECT_TEXT(seen, "Q -P a P");
     mirror_walk_end(early);
-    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &late), QVT_OK);
+    EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &late), QVT_OK);
     walk(late, seen, 10);
     EXPECT_TEXT(seen, "Q a P");
     mirror_walk_end(late);
@@ -162,11 +163,11 @@ static void expiry_makes_many_silos_dead_in_one_change(void)
     (void)scene_register(&scene, "b", 1, "Order=1");
     (void)scene_register(&scene, "c", 1, "Order=1");
     (void)scene_unregister(&scene, "c");
-    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_EXPIRED);
-    CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos_by_status[SILO_STATUS_DEAD], 3);
-    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
+    EXPECT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
+    EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_EXPIRED);
+    EXPECT_EQUAL(scene.last.change->put_count, 2);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->silos_by_status[SILO_STATUS_DEAD], 3);
+    EXPECT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
 }
@@ -179,7 +180,7 @@ static void expiry_skips_a_superseded_incarnation(void)
     struct silo_condition condition = {qvt_slice_text("a"), scene_silo(&scene, "a")->incarnation, true};
     (void)scene_register(&scene, "a", 2, "");
     struct command command = {.kind = COMMAND_EXPIRE, .conditions = {&condition, 1}};
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
 }
@@ -196,7 +197,7 @@ static void bulk_changes_stop_at_their_limits(void)
         (void)scene_register(&scene, ids[i], 1, "");
     }
     (void)run_conditions(&scene, COMMAND_EXPIRE, ids, 3, true);
-    CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
+    EXPECT_EQUAL(scene.last.change->put_count, 2);
     limits.bulk_silos = 100;
     limits.bulk_bytes = 1;
     restart(&scene, &limits);
@@ -204,7 +205,7 @@ static void bulk_changes_stop_at_their_limits(void)
         (void)scene_register(&scene, ids[i], 1, "");
     }
     (void)run_conditions(&scene, COMMAND_EXPIRE, ids, 3, true);
-    CU_ASSERT_EQUAL(scene.last.change->put_count, 1);
+    EXPECT_EQUAL(scene.last.change->put_count, 1);
     scene_deinit(&scene);
 }
 
@@ -232,13 +233,13 @@ static void bulk_changes_are_never_longer_than_their_bytes(void)
         (void)scene_register(&scene, ids[i], 1, "Order=1.0.0 Cart=1.0.0 Invoice=1.0.0");
     }
     (void)run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 4, true);
-    CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
-    CU_ASSERT(bytes_of(scene.last.change) <= limits.bulk_bytes);
+    EXPECT_EQUAL(scene.last.change->put_count, 2);
+    EXPECT_COMPARE(bytes_of(scene.last.change), <=, limits.bulk_bytes);
     (void)run_conditions(&scene, COMMAND_SET_HEALTH, ids, 4, true);
-    CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
+    EXPECT_EQUAL(scene.last.change->put_count, 2);
     (void)run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true);
-    CU_ASSERT_EQUAL(scene.last.change->put_count, 2);
-    CU_ASSERT(bytes_of(scene.last.change) <= limits.bulk_bytes);
+    EXPECT_EQUAL(scene.last.change->put_count, 2);
+    EXPECT_COMPARE(bytes_of(scene.last.change), <=, limits.bulk_bytes);
     scene_deinit(&scene);
 }
 
@@ -249,15 +250,15 @@ static void suspect_and_unhealthy_are_committed_facts(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1");
     (void)scene_register(&scene, "b", 1, "Order=1");
-    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 1, true), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_SUSPECT);
+    EXPECT_EQUAL(run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 1, true), QVT_OK);
+    EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_SUSPECT);
     EXPECT_TEXT(scene_find(&scene, "Order", ""), "b");
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->suspect, 1);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->suspect, 1);
     (void)run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 1, false);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->suspect, 0);
-    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_SET_HEALTH, ids, 2, true), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_HEALTH);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->unhealthy, 2);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->suspect, 0);
+    EXPECT_EQUAL(run_conditions(&scene, COMMAND_SET_HEALTH, ids, 2, true), QVT_OK);
+    EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_HEALTH);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->unhealthy, 2);
     (void)scene_register(&scene, "a", 2, "Order=1");
     CU_ASSERT_FALSE(scene_silo(&scene, "a")->unhealthy);
     scene_deinit(&scene);
@@ -282,20 +283,20 @@ static void dead_records_go_after_seven_days_and_oldest_first_above_a_thousand(v
         (void)scene_unregister(&scene, ids[i]);
     }
     uint64_t last = scene_silo(&scene, "c")->incarnation;
-    CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_PURGED);
-    CU_ASSERT_EQUAL(scene.last.change->delete_count, 1);
+    EXPECT_EQUAL(purge(&scene), QVT_OK);
+    EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_PURGED);
+    EXPECT_EQUAL(scene.last.change->delete_count, 1);
     EXPECT_SLICE(scene.last.change->previous_types[0], "Order");
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "a"));
-    CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
+    EXPECT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene.now_us += limits.dead_us;
-    CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos, 0);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->actor_types, 0);
+    EXPECT_EQUAL(purge(&scene), QVT_OK);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->silos, 0);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->actor_types, 0);
     scene.now_us -= 2 * limits.dead_us;
     (void)scene_register(&scene, "a", 1, "");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->incarnation, last + 1);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->incarnation, last + 1);
     scene_deinit(&scene);
 }
 
@@ -325,21 +326,21 @@ static void a_dead_silo_stays_on_record_until_operators_lift_what_they_set(void)
     (void)scene_unregister(&scene, "x");
     CU_ASSERT_TRUE(mirror_must_purge(scene.mirror, scene.now_us));
     scene.now_us += 2 * limits.dead_us;
-    CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
+    EXPECT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "x"));
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->dead_cordoned, 2);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->dead_cordoned, 2);
     (void)scene_register(&scene, "a", 2, "");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_CORDONED);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_CORDONED);
     (void)scene_update(&scene, "b", "scheduling", SCHEDULING_SCHEDULABLE);
     CU_ASSERT_TRUE(mirror_must_purge(scene.mirror, scene.now_us));
-    CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
+    EXPECT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "b"));
     (void)scene_unregister(&scene, "a");
     given_dead_cordoned(&scene, ids + 1, 2);
     CU_ASSERT_TRUE(mirror_must_purge(scene.mirror, scene.now_us));
-    CU_ASSERT_EQUAL(purge(&scene), QVT_OK);
+    EXPECT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "a"));
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos, 2);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->silos, 2);
     CU_ASSERT_FALSE(mirror_must_purge(scene.mirror, scene.now_us));
     scene_deinit(&scene);
 }
@@ -351,12 +352,12 @@ static void a_pause_is_one_change_with_its_suspects(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
-    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_PAUSE_EXPIRY, ids, 1, true), QVT_OK);
+    EXPECT_EQUAL(run_conditions(&scene, COMMAND_PAUSE_EXPIRY, ids, 1, true), QVT_OK);
     CU_ASSERT_TRUE(mirror_counts(scene.mirror)->expiry_paused);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->expiry_paused_since_us, scene.now_us);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->expiry_paused_since_us, scene.now_us);
     CU_ASSERT_TRUE(scene_silo(&scene, "a")->suspect);
     CU_ASSERT_FALSE(scene_silo(&scene, "b")->suspect);
-    CU_ASSERT_EQUAL(run_conditions(&scene, COMMAND_RESUME_EXPIRY, ids, 0, true), QVT_OK);
+    EXPECT_EQUAL(run_conditions(&scene, COMMAND_RESUME_EXPIRY, ids, 0, true), QVT_OK);
     CU_ASSERT_FALSE(mirror_counts(scene.mirror)->expiry_paused);
     scene_deinit(&scene);
 }
@@ -373,13 +374,14 @@ static void a_change_reads_back_as_it_was_written(void)
     given_silo(&given, "a");
     given.request.request_id = text("r-1");
     struct command command = command_register(&given);
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
-    CU_ASSERT_EQUAL(change_encode(scene.last.change, CHANGE_FOR_STORE, &bytes), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(change_decode(&read, buf_slice(&bytes)), QVT_OK);
-    CU_ASSERT_EQUAL(change_encode(read, CHANGE_FOR_STORE, &again), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(change_encode(scene.last.change, CHANGE_FOR_STORE, &bytes), QVT_OK);
+    EXPECT_EQUAL_FATAL(change_decode(&read, buf_slice(&bytes)), QVT_OK);
+    EXPECT_EQUAL(change_encode(read, CHANGE_FOR_STORE, &again), QVT_OK);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&bytes), buf_slice(&again)));
     CU_ASSERT_TRUE(position_equal(&read->position, &scene.last.change->position));
-    CU_ASSERT(read->request_hash != 0 && read->request_hash == scene.last.change->request_hash);
+    EXPECT_COMPARE(read->request_hash, !=, 0);
+    EXPECT_EQUAL(read->request_hash, scene.last.change->request_hash);
     change_unref(read);
     for (size_t len = 0; len < bytes.len; len++) {
         qvt_status status = change_decode(&read, qvt_slice_make(bytes.data, len));
@@ -399,20 +401,20 @@ static void an_encoded_change_is_the_contracts_message(void)
     qvt_blob *encoded;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.2.3");
-    CU_ASSERT_EQUAL(change_encoded(scene.last.change, &encoded), QVT_OK);
+    EXPECT_EQUAL(change_encoded(scene.last.change, &encoded), QVT_OK);
     qvt_slice bytes = qvt_blob_slice(encoded);
     Quark__Version__V1__Change *change = quark__version__v1__change__unpack(NULL, bytes.len, bytes.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(change);
-    CU_ASSERT_EQUAL(change->position->revision, 1);
-    CU_ASSERT_EQUAL(change->position->token, mirror_head(scene.mirror)->token);
-    CU_ASSERT_EQUAL(change->event, QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SILO_REGISTERED);
-    CU_ASSERT_EQUAL(change->time->seconds, scene.now_us / 1000000);
-    CU_ASSERT_EQUAL_FATAL(change->n_puts, 1);
-    CU_ASSERT_EQUAL(change->puts[0]->value_case, QUARK__VERSION__V1__RECORD__VALUE_SILO);
+    EXPECT_EQUAL(change->position->revision, 1);
+    EXPECT_EQUAL(change->position->token, mirror_head(scene.mirror)->token);
+    EXPECT_EQUAL(change->event, QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SILO_REGISTERED);
+    EXPECT_EQUAL(change->time->seconds, scene.now_us / 1000000);
+    EXPECT_EQUAL_FATAL(change->n_puts, 1);
+    EXPECT_EQUAL(change->puts[0]->value_case, QUARK__VERSION__V1__RECORD__VALUE_SILO);
     EXPECT_TEXT(change->puts[0]->silo->silo_id, "a");
     EXPECT_TEXT(change->puts[0]->silo->actor_type_versions[0]->value->version, "1.2.3");
-    CU_ASSERT_EQUAL(change->puts[0]->silo->lease_ttl->seconds, 15);
-    CU_ASSERT_EQUAL(change->puts[0]->silo->mod_revision, 1);
+    EXPECT_EQUAL(change->puts[0]->silo->lease_ttl->seconds, 15);
+    EXPECT_EQUAL(change->puts[0]->silo->mod_revision, 1);
     quark__version__v1__change__free_unpacked(change, NULL);
     scene_deinit(&scene);
 }

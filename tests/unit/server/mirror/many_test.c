@@ -56,13 +56,13 @@ static void check_everyone(void)
     const struct mirror_silo **silos = NULL;
     size_t count = 0;
     size_t i = 0;
-    CU_ASSERT_EQUAL_FATAL(mirror_all_silos(scene.mirror, qvt_slice_text("silo-2"), &silos, &count), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_all_silos(scene.mirror, qvt_slice_text("silo-2"), &silos, &count), QVT_OK);
     const struct mirror_silo *silo = mirror_silo_after(scene.mirror, qvt_slice_text("silo-2"));
     for (; silo != NULL; silo = mirror_silo_next(silo)) {
         CU_ASSERT_TRUE_FATAL(i < count && silos[i] == silo);
         i++;
     }
-    CU_ASSERT_EQUAL(i, count);
+    EXPECT_EQUAL(i, count);
     free(silos);
 }
 
@@ -71,14 +71,14 @@ static uint32_t take_group(const struct mirror_group *group, const struct placem
                            const struct mirror_silo **out)
 {
     uint32_t count = mirror_group_silos(group, UINT32_MAX, out);
-    CU_ASSERT_EQUAL(count, group->count);
+    EXPECT_EQUAL(count, group->count);
     CU_ASSERT_TRUE(qvt_slice_equal(out[0]->id, candidate->silo_id));
     for (uint32_t i = 0; i < count; i++) {
         CU_ASSERT_TRUE(i == 0 || qvt_slice_compare(out[i - 1]->id, out[i]->id) < 0);
-        CU_ASSERT_EQUAL(out[i]->status, candidate->status);
-        CU_ASSERT_EQUAL(out[i]->scheduling, candidate->scheduling);
-        CU_ASSERT_EQUAL(out[i]->suspect, candidate->suspect);
-        CU_ASSERT_EQUAL(out[i]->unhealthy, candidate->unhealthy);
+        EXPECT_EQUAL(out[i]->status, candidate->status);
+        EXPECT_EQUAL(out[i]->scheduling, candidate->scheduling);
+        EXPECT_EQUAL(out[i]->suspect, candidate->suspect);
+        EXPECT_EQUAL(out[i]->unhealthy, candidate->unhealthy);
     }
     return count;
 }
@@ -102,10 +102,10 @@ static void check_groups(const char *actor_type)
     for (uint32_t i = 0; i < group_count; i++) {
         taken += take_group(&groups[i], &candidates[i], grouped + taken);
     }
-    CU_ASSERT_EQUAL_FATAL(taken, count);
+    EXPECT_EQUAL_FATAL(taken, count);
     qsort(expected, count, sizeof(*expected), compare_silos);
     qsort(grouped, count, sizeof(*grouped), compare_silos);
-    CU_ASSERT_EQUAL(memcmp(expected, grouped, count * sizeof(*expected)), 0);
+    EXPECT_EQUAL(memcmp(expected, grouped, count * sizeof(*expected)), 0);
     free(candidates);
     free(hosts);
     free(groups);
@@ -125,8 +125,8 @@ static void groups_and_order_follow_every_change(void)
             check_groups("B");
         }
     }
-    CU_ASSERT_TRUE(mirror_group_count(scene.mirror, qvt_slice_text("A")) < 50);
-    CU_ASSERT_TRUE(mirror_candidate_count(scene.mirror, qvt_slice_text("A")) > 1000);
+    EXPECT_COMPARE(mirror_group_count(scene.mirror, qvt_slice_text("A")), <, 50);
+    EXPECT_COMPARE(mirror_candidate_count(scene.mirror, qvt_slice_text("A")), >, 1000);
     scene_deinit(&scene);
 }
 
@@ -139,14 +139,14 @@ static void register_without_memory(void)
     given_silo(&given, id_of(roll(IDS)));
     given_types(&given, pick_types());
     struct command command = command_register(&given);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     if (batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error) == QVT_OK &&
         proposal.change != NULL) {
         alloc_fail_at(1 + (unsigned long)roll(12));
         qvt_status status = mirror_apply(scene.mirror, proposal.change, scene.now_us);
         alloc_fail_at(0);
         if (status != QVT_OK) {
-            CU_ASSERT_EQUAL_FATAL(mirror_apply(scene.mirror, proposal.change, scene.now_us), QVT_OK);
+            EXPECT_EQUAL_FATAL(mirror_apply(scene.mirror, proposal.change, scene.now_us), QVT_OK);
         }
     }
     batch_free(batch);
@@ -167,7 +167,7 @@ static void changes_without_memory_lose_no_silo(void)
             check_groups("B");
         }
     }
-    CU_ASSERT_TRUE(mirror_candidate_count(scene.mirror, qvt_slice_text("A")) > 500);
+    EXPECT_COMPARE(mirror_candidate_count(scene.mirror, qvt_slice_text("A")), >, 500);
     scene_deinit(&scene);
 }
 
@@ -176,18 +176,18 @@ static void a_pin_keeps_silos_as_they_were(void)
     struct mirror_read_view *first = NULL;
     struct mirror_read_view *second = NULL;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
     const struct mirror_silo *before = scene_silo(&scene, "a");
-    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&first, scene.mirror), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 2, "A=2.0.0"), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_read_view_new(&first, scene.mirror), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 2, "A=2.0.0"), QVT_OK);
     const struct mirror_silo *after = scene_silo(&scene, "a");
-    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&second, scene.mirror), QVT_OK);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_read_view_new(&second, scene.mirror), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     CU_ASSERT_FALSE(mirror_silo_is_current(before));
     CU_ASSERT_TRUE(qvt_slice_equal(before->id, qvt_slice_text("a")));
-    CU_ASSERT_TRUE(before->incarnation < after->incarnation);
+    EXPECT_COMPARE(before->incarnation, <, after->incarnation);
     mirror_read_view_free(first);
-    CU_ASSERT_EQUAL(after->status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(after->status, SILO_STATUS_ACTIVE);
     CU_ASSERT_TRUE(qvt_slice_equal(after->id, qvt_slice_text("a")));
     mirror_read_view_free(second);
     scene_deinit(&scene);
@@ -197,9 +197,9 @@ static void a_pin_keeps_the_mirror(void)
 {
     struct mirror_read_view *pin = NULL;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
     const struct mirror_silo *silo = scene_silo(&scene, "a");
-    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&pin, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_read_view_new(&pin, scene.mirror), QVT_OK);
     scene_deinit(&scene);
     CU_ASSERT_TRUE(qvt_slice_equal(silo->id, qvt_slice_text("a")));
     mirror_read_view_free(pin);

@@ -37,13 +37,13 @@ static void sweep(struct scene *scene, const struct command *command)
         status = propose_and_apply(scene, command);
         bool failed = alloc_failed();
         alloc_fail_at(0);
-        CU_ASSERT_EQUAL_FATAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL_FATAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
         if (failed) {
-            CU_ASSERT_EQUAL(scene_revision(scene), revision);
-            CU_ASSERT_EQUAL(memcmp(mirror_counts(scene->mirror), &counts, sizeof counts), 0);
+            EXPECT_EQUAL(scene_revision(scene), revision);
+            EXPECT_EQUAL(memcmp(mirror_counts(scene->mirror), &counts, sizeof counts), 0);
         }
     }
-    CU_ASSERT_EQUAL(scene_revision(scene), revision + 1);
+    EXPECT_EQUAL(scene_revision(scene), revision + 1);
 }
 
 static void registering_survives_every_failing_allocation(void)
@@ -74,7 +74,7 @@ static void homes_come_and_go_with_every_failing_allocation(void)
     given_homed(&given, "a");
     const struct command command = command_register(&given);
     sweep(&scene, &command);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     given_silo(&given, "b");
     given_types(&given, "A=1");
     sweep(&scene, &command);
@@ -93,11 +93,11 @@ static void bulk_commands_survive_every_failing_allocation(void)
                                           {qvt_slice_text("b"), scene_silo(&scene, "b")->incarnation, true}};
     struct command command = {.kind = COMMAND_EXPIRE, .conditions = {conditions, 2}};
     sweep(&scene, &command);
-    CU_ASSERT_EQUAL(mirror_walk_begin(scene.mirror, &walk), QVT_OK);
+    EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &walk), QVT_OK);
     scene.now_us += scene.limits.dead_us;
     command = (struct command){.kind = COMMAND_PURGE};
     sweep(&scene, &command);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos, 0);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->silos, 0);
     mirror_walk_end(walk);
     scene_deinit(&scene);
 }
@@ -152,8 +152,8 @@ static void a_cordoned_newcomer_survives_every_failing_allocation(void)
         const struct command registration = command_register(&given);
         sweep(&scene, &registration);
     }
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "b")->scheduling, SCHEDULING_CORDONED);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(scene_silo(&scene, "b")->scheduling, SCHEDULING_CORDONED);
     scene_deinit(&scene);
 }
 
@@ -164,13 +164,13 @@ static void reading_a_change_survives_every_failing_allocation(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "A=1 B=2");
     (void)scene_versions(&scene, "a", "A=2");
-    CU_ASSERT_EQUAL(change_encode(scene.last.change, CHANGE_FOR_STORE, &bytes), QVT_OK);
+    EXPECT_EQUAL(change_encode(scene.last.change, CHANGE_FOR_STORE, &bytes), QVT_OK);
     qvt_status status = QVT_NO_MEMORY;
     for (unsigned long nth = 1; status != QVT_OK; nth++) {
         struct change *change = NULL;
         alloc_fail_at(nth);
         status = change_decode(&change, buf_slice(&bytes));
-        CU_ASSERT_EQUAL_FATAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL_FATAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
         alloc_fail_at(0);
         change_unref(change);
     }

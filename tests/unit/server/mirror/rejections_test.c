@@ -26,19 +26,19 @@ static void deploy(struct scene *scene, const char *build)
     given.silo.service = text("orders");
     given.silo.build_id = text(build);
     const struct command command = command_register(&given);
-    CU_ASSERT_EQUAL(scene_run(later(scene), &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(later(scene), &command), QVT_OK);
 }
 
 static void control(struct scene *scene, int action)
 {
-    CU_ASSERT_EQUAL(scene_control(later(scene), "Order", action), QVT_OK);
+    EXPECT_EQUAL(scene_control(later(scene), "Order", action), QVT_OK);
 }
 
 static void start_by_hand(struct scene *scene)
 {
     struct start start;
     given_start(&start, "bad", "orders");
-    CU_ASSERT_EQUAL(scene_start(later(scene), &start), QVT_OK);
+    EXPECT_EQUAL(scene_start(later(scene), &start), QVT_OK);
 }
 
 /* The tracker knows that "bad" was rejected. The store was emptied, and "bad" has started there by itself. */
@@ -61,8 +61,8 @@ static void put_back_after(struct store_loss loss)
     struct decisions decisions = {.rollout_count = 0};
     bool is_whole = false;
     const struct command command = {.kind = COMMAND_PUT_BACK, .put_back = {&decisions, &is_whole}};
-    CU_ASSERT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, loss), QVT_OK);
-    CU_ASSERT_EQUAL(scene_run(later(&store), &command), QVT_OK);
+    EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, loss), QVT_OK);
+    EXPECT_EQUAL(scene_run(later(&store), &command), QVT_OK);
     decisions_deinit(&decisions);
 }
 
@@ -78,13 +78,13 @@ struct expected_service {
 
 static void end_expecting(struct expected_service expected)
 {
-    CU_ASSERT_EQUAL(rollout_state_of(mirror_rollout(store.mirror, 1)), expected.first_rollout);
+    EXPECT_EQUAL(rollout_state_of(mirror_rollout(store.mirror, 1)), expected.first_rollout);
     const service_message *service = mirror_service(store.mirror, qvt_slice_text("orders"))->message;
     const build_message *bad = service->builds[service->n_builds - 1];
     EXPECT_TEXT(service->builds[0]->build_id, "a");
     EXPECT_TEXT(bad->build_id, "bad");
-    CU_ASSERT_EQUAL((enum proto_standing)bad->standing, expected.bad_build);
-    CU_ASSERT_EQUAL(bad->slots == 0, expected.bad_build == STANDING_REJECTED);
+    EXPECT_EQUAL((enum proto_standing)bad->standing, expected.bad_build);
+    EXPECT_EQUAL(bad->slots == 0, expected.bad_build == STANDING_REJECTED);
     scene_deinit(&tracker);
     scene_deinit(&store);
 }
@@ -138,7 +138,7 @@ static void a_rejection_that_changed_no_rollout_comes_back(void)
 {
     release_twice(&tracker);
     release_twice(&store);
-    CU_ASSERT_EQUAL(scene_control_build(&tracker, "orders", BUILD_ACTION_REJECT, "bad"), QVT_OK);
+    EXPECT_EQUAL(scene_control_build(&tracker, "orders", BUILD_ACTION_REJECT, "bad"), QVT_OK);
     put_back();
     end_expecting((struct expected_service){.first_rollout = ROLLOUT_STATE_COMPLETED, .bad_build = STANDING_REJECTED});
 }
@@ -175,14 +175,14 @@ static void a_start_by_hand_ends_the_rejection_before_and_after_the_loss(void)
 
 static void add_silo(struct scene *scene, const char *silo_id, const char *types)
 {
-    CU_ASSERT_EQUAL(scene_register(later(scene), silo_id, 0, types), QVT_OK);
+    EXPECT_EQUAL(scene_register(later(scene), silo_id, 0, types), QVT_OK);
 }
 
 static void release_types(struct scene *scene, int64_t delay_us)
 {
     scene_init(scene);
     scene->now_us += delay_us;
-    CU_ASSERT_EQUAL(scene_set_steps(scene, "", 1000), QVT_OK);
+    EXPECT_EQUAL(scene_set_steps(scene, "", 1000), QVT_OK);
     add_silo(scene, "old", "Cart=5.0.0 Order=1.0.0");
     add_silo(scene, "bad", "Cart=6.0.0 Order=2.0.0");
 }
@@ -209,7 +209,7 @@ static void expect_type(const char *actor_type, struct expected_versions expecte
     const type_state_message *state = image_message(mirror_type_state(store.mirror, qvt_slice_text(actor_type))->image);
     EXPECT_TEXT(type_state_current(state), expected.current);
     EXPECT_TEXT(type_state_is_open(state) ? state->target_version : "", expected.target);
-    CU_ASSERT(state->n_rolled_back_versions <= 1);
+    EXPECT_COMPARE(state->n_rolled_back_versions, <=, 1);
     EXPECT_TEXT(state->n_rolled_back_versions > 0 ? state->rolled_back_versions[0] : "", expected.rejected);
 }
 
@@ -278,7 +278,7 @@ static void a_start_by_hand_ends_the_rejection_only_for_its_types(void)
     store.now_us += 60 * SECOND_US;
     add_silo(&store, "old", "Cart=5.0.0 Order=1.0.0");
     given_start(&start, "2.0.0", "Order");
-    CU_ASSERT_EQUAL(scene_start(later(&store), &start), QVT_OK);
+    EXPECT_EQUAL(scene_start(later(&store), &start), QVT_OK);
     put_back();
     end_expecting_order((struct expected_versions){.current = "1.0.0", .target = "2.0.0"});
 }
@@ -302,7 +302,7 @@ static void a_lost_start_leaves_a_rejection_that_its_tracker_never_knew(void)
     control(&store, ACTION(ROLL_BACK));
     scene_init(&tracker);
     tracker.now_us += 60 * SECOND_US;
-    CU_ASSERT_EQUAL(scene_set_steps(&tracker, "", 1000), QVT_OK);
+    EXPECT_EQUAL(scene_set_steps(&tracker, "", 1000), QVT_OK);
     add_silo(&tracker, "old", "Order=1.0.0");
     add_silo(&tracker, "fix", "Order=3.0.0");
     put_back();
@@ -323,8 +323,8 @@ static uint64_t identity_in(const char *service)
 
 static void rollouts_of_two_services_differ_if_they_start_at_once(void)
 {
-    CU_ASSERT_EQUAL(identity_in("orders"), identity_in("orders"));
-    CU_ASSERT_NOT_EQUAL(identity_in("orders"), identity_in("carts"));
+    EXPECT_EQUAL(identity_in("orders"), identity_in("orders"));
+    EXPECT_COMPARE(identity_in("orders"), !=, identity_in("carts"));
 }
 
 SUITE_MAIN("server/mirror/rejections", SUITE_CASE(rollouts_of_two_services_differ_if_they_start_at_once),

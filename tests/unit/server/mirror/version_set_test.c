@@ -18,7 +18,7 @@ static const struct version_set *join_set(const char *silo_id, const char *types
     given.silo.service = text(service);
     given.silo.build_id = text("one");
     const struct command command = command_register(&given);
-    CU_ASSERT_FATAL(scene_run(&scene, &command) == QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_run(&scene, &command), QVT_OK);
     return silo_find_set(scene.mirror, scene_silo(&scene, silo_id));
 }
 
@@ -31,7 +31,7 @@ static void silos_share_a_set_although_their_records_differ_in_other_things(void
     /* The silo that made the set leaves, and one with other bytes takes its place. */
     CU_ASSERT(join_set("a", "Order=2.0.0", "Shop", "") != set);
     CU_ASSERT(join_set("d", "Order=1.0.0", "Shop", "") == set);
-    CU_ASSERT(set->member_count == 3);
+    EXPECT_EQUAL(set->member_count, 3);
     scene_deinit(&scene);
 }
 

@@ -94,7 +94,7 @@ static void set_conditions(struct model *model)
             (struct silo_condition){qvt_slice_text(id_of(i)), current ? model->incarnation[i] : 1, roll(model, 2) == 0};
     }
     struct command command = {.kind = kinds[roll(model, 6)], .conditions = {conditions, count}};
-    CU_ASSERT_EQUAL(scene_run(&model->scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&model->scene, &command), QVT_OK);
 }
 
 static void act(struct model *model)
@@ -117,10 +117,10 @@ static void check_log(struct model *model)
 {
     const struct position *head = mirror_head(model->scene.mirror);
     const struct change *change = model->scene.last.change;
-    CU_ASSERT_EQUAL(head->revision, model->revision + (change != NULL ? 1 : 0));
+    EXPECT_EQUAL(head->revision, model->revision + (change != NULL ? 1 : 0));
     model->revision = head->revision;
     for (size_t i = 0; change != NULL && i < change->put_count; i++) {
-        CU_ASSERT_EQUAL(image_origin(change->puts[i]).revision, head->revision);
+        EXPECT_EQUAL(image_origin(change->puts[i]).revision, head->revision);
     }
 }
 
@@ -135,9 +135,9 @@ static void check_silos(struct model *model)
             continue;
         }
         if (silo->incarnation == model->incarnation[i]) {
-            CU_ASSERT(silo->status >= model->status[i]);
+            EXPECT_COMPARE(silo->status, >=, model->status[i]);
         } else {
-            CU_ASSERT(silo->incarnation > model->last_incarnation);
+            EXPECT_COMPARE(silo->incarnation, >, model->last_incarnation);
             highest = silo->incarnation > highest ? silo->incarnation : highest;
         }
         model->incarnation[i] = silo->incarnation;
@@ -146,7 +146,7 @@ static void check_silos(struct model *model)
     }
     model->last_incarnation = highest;
     const struct mirror_counts *counts = mirror_counts(model->scene.mirror);
-    CU_ASSERT_EQUAL(memcmp(by_status, counts->silos_by_status, sizeof by_status), 0);
+    EXPECT_EQUAL(memcmp(by_status, counts->silos_by_status, sizeof by_status), 0);
 }
 
 /* The index says of each type exactly which silos have it, and at which version. */
@@ -164,7 +164,7 @@ static void check_index(struct model *model)
             qvt_slice info;
             expected += silo != NULL && mirror_silo_version(silo, type, &info) ? 1u : 0u;
         }
-        CU_ASSERT_EQUAL_FATAL(mirror_candidate_count(model->scene.mirror, type), expected);
+        EXPECT_EQUAL_FATAL(mirror_candidate_count(model->scene.mirror, type), expected);
         mirror_candidates(model->scene.mirror, type, candidates, hosts);
         for (uint32_t i = 0; i < expected; i++) {
             CU_ASSERT_PTR_EQUAL(hosts[i].silo, mirror_silo(model->scene.mirror, candidates[i].silo_id));
@@ -172,7 +172,7 @@ static void check_index(struct model *model)
         }
         known += expected > 0 ? 1u : 0u;
     }
-    CU_ASSERT_EQUAL(mirror_counts(model->scene.mirror)->actor_types, known);
+    EXPECT_EQUAL(mirror_counts(model->scene.mirror)->actor_types, known);
 }
 
 static void check_order(struct model *model)
@@ -181,25 +181,25 @@ static void check_order(struct model *model)
     qvt_slice before = {NULL, 0};
     uint32_t count = 0;
     for (; silo != NULL; silo = mirror_silo_next(silo)) {
-        CU_ASSERT(qvt_slice_compare(before, silo->id) < 0);
+        EXPECT_COMPARE(qvt_slice_compare(before, silo->id), <, 0);
         CU_ASSERT_PTR_EQUAL(mirror_silo_after(model->scene.mirror, before), silo);
         before = silo->id;
         count++;
     }
-    CU_ASSERT_EQUAL(count, mirror_counts(model->scene.mirror)->silos);
+    EXPECT_EQUAL(count, mirror_counts(model->scene.mirror)->silos);
 }
 
 static void restart_watcher(struct model *model, struct watcher *watcher)
 {
     mirror_walk_end(watcher->walk);
     memset(watcher->known, 0, sizeof watcher->known);
-    CU_ASSERT_EQUAL_FATAL(mirror_walk_begin(model->scene.mirror, &watcher->walk), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_walk_begin(model->scene.mirror, &watcher->walk), QVT_OK);
 }
 
 static void hear(struct watcher *watcher, const struct image *image)
 {
     uint64_t *known = &watcher->known[key_index(image_kind(image), image_key(image))];
-    CU_ASSERT(image_origin(image).revision >= *known);
+    EXPECT_COMPARE(image_origin(image).revision, >=, *known);
     *known = image_origin(image).revision;
 }
 
@@ -221,7 +221,7 @@ static void step_live(struct model *model, struct watcher *watcher)
 {
     const struct change *change = mirror_change(model->scene.mirror, watcher->at.revision + 1);
     CU_ASSERT_PTR_NOT_NULL_FATAL(change);
-    CU_ASSERT_EQUAL(change->previous_token, watcher->at.token);
+    EXPECT_EQUAL(change->previous_token, watcher->at.token);
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) != RECORD_KIND_AUDIT) { /* walks do not pass audit entries */
             hear(watcher, change->puts[i]);
@@ -256,14 +256,14 @@ static void check_watcher(struct model *model, struct watcher *watcher)
     uint64_t present[KEYS] = {0};
     watch(model, watcher, 100000);
     CU_ASSERT_PTR_NULL(watcher->walk);
-    CU_ASSERT_EQUAL_FATAL(mirror_walk_begin(model->scene.mirror, &all), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_walk_begin(model->scene.mirror, &all), QVT_OK);
     while (mirror_walk_next(all, &step)) {
         if (step.image != NULL) {
             present[key_index(image_kind(step.image), image_key(step.image))] = image_origin(step.image).revision;
         }
     }
     mirror_walk_end(all);
-    CU_ASSERT_EQUAL(memcmp(present, watcher->known, sizeof present), 0);
+    EXPECT_EQUAL(memcmp(present, watcher->known, sizeof present), 0);
 }
 
 static void whatever_happens_the_mirror_stays_consistent(void)
@@ -275,7 +275,7 @@ static void whatever_happens_the_mirror_stays_consistent(void)
     memset(&model, 0, sizeof model);
     scene_init(&model.scene);
     mirror_free(model.scene.mirror);
-    CU_ASSERT_EQUAL_FATAL(mirror_new(&model.scene.mirror, &limits), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_new(&model.scene.mirror, &limits), QVT_OK);
     model.dice_state = suite_seed();
     model.dice = entropy_seeded(&model.dice_state);
     for (size_t i = 0; i < WATCHERS; i++) {
@@ -316,8 +316,8 @@ static void a_loaded_mirror_is_the_same(void)
     for (int i = 0; i < 500; i++) {
         act(&model);
     }
-    CU_ASSERT_EQUAL_FATAL(mirror_new(&loaded, &model.scene.limits), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(mirror_walk_begin(model.scene.mirror, &walk), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_new(&loaded, &model.scene.limits), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_walk_begin(model.scene.mirror, &walk), QVT_OK);
     struct image *images[KEYS];
     size_t count = 0;
     while (mirror_walk_next(walk, &step)) {
@@ -325,27 +325,27 @@ static void a_loaded_mirror_is_the_same(void)
     }
     mirror_walk_end(walk);
     for (size_t i = count; i-- > 0;) {
-        CU_ASSERT_EQUAL(mirror_load_record(loaded, images[i]), QVT_OK);
+        EXPECT_EQUAL(mirror_load_record(loaded, images[i]), QVT_OK);
     }
     uint64_t first = mirror_history_first(model.scene.mirror);
     for (uint64_t r = first; r <= mirror_head(model.scene.mirror)->revision; r++) {
-        CU_ASSERT_EQUAL(mirror_load_change(loaded, mirror_change(model.scene.mirror, r)), QVT_OK);
+        EXPECT_EQUAL(mirror_load_change(loaded, mirror_change(model.scene.mirror, r)), QVT_OK);
     }
-    CU_ASSERT_EQUAL(mirror_load_end(loaded, mirror_head(model.scene.mirror)), QVT_OK);
-    CU_ASSERT_EQUAL(memcmp(mirror_counts(loaded), mirror_counts(model.scene.mirror), sizeof(struct mirror_counts)), 0);
-    CU_ASSERT_EQUAL(mirror_history_first(loaded), first);
-    CU_ASSERT_EQUAL_FATAL(mirror_walk_begin(loaded, &walk), QVT_OK);
+    EXPECT_EQUAL(mirror_load_end(loaded, mirror_head(model.scene.mirror)), QVT_OK);
+    EXPECT_EQUAL(memcmp(mirror_counts(loaded), mirror_counts(model.scene.mirror), sizeof(struct mirror_counts)), 0);
+    EXPECT_EQUAL(mirror_history_first(loaded), first);
+    EXPECT_EQUAL_FATAL(mirror_walk_begin(loaded, &walk), QVT_OK);
     uint64_t before = 0;
     for (size_t i = 0; mirror_walk_next(walk, &step); i++) {
-        CU_ASSERT(image_origin(step.image).revision >= before);
+        EXPECT_COMPARE(image_origin(step.image).revision, >=, before);
         before = image_origin(step.image).revision;
-        CU_ASSERT(i < count);
+        EXPECT_COMPARE(i, <, count);
     }
     mirror_walk_end(walk);
     struct mirror *original = model.scene.mirror;
     model.scene.mirror = loaded;
     (void)scene_register(&model.scene, "fresh", 1, "");
-    CU_ASSERT(scene_silo(&model.scene, "fresh")->incarnation > model.last_incarnation);
+    EXPECT_COMPARE(scene_silo(&model.scene, "fresh")->incarnation, >, model.last_incarnation);
     mirror_free(original);
     scene_deinit(&model.scene);
 }
@@ -355,29 +355,29 @@ static void put_type(struct buf *value, const char *actor_type)
 {
     size_t entry = 0;
     size_t version = 0;
-    CU_ASSERT_EQUAL(wire_open(value, SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS, &entry), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(value, MAP_ENTRY_FIELD_KEY, qvt_slice_text(actor_type)), QVT_OK);
-    CU_ASSERT_EQUAL(wire_open(value, MAP_ENTRY_FIELD_VALUE, &version), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(value, ASSEMBLY_VERSION_INFO_FIELD_VERSION, qvt_slice_text("1.0.0")), QVT_OK);
-    CU_ASSERT_EQUAL(wire_close(value, version), QVT_OK);
-    CU_ASSERT_EQUAL(wire_close(value, entry), QVT_OK);
+    EXPECT_EQUAL(wire_open(value, SILO_INFO_FIELD_ACTOR_TYPE_VERSIONS, &entry), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(value, MAP_ENTRY_FIELD_KEY, qvt_slice_text(actor_type)), QVT_OK);
+    EXPECT_EQUAL(wire_open(value, MAP_ENTRY_FIELD_VALUE, &version), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(value, ASSEMBLY_VERSION_INFO_FIELD_VERSION, qvt_slice_text("1.0.0")), QVT_OK);
+    EXPECT_EQUAL(wire_close(value, version), QVT_OK);
+    EXPECT_EQUAL(wire_close(value, entry), QVT_OK);
 }
 
 static void load_dead_as(struct mirror *mirror, const char *id, int number, int64_t dead_since_us)
 {
     struct buf value = BUF_INIT;
     struct image *image = NULL;
-    CU_ASSERT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_SILO_ID, qvt_slice_text(id)), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_INCARNATION, (uint64_t)number + 1), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_STATUS, SILO_STATUS_DEAD), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_REGION_ID, qvt_slice_text("\"eu\"")), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_ZONE_ID, qvt_slice_text("eu-1 ")), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_SILO_ID, qvt_slice_text(id)), QVT_OK);
+    EXPECT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_INCARNATION, (uint64_t)number + 1), QVT_OK);
+    EXPECT_EQUAL(wire_put_uint(&value, SILO_INFO_FIELD_STATUS, SILO_STATUS_DEAD), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_REGION_ID, qvt_slice_text("\"eu\"")), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&value, SILO_INFO_FIELD_ZONE_ID, qvt_slice_text("eu-1 ")), QVT_OK);
     put_type(&value, "\"A\"");
-    CU_ASSERT_EQUAL(wire_put_time_us(&value, SILO_INFO_FIELD_DEAD_SINCE, dead_since_us), QVT_OK);
+    EXPECT_EQUAL(wire_put_time_us(&value, SILO_INFO_FIELD_DEAD_SINCE, dead_since_us), QVT_OK);
     struct image_origin origin = {(uint64_t)number + 1, dead_since_us};
-    CU_ASSERT_EQUAL_FATAL(
+    EXPECT_EQUAL_FATAL(
         image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text(id), buf_slice(&value), origin), QVT_OK);
-    CU_ASSERT_EQUAL(mirror_load_record(mirror, image), QVT_OK);
+    EXPECT_EQUAL(mirror_load_record(mirror, image), QVT_OK);
     image_unref(image);
     buf_deinit(&value);
 }
@@ -407,19 +407,19 @@ static void names_that_an_earlier_version_took_stay_valid(void)
     const struct position head = {.store_id = "0123456789abcdef0123456789abcdef", .revision = 1, .token = 1};
     scene_init(&scene);
     load_dead_as(scene.mirror, "\"old\"", 0, scene.now_us);
-    CU_ASSERT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
-    CU_ASSERT_EQUAL(register_named(&scene, "\"old\"", "\"us\"", ""), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
+    EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"us\"", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "silo.region_id");
-    CU_ASSERT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-2 "), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-2 "), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "silo.zone_id");
-    CU_ASSERT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-1 "), QVT_OK);
-    CU_ASSERT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-1 "), QVT_OK);
-    CU_ASSERT_EQUAL(scene_versions(&scene, "\"old\"", "\"A\"=1.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_versions(&scene, "\"old\"", "\"B\"=1.0.0"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(scene_register(&scene, "new", 0, "\"A\"=1.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "new", 0, "\"B\"=1.0.0"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(register_named(&scene, "\"new\"", "", ""), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(register_named(&scene, "newer", "\"eu\"", ""), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-1 "), QVT_OK);
+    EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-1 "), QVT_OK);
+    EXPECT_EQUAL(scene_versions(&scene, "\"old\"", "\"A\"=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_versions(&scene, "\"old\"", "\"B\"=1.0.0"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(scene_register(&scene, "new", 0, "\"A\"=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "new", 0, "\"B\"=1.0.0"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(register_named(&scene, "\"new\"", "", ""), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(register_named(&scene, "newer", "\"eu\"", ""), QVT_INVALID_ARGUMENT);
     scene_deinit(&scene);
 }
 
@@ -433,9 +433,9 @@ static void a_silo_that_registers_again_keeps_its_names_without_a_record(void)
     given.silo.region_id = text("\"eu\"");
     given_types(&given, "\"A\"=1.0.0");
     struct command command = command_register(&given);
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_INVALID_ARGUMENT);
     given_held(&given, (uint64_t)scene.now_us, "0123456789abcdef0123456789abcdef");
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     scene_deinit(&scene);
 }
 
@@ -449,13 +449,13 @@ static void of_many_dead_silos_the_first_to_die_is_purged_first(void)
     scene_init(&scene);
     mirror_free(scene.mirror);
     scene.limits.dead_silos = DEAD - 1;
-    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
     for (int i = 0; i < DEAD; i++) {
         load_dead(scene.mirror, i, scene.now_us - DEAD + (int64_t)(i + 1) * STEP % DEAD);
     }
-    CU_ASSERT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
-    CU_ASSERT_EQUAL(scene_run(&scene, &purge), QVT_OK);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->silos, DEAD - 1);
+    EXPECT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &purge), QVT_OK);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->silos, DEAD - 1);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "s49999"));
     scene_deinit(&scene);
 }

@@ -5,6 +5,8 @@
 
 #include <CUnit/CUnit.h>
 
+#include "tests/support/suite.h"
+
 enum { HOSTS_MAX = 256 };
 
 static void append_id(char *out, size_t cap, qvt_slice id)
@@ -26,9 +28,9 @@ void ask_find(const struct mirror *mirror, const char *actor_type, const char *v
     enum proto_empty_reason empty;
     qvt_slice type = qvt_slice_text(actor_type);
     uint32_t count = mirror_candidate_count(mirror, type);
-    CU_ASSERT_FATAL(count <= HOSTS_MAX);
+    EXPECT_COMPARE_FATAL(count, <=, HOSTS_MAX);
     if (version[0] != 0) {
-        CU_ASSERT_EQUAL_FATAL(semver_parse(&wanted, qvt_slice_text(version), &why), QVT_OK);
+        EXPECT_EQUAL_FATAL(semver_parse(&wanted, qvt_slice_text(version), &why), QVT_OK);
         question.version = &wanted;
     }
     mirror_candidates(mirror, type, candidates, hosts);

@@ -39,11 +39,11 @@ static void rule_1_held_more_than_an_hour_ahead_is_refused(void)
     struct scene scene;
     scene_init(&scene);
     uint64_t most = (uint64_t)(scene.now_us + HOUR_US);
-    CU_ASSERT_EQUAL(register_held(&scene, 1, most + 1, elsewhere), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(register_held(&scene, 1, most + 1, elsewhere), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "held.incarnation");
-    CU_ASSERT_EQUAL(scene_revision(&scene), 0);
-    CU_ASSERT_EQUAL(register_held(&scene, 1, most, elsewhere), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), most);
+    EXPECT_EQUAL(scene_revision(&scene), 0);
+    EXPECT_EQUAL(register_held(&scene, 1, most, elsewhere), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), most);
     scene_deinit(&scene);
 }
 
@@ -52,8 +52,8 @@ static void rule_2_unknown_silo_keeps_what_another_store_gave(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "other", 9, "");
-    CU_ASSERT_EQUAL(register_held(&scene, 1, 77, elsewhere), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), 77);
+    EXPECT_EQUAL(register_held(&scene, 1, 77, elsewhere), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), 77);
     scene_deinit(&scene);
 }
 
@@ -63,8 +63,8 @@ static void rule_2_unknown_silo_gets_a_new_one_when_held_came_from_this_store(vo
     scene_init(&scene);
     (void)scene_register(&scene, "other", 9, "");
     const char *ours = mirror_head(scene.mirror)->store_id;
-    CU_ASSERT_EQUAL(register_held(&scene, 1, 77, ours), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), incarnation_of(&scene, "other") + 1);
+    EXPECT_EQUAL(register_held(&scene, 1, 77, ours), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), incarnation_of(&scene, "other") + 1);
     scene_deinit(&scene);
 }
 
@@ -74,9 +74,9 @@ static void rule_3_higher_held_supersedes(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     uint64_t higher = incarnation_of(&scene, "a") + 5;
-    CU_ASSERT_EQUAL(register_held(&scene, 2, higher, elsewhere), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), higher);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->instance_id.data[0], 2);
+    EXPECT_EQUAL(register_held(&scene, 2, higher, elsewhere), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), higher);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->instance_id.data[0], 2);
     scene_deinit(&scene);
 }
 
@@ -96,14 +96,14 @@ static void the_incarnation_of_another_silo_is_never_shared(void)
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
     uint64_t taken = incarnation_of(&scene, "b");
-    CU_ASSERT_EQUAL(register_held_by(&scene, "c", taken), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "c"), taken + 1);
-    CU_ASSERT_EQUAL(register_held_by(&scene, "a", taken), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), taken + 2);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "b"), taken);
+    EXPECT_EQUAL(register_held_by(&scene, "c", taken), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "c"), taken + 1);
+    EXPECT_EQUAL(register_held_by(&scene, "a", taken), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), taken + 2);
+    EXPECT_EQUAL(incarnation_of(&scene, "b"), taken);
     (void)scene_register(&scene, "b", 2, "");
-    CU_ASSERT_EQUAL(register_held_by(&scene, "d", taken), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "d"), taken);
+    EXPECT_EQUAL(register_held_by(&scene, "d", taken), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "d"), taken);
     scene_deinit(&scene);
 }
 
@@ -115,18 +115,17 @@ static void two_silos_of_one_batch_never_share_an_incarnation(void)
     struct proposal proposals[2];
     struct mirror_silo silos[2];
     scene_init(&scene);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (size_t i = 0; i < 2; i++) {
         given_silo(&given[i], i == 0 ? "a" : "b");
         given_held(&given[i], 77, elsewhere);
         struct command command = command_register(&given[i]);
-        CU_ASSERT_EQUAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposals[i], &scene.error),
-                        QVT_OK);
+        EXPECT_EQUAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposals[i], &scene.error), QVT_OK);
         CU_ASSERT_PTR_NOT_NULL_FATAL(image_silo(proposals[i].image));
         silos[i] = *image_silo(proposals[i].image);
     }
-    CU_ASSERT_EQUAL(silos[0].incarnation, 77);
-    CU_ASSERT_EQUAL(silos[1].incarnation, (uint64_t)scene.now_us);
+    EXPECT_EQUAL(silos[0].incarnation, 77);
+    EXPECT_EQUAL(silos[1].incarnation, (uint64_t)scene.now_us);
     proposal_deinit(&proposals[0]);
     proposal_deinit(&proposals[1]);
     batch_free(batch);
@@ -139,13 +138,13 @@ static void rule_4_same_instance_stays_the_same(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0");
     uint64_t first = incarnation_of(&scene, "a");
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 1);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_revision(&scene), 1);
     CU_ASSERT_PTR_NULL(scene.last.change);
     CU_ASSERT_PTR_NOT_NULL(scene.last.image);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.1.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 2);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), first);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.1.0"), QVT_OK);
+    EXPECT_EQUAL(scene_revision(&scene), 2);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), first);
     scene_deinit(&scene);
 }
 
@@ -156,9 +155,9 @@ static void rule_4_same_instance_that_is_dead_is_new(void)
     (void)scene_register(&scene, "a", 1, "");
     uint64_t first = incarnation_of(&scene, "a");
     (void)scene_unregister(&scene, "a");
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, ""), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), first + 1);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, ""), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), first + 1);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_ACTIVE);
     scene_deinit(&scene);
 }
 
@@ -168,12 +167,12 @@ static void rule_5_without_instance_the_current_one_is_meant(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0");
     uint64_t first = incarnation_of(&scene, "a");
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 0, "Order=1.1.0"), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), first);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->instance_id.len, 16);
+    EXPECT_EQUAL(scene_register(&scene, "a", 0, "Order=1.1.0"), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), first);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->instance_id.len, 16);
     (void)scene_unregister(&scene, "a");
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 0, "Order=1.1.0"), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), first + 1);
+    EXPECT_EQUAL(scene_register(&scene, "a", 0, "Order=1.1.0"), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), first + 1);
     scene_deinit(&scene);
 }
 
@@ -183,8 +182,8 @@ static void rule_6_another_instance_that_holds_nothing_supersedes(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     uint64_t first = incarnation_of(&scene, "a");
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 2, ""), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), first + 1);
+    EXPECT_EQUAL(scene_register(&scene, "a", 2, ""), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), first + 1);
     scene_deinit(&scene);
 }
 
@@ -196,9 +195,9 @@ static void rule_7_a_superseded_process_is_refused_for_ever(void)
     uint64_t first = incarnation_of(&scene, "a");
     (void)scene_register(&scene, "a", 2, "");
     const char *ours = mirror_head(scene.mirror)->store_id;
-    CU_ASSERT_EQUAL(register_held(&scene, 1, first, ours), QVT_ABORTED);
+    EXPECT_EQUAL(register_held(&scene, 1, first, ours), QVT_ABORTED);
     EXPECT_TEXT(scene.error.reason, "SUPERSEDED");
-    CU_ASSERT_EQUAL(scene_revision(&scene), 2);
+    EXPECT_EQUAL(scene_revision(&scene), 2);
     scene_deinit(&scene);
 }
 
@@ -207,12 +206,12 @@ static void incarnations_follow_the_clock_and_never_repeat(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), (uint64_t)scene.now_us);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), (uint64_t)scene.now_us);
     (void)scene_register(&scene, "b", 1, "");
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "b"), (uint64_t)scene.now_us + 1);
+    EXPECT_EQUAL(incarnation_of(&scene, "b"), (uint64_t)scene.now_us + 1);
     scene.now_us -= HOUR_US;
     (void)scene_register(&scene, "c", 1, "");
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "c"), incarnation_of(&scene, "b") + 1);
+    EXPECT_EQUAL(incarnation_of(&scene, "c"), incarnation_of(&scene, "b") + 1);
     scene_deinit(&scene);
 }
 
@@ -222,8 +221,8 @@ static void registering_never_moves_status_back(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_SHUTTING_DOWN);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_SHUTTING_DOWN);
     scene_deinit(&scene);
 }
 
@@ -234,10 +233,10 @@ static void a_joining_silo_becomes_active_when_status_is_left_out(void)
     scene_init(&scene);
     given_silo(&given, "a");
     given.silo.status = QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING;
-    CU_ASSERT_EQUAL(run(&scene, &given), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_JOINING);
+    EXPECT_EQUAL(run(&scene, &given), QVT_OK);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_JOINING);
     (void)scene_register(&scene, "a", 0, "");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_ACTIVE);
     scene_deinit(&scene);
 }
 
@@ -256,9 +255,9 @@ static void cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnati
         (void)scene_register(&scene, "a", 1, "");
         (void)scene_update(&scene, "a", "scheduling", (int)rows[i].before);
         (void)scene_register(&scene, "a", 1, "Order=1.0.0");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, rows[i].before);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, rows[i].before);
         (void)scene_register(&scene, "a", 2, "");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, rows[i].after);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, rows[i].after);
         scene_deinit(&scene);
     }
 }
@@ -271,24 +270,24 @@ static void what_operators_set_outlives_a_drain_and_the_restart_after_it(void)
         scene_init(&scene);
         (void)scene_register(&scene, "a", 1, "");
         (void)scene_update(&scene, "a", "scheduling", (int)schedulings[i]);
-        CU_ASSERT_EQUAL(scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->operator_scheduling, schedulings[i]);
+        EXPECT_EQUAL(scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->operator_scheduling, schedulings[i]);
         (void)scene_register(&scene, "a", 1, "Order=1.0.0");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
         (void)scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN);
         (void)scene_unregister(&scene, "a");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
         (void)scene_register(&scene, "a", 2, "");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
         (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
         (void)scene_register(&scene, "a", 3, "");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
         (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
         (void)scene_update(&scene, "a", "scheduling", SCHEDULING_SCHEDULABLE);
         (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
         (void)scene_register(&scene, "a", 4, "");
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
         scene_deinit(&scene);
     }
 }
@@ -299,7 +298,7 @@ static void register_scheduling(struct scene *scene, const char *silo_id, uint8_
     given_silo(&given, silo_id);
     given_instance(&given, instance);
     given.silo.scheduling = (Quark__Version__V1__Scheduling)scheduling;
-    CU_ASSERT_EQUAL(run(scene, &given), QVT_OK);
+    EXPECT_EQUAL(run(scene, &given), QVT_OK);
 }
 
 static void a_first_registration_may_come_staged_or_cordoned_and_never_draining(void)
@@ -314,7 +313,7 @@ static void a_first_registration_may_come_staged_or_cordoned_and_never_draining(
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         const char id[] = {(char)('a' + i), 0};
         register_scheduling(&scene, id, 1, (int)rows[i][0]);
-        CU_ASSERT_EQUAL(scene_silo(&scene, id)->scheduling, rows[i][1]);
+        EXPECT_EQUAL(scene_silo(&scene, id)->scheduling, rows[i][1]);
     }
     scene_deinit(&scene);
 }
@@ -325,13 +324,13 @@ static void only_draining_is_heard_from_a_silo_that_runs_and_nothing_from_a_new_
     scene_init(&scene);
     register_scheduling(&scene, "a", 1, SCHEDULING_SCHEDULABLE);
     register_scheduling(&scene, "a", 1, SCHEDULING_CORDONED);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     register_scheduling(&scene, "a", 1, SCHEDULING_DRAINING);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
     register_scheduling(&scene, "a", 2, SCHEDULING_DRAINING);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     register_scheduling(&scene, "a", 3, SCHEDULING_STAGED);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     scene_deinit(&scene);
 }
 
@@ -343,9 +342,9 @@ static void a_silo_that_drains_goes_on_draining_when_the_store_was_lost(void)
     given_silo(&given, "a");
     given_held(&given, 77, elsewhere);
     given.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
-    CU_ASSERT_EQUAL(run(&scene, &given), QVT_OK);
-    CU_ASSERT_EQUAL(incarnation_of(&scene, "a"), 77);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
+    EXPECT_EQUAL(run(&scene, &given), QVT_OK);
+    EXPECT_EQUAL(incarnation_of(&scene, "a"), 77);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
     scene_deinit(&scene);
 }
 
@@ -364,13 +363,13 @@ static void lease_is_clamped_and_fifteen_seconds_by_default(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->lease_ttl_ms, 15000);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->lease_ttl_ms, 15000);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct given_silo given;
         given_silo(&given, "a");
         given_lease(&given, rows[i].asked_ms);
-        CU_ASSERT_EQUAL(run(&scene, &given), QVT_OK);
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->lease_ttl_ms, rows[i].given_ms);
+        EXPECT_EQUAL(run(&scene, &given), QVT_OK);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->lease_ttl_ms, rows[i].given_ms);
     }
     scene_deinit(&scene);
 }
@@ -379,19 +378,19 @@ static void a_map_with_equal_keys_keeps_the_last_and_is_sorted(void)
 {
     struct scene scene;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "B=1.0.0 A=1.0.0 B=2.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->type_count, 2);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "B=1.0.0 A=1.0.0 B=2.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->type_count, 2);
     EXPECT_TEXT(scene_find(&scene, "B", "2.0.0"), "a");
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0 B=2.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0 B=2.0.0"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
 }
 
 static void expect_field(struct scene *scene, const struct given_silo *given, const char *field)
 {
-    CU_ASSERT_EQUAL(run(scene, given), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(run(scene, given), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene->error.field, field);
-    CU_ASSERT(scene->error.message[0] != 0);
+    EXPECT_COMPARE(scene->error.message[0], !=, 0);
 }
 
 static void bad_fields_are_refused_by_name(void)
@@ -430,7 +429,7 @@ static void bad_fields_are_refused_by_name(void)
     given_silo(&given, "a");
     given.request.silo = NULL;
     expect_field(&scene, &given, "silo");
-    CU_ASSERT_EQUAL(scene_revision(&scene), 0);
+    EXPECT_EQUAL(scene_revision(&scene), 0);
     scene_deinit(&scene);
 }
 
@@ -445,7 +444,7 @@ static void odd_ids_are_kept_as_they_are(void)
         struct given_silo given;
         given_silo(&given, ids[i]);
         given.silo.address = text("h");
-        CU_ASSERT_EQUAL(run(&scene, &given), QVT_OK);
+        EXPECT_EQUAL(run(&scene, &given), QVT_OK);
         CU_ASSERT_PTR_NOT_NULL(scene_silo(&scene, ids[i]));
     }
     scene_deinit(&scene);
@@ -459,18 +458,18 @@ static void limits_refuse_the_one_too_many(void)
     scene.limits.silos = 2;
     scene.limits.silo_types = 2;
     scene.limits.labels = 1;
-    CU_ASSERT_EQUAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "A=1 B=1"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "b", 1, ""), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "c", 1, ""), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "A=1 B=1"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "b", 1, ""), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "c", 1, ""), QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(scene.error.reason, "TOO_MANY_SILOS");
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 2, "A=1 B=1"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 2, "A=1 B=1"), QVT_OK);
     (void)scene_unregister(&scene, "a");
-    CU_ASSERT_EQUAL(scene_register(&scene, "c", 1, ""), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, ""), QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(scene_register(&scene, "c", 1, ""), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, ""), QVT_RESOURCE_EXHAUSTED);
     (void)scene_unregister(&scene, "c");
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, ""), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "b", 1, "A=1 B=1 C=1"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, ""), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "b", 1, "A=1 B=1 C=1"), QVT_INVALID_ARGUMENT);
     struct given_silo given;
     given_silo(&given, "b");
     given_label(&given, "k", "v");
@@ -485,11 +484,11 @@ static void the_first_registration_creates_the_cluster_at_revision_1(void)
     scene_init(&scene);
     EXPECT_TEXT(mirror_head(scene.mirror)->store_id, "");
     (void)scene_unregister(&scene, "nobody");
-    CU_ASSERT_EQUAL(scene_revision(&scene), 0);
+    EXPECT_EQUAL(scene_revision(&scene), 0);
     (void)scene_register(&scene, "a", 1, "");
-    CU_ASSERT_EQUAL(scene_revision(&scene), 1);
-    CU_ASSERT_EQUAL(strlen(mirror_head(scene.mirror)->store_id), STORE_ID_LEN);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_REGISTERED);
+    EXPECT_EQUAL(scene_revision(&scene), 1);
+    EXPECT_EQUAL(strlen(mirror_head(scene.mirror)->store_id), STORE_ID_LEN);
+    EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_REGISTERED);
     scene_deinit(&scene);
 }
 

@@ -14,15 +14,15 @@ static void clusters_have_plain_names(void)
     static const char *const good[] = {"default", "A.b_c-9", "...", "x"};
     static const char *const bad[] = {"", ".", "..", "a/b", "a b", "ä", long_name};
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
-        CU_ASSERT_EQUAL(validate_cluster(qvt_slice_text(good[i]), "cluster", &error), QVT_OK);
+        EXPECT_EQUAL(validate_cluster(qvt_slice_text(good[i]), "cluster", &error), QVT_OK);
     }
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        CU_ASSERT_EQUAL(validate_cluster(qvt_slice_text(bad[i]), "cluster", &error), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(validate_cluster(qvt_slice_text(bad[i]), "cluster", &error), QVT_INVALID_ARGUMENT);
         EXPECT_TEXT(error.field, "cluster");
         CU_ASSERT_PTR_EQUAL(strstr(error.message, "cluster: "), error.message);
     }
     long_name[64] = 0;
-    CU_ASSERT_EQUAL(validate_cluster(qvt_slice_text(long_name), "cluster", &error), QVT_OK);
+    EXPECT_EQUAL(validate_cluster(qvt_slice_text(long_name), "cluster", &error), QVT_OK);
 }
 
 SUITE_MAIN("server/propose/validate", SUITE_CASE(clusters_have_plain_names))

@@ -4,6 +4,7 @@
 
 #include <CUnit/CUnit.h>
 
+#include "tests/support/suite.h"
 #include "tests/unit/server/propose/questions.h"
 
 #define SCENE_BEGIN_US INT64_C(1769731200000000)
@@ -12,7 +13,7 @@ void scene_init(struct scene *scene)
 {
     *scene = (struct scene){.limits = CLUSTER_LIMITS_DEFAULT, .now_us = SCENE_BEGIN_US, .seed = 7};
     scene->entropy = entropy_seeded(&scene->seed);
-    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene->mirror, &scene->limits), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_new(&scene->mirror, &scene->limits), QVT_OK);
 }
 
 void scene_deinit(struct scene *scene)
@@ -25,14 +26,14 @@ qvt_status scene_run(struct scene *scene, const struct command *command)
 {
     struct batch *batch;
     proposal_deinit(&scene->last);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene->mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene->mirror), QVT_OK);
     if (scene->is_recovering) {
         batch_set_recovering(batch);
     }
     qvt_status status = batch_propose(batch, command, scene->now_us, &scene->entropy, &scene->last, &scene->error);
-    CU_ASSERT_EQUAL(status, scene->error.status);
+    EXPECT_EQUAL(status, scene->error.status);
     if (scene->last.change != NULL) {
-        CU_ASSERT_EQUAL_FATAL(mirror_apply(scene->mirror, scene->last.change, scene->now_us), QVT_OK);
+        EXPECT_EQUAL_FATAL(mirror_apply(scene->mirror, scene->last.change, scene->now_us), QVT_OK);
     }
     batch_free(batch);
     return status;

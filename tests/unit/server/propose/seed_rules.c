@@ -38,7 +38,7 @@ static void given(const char *silo_id, uint8_t instance, const char *types)
     given_instance(&given, instance);
     given_types(&given, types);
     struct command command = command_register(&given);
-    CU_ASSERT_EQUAL_FATAL(world.run(world.data, &command, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(world.run(world.data, &command, &error), QVT_OK);
 }
 
 static qvt_status set_versions(const char *silo_id, const char *types, qvt_error *error)
@@ -74,9 +74,9 @@ static void register_updates_membership(void)
     begin();
     given("silo-1", 1, "OrderActor=2.1.0");
     settle();
-    CU_ASSERT_EQUAL(silo("silo-1")->status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(silo("silo-1")->status, SILO_STATUS_ACTIVE);
     EXPECT_SLICE(silo("silo-1")->address, "silo-1");
-    CU_ASSERT_EQUAL(silo("silo-1")->port, 5000);
+    EXPECT_EQUAL(silo("silo-1")->port, 5000);
     CU_ASSERT_PTR_NULL(mirror_silo(mirror, qvt_slice_text("silo-2")));
     end();
 }
@@ -86,7 +86,7 @@ static void capabilities_are_returned(void)
     begin();
     given("silo-1", 1, "OrderActor=2.1.0 CartActor=1.0.0");
     settle();
-    CU_ASSERT_EQUAL(silo("silo-1")->type_count, 2);
+    EXPECT_EQUAL(silo("silo-1")->type_count, 2);
     CU_ASSERT_TRUE(has_type("silo-1", "CartActor"));
     CU_ASSERT_TRUE(has_type("silo-1", "OrderActor"));
     end();
@@ -97,7 +97,7 @@ static void no_versions_give_none(void)
     begin();
     given("silo-1", 1, "");
     settle();
-    CU_ASSERT_EQUAL(silo("silo-1")->type_count, 0);
+    EXPECT_EQUAL(silo("silo-1")->type_count, 0);
     CU_ASSERT_FALSE(has_type("silo-1", "OrderActor"));
     end();
 }
@@ -145,12 +145,12 @@ static void type_version_is_known_after_registration(void)
     qvt_error error;
     begin();
     given("silo-1", 1, "");
-    CU_ASSERT_EQUAL(set_versions("silo-1", "OrderActor=2.1.0", &error), QVT_OK);
+    EXPECT_EQUAL(set_versions("silo-1", "OrderActor=2.1.0", &error), QVT_OK);
     settle();
     const struct semver *version = mirror_silo_semver(mirror, silo("silo-1"), qvt_slice_text("OrderActor"));
     CU_ASSERT_PTR_NOT_NULL_FATAL(version);
-    CU_ASSERT_EQUAL(version->part[0], 2);
-    CU_ASSERT_EQUAL(version->part[1], 1);
+    EXPECT_EQUAL(version->part[0], 2);
+    EXPECT_EQUAL(version->part[1], 1);
     CU_ASSERT_PTR_NULL(mirror_silo_semver(mirror, silo("silo-1"), qvt_slice_text("CartActor")));
     end();
 }
@@ -160,10 +160,10 @@ static void missing_versions_are_rejected(void)
     qvt_error error;
     begin();
     given("silo-1", 1, "OrderActor=2.1.0");
-    CU_ASSERT_EQUAL(set_versions("silo-1", "", &error), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(set_versions("silo-1", "", &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "actor_type_versions");
     settle();
-    CU_ASSERT_EQUAL(silo("silo-1")->type_count, 1);
+    EXPECT_EQUAL(silo("silo-1")->type_count, 1);
     EXPECT_TEXT(find("OrderActor", "2.1.0"), "silo-1");
     end();
 }

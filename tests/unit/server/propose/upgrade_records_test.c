@@ -13,17 +13,17 @@ static void a_batch_that_lacks_upgrades_names_the_command_that_allows_them(void)
     struct batch *batch;
     struct draft draft;
     scene_init(&scene);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     draft_init(&draft, batch, scene.now_us, &scene.entropy, &scene.error);
     qvt_error_clear(&scene.error);
-    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("a"), NULL), QVT_OK);
+    EXPECT_EQUAL(draft_put(&draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("a"), NULL), QVT_OK);
     batch_limit_format(batch, RECORD_FORMAT_SILOS);
-    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("b"), NULL),
-                    QVT_FAILED_PRECONDITION);
-    CU_ASSERT_STRING_EQUAL(scene.error.reason, "STORE_FORMAT");
+    EXPECT_EQUAL(draft_put(&draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("b"), NULL),
+                 QVT_FAILED_PRECONDITION);
+    EXPECT_TEXT(scene.error.reason, "STORE_FORMAT");
     CU_ASSERT_PTR_NOT_NULL(strstr(scene.error.message, "qvtctl store upgrade --yes"));
-    CU_ASSERT_EQUAL(draft_put(&draft, RECORD_KIND_POLICY, RECORD_FIELD_POLICY, qvt_slice_text("c"), NULL), QVT_OK);
-    CU_ASSERT_EQUAL(draft.change.put_count, 2);
+    EXPECT_EQUAL(draft_put(&draft, RECORD_KIND_POLICY, RECORD_FIELD_POLICY, qvt_slice_text("c"), NULL), QVT_OK);
+    EXPECT_EQUAL(draft.change.put_count, 2);
     draft_deinit(&draft);
     batch_free(batch);
     scene_deinit(&scene);
@@ -42,18 +42,17 @@ static size_t restore(bool lacks_upgrades)
     for (uint32_t kind = RECORD_KIND_POLICY; kind <= RECORD_KIND_DRAIN;
          kind += RECORD_KIND_DRAIN - RECORD_KIND_POLICY) {
         struct image *image;
-        CU_ASSERT_EQUAL_FATAL(image_new(&image, kind, kind + 2, qvt_slice_text("a"), qvt_slice_make(NULL, 0),
-                                        (struct image_origin){1, 1}),
-                              QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(images_put(&lost.records, image), QVT_OK);
+        EXPECT_EQUAL_FATAL(image_new(&image, kind, kind + 2, qvt_slice_text("a"), qvt_slice_make(NULL, 0),
+                                     (struct image_origin){1, 1}),
+                           QVT_OK);
+        EXPECT_EQUAL_FATAL(images_put(&lost.records, image), QVT_OK);
         image_unref(image);
     }
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     if (lacks_upgrades) {
         batch_limit_format(batch, RECORD_FORMAT_SILOS);
     }
-    CU_ASSERT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error), QVT_OK);
     size_t count = proposal.change->put_count;
     proposal_deinit(&proposal);
     batch_free(batch);
@@ -64,8 +63,8 @@ static size_t restore(bool lacks_upgrades)
 
 static void an_emptied_store_gets_back_only_records_that_it_may_have(void)
 {
-    CU_ASSERT_EQUAL(restore(false), 2);
-    CU_ASSERT_EQUAL(restore(true), 1);
+    EXPECT_EQUAL(restore(false), 2);
+    EXPECT_EQUAL(restore(true), 1);
 }
 
 SUITE_MAIN("server/propose/upgrade_records", SUITE_CASE(a_batch_that_lacks_upgrades_names_the_command_that_allows_them),

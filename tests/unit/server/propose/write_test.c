@@ -53,8 +53,8 @@ static void etag_is_the_text_of_the_records_last_change(void)
     const struct position *head = mirror_head(scene.mirror);
     position_format(expected, head->revision, head->token);
     EXPECT_SLICE(scene_silo(&scene, "b")->etag, expected);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "b")->mod_revision, 2);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->mod_revision, 1);
+    EXPECT_EQUAL(scene_silo(&scene, "b")->mod_revision, 2);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->mod_revision, 1);
     scene_deinit(&scene);
 }
 
@@ -69,14 +69,14 @@ static void if_match_that_differs_is_aborted_with_the_current_etag(void)
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.if_match = etag;
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     update.silo.port = 7000;
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_ABORTED);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_ABORTED);
     EXPECT_TEXT(scene.error.reason, "ETAG_MISMATCH");
     EXPECT_TEXT(scene.error.facts[0].name, "etag");
     copy_etag(&scene, "a", etag);
     EXPECT_TEXT(scene.error.facts[0].value, etag);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 6000);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->port, 6000);
     scene_deinit(&scene);
 }
 
@@ -89,14 +89,14 @@ static void a_repeated_request_id_changes_nothing_and_answers_as_before(void)
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.request_id = text("r-1");
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     struct position first = scene.last.position;
     (void)scene_update(&scene, "a", "port", 7000);
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     CU_ASSERT_TRUE(position_equal(&scene.last.position, &first));
-    CU_ASSERT_EQUAL(image_origin(scene.last.image).revision, first.revision);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 7000);
+    EXPECT_EQUAL(image_origin(scene.last.image).revision, first.revision);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->port, 7000);
     scene_deinit(&scene);
 }
 
@@ -109,16 +109,16 @@ static void a_request_is_known_longer_than_its_change_is_kept(void)
     limits.history_changes = 1;
     scene_init(&scene);
     mirror_free(scene.mirror);
-    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene.mirror, &limits), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_new(&scene.mirror, &limits), QVT_OK);
     (void)scene_register(&scene, "a", 1, "");
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.request_id = text("r-1");
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     (void)scene_update(&scene, "a", "port", 7000);
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 7000);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->port, 7000);
     scene_deinit(&scene);
 }
 
@@ -130,18 +130,18 @@ static void a_request_whose_change_is_kept_is_known(void)
     limits.history_us *= 6;
     scene_init(&scene);
     mirror_free(scene.mirror);
-    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene.mirror, &limits), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_new(&scene.mirror, &limits), QVT_OK);
     (void)scene_register(&scene, "a", 1, "");
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.request_id = text("r-1");
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     scene.now_us += limits.history_us / 2;
     (void)scene_update(&scene, "a", "port", 7000);
-    CU_ASSERT_EQUAL(mirror_history_first(scene.mirror), 1);
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(mirror_history_first(scene.mirror), 1);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 7000);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->port, 7000);
     scene_deinit(&scene);
 }
 
@@ -157,7 +157,7 @@ static void a_request_id_of_another_record_is_refused(void)
     update.request.request_id = text("r-1");
     (void)run_update(&scene, &update);
     update.request.silo_id = text("b");
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "request_id");
     scene_deinit(&scene);
 }
@@ -211,15 +211,15 @@ static void a_request_id_of_another_write_on_the_same_record_is_refused(void)
     scene_init(&scene);
     for (size_t i = 0; i < 7; i++) {
         given_writes(&first, text(ids[i]));
-        CU_ASSERT_EQUAL(scene_run(&scene, &first.commands[i]), QVT_OK);
+        EXPECT_EQUAL(scene_run(&scene, &first.commands[i]), QVT_OK);
         CU_ASSERT_PTR_NOT_NULL(scene.last.change);
         uint64_t revision = scene_revision(&scene);
         given_writes(&again, text(ids[i]));
         for (size_t k = 0; k < 7; k++) {
-            CU_ASSERT_EQUAL(scene_run(&scene, &again.commands[k]), k == i ? QVT_OK : QVT_INVALID_ARGUMENT);
+            EXPECT_EQUAL(scene_run(&scene, &again.commands[k]), k == i ? QVT_OK : QVT_INVALID_ARGUMENT);
             CU_ASSERT(k == i || strcmp(scene.error.field, "request_id") == 0);
         }
-        CU_ASSERT_EQUAL(scene_revision(&scene), revision);
+        EXPECT_EQUAL(scene_revision(&scene), revision);
     }
     scene_deinit(&scene);
 }
@@ -237,9 +237,9 @@ static void a_repeat_may_list_its_maps_in_another_order(void)
         given.request.request_id = text("r-1");
         given.request.who = text(i == 0 ? "ada" : "bob");
         struct command command = command_register(&given);
-        CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+        EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     }
-    CU_ASSERT_EQUAL(scene_revision(&scene), 1);
+    EXPECT_EQUAL(scene_revision(&scene), 1);
     scene_deinit(&scene);
 }
 
@@ -254,11 +254,11 @@ static void who_why_and_request_id_are_in_the_change(void)
     update.request.request_id = text("r-1");
     update.request.who = text("ada");
     update.request.why = text("moved");
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     EXPECT_SLICE(scene.last.change->who, "ada");
     EXPECT_SLICE(scene.last.change->why, "moved");
     EXPECT_SLICE(scene.last.change->request_id, "r-1");
-    CU_ASSERT_EQUAL(scene.last.change->time_us, scene.now_us);
+    EXPECT_EQUAL(scene.last.change->time_us, scene.now_us);
     scene_deinit(&scene);
 }
 
@@ -273,7 +273,7 @@ static void an_older_incarnation_is_superseded_in_every_write(void)
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.incarnation = old;
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_ABORTED);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_ABORTED);
     EXPECT_TEXT(scene.error.reason, "SUPERSEDED");
 
     Quark__Version__V1__UnregisterSiloRequest leave;
@@ -281,15 +281,15 @@ static void an_older_incarnation_is_superseded_in_every_write(void)
     leave.silo_id = text("a");
     leave.incarnation = old;
     struct command command = {.kind = COMMAND_UNREGISTER_SILO, .unregister_silo = &leave};
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_ABORTED);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_ABORTED);
 
     Quark__Version__V1__RegisterSiloVersionsRequest request;
     struct given_versions versions;
     given_versions(&request, &versions, "a", "Order=1.0.0");
     request.incarnation = old;
     command = (struct command){.kind = COMMAND_REGISTER_VERSIONS, .register_versions = &request};
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_ABORTED);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 2);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_ABORTED);
+    EXPECT_EQUAL(scene_revision(&scene), 2);
     scene_deinit(&scene);
 }
 
@@ -298,18 +298,18 @@ static void status_only_moves_forward(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_JOINING), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN), QVT_OK);
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_ACTIVE), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_DEAD), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_LEFT);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
+    EXPECT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_JOINING), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN), QVT_OK);
+    EXPECT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_ACTIVE), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_DEAD), QVT_OK);
+    EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_LEFT);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
     scene_deinit(&scene);
 }
 
 static void expect_expired(struct scene *scene, const struct update *update)
 {
-    CU_ASSERT_EQUAL(run_update(scene, update), QVT_NOT_FOUND);
+    EXPECT_EQUAL(run_update(scene, update), QVT_NOT_FOUND);
     EXPECT_TEXT(scene->error.reason, "LEASE_EXPIRED");
 }
 
@@ -335,7 +335,7 @@ static void a_dead_incarnation_leaves_once_and_is_final(void)
     update.paths[1] = text("port");
     update.mask.n_paths = 2;
     expect_expired(&scene, &update);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 2);
+    EXPECT_EQUAL(scene_revision(&scene), 2);
     scene_deinit(&scene);
 }
 
@@ -347,9 +347,9 @@ static void operators_cordon_and_stage_a_silo_id_that_is_dead(void)
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_unregister(&scene, "a");
     for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++) {
-        CU_ASSERT_EQUAL(scene_update(&scene, "a", "scheduling", (int)choices[i]), QVT_OK);
-        CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_UPDATED);
-        CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, choices[i]);
+        EXPECT_EQUAL(scene_update(&scene, "a", "scheduling", (int)choices[i]), QVT_OK);
+        EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_UPDATED);
+        EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, choices[i]);
     }
     scene_deinit(&scene);
 }
@@ -363,12 +363,12 @@ static void only_masked_fields_change(void)
     given_update(&update, "a", "address");
     update.silo.address = text("10.9.9.9");
     update.silo.port = 1;
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     EXPECT_SLICE(scene_silo(&scene, "a")->address, "10.9.9.9");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 5000);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->port, 5000);
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a");
     given_update(&update, "a", "incarnation");
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "update_mask");
     scene_deinit(&scene);
 }
@@ -382,12 +382,12 @@ static void values_of_another_silo_are_refused(void)
     given_update(&update, "a", "port");
     update.silo.silo_id = text("b");
     update.silo.port = 1;
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "silo.silo_id");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 5000);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->port, 5000);
     update.silo.silo_id = text("a");
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 1);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->port, 1);
     scene_deinit(&scene);
 }
 
@@ -398,11 +398,11 @@ static void without_mask_what_is_set_changes(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     given_update(&update, "a", "");
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
     update.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_CORDONED;
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_CORDONED);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->port, 5000);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_CORDONED);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->port, 5000);
     scene_deinit(&scene);
 }
 
@@ -417,9 +417,9 @@ static void one_update_ends_a_draining_silo_and_lifts_its_cordon(void)
     given_update(&update, "a", "");
     update.silo.status = QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
     update.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     scene_deinit(&scene);
 }
 
@@ -434,10 +434,10 @@ static void a_silo_with_the_longest_record_allowed_can_leave(void)
     scene_init(&scene);
     mirror_free(scene.mirror);
     scene.limits.registration_bytes = (uint32_t)bytes;
-    CU_ASSERT_EQUAL_FATAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
+    EXPECT_EQUAL_FATAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
     scene_deinit(&scene);
 }
 
@@ -451,12 +451,12 @@ static void labels_are_replaced_and_can_be_emptied(void)
     given_label(&given, "rack", "7");
     given_label(&given, "disk", "");
     struct command command = command_register(&given);
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     CU_ASSERT_TRUE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack=7")));
     CU_ASSERT_TRUE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("disk")));
     CU_ASSERT_FALSE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack=8")));
     given_update(&update, "a", "labels");
-    CU_ASSERT_EQUAL(run_update(&scene, &update), QVT_OK);
+    EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     CU_ASSERT_FALSE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack")));
     scene_deinit(&scene);
 }
@@ -466,9 +466,9 @@ static void an_update_that_changes_nothing_makes_no_change(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "port", 5000), QVT_OK);
+    EXPECT_EQUAL(scene_update(&scene, "a", "port", 5000), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 1);
+    EXPECT_EQUAL(scene_revision(&scene), 1);
     scene_deinit(&scene);
 }
 
@@ -477,14 +477,14 @@ static void unregistering_is_final_once_and_harmless_again(void)
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0");
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_LEFT);
+    EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_LEFT);
     EXPECT_TEXT(scene_find(&scene, "Order", ""), "");
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "nobody"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "nobody"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.image);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 2);
+    EXPECT_EQUAL(scene_revision(&scene), 2);
     scene_deinit(&scene);
 }
 
@@ -494,17 +494,17 @@ static void versions_are_replaced_and_everything_else_untouched(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0 Cart=1.0.0");
     (void)scene_update(&scene, "a", "scheduling", SCHEDULING_STAGED);
-    CU_ASSERT_EQUAL(scene_versions(&scene, "a", "Order=2.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_STAGED);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "a")->type_count, 1);
-    CU_ASSERT_EQUAL(mirror_candidate_count(scene.mirror, qvt_slice_text("Cart")), 0);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->actor_types, 1);
-    CU_ASSERT_EQUAL(scene.last.change->previous_type_count, 2);
+    EXPECT_EQUAL(scene_versions(&scene, "a", "Order=2.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_STAGED);
+    EXPECT_EQUAL(scene_silo(&scene, "a")->type_count, 1);
+    EXPECT_EQUAL(mirror_candidate_count(scene.mirror, qvt_slice_text("Cart")), 0);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->actor_types, 1);
+    EXPECT_EQUAL(scene.last.change->previous_type_count, 2);
     EXPECT_SLICE(scene.last.change->previous_types[0], "Cart");
-    CU_ASSERT_EQUAL(scene_versions(&scene, "nobody", "Order=2.0.0"), QVT_NOT_FOUND);
+    EXPECT_EQUAL(scene_versions(&scene, "nobody", "Order=2.0.0"), QVT_NOT_FOUND);
     EXPECT_TEXT(scene.error.reason, "SILO_NOT_FOUND");
     (void)scene_unregister(&scene, "a");
-    CU_ASSERT_EQUAL(scene_versions(&scene, "a", "Order=2.0.0"), QVT_NOT_FOUND);
+    EXPECT_EQUAL(scene_versions(&scene, "a", "Order=2.0.0"), QVT_NOT_FOUND);
     EXPECT_TEXT(scene.error.reason, "LEASE_EXPIRED");
     scene_deinit(&scene);
 }
@@ -547,19 +547,19 @@ static void a_types_own_policy_rules_over_the_clusters_default(void)
     struct placement_rules rules;
     scene_init(&scene);
     CU_ASSERT_PTR_NULL(mirror_policy_for(scene.mirror, qvt_slice_text("Order"), &rules));
-    CU_ASSERT_EQUAL(rules.mode, COMPATIBILITY_MODE_STRICT);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 1);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MINOR);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").min_ready, 2);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^1.2", ""), QVT_OK);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_RANGE);
+    EXPECT_EQUAL(rules.mode, COMPATIBILITY_MODE_STRICT);
+    EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "", ""), QVT_OK);
+    EXPECT_EQUAL(scene_revision(&scene), 1);
+    EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MINOR);
+    EXPECT_EQUAL(rules_of(&scene, "Order").min_ready, 2);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^1.2", ""), QVT_OK);
+    EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_RANGE);
     EXPECT_SLICE(rules_of(&scene, "Order").range, "^1.2");
-    CU_ASSERT_EQUAL(rules_of(&scene, "Cart").mode, COMPATIBILITY_MODE_MINOR);
-    CU_ASSERT_EQUAL(mirror_counts(scene.mirror)->policies, 2);
-    CU_ASSERT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MINOR);
-    CU_ASSERT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
+    EXPECT_EQUAL(rules_of(&scene, "Cart").mode, COMPATIBILITY_MODE_MINOR);
+    EXPECT_EQUAL(mirror_counts(scene.mirror)->policies, 2);
+    EXPECT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
+    EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MINOR);
+    EXPECT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
 }
@@ -569,14 +569,14 @@ static void what_a_types_policy_leaves_open_follows_the_clusters_default(void)
     struct scene scene;
     struct placement_rules rules;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_UNSPECIFIED, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_STRICT);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MAJOR, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MAJOR);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_UNSPECIFIED, "", ""), QVT_OK);
+    EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_STRICT);
+    EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MAJOR, "", ""), QVT_OK);
+    EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MAJOR);
     const struct mirror_policy *policy = mirror_policy_for(scene.mirror, qvt_slice_text("Order"), &rules);
     EXPECT_SLICE(policy->actor_type, "Order");
-    CU_ASSERT_EQUAL(policy->mod_revision, 1);
-    CU_ASSERT_EQUAL(policy->rules.mode, COMPATIBILITY_MODE_UNSPECIFIED);
+    EXPECT_EQUAL(policy->mod_revision, 1);
+    EXPECT_EQUAL(policy->rules.mode, COMPATIBILITY_MODE_UNSPECIFIED);
     scene_deinit(&scene);
 }
 
@@ -589,8 +589,8 @@ static void only_active_silos_are_listed_with_their_capabilities(void)
     (void)scene_register(&scene, "b", 2, "Order=1.0.0");
     (void)scene_register(&scene, "c", 3, "Order=1.0.0");
     (void)scene_register(&scene, "d", 4, "Order=1.0.0");
-    CU_ASSERT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN), QVT_OK);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "c"), QVT_OK);
+    EXPECT_EQUAL(scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "c"), QVT_OK);
     ask_capable(scene.mirror, ids, sizeof ids);
     EXPECT_TEXT(ids, "b d");
     scene_deinit(&scene);
@@ -600,17 +600,17 @@ static void policies_are_checked_and_etag_guarded(void)
 {
     struct scene scene;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", 17, "", ""), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(set_policy(&scene, "Order", 17, "", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.mode");
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^x^", ""), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^x^", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.range");
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", "1.0000000000000000"), QVT_ABORTED);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", ""), QVT_OK);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", "1.0000000000000000"), QVT_ABORTED);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", ""), QVT_OK);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", ""), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_MAJOR, "", "1.0000000000000000"), QVT_ABORTED);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_MAJOR, "", "1.0000000000000000"), QVT_ABORTED);
     EXPECT_TEXT(scene.error.reason, "ETAG_MISMATCH");
-    CU_ASSERT_EQUAL(mirror_policy(scene.mirror, qvt_slice_text("Order"))->rules.mode, COMPATIBILITY_MODE_PATCH);
+    EXPECT_EQUAL(mirror_policy(scene.mirror, qvt_slice_text("Order"))->rules.mode, COMPATIBILITY_MODE_PATCH);
     scene_deinit(&scene);
 }
 
@@ -618,13 +618,13 @@ static void the_mode_range_needs_a_range_of_its_own_or_inherited(void)
 {
     struct scene scene;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_RANGE, "", ""), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_RANGE, "", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.range");
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.range");
-    CU_ASSERT_EQUAL(scene_revision(&scene), 0);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "^1", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_OK);
+    EXPECT_EQUAL(scene_revision(&scene), 0);
+    EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "^1", ""), QVT_OK);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_OK);
     EXPECT_SLICE(rules_of(&scene, "Order").range, "^1");
     scene_deinit(&scene);
 }
@@ -633,18 +633,18 @@ static void a_range_that_others_inherit_stays(void)
 {
     struct scene scene;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Cart", COMPATIBILITY_MODE_MINOR, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_OK);
-    CU_ASSERT_EQUAL(delete_policy(&scene, ""), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
+    EXPECT_EQUAL(set_policy(&scene, "Cart", COMPATIBILITY_MODE_MINOR, "", ""), QVT_OK);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_OK);
+    EXPECT_EQUAL(delete_policy(&scene, ""), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "RANGE_INHERITED");
     EXPECT_TEXT(scene.error.facts[0].value, "Order");
-    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "", ""), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 3);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "^2", ""), QVT_OK);
-    CU_ASSERT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^3", ""), QVT_OK);
-    CU_ASSERT_EQUAL(delete_policy(&scene, ""), QVT_OK);
-    CU_ASSERT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
+    EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "", ""), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_revision(&scene), 3);
+    EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "^2", ""), QVT_OK);
+    EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^3", ""), QVT_OK);
+    EXPECT_EQUAL(delete_policy(&scene, ""), QVT_OK);
+    EXPECT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
     scene_deinit(&scene);
 }
 
@@ -657,7 +657,7 @@ static void a_range_inherited_within_one_batch_stays(void)
     Quark__Version__V1__DeletePolicyRequest delete;
     Quark__Version__V1__Policy policy;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
+    EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
     quark__version__v1__set_policy_request__init(&set);
     quark__version__v1__delete_policy_request__init(&delete);
     quark__version__v1__policy__init(&policy);
@@ -666,10 +666,10 @@ static void a_range_inherited_within_one_batch_stays(void)
     policy.mode = QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_RANGE;
     const struct command commands[] = {{.kind = COMMAND_SET_POLICY, .set_policy = &set},
                                        {.kind = COMMAND_DELETE_POLICY, .delete_policy = &delete}};
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (size_t i = 0; i < 2; i++) {
-        CU_ASSERT_EQUAL(batch_propose(batch, &commands[i], scene.now_us, &scene.entropy, &proposal, &scene.error),
-                        i == 0 ? QVT_OK : QVT_FAILED_PRECONDITION);
+        EXPECT_EQUAL(batch_propose(batch, &commands[i], scene.now_us, &scene.entropy, &proposal, &scene.error),
+                     i == 0 ? QVT_OK : QVT_FAILED_PRECONDITION);
         proposal_deinit(&proposal);
     }
     batch_free(batch);

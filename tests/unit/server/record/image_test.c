@@ -29,7 +29,7 @@ static void expect_message_encodes_as_value(const struct image *image)
 {
     uint8_t bytes[1024];
     CU_ASSERT_PTR_NOT_NULL_FATAL(image_message(image));
-    CU_ASSERT_FATAL(protobuf_c_message_get_packed_size(image_message(image)) <= sizeof bytes);
+    EXPECT_COMPARE_FATAL(protobuf_c_message_get_packed_size(image_message(image)), <=, sizeof bytes);
     const size_t len = protobuf_c_message_pack(image_message(image), bytes);
     CU_ASSERT_TRUE(qvt_slice_equal(qvt_slice_make(bytes, len), image_value(image)));
 }
@@ -38,7 +38,7 @@ static struct image *read_image(uint32_t kind, qvt_slice value)
 {
     struct image *image;
     const struct image_origin origin = {.revision = 1};
-    CU_ASSERT_EQUAL_FATAL(image_new(&image, kind, 0, qvt_slice_text("00/Order"), value, origin), QVT_OK);
+    EXPECT_EQUAL_FATAL(image_new(&image, kind, 0, qvt_slice_text("00/Order"), value, origin), QVT_OK);
     return image;
 }
 
@@ -49,15 +49,15 @@ static void records_that_were_just_encoded_are_not_parsed(void)
     scene_begin_rollouts(&scene, &start, 3);
     scene_register_many(&scene, "new", 2, "Order=2.0.0");
     parsed = 0;
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
-    CU_ASSERT_EQUAL(scene_update(&scene, "new1", "scheduling", SCHEDULING_DRAINING), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
+    EXPECT_EQUAL(scene_update(&scene, "new1", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     expect_message_encodes_as_value(mirror_last_rollout(scene.mirror, owner_type(qvt_slice_text("Order"))));
     expect_message_encodes_as_value(mirror_type_state(scene.mirror, qvt_slice_text("Order"))->image);
     expect_message_encodes_as_value(mirror_drain(scene.mirror, qvt_slice_text("new1")).image);
-    CU_ASSERT_EQUAL(parsed, 0);
+    EXPECT_EQUAL(parsed, 0);
     scene_deinit(&scene);
 }
 
@@ -65,15 +65,15 @@ static void record_from_the_store_is_parsed_once_and_keeps_unknown_fields(void)
 {
     enum { CURRENT_VERSION = 2, ROLLED_BACK_VERSIONS = 7, UNKNOWN = 99 };
     struct buf value = BUF_INIT;
-    CU_ASSERT_EQUAL(wire_put_text(&value, CURRENT_VERSION, qvt_slice_text("1.0.0")), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(&value, ROLLED_BACK_VERSIONS, qvt_slice_text("2.0.0")), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(&value, ROLLED_BACK_VERSIONS, qvt_slice_text("3.0.0")), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_text(&value, UNKNOWN, qvt_slice_text("of a newer tracker")), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&value, CURRENT_VERSION, qvt_slice_text("1.0.0")), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&value, ROLLED_BACK_VERSIONS, qvt_slice_text("2.0.0")), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&value, ROLLED_BACK_VERSIONS, qvt_slice_text("3.0.0")), QVT_OK);
+    EXPECT_EQUAL(wire_put_text(&value, UNKNOWN, qvt_slice_text("of a newer tracker")), QVT_OK);
     parsed = 0;
     struct image *image = read_image(RECORD_KIND_ACTOR_TYPE, buf_slice(&value));
     buf_deinit(&value);
     expect_message_encodes_as_value(image);
-    CU_ASSERT_EQUAL(parsed, 1);
+    EXPECT_EQUAL(parsed, 1);
     image_unref(image);
 }
 
@@ -84,7 +84,7 @@ static void record_of_homes_keeps_its_slots(void)
     for (uint32_t i = 1; i < HOME_BLOCK_SLOTS; i++) {
         slots[i] = (struct home_slot){.holder = 1 + i % 5, .term = 7, .is_pinned = i == 31};
     }
-    CU_ASSERT_EQUAL(home_block_write(&value, slots), QVT_OK);
+    EXPECT_EQUAL(home_block_write(&value, slots), QVT_OK);
     struct image *image = read_image(RECORD_KIND_HOMES, buf_slice(&value));
     image_homes(image, kept);
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
@@ -102,7 +102,7 @@ static void mirror_refuses_damaged_records(void)
     scene_init(&scene);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         struct image *image = read_image(kinds[i], qvt_slice_text("\x0a\x7f"));
-        CU_ASSERT_EQUAL(mirror_load_record(scene.mirror, image), QVT_DATA_LOSS);
+        EXPECT_EQUAL(mirror_load_record(scene.mirror, image), QVT_DATA_LOSS);
         image_unref(image);
     }
     scene_deinit(&scene);

@@ -29,7 +29,7 @@ static void repack(struct buf *bytes, silo_info **out)
 {
     *out = quark__version__v1__silo_info__unpack(NULL, bytes->len, bytes->data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(*out);
-    CU_ASSERT_EQUAL((*out)->base.n_unknown_fields, 0);
+    EXPECT_EQUAL((*out)->base.n_unknown_fields, 0);
     size_t len = quark__version__v1__silo_info__get_packed_size(*out);
     uint8_t *packed = malloc(len);
     CU_ASSERT_PTR_NOT_NULL_FATAL(packed);
@@ -51,9 +51,9 @@ static void encode(const silo_info *asked, struct buf *out)
                                             .operator_scheduling = SCHEDULING_CORDONED,
                                             .suspect = true,
                                             .unhealthy = true};
-    CU_ASSERT_EQUAL_FATAL(map_collect_labels(&silo.labels, asked), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(map_collect_versions(&silo.versions, asked), QVT_OK);
-    CU_ASSERT_EQUAL(new_silo_encode(&silo, out), QVT_OK);
+    EXPECT_EQUAL_FATAL(map_collect_labels(&silo.labels, asked), QVT_OK);
+    EXPECT_EQUAL_FATAL(map_collect_versions(&silo.versions, asked), QVT_OK);
+    EXPECT_EQUAL(new_silo_encode(&silo, out), QVT_OK);
     map_deinit(&silo.labels);
     map_deinit(&silo.versions);
 }
@@ -116,20 +116,20 @@ static void every_field_is_written_as_protobuf_c_does(void)
 
     encode(&asked, &bytes);
     repack(&bytes, &read);
-    CU_ASSERT_EQUAL(read->incarnation, UINT64_MAX);
-    CU_ASSERT_EQUAL(read->lease_ttl->seconds * 1000 + read->lease_ttl->nanos / 1000000, TTL_MS);
-    CU_ASSERT_EQUAL(read->registered_at->seconds * 1000000 + read->registered_at->nanos / 1000, REGISTERED_US);
+    EXPECT_EQUAL(read->incarnation, UINT64_MAX);
+    EXPECT_EQUAL(read->lease_ttl->seconds * 1000 + read->lease_ttl->nanos / 1000000, TTL_MS);
+    EXPECT_EQUAL(read->registered_at->seconds * 1000000 + read->registered_at->nanos / 1000, REGISTERED_US);
     EXPECT_TEXT(read->etag, "300.0123456789abcdef");
-    CU_ASSERT_EQUAL((int)read->scheduling_after_drain, SCHEDULING_CORDONED);
+    EXPECT_EQUAL((int)read->scheduling_after_drain, SCHEDULING_CORDONED);
     EXPECT_TEXT(read->region_id, "region");
     EXPECT_TEXT(read->build_id, "build");
-    CU_ASSERT_EQUAL(read->deploy_epoch, UINT64_MAX);
-    CU_ASSERT_EQUAL(read->_shard_group_id_case, asked._shard_group_id_case);
-    CU_ASSERT_EQUAL_FATAL(read->n_actor_type_versions, 2);
-    CU_ASSERT_EQUAL(read->actor_type_versions[0]->value->contract_fingerprint, 0x0123456789abcdef);
-    CU_ASSERT_EQUAL(read->actor_type_versions[0]->value->state_schema->reads_max, 300);
-    CU_ASSERT_EQUAL(read->actor_type_versions[0]->value->homed, full.homed);
-    CU_ASSERT_EQUAL(read->peer_port, 65534);
+    EXPECT_EQUAL(read->deploy_epoch, UINT64_MAX);
+    EXPECT_EQUAL(read->_shard_group_id_case, asked._shard_group_id_case);
+    EXPECT_EQUAL_FATAL(read->n_actor_type_versions, 2);
+    EXPECT_EQUAL(read->actor_type_versions[0]->value->contract_fingerprint, 0x0123456789abcdef);
+    EXPECT_EQUAL(read->actor_type_versions[0]->value->state_schema->reads_max, 300);
+    EXPECT_EQUAL(read->actor_type_versions[0]->value->homed, full.homed);
+    EXPECT_EQUAL(read->peer_port, 65534);
     EXPECT_TEXT(read->peer_certificate, long_text);
     quark__version__v1__silo_info__free_unpacked(read, NULL);
     buf_deinit(&bytes);
@@ -144,14 +144,14 @@ static void defaults_are_not_written(void)
     asked.silo_id = text("s");
     encode(&asked, &bytes);
     repack(&bytes, &read);
-    CU_ASSERT_EQUAL(read->n_labels + read->n_actor_type_versions, 0);
+    EXPECT_EQUAL(read->n_labels + read->n_actor_type_versions, 0);
     quark__version__v1__silo_info__free_unpacked(read, NULL);
     buf_deinit(&bytes);
 }
 
 static void put(struct buf *out, uint32_t number, const char *text)
 {
-    CU_ASSERT_EQUAL(wire_put_bytes(out, number, qvt_slice_text(text)), QVT_OK);
+    EXPECT_EQUAL(wire_put_bytes(out, number, qvt_slice_text(text)), QVT_OK);
 }
 
 static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
@@ -163,8 +163,8 @@ static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
     const struct image_origin origin = {.revision = 1};
     /* Fields of later versions, 30 and 99, stay; so does the region, which no patch replaces. */
     put(&old, SILO_INFO_FIELD_SILO_ID, "s");
-    CU_ASSERT_EQUAL(wire_put_varint(&old, SILO_INFO_FIELD_PORT, 1), QVT_OK);
-    CU_ASSERT_EQUAL(wire_put_varint(&old, SILO_INFO_FIELD_SUSPECT, 1), QVT_OK);
+    EXPECT_EQUAL(wire_put_varint(&old, SILO_INFO_FIELD_PORT, 1), QVT_OK);
+    EXPECT_EQUAL(wire_put_varint(&old, SILO_INFO_FIELD_SUSPECT, 1), QVT_OK);
     put(&old, SILO_INFO_FIELD_REGION_ID, "region");
     put(&old, SILO_INFO_FIELD_LABELS, "");
     put(&old, SILO_INFO_FIELD_LABELS, "");
@@ -173,18 +173,18 @@ static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
     put(&old, 99, "new version's");
     put(&expected, SILO_INFO_FIELD_SILO_ID, "s");
     put(&expected, SILO_INFO_FIELD_ADDRESS, "10.0.0.1");
-    CU_ASSERT_EQUAL(wire_put_varint(&expected, SILO_INFO_FIELD_PORT, 1), QVT_OK);
+    EXPECT_EQUAL(wire_put_varint(&expected, SILO_INFO_FIELD_PORT, 1), QVT_OK);
     put(&expected, SILO_INFO_FIELD_REGION_ID, "region");
-    CU_ASSERT_EQUAL(wire_put_varint(&expected, SILO_INFO_FIELD_MOD_REVISION, 7), QVT_OK);
+    EXPECT_EQUAL(wire_put_varint(&expected, SILO_INFO_FIELD_MOD_REVISION, 7), QVT_OK);
     put(&expected, SILO_INFO_FIELD_ETAG, "7.x");
     put(&expected, 30, "new version's");
     put(&expected, 99, "new version's");
     const struct silo_patch patch = {.fields = SILO_PATCH_ADDRESS | SILO_PATCH_SUSPECT | SILO_PATCH_LABELS,
                                      .address = qvt_slice_text("10.0.0.1"),
                                      .port = 2};
-    CU_ASSERT_EQUAL_FATAL(
+    EXPECT_EQUAL_FATAL(
         image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
-    CU_ASSERT_EQUAL(silo_patch_encode(image, &patch, 7, "7.x", &out), QVT_OK);
+    EXPECT_EQUAL(silo_patch_encode(image, &patch, 7, "7.x", &out), QVT_OK);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&out), buf_slice(&expected)));
     image_unref(image);
     buf_deinit(&old);
@@ -202,11 +202,11 @@ static void a_patch_has_room_for_fields_that_the_record_did_not_have(void)
         struct buf out = BUF_INIT;
         buf_clear(&old);
         put(&old, SILO_INFO_FIELD_REGION_ID, region);
-        CU_ASSERT_EQUAL_FATAL(
+        EXPECT_EQUAL_FATAL(
             image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("s"), buf_slice(&old), origin),
             QVT_OK);
-        CU_ASSERT_EQUAL(silo_patch_encode(image, &nothing, UINT64_MAX, "7.x", &out), QVT_OK);
-        CU_ASSERT_EQUAL(out.len, old.len + 12 + 6);
+        EXPECT_EQUAL(silo_patch_encode(image, &nothing, UINT64_MAX, "7.x", &out), QVT_OK);
+        EXPECT_EQUAL(out.len, old.len + 12 + 6);
 
         image_unref(image);
         buf_deinit(&out);

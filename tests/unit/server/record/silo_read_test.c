@@ -79,7 +79,7 @@ static void roll_record(struct buf *out)
     buf_clear(out);
     put_message(&encoder, &quark__version__v1__silo_info__descriptor,
                 LAST_FIELDS[roll(sizeof LAST_FIELDS / sizeof LAST_FIELDS[0])]);
-    CU_ASSERT_EQUAL_FATAL(encoder.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(encoder.status, QVT_OK);
 }
 
 /* ---- comparing ---- */
@@ -105,7 +105,7 @@ static bool is_regular(const ProtobufCMessageDescriptor *message, qvt_slice byte
     return true;
 }
 
-#define EXPECT_SAME(member) CU_ASSERT_FATAL(now->member == old->member)
+#define EXPECT_SAME(member) EXPECT_EQUAL_FATAL(now->member, old->member)
 #define EXPECT_SAME_SLICE(member) CU_ASSERT_FATAL(qvt_slice_equal(now->member, old->member))
 
 static void compare_version(const struct silo_view_version *now, const struct silo_view_version *old)
@@ -187,12 +187,12 @@ static bool compare_readers(qvt_slice record)
 {
     struct image *image;
     const struct image_origin origin = {.revision = 1, .time_us = 7};
-    CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("a"), record, origin),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("a"), record, origin),
+                       QVT_OK);
 
     struct mirror_silo now, old;
     const qvt_status status = old_reader_parse(&old, image);
-    CU_ASSERT_EQUAL_FATAL(silo_view_parse(&now, image), status);
+    EXPECT_EQUAL_FATAL(silo_view_parse(&now, image), status);
     if (status == QVT_OK) {
         compare_views(&now, &old);
     }
@@ -213,7 +213,8 @@ static void records_of_each_release_read_as_before(void)
         accepted += compare_readers(buf_slice(&record));
     }
 
-    CU_ASSERT(accepted > RECORDS / 2 && accepted < RECORDS); /* some have no known status */
+    EXPECT_COMPARE(accepted, >, RECORDS / 2);
+    EXPECT_COMPARE(accepted, <, RECORDS); /* some have no known status */
     buf_deinit(&record);
 }
 
@@ -236,7 +237,7 @@ static void cut_records_and_wrong_bytes_read_as_before(void)
         }
     }
 
-    CU_ASSERT(accepted > RECORDS * DAMAGES / 4);
+    EXPECT_COMPARE(accepted, >, RECORDS * DAMAGES / 4);
     buf_deinit(&record);
 }
 

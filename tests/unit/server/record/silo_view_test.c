@@ -98,7 +98,7 @@ static void expect_versions(const struct mirror_silo *view, const struct map *ve
 {
     qvt_slice rest = view->versions, names = view->versions, name;
     struct silo_view_version version;
-    CU_ASSERT_EQUAL(view->type_count, versions->count);
+    EXPECT_EQUAL(view->type_count, versions->count);
     for (size_t i = 0; i < versions->count; i++) {
         const char *asked = versions->entries[i].version->version;
         CU_ASSERT_TRUE_FATAL(silo_view_next_version(&rest, &version));
@@ -120,20 +120,20 @@ static void expect_view(const struct mirror_silo *view, const struct new_silo *s
     EXPECT_SLICE(view->zone_id, silo->asked->zone_id);
     EXPECT_SLICE(view->etag, silo->etag);
     CU_ASSERT_TRUE(qvt_slice_equal(view->instance_id, incarnation->instance_id));
-    CU_ASSERT_EQUAL(view->incarnation, incarnation->number);
-    CU_ASSERT_EQUAL(view->mod_revision, silo->mod_revision);
-    CU_ASSERT_EQUAL(view->registered_at_us, incarnation->registered_at_us);
-    CU_ASSERT_EQUAL(view->dead_since_us, silo_lives(view) ? 0 : image_origin(view->image).time_us);
-    CU_ASSERT_EQUAL(view->port, silo->asked->port);
-    CU_ASSERT_EQUAL(view->peer_port, silo->asked->peer_port);
-    CU_ASSERT_EQUAL(view->lease_ttl_ms, silo->lease_ttl_ms);
-    CU_ASSERT_EQUAL(view->status, incarnation->status);
-    CU_ASSERT_EQUAL(view->scheduling, incarnation->scheduling);
-    CU_ASSERT_EQUAL(view->operator_scheduling,
-                    incarnation_operator_scheduling(incarnation->scheduling, incarnation->operator_scheduling));
-    CU_ASSERT_EQUAL(view->suspect, incarnation->suspect);
-    CU_ASSERT_EQUAL(view->unhealthy, incarnation->unhealthy);
-    CU_ASSERT_EQUAL(view->was_ready, silo->was_ready);
+    EXPECT_EQUAL(view->incarnation, incarnation->number);
+    EXPECT_EQUAL(view->mod_revision, silo->mod_revision);
+    EXPECT_EQUAL(view->registered_at_us, incarnation->registered_at_us);
+    EXPECT_EQUAL(view->dead_since_us, silo_lives(view) ? 0 : image_origin(view->image).time_us);
+    EXPECT_EQUAL(view->port, silo->asked->port);
+    EXPECT_EQUAL(view->peer_port, silo->asked->peer_port);
+    EXPECT_EQUAL(view->lease_ttl_ms, silo->lease_ttl_ms);
+    EXPECT_EQUAL(view->status, incarnation->status);
+    EXPECT_EQUAL(view->scheduling, incarnation->scheduling);
+    EXPECT_EQUAL(view->operator_scheduling,
+                 incarnation_operator_scheduling(incarnation->scheduling, incarnation->operator_scheduling));
+    EXPECT_EQUAL(view->suspect, incarnation->suspect);
+    EXPECT_EQUAL(view->unhealthy, incarnation->unhealthy);
+    EXPECT_EQUAL(view->was_ready, silo->was_ready);
     expect_versions(view, &silo->versions);
 }
 
@@ -148,13 +148,13 @@ static void the_view_of_a_record_says_what_was_encoded(void)
         roll_asked(&given, &texts);
         struct new_silo silo = roll_image(&given, &texts);
         const struct image_origin origin = {.revision = silo.mod_revision, .time_us = (int64_t)roll(1000000)};
-        CU_ASSERT_EQUAL_FATAL(map_collect_labels(&silo.labels, &given.silo), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(map_collect_versions(&silo.versions, &given.silo), QVT_OK);
+        EXPECT_EQUAL_FATAL(map_collect_labels(&silo.labels, &given.silo), QVT_OK);
+        EXPECT_EQUAL_FATAL(map_collect_versions(&silo.versions, &given.silo), QVT_OK);
         buf_clear(&bytes);
-        CU_ASSERT_EQUAL_FATAL(new_silo_encode(&silo, &bytes), QVT_OK);
-        CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text(given.silo.silo_id),
-                                        buf_slice(&bytes), origin),
-                              QVT_OK);
+        EXPECT_EQUAL_FATAL(new_silo_encode(&silo, &bytes), QVT_OK);
+        EXPECT_EQUAL_FATAL(image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text(given.silo.silo_id),
+                                     buf_slice(&bytes), origin),
+                           QVT_OK);
         memset(bytes.data, 0xff, bytes.len);
         CU_ASSERT_PTR_NOT_NULL_FATAL(image_silo(image));
         expect_view(image_silo(image), &silo);
@@ -190,7 +190,7 @@ static void apply_all(struct scene *scene, struct batch *batch)
     size_t count;
     struct change *const *changes = batch_changes(batch, &count);
     for (size_t i = 0; i < count; i++) {
-        CU_ASSERT_EQUAL_FATAL(mirror_apply(scene->mirror, changes[i], scene->now_us), QVT_OK);
+        EXPECT_EQUAL_FATAL(mirror_apply(scene->mirror, changes[i], scene->now_us), QVT_OK);
     }
     batch_free(batch);
 }
@@ -207,19 +207,19 @@ static void a_batch_sees_the_versions_of_its_own_silos(void)
     policy.other_contents = QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_REFUSE;
     const struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = &set};
     scene_init(&scene);
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
 
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
-    CU_ASSERT_EQUAL(propose_silo(&scene, batch, "a", "Order=v1.0 Cart=1", 7), QVT_OK);
-    CU_ASSERT_EQUAL(propose_silo(&scene, batch, "b", "Order=v1.0 Cart=1", 7), QVT_OK);
-    CU_ASSERT_EQUAL(propose_silo(&scene, batch, "c", "Order=1.0", 8), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL(propose_silo(&scene, batch, "a", "Order=v1.0 Cart=1", 7), QVT_OK);
+    EXPECT_EQUAL(propose_silo(&scene, batch, "b", "Order=v1.0 Cart=1", 7), QVT_OK);
+    EXPECT_EQUAL(propose_silo(&scene, batch, "c", "Order=1.0", 8), QVT_FAILED_PRECONDITION);
     apply_all(&scene, batch);
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0"), "a b");
     EXPECT_TEXT(scene_find(&scene, "Cart", "1"), "a b");
 
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
-    CU_ASSERT_EQUAL(propose_silo(&scene, batch, "a", "Order=2.0", 8), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(scene.last.change->previous_type_count, 2);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL(propose_silo(&scene, batch, "a", "Order=2.0", 8), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene.last.change->previous_type_count, 2);
     EXPECT_SLICE(scene.last.change->previous_types[0], "Cart");
     apply_all(&scene, batch);
     EXPECT_TEXT(scene_find(&scene, "Order", "2.0"), "a");
@@ -231,9 +231,9 @@ static void a_view_outlives_its_batch_and_its_mirror(void)
 {
     struct scene scene;
     scene_init(&scene);
-    CU_ASSERT_EQUAL_FATAL(scene_register(&scene, "a", 1, "Order=1.0"), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_register(&scene, "a", 1, "Order=1.0"), QVT_OK);
     struct image *first = image_ref(scene.last.image);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     scene_deinit(&scene);
     CU_ASSERT_TRUE_FATAL(silo_lives(image_silo(first)));
     EXPECT_SLICE(image_silo(first)->id, "a");
@@ -244,7 +244,7 @@ static void a_record_that_is_no_silo_info_has_no_view(void)
 {
     struct image *image;
     const struct image_origin origin = {.revision = 1};
-    CU_ASSERT_EQUAL_FATAL(
+    EXPECT_EQUAL_FATAL(
         image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("a"), qvt_slice_text("\xff"), origin),
         QVT_OK);
     CU_ASSERT_PTR_NULL(image_silo(image));

@@ -29,7 +29,7 @@ static void those_who_were_answered_are_waited_for(void)
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
     come(&delay, 29);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US + APPEND_DELAY_MAX_US - 1));
-    CU_ASSERT_EQUAL(delay.until_us, NOW_US + APPEND_DELAY_MAX_US);
+    EXPECT_EQUAL(delay.until_us, NOW_US + APPEND_DELAY_MAX_US);
     come(&delay, 1);
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + 10));
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + 20));

@@ -45,7 +45,7 @@ static void given_pair(bool ready)
         .limits = pair.world.limits,
         .observer = {.on_wake = on_wake},
     };
-    CU_ASSERT_EQUAL_FATAL(replica_new(&pair.replica, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(replica_new(&pair.replica, &options), QVT_OK);
 }
 
 static void end_pair(void)
@@ -60,7 +60,7 @@ static void on_outcome(void *data, const struct replica_outcome *outcome)
     pair.status[*(int *)data] = outcome->status;
     if (outcome->error != NULL) {
         pair.error = *outcome->error;
-        CU_ASSERT_EQUAL(outcome->status, outcome->error->status);
+        EXPECT_EQUAL(outcome->status, outcome->error->status);
     }
 }
 
@@ -86,11 +86,11 @@ static void commands_of_one_turn_share_one_append(void)
     for (int i = 0; i < 20; i++) {
         submit(i);
     }
-    CU_ASSERT_EQUAL(pair.answers, 0);
+    EXPECT_EQUAL(pair.answers, 0);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.appends, 1);
-    CU_ASSERT_EQUAL(pair.answers, 20);
-    CU_ASSERT_EQUAL(revision(pair.replica), 20);
+    EXPECT_EQUAL(pair.held.appends, 1);
+    EXPECT_EQUAL(pair.answers, 20);
+    EXPECT_EQUAL(revision(pair.replica), 20);
     end_pair();
 }
 
@@ -103,16 +103,16 @@ static void an_append_has_at_most_a_hundred_changes_and_one_is_in_flight(void)
     }
     replica_turn(pair.replica);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.appends, 1);
-    CU_ASSERT_EQUAL(pair.held.last_change_count, 100);
+    EXPECT_EQUAL(pair.held.appends, 1);
+    EXPECT_EQUAL(pair.held.last_change_count, 100);
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_EQUAL(pair.answers, 100);
+    EXPECT_EQUAL(pair.answers, 100);
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_PASS);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.last_change_count, 50);
+    EXPECT_EQUAL(pair.held.last_change_count, 50);
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_EQUAL(pair.answers, 250);
+    EXPECT_EQUAL(pair.answers, 250);
     end_pair();
 }
 
@@ -128,21 +128,21 @@ static void the_next_append_waits_a_moment_for_those_just_answered(void)
     held_store_release(&pair.held, HELD_PASS);
     submit(2);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.appends, 1);
-    CU_ASSERT(replica_deadline_us(pair.replica) <= pair.world.clock.monotonic_us + 1000);
+    EXPECT_EQUAL(pair.held.appends, 1);
+    EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us + 1000);
     submit(3);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.last_change_count, 2);
+    EXPECT_EQUAL(pair.held.last_change_count, 2);
     virtual_clock_advance_ms(&pair.world.clock, 1);
     held_store_release(&pair.held, HELD_PASS);
     submit(4);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.appends, 2);
+    EXPECT_EQUAL(pair.held.appends, 2);
     virtual_clock_advance_ms(&pair.world.clock, 1);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.appends, 3);
+    EXPECT_EQUAL(pair.held.appends, 3);
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_EQUAL(pair.answers, 5);
+    EXPECT_EQUAL(pair.answers, 5);
     end_pair();
 }
 
@@ -152,7 +152,7 @@ static void the_mirror_does_not_show_what_is_not_committed(void)
     pair.held.holding = true;
     submit(0);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(revision(pair.replica), 0);
+    EXPECT_EQUAL(revision(pair.replica), 0);
     CU_ASSERT_PTR_NULL(mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0")));
     held_store_release(&pair.held, HELD_PASS);
     CU_ASSERT_PTR_NOT_NULL(mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0")));
@@ -165,28 +165,28 @@ static void a_conflict_applies_what_was_missed_and_proposes_again(void)
     pair.held.holding = true;
     submit(0);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
+    EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_EQUAL(pair.answers, 0);
-    CU_ASSERT_EQUAL(revision(pair.replica), 1);
+    EXPECT_EQUAL(pair.answers, 0);
+    EXPECT_EQUAL(revision(pair.replica), 1);
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_EQUAL(pair.answers, 1);
-    CU_ASSERT_EQUAL(revision(pair.replica), 2);
-    CU_ASSERT_EQUAL(revision(pair.world.replica), 2);
+    EXPECT_EQUAL(pair.answers, 1);
+    EXPECT_EQUAL(revision(pair.replica), 2);
+    EXPECT_EQUAL(revision(pair.world.replica), 2);
     while (held_store_tell(&pair.held)) {}
-    CU_ASSERT_EQUAL(revision(pair.replica), 2);
+    EXPECT_EQUAL(revision(pair.replica), 2);
     end_pair();
 }
 
 static void what_another_replica_commits_is_followed(void)
 {
     given_pair(true);
-    CU_ASSERT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
-    CU_ASSERT_EQUAL(revision(pair.replica), 1);
+    EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
+    EXPECT_EQUAL(revision(pair.replica), 1);
     submit(0);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(revision(pair.world.replica), 2);
+    EXPECT_EQUAL(revision(pair.world.replica), 2);
     CU_ASSERT_TRUE(
         position_equal(mirror_head(replica_mirror(pair.replica)), mirror_head(replica_mirror(pair.world.replica))));
     end_pair();
@@ -202,14 +202,14 @@ static void a_failed_append_applies_nothing_and_says_why(void)
     pair.given[1].silo.port = 0;
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_FAIL_FULL);
-    CU_ASSERT_EQUAL(pair.answers, 2);
-    CU_ASSERT_EQUAL(pair.status[0], QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(pair.answers, 2);
+    EXPECT_EQUAL(pair.status[0], QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(pair.error.reason, "STORE_FULL");
-    CU_ASSERT_EQUAL(revision(pair.replica), 0);
+    EXPECT_EQUAL(revision(pair.replica), 0);
     submit(2);
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_EQUAL(pair.status[2], QVT_OK);
+    EXPECT_EQUAL(pair.status[2], QVT_OK);
     end_pair();
 }
 
@@ -222,8 +222,8 @@ static void a_refusal_before_any_change_keeps_its_own_answer(void)
     pair.given[0].silo.port = 0;
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_FAIL_FULL);
-    CU_ASSERT_EQUAL(pair.status[0], QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(pair.status[1], QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(pair.status[0], QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(pair.status[1], QVT_RESOURCE_EXHAUSTED);
     end_pair();
 }
 
@@ -232,7 +232,7 @@ static void a_refusal_where_the_store_is_shared_speaks_of_the_head(void)
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
-    CU_ASSERT_EQUAL(world_register(&pair.world, "s0", 1, 15000), QVT_OK);
+    EXPECT_EQUAL(world_register(&pair.world, "s0", 1, 15000), QVT_OK);
     Quark__Version__V1__UpdateSiloRequest request;
     quark__version__v1__update_silo_request__init(&request);
     quark__version__v1__silo_info__init(&pair.given[0].silo);
@@ -243,12 +243,12 @@ static void a_refusal_where_the_store_is_shared_speaks_of_the_head(void)
     replica_submit(pair.replica, &command, on_outcome, &numbers[0]);
     replica_turn(pair.replica);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.answers, 0);
+    EXPECT_EQUAL(pair.answers, 0);
     CU_ASSERT_TRUE(held_store_tell(&pair.held));
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.answers, 1);
-    CU_ASSERT_EQUAL(pair.status[0], QVT_OK);
-    CU_ASSERT_EQUAL(revision(pair.replica), 1);
+    EXPECT_EQUAL(pair.answers, 1);
+    EXPECT_EQUAL(pair.status[0], QVT_OK);
+    EXPECT_EQUAL(revision(pair.replica), 1);
     end_pair();
 }
 
@@ -257,27 +257,27 @@ static void news_that_do_not_come_are_fetched(void)
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
-    CU_ASSERT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
+    EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
     submit(0);
     pair.given[0].silo.port = 0;
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.answers, 0);
+    EXPECT_EQUAL(pair.answers, 0);
     (void)world_beat(&pair.world, "other", -1);
     virtual_clock_advance_ms(&pair.world.clock, 2000);
-    CU_ASSERT(replica_deadline_us(pair.replica) <= pair.world.clock.monotonic_us);
+    EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us);
     replica_turn(pair.replica);
     replica_turn(pair.replica);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.answers, 1);
-    CU_ASSERT_EQUAL(pair.status[0], QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(revision(pair.replica), 1);
+    EXPECT_EQUAL(pair.answers, 1);
+    EXPECT_EQUAL(pair.status[0], QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(revision(pair.replica), 1);
     end_pair();
 }
 
 static void on_synced(void *data, qvt_status status, const qvt_error *error)
 {
     (void)error;
-    CU_ASSERT_EQUAL(status, QVT_OK);
+    EXPECT_EQUAL(status, QVT_OK);
     *(bool *)data = true;
 }
 
@@ -287,7 +287,7 @@ static void a_linearisable_read_does_not_take_an_emptied_store_for_the_past(void
     given_pair(true);
     submit(0);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.answers, 1);
+    EXPECT_EQUAL(pair.answers, 1);
     pair.held.base.shared = true;
     pair.held.holding = true;
     submit(1);
@@ -299,7 +299,7 @@ static void a_linearisable_read_does_not_take_an_emptied_store_for_the_past(void
         replica_turn(pair.replica);
     }
     CU_ASSERT_FALSE(synced);
-    CU_ASSERT_EQUAL(pair.held.heads, 1);
+    EXPECT_EQUAL(pair.held.heads, 1);
     pair.held.emptied = false;
     virtual_clock_advance_ms(&pair.world.clock, 1000);
     replica_turn(pair.replica);
@@ -315,20 +315,20 @@ static void a_linearisable_read_does_not_fail_when_news_do_not_come(void)
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
-    CU_ASSERT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
+    EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
     replica_sync(pair.replica, NULL, on_synced, &synced);
     for (int i = 0; i < 20 && !synced; i++) {
         replica_turn(pair.replica);
         virtual_clock_advance_ms(&pair.world.clock, 100);
     }
     CU_ASSERT_TRUE(synced);
-    CU_ASSERT_EQUAL(revision(pair.replica), 1);
+    EXPECT_EQUAL(revision(pair.replica), 1);
     end_pair();
 }
 
 static void on_sync_refused(void *data, qvt_status status, const qvt_error *error)
 {
-    CU_ASSERT_EQUAL_FATAL(status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL_FATAL(status, QVT_UNAVAILABLE);
     EXPECT_TEXT(error->reason, "BEHIND");
     *(bool *)data = true;
 }
@@ -347,7 +347,7 @@ static void a_read_waits_two_seconds_for_a_position_that_does_not_come(void)
     replica_turn(pair.replica);
     CU_ASSERT_FALSE(is_refused);
     virtual_clock_advance_ms(&pair.world.clock, 1);
-    CU_ASSERT(replica_deadline_us(pair.replica) <= pair.world.clock.monotonic_us);
+    EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us);
     replica_turn(pair.replica);
     CU_ASSERT_TRUE(is_refused);
     end_pair();
@@ -363,16 +363,16 @@ static void an_uncertain_append_is_told_and_its_repetition_is_safe(void)
         pair.given[0].request.request_id = text("r-1");
         replica_turn(pair.replica);
         held_store_release(&pair.held, fates[i]);
-        CU_ASSERT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
+        EXPECT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
         EXPECT_TEXT(pair.error.reason, "UNCERTAIN");
         pair.held.holding = false;
         replica_turn(pair.replica);
-        CU_ASSERT_EQUAL(replica_ready(pair.replica, NULL), QVT_OK);
+        EXPECT_EQUAL(replica_ready(pair.replica, NULL), QVT_OK);
         struct command command = command_register(&pair.given[0]);
         replica_submit(pair.replica, &command, on_outcome, &numbers[0]);
         replica_turn(pair.replica);
-        CU_ASSERT_EQUAL(pair.status[0], QVT_OK);
-        CU_ASSERT_EQUAL(revision(pair.replica), 1);
+        EXPECT_EQUAL(pair.status[0], QVT_OK);
+        EXPECT_EQUAL(revision(pair.replica), 1);
         end_pair();
     }
 }
@@ -390,7 +390,7 @@ static void set_scheduling(struct world *world, int scheduling, const char *requ
     struct command command = {.kind = COMMAND_UPDATE_SILO, .update_silo = &request};
     replica_submit(world->replica, &command, world_on_outcome, world);
     world_settle(world);
-    CU_ASSERT_EQUAL(world->status, QVT_OK);
+    EXPECT_EQUAL(world->status, QVT_OK);
 }
 
 /* The disk is slow: the lease ends while the registration waits for its append, and so the expiry waits with it. */
@@ -414,10 +414,10 @@ static void a_silo_that_registers_again_before_its_lease_ends_does_not_expire(vo
             virtual_clock_advance_ms(&pair.world.clock, 1);
             replica_turn(pair.replica);
         }
-        CU_ASSERT_EQUAL(pair.answers, 3);
-        CU_ASSERT_EQUAL(pair.status[0], QVT_OK);
+        EXPECT_EQUAL(pair.answers, 3);
+        EXPECT_EQUAL(pair.status[0], QVT_OK);
         const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
-        CU_ASSERT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
+        EXPECT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
         end_pair();
     }
 }
@@ -425,7 +425,7 @@ static void a_silo_that_registers_again_before_its_lease_ends_does_not_expire(vo
 static void on_beat(void *data, const struct replica_heartbeat *answer)
 {
     (void)data;
-    CU_ASSERT_EQUAL(answer->status, QVT_OK);
+    EXPECT_EQUAL(answer->status, QVT_OK);
 }
 
 static void beat_all(int count)
@@ -446,7 +446,7 @@ static void a_silo_expires_whose_registration_is_heard_of_late(void)
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
-    CU_ASSERT_EQUAL(world_register(&pair.world, "s0", 1, 2000), QVT_OK);
+    EXPECT_EQUAL(world_register(&pair.world, "s0", 1, 2000), QVT_OK);
     virtual_clock_advance_ms(&pair.world.clock, 2400);
     for (int i = 0; i < 3; i++) {
         replica_turn(pair.replica);
@@ -458,7 +458,7 @@ static void a_silo_expires_whose_registration_is_heard_of_late(void)
         replica_turn(pair.replica);
     }
     const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
-    CU_ASSERT_EQUAL(silo->status, SILO_STATUS_DEAD);
+    EXPECT_EQUAL(silo->status, SILO_STATUS_DEAD);
     end_pair();
 }
 
@@ -469,13 +469,13 @@ static void silos_that_expired_long_ago_do_not_prolong_a_pause(void)
     given_pair(true);
     for (int i = 0; i < 20; i++) {
         snprintf(id, sizeof id, "old%d", i);
-        CU_ASSERT_EQUAL(world_register(&pair.world, id, 1, 60000), QVT_OK);
+        EXPECT_EQUAL(world_register(&pair.world, id, 1, 60000), QVT_OK);
         world_advance_ms(&pair.world, 61000);
-        CU_ASSERT_EQUAL(world_silo(&pair.world, id)->status, SILO_STATUS_DEAD);
+        EXPECT_EQUAL(world_silo(&pair.world, id)->status, SILO_STATUS_DEAD);
     }
     for (int i = 0; i < 10; i++) {
         snprintf(id, sizeof id, "s%d", i);
-        CU_ASSERT_EQUAL(world_register(&pair.world, id, 1, 60000), QVT_OK);
+        EXPECT_EQUAL(world_register(&pair.world, id, 1, 60000), QVT_OK);
     }
     world_advance_ms(&pair.world, 61000);
     CU_ASSERT_TRUE(world_counts(&pair.world)->expiry_paused);
@@ -492,14 +492,14 @@ static void a_clock_put_forward_keeps_history_and_requests(void)
 {
     struct world world;
     world_init(&world);
-    CU_ASSERT_EQUAL(world_register(&world, "a", 1, 600000), QVT_OK);
+    EXPECT_EQUAL(world_register(&world, "a", 1, 600000), QVT_OK);
     set_scheduling(&world, SCHEDULING_CORDONED, "x");
     set_scheduling(&world, SCHEDULING_SCHEDULABLE, "y");
     world.clock.wall_us += 2 * world.limits.history_us;
-    CU_ASSERT_EQUAL(world_register(&world, "b", 1, 600000), QVT_OK);
+    EXPECT_EQUAL(world_register(&world, "b", 1, 600000), QVT_OK);
     set_scheduling(&world, SCHEDULING_CORDONED, "x");
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->scheduling, SCHEDULING_SCHEDULABLE);
-    CU_ASSERT_EQUAL(mirror_history_first(replica_mirror(world.replica)), 1);
+    EXPECT_EQUAL(world_silo(&world, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(mirror_history_first(replica_mirror(world.replica)), 1);
     world_deinit(&world);
 }
 
@@ -507,14 +507,14 @@ static void a_replica_that_is_not_loaded_answers_warming_up_and_tries_again(void
 {
     given_pair(false);
     submit(0);
-    CU_ASSERT_EQUAL(pair.answers, 1);
-    CU_ASSERT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
+    EXPECT_EQUAL(pair.answers, 1);
+    EXPECT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
     pair.held.loads_fail = false;
-    CU_ASSERT(replica_deadline_us(pair.replica) > pair.world.clock.monotonic_us);
+    EXPECT_COMPARE(replica_deadline_us(pair.replica), >, pair.world.clock.monotonic_us);
     virtual_clock_advance_ms(&pair.world.clock, 1000);
-    CU_ASSERT(replica_deadline_us(pair.replica) <= pair.world.clock.monotonic_us);
+    EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(replica_ready(pair.replica, NULL), QVT_OK);
+    EXPECT_EQUAL(replica_ready(pair.replica, NULL), QVT_OK);
     end_pair();
 }
 
@@ -532,12 +532,12 @@ static void closing_answers_what_waits_and_waits_for_what_flies(void)
     replica_turn(pair.replica);
     submit(1);
     replica_close(pair.replica, on_closed, &closed);
-    CU_ASSERT_EQUAL(pair.answers, 1);
-    CU_ASSERT_EQUAL(pair.status[1], QVT_UNAVAILABLE);
+    EXPECT_EQUAL(pair.answers, 1);
+    EXPECT_EQUAL(pair.status[1], QVT_UNAVAILABLE);
     CU_ASSERT_FALSE(closed);
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_EQUAL(pair.answers, 2);
-    CU_ASSERT_EQUAL(pair.status[0], QVT_OK);
+    EXPECT_EQUAL(pair.answers, 2);
+    EXPECT_EQUAL(pair.status[0], QVT_OK);
     CU_ASSERT_TRUE(closed);
     world_deinit(&pair.world);
 }
@@ -561,7 +561,7 @@ static void a_replica_may_be_closed_in_an_answer(void)
         submit(1);
         replica_turn(pair.replica);
         held_store_release(&pair.held, fates[i]);
-        CU_ASSERT_EQUAL(pair.answers, 2);
+        EXPECT_EQUAL(pair.answers, 2);
         CU_ASSERT_TRUE(pair.closed);
         world_deinit(&pair.world);
     }
@@ -573,18 +573,18 @@ static void a_conflict_while_closing_is_answered(void)
     pair.held.holding = true;
     submit(0);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
+    EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
     replica_close(pair.replica, on_closed, &pair.closed);
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_EQUAL(pair.answers, 1);
-    CU_ASSERT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
+    EXPECT_EQUAL(pair.answers, 1);
+    EXPECT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
     CU_ASSERT_TRUE(pair.closed);
     world_deinit(&pair.world);
 }
 
 static void on_late_beat(void *data, const struct replica_heartbeat *answer)
 {
-    CU_ASSERT_EQUAL(answer->status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(answer->status, QVT_UNAVAILABLE);
     *(unsigned *)data += 1;
 }
 
@@ -602,7 +602,7 @@ static void a_heartbeat_refused_while_closing_is_answered(void)
     replica_turn(pair.replica);
     replica_close(pair.replica, on_closed, &pair.closed);
     replica_heartbeat(pair.replica, &request, on_late_beat, &answers);
-    CU_ASSERT_EQUAL(answers, 1);
+    EXPECT_EQUAL(answers, 1);
     held_store_release(&pair.held, HELD_PASS);
     CU_ASSERT_TRUE(pair.closed);
     world_deinit(&pair.world);
@@ -620,18 +620,18 @@ static void an_emptied_store_that_takes_no_write_is_left_alone_for_a_moment(void
     pair.held.appends = 0;
     virtual_clock_advance_ms(&pair.world.clock, 1000);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.appends, 1);
+    EXPECT_EQUAL(pair.held.appends, 1);
     submit(1);
     held_store_release(&pair.held, HELD_FAIL_FULL);
-    CU_ASSERT_EQUAL(pair.status[1], QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(pair.status[1], QVT_RESOURCE_EXHAUSTED);
     for (int i = 0; i < 10; i++) {
         replica_turn(pair.replica);
     }
-    CU_ASSERT_EQUAL(pair.held.appends, 1);
-    CU_ASSERT(replica_deadline_us(pair.replica) <= pair.world.clock.monotonic_us + 1000000);
+    EXPECT_EQUAL(pair.held.appends, 1);
+    EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us + 1000000);
     virtual_clock_advance_ms(&pair.world.clock, 1000);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.appends, 2);
+    EXPECT_EQUAL(pair.held.appends, 2);
     pair.held.emptied = false;
     held_store_release(&pair.held, HELD_PASS);
     end_pair();
@@ -646,14 +646,14 @@ static void a_renewal_in_time_beats_an_expiry_on_its_way(void)
     virtual_clock_advance_ms(&pair.world.clock, 15000);
     replica_turn(pair.replica);
     CU_ASSERT_TRUE(held_store_waits(&pair.held));
-    CU_ASSERT_EQUAL(pair.held.last_change_count, 2);
-    CU_ASSERT_EQUAL(world_beat(&pair.world, "s0", -1), QVT_OK);
+    EXPECT_EQUAL(pair.held.last_change_count, 2);
+    EXPECT_EQUAL(world_beat(&pair.world, "s0", -1), QVT_OK);
     held_store_release(&pair.held, HELD_PASS);
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.last_change_count, 1);
+    EXPECT_EQUAL(pair.held.last_change_count, 1);
     held_store_release(&pair.held, HELD_PASS);
     const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
-    CU_ASSERT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
     end_pair();
 }
 
@@ -676,7 +676,7 @@ static void a_deletion_ends_the_leases_in_a_shared_store(void)
     replica_turn(pair.replica);
     ask_deletion();
     replica_turn(pair.replica);
-    CU_ASSERT_EQUAL(pair.held.last_end_count, 2);
+    EXPECT_EQUAL(pair.held.last_end_count, 2);
     end_pair();
 }
 
@@ -690,12 +690,12 @@ static void a_deleted_cluster_is_forgotten_at_once(void)
     replica_turn(pair.replica);
     pair.woken = false;
     held_store_release(&pair.held, HELD_PASS);
-    CU_ASSERT_EQUAL(pair.answers, 2);
+    EXPECT_EQUAL(pair.answers, 2);
     for (int i = 0; i < 3 && pair.woken; i++) {
         pair.woken = false;
         replica_turn(pair.replica);
     }
-    CU_ASSERT_EQUAL(revision(pair.replica), 0);
+    EXPECT_EQUAL(revision(pair.replica), 0);
     end_pair();
 }
 
@@ -719,9 +719,9 @@ static void a_shared_store_keeps_each_deletion_for_ten_seconds(void)
     submit(1);
     ask_deletion();
     pass_seconds(8);
-    CU_ASSERT_EQUAL(revision(pair.replica), 4);
+    EXPECT_EQUAL(revision(pair.replica), 4);
     pass_seconds(4);
-    CU_ASSERT_EQUAL(revision(pair.replica), 0);
+    EXPECT_EQUAL(revision(pair.replica), 0);
     end_pair();
 }
 
@@ -734,9 +734,9 @@ static void time_without_the_store_does_not_count(void)
     pass_seconds(1);
     virtual_clock_advance_ms(&pair.world.clock, 60000);
     pass_seconds(8);
-    CU_ASSERT_EQUAL(revision(pair.replica), 2);
+    EXPECT_EQUAL(revision(pair.replica), 2);
     pass_seconds(4);
-    CU_ASSERT_EQUAL(revision(pair.replica), 0);
+    EXPECT_EQUAL(revision(pair.replica), 0);
     end_pair();
 }
 

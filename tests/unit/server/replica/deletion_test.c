@@ -18,7 +18,7 @@ static void given_silos(void)
     for (int i = 0; i < SILOS; i++) {
         char id[16];
         (void)snprintf(id, sizeof(id), "s%d", i);
-        CU_ASSERT_EQUAL_FATAL(world_register(&world, id, 1, 15000), QVT_OK);
+        EXPECT_EQUAL_FATAL(world_register(&world, id, 1, 15000), QVT_OK);
     }
 }
 
@@ -33,24 +33,24 @@ static void delete_cluster(void)
     struct command command = {.kind = COMMAND_DELETE_CLUSTER, .delete_cluster = &request};
     replica_submit(world.replica, &command, world_on_outcome, &world);
     replica_turn(world.replica);
-    CU_ASSERT_EQUAL(world_counts(&world)->silos, SILOS); /* the first turn only lists some keys */
+    EXPECT_EQUAL(world_counts(&world)->silos, SILOS); /* the first turn only lists some keys */
     for (int i = 0; i < 4 && world.answers == answers; i++) {
         replica_turn(world.replica);
     }
-    CU_ASSERT_EQUAL_FATAL(world.answers, answers + 1);
-    CU_ASSERT_EQUAL(world.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(world.answers, answers + 1);
+    EXPECT_EQUAL(world.status, QVT_OK);
 }
 
 static void a_deleted_cluster_is_empty_at_once_and_freed_later(void)
 {
     given_silos();
     delete_cluster();
-    CU_ASSERT_EQUAL(world_counts(&world)->silos, 0);
+    EXPECT_EQUAL(world_counts(&world)->silos, 0);
     CU_ASSERT_PTR_NULL(world_silo(&world, "s0"));
     CU_ASSERT_TRUE(replica_is_freeing_silos(world.replica));
     world_settle(&world);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
-    CU_ASSERT_EQUAL(replica_lease_count(world.replica), 0);
+    EXPECT_EQUAL(replica_lease_count(world.replica), 0);
     world_deinit(&world);
 }
 
@@ -61,14 +61,14 @@ static void silos_register_again_while_the_old_ones_are_freed(void)
     delete_cluster();
     replica_turn(world.replica);
     CU_ASSERT_TRUE(replica_is_freeing_silos(world.replica));
-    CU_ASSERT_EQUAL(world_register(&world, "s7", 2, 15000), QVT_OK);
+    EXPECT_EQUAL(world_register(&world, "s7", 2, 15000), QVT_OK);
     world_settle(&world);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
-    CU_ASSERT_EQUAL(world_counts(&world)->silos, 1);
-    CU_ASSERT_EQUAL(replica_lease_count(world.replica), 1);
-    CU_ASSERT(world_silo(&world, "s7")->incarnation > before);
-    CU_ASSERT_EQUAL(world_beat(&world, "s7", -1), QVT_OK);
-    CU_ASSERT_EQUAL(world_beat(&world, "s8", -1), QVT_NOT_FOUND);
+    EXPECT_EQUAL(world_counts(&world)->silos, 1);
+    EXPECT_EQUAL(replica_lease_count(world.replica), 1);
+    EXPECT_COMPARE(world_silo(&world, "s7")->incarnation, >, before);
+    EXPECT_EQUAL(world_beat(&world, "s7", -1), QVT_OK);
+    EXPECT_EQUAL(world_beat(&world, "s8", -1), QVT_NOT_FOUND);
     world_deinit(&world);
 }
 
@@ -81,7 +81,7 @@ static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
     uint64_t before = world_silo(&world, "s7")->incarnation;
     char store_id[64];
     (void)snprintf(store_id, sizeof(store_id), "%s", mirror_head(replica_mirror(world.replica))->store_id);
-    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
     delete_cluster();
     given_silo(&given, "s7");
     given_instance(&given, 1);
@@ -89,13 +89,13 @@ static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
     struct command command = command_register(&given);
     replica_submit(world.replica, &command, world_on_outcome, &world);
     world_settle(&world);
-    CU_ASSERT_EQUAL_FATAL(world.status, QVT_OK);
-    CU_ASSERT_EQUAL(world_silo(&world, "s7")->incarnation, before);
+    EXPECT_EQUAL_FATAL(world.status, QVT_OK);
+    EXPECT_EQUAL(world_silo(&world, "s7")->incarnation, before);
     mirror_read_view_free(pin);
     world_advance_ms(&world, 5000);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
-    CU_ASSERT_EQUAL(replica_lease_count(world.replica), 1);
-    CU_ASSERT_EQUAL(world_beat(&world, "s7", -1), QVT_OK);
+    EXPECT_EQUAL(replica_lease_count(world.replica), 1);
+    EXPECT_EQUAL(world_beat(&world, "s7", -1), QVT_OK);
     world_deinit(&world);
 }
 
@@ -105,15 +105,15 @@ static void a_long_read_keeps_the_silos_of_the_deleted_cluster(void)
     const struct mirror_silo **silos = NULL;
     size_t count = 0;
     given_silos();
-    CU_ASSERT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(mirror_all_silos(replica_mirror(world.replica), qvt_slice_make(NULL, 0), &silos, &count),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_all_silos(replica_mirror(world.replica), qvt_slice_make(NULL, 0), &silos, &count),
+                       QVT_OK);
     delete_cluster();
     world_advance_ms(&world, 5000);
-    CU_ASSERT_EQUAL_FATAL(count, SILOS);
+    EXPECT_EQUAL_FATAL(count, SILOS);
     CU_ASSERT_TRUE(replica_is_freeing_silos(world.replica));
     for (size_t i = 0; i < count; i++) {
-        CU_ASSERT_EQUAL(silos[i]->type_count, 1);
+        EXPECT_EQUAL(silos[i]->type_count, 1);
     }
     mirror_read_view_free(pin);
     world_advance_ms(&world, 5000);

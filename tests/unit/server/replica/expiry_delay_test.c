@@ -22,7 +22,7 @@ static void given_cluster(struct world *world, int count)
 {
     world_init(world);
     for (int i = 0; i < count; i++) {
-        CU_ASSERT_EQUAL(world_register(world, name(i), 1, 15000), QVT_OK);
+        EXPECT_EQUAL(world_register(world, name(i), 1, 15000), QVT_OK);
     }
 }
 
@@ -33,7 +33,7 @@ static void run_for(struct world *world, int count, int alive, int64_t duration_
         world_advance_ms(world, 500);
         for (int i = 0; i < alive && i < count; i++) {
             if ((t / 500 + i) % 10 == 0) {
-                CU_ASSERT_EQUAL(world_beat(world, name(i), -1), QVT_OK);
+                EXPECT_EQUAL(world_beat(world, name(i), -1), QVT_OK);
             }
         }
     }
@@ -50,7 +50,7 @@ static void three_silos_with_one_killed_it_expires(void)
     given_cluster(&world, 3);
     run_for(&world, 3, 3, 2 * WINDOW_MS);
     run_for(&world, 3, 2, 20000);
-    CU_ASSERT_EQUAL(dead(&world), 1);
+    EXPECT_EQUAL(dead(&world), 1);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
     world_deinit(&world);
 }
@@ -64,12 +64,12 @@ static void among_slow_silos_a_dead_one_expires(void)
         world_advance_ms(&world, 1000);
         for (int i = 0; i < 20; i++) {
             if ((second + i) % 10 == 0 && (i > 0 || second < 60)) {
-                CU_ASSERT_EQUAL(world_beat(&world, name(i), -1), QVT_OK);
+                EXPECT_EQUAL(world_beat(&world, name(i), -1), QVT_OK);
             }
         }
     }
-    CU_ASSERT_EQUAL(world_silo(&world, name(0))->status, SILO_STATUS_DEAD);
-    CU_ASSERT_EQUAL(dead(&world), 1);
+    EXPECT_EQUAL(world_silo(&world, name(0))->status, SILO_STATUS_DEAD);
+    EXPECT_EQUAL(dead(&world), 1);
     world_deinit(&world);
 }
 
@@ -79,7 +79,7 @@ static void ten_with_two_killed_both_expire(void)
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 8, 20000);
-    CU_ASSERT_EQUAL(dead(&world), 2);
+    EXPECT_EQUAL(dead(&world), 2);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
     world_deinit(&world);
 }
@@ -91,14 +91,14 @@ static void silos_that_were_judged_together_expire_in_several_changes(void)
     limits.bulk_silos = 2;
     world_init_limits(&world, &limits);
     for (int i = 0; i < 50; i++) {
-        CU_ASSERT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
+        EXPECT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
     }
     run_for(&world, 50, 50, 2 * WINDOW_MS);
     run_for(&world, 50, 43, 20000);
-    CU_ASSERT_EQUAL(dead(&world), 7);
+    EXPECT_EQUAL(dead(&world), 7);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
     run_for(&world, 50, 30, 20000); /* others are judged anew */
-    CU_ASSERT_EQUAL(dead(&world), 7);
+    EXPECT_EQUAL(dead(&world), 7);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     world_deinit(&world);
 }
@@ -109,11 +109,11 @@ static void ten_with_five_killed_expiry_pauses_and_only_they_are_suspect(void)
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 60000);
-    CU_ASSERT_EQUAL(dead(&world), 0);
+    EXPECT_EQUAL(dead(&world), 0);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
-    CU_ASSERT_EQUAL(world_counts(&world)->suspect, 5);
+    EXPECT_EQUAL(world_counts(&world)->suspect, 5);
     for (int i = 0; i < 10; i++) {
-        CU_ASSERT_EQUAL(world_silo(&world, name(i))->suspect, i >= 5);
+        EXPECT_EQUAL(world_silo(&world, name(i))->suspect, i >= 5);
     }
     world_deinit(&world);
 }
@@ -127,8 +127,8 @@ static void the_pause_ends_when_they_come_back(void)
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     run_for(&world, 10, 8, 20000);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
-    CU_ASSERT_EQUAL(dead(&world), 2);
-    CU_ASSERT_EQUAL(world_counts(&world)->suspect, 0);
+    EXPECT_EQUAL(dead(&world), 2);
+    EXPECT_EQUAL(world_counts(&world)->suspect, 0);
     world_deinit(&world);
 }
 
@@ -144,7 +144,7 @@ static uint32_t offered(const struct world *world)
     const struct placement_question question = {.version = NULL};
     struct mirror *mirror = replica_mirror(world->replica);
     uint32_t count = mirror_candidate_count(mirror, qvt_slice_text("Order"));
-    CU_ASSERT_FATAL(count <= 16);
+    EXPECT_COMPARE_FATAL(count, <=, 16);
     mirror_candidates(mirror, qvt_slice_text("Order"), candidates, hosts);
     placement_answer(&question, candidates, count, order, drops, &chosen, &empty);
     return chosen;
@@ -159,18 +159,18 @@ static void silos_that_nobody_heard_since_the_start_are_not_offered_beside_other
     world_advance_ms(&world, 5000);
     world_restart(&world);
     for (int i = 5; i < 10; i++) {
-        CU_ASSERT_EQUAL(world_unregister(&world, name(i)), QVT_OK);
-        CU_ASSERT_EQUAL(world_register(&world, name(i), 2, 15000), QVT_OK);
+        EXPECT_EQUAL(world_unregister(&world, name(i)), QVT_OK);
+        EXPECT_EQUAL(world_register(&world, name(i), 2, 15000), QVT_OK);
     }
     for (int second = 0; second < 15; second++) {
         world_advance_ms(&world, 1000);
         for (int i = 5; i < 10; i++) {
-            CU_ASSERT_EQUAL(world_beat(&world, name(i), -1), QVT_OK);
+            EXPECT_EQUAL(world_beat(&world, name(i), -1), QVT_OK);
         }
     }
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
-    CU_ASSERT_EQUAL(dead(&world), 0);
-    CU_ASSERT_EQUAL(offered(&world), 5);
+    EXPECT_EQUAL(dead(&world), 0);
+    EXPECT_EQUAL(offered(&world), 5);
     world_deinit(&world);
 }
 
@@ -195,14 +195,14 @@ static void a_pause_that_an_operator_ends_does_not_begin_again(void)
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     const struct replica_options options = {
         .store = world.store, .cluster = "default", .entropy = &world.entropy, .limits = world.limits};
-    CU_ASSERT_EQUAL_FATAL(replica_new(&asked, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(replica_new(&asked, &options), QVT_OK);
     replica_submit(asked, &command, on_outcome, &status);
     replica_turn(asked);
-    CU_ASSERT_EQUAL(status, QVT_OK);
+    EXPECT_EQUAL(status, QVT_OK);
     run_for(&world, 9, 6, 1000);
-    CU_ASSERT_EQUAL(dead(&world), 3);
+    EXPECT_EQUAL(dead(&world), 3);
     run_for(&world, 9, 6, 2 * WINDOW_MS);
-    CU_ASSERT_EQUAL(dead(&world), 3);
+    EXPECT_EQUAL(dead(&world), 3);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
     replica_close(asked, NULL, NULL);
     world_deinit(&world);
@@ -214,9 +214,9 @@ static void after_ten_minutes_the_lapsed_expire(void)
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 600000);
-    CU_ASSERT_EQUAL(dead(&world), 0);
+    EXPECT_EQUAL(dead(&world), 0);
     run_for(&world, 10, 5, 30000);
-    CU_ASSERT_EQUAL(dead(&world), 5);
+    EXPECT_EQUAL(dead(&world), 5);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
     world_deinit(&world);
 }
@@ -232,7 +232,7 @@ static void a_wall_clock_put_forward_does_not_end_the_pause(void)
     world.clock.wall_us += INT64_C(900) * 1000000;
     run_for(&world, 10, 5, 5000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
-    CU_ASSERT_EQUAL(dead(&world), 0);
+    EXPECT_EQUAL(dead(&world), 0);
     world_deinit(&world);
 }
 
@@ -245,7 +245,7 @@ static void a_wall_clock_put_back_does_not_prolong_the_pause(void)
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     world.clock.wall_us -= INT64_C(7200) * 1000000;
     run_for(&world, 10, 5, 600000);
-    CU_ASSERT_EQUAL(dead(&world), 5);
+    EXPECT_EQUAL(dead(&world), 5);
     world_deinit(&world);
 }
 
@@ -259,7 +259,7 @@ static void a_tracker_that_starts_in_a_pause_counts_what_has_passed(void)
     run_for(&world, 10, 5, 200000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     run_for(&world, 10, 5, 130000);
-    CU_ASSERT_EQUAL(dead(&world), 5);
+    EXPECT_EQUAL(dead(&world), 5);
     world_deinit(&world);
 }
 
@@ -269,9 +269,9 @@ static void a_thousand_with_two_hundred_killed_expiry_pauses_before_any_expires(
     given_cluster(&world, 1000);
     run_for(&world, 1000, 1000, WINDOW_MS + 5000);
     run_for(&world, 1000, 800, 25000);
-    CU_ASSERT_EQUAL(dead(&world), 0);
+    EXPECT_EQUAL(dead(&world), 0);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
-    CU_ASSERT_EQUAL(world_counts(&world)->suspect, 200);
+    EXPECT_EQUAL(world_counts(&world)->suspect, 200);
     world_deinit(&world);
 }
 
@@ -281,7 +281,7 @@ static void a_thousand_with_a_hundred_killed_they_expire(void)
     given_cluster(&world, 1000);
     run_for(&world, 1000, 1000, WINDOW_MS + 5000);
     run_for(&world, 1000, 900, 25000);
-    CU_ASSERT_EQUAL(dead(&world), 100);
+    EXPECT_EQUAL(dead(&world), 100);
     world_deinit(&world);
 }
 
@@ -291,13 +291,13 @@ static void planned_leaves_of_all_never_pause(void)
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     for (int i = 0; i < 5; i++) {
-        CU_ASSERT_EQUAL(world_update_status(&world, name(i), SILO_STATUS_SHUTTING_DOWN), QVT_OK);
+        EXPECT_EQUAL(world_update_status(&world, name(i), SILO_STATUS_SHUTTING_DOWN), QVT_OK);
     }
     for (int i = 5; i < 10; i++) {
-        CU_ASSERT_EQUAL(world_unregister(&world, name(i)), QVT_OK);
+        EXPECT_EQUAL(world_unregister(&world, name(i)), QVT_OK);
     }
     run_for(&world, 10, 0, 20000);
-    CU_ASSERT_EQUAL(dead(&world), 10);
+    EXPECT_EQUAL(dead(&world), 10);
     CU_ASSERT_PTR_NULL(strstr(world.events, "EXPIRY_PAUSED"));
     world_deinit(&world);
 }
@@ -308,16 +308,16 @@ static void silos_that_expired_count_in_their_window_until_they_register_again(v
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 8, 20000);
-    CU_ASSERT_EQUAL(dead(&world), 2);
+    EXPECT_EQUAL(dead(&world), 2);
     run_for(&world, 10, 7, 16000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
-    CU_ASSERT_EQUAL(dead(&world), 2);
+    EXPECT_EQUAL(dead(&world), 2);
     run_for(&world, 10, 7, 60000);
-    CU_ASSERT_EQUAL(world_counts(&world)->suspect, 1);
-    CU_ASSERT_EQUAL(world_register(&world, name(9), 2, 15000), QVT_OK);
+    EXPECT_EQUAL(world_counts(&world)->suspect, 1);
+    EXPECT_EQUAL(world_register(&world, name(9), 2, 15000), QVT_OK);
     run_for(&world, 10, 7, 1000);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
-    CU_ASSERT_EQUAL(dead(&world), 2);
+    EXPECT_EQUAL(dead(&world), 2);
     world_deinit(&world);
 }
 
@@ -328,13 +328,13 @@ static void a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_take
     limits.bulk_silos = 4;
     world_init_limits(&world, &limits);
     for (int i = 0; i < 40; i++) {
-        CU_ASSERT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
+        EXPECT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
     }
     run_for(&world, 40, 40, 2 * WINDOW_MS);
     run_for(&world, 40, 20, 10000);
     world_restart(&world);
     run_for(&world, 40, 20, 10000);
-    CU_ASSERT_EQUAL(dead(&world), 0);
+    EXPECT_EQUAL(dead(&world), 0);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     world_deinit(&world);
 }
@@ -347,7 +347,7 @@ static void a_replica_that_has_just_loaded_does_not_expire_the_first_of_many(voi
     run_for(&world, 10, 5, 10000);
     world_restart(&world);
     run_for(&world, 10, 5, 10000);
-    CU_ASSERT_EQUAL(dead(&world), 0);
+    EXPECT_EQUAL(dead(&world), 0);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     world_deinit(&world);
 }
@@ -359,13 +359,13 @@ static void silos_that_came_within_the_window_are_not_expected_after_a_restart_e
         given_cluster(&world, 10);
         run_for(&world, 10, 10, 2 * WINDOW_MS);
         for (int i = 10; i < 30; i++) {
-            CU_ASSERT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
+            EXPECT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
         }
         if (restarts == 1) {
             world_restart(&world);
         }
         run_for(&world, 30, 22, 20000);
-        CU_ASSERT_EQUAL(dead(&world), 8);
+        EXPECT_EQUAL(dead(&world), 8);
         CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
         world_deinit(&world);
     }
@@ -382,12 +382,12 @@ static void the_rule_needs_three_and_more_than_fifteen_percent(void)
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct lapse_counts scene = {.expected = rows[i].expected, .lapsed = rows[i].lapsed};
-        CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), rows[i].verdict);
+        EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), rows[i].verdict);
         scene.paused = true;
         bool holds = rows[i].verdict == LAPSE_PAUSE;
-        CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), holds ? LAPSE_HOLD : LAPSE_RESUME);
+        EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), holds ? LAPSE_HOLD : LAPSE_RESUME);
         scene.paused_us = limits.preserve_max_us;
-        CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_RESUME);
+        EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_RESUME);
     }
 }
 
@@ -395,9 +395,9 @@ static void a_pause_that_another_began_holds_while_the_others_are_late(void)
 {
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     struct lapse_counts scene = {.expected = 10, .lapsed = 2, .late = 3, .paused = true};
-    CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_HOLD);
+    EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_HOLD);
     scene.late = 0;
-    CU_ASSERT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_RESUME);
+    EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_RESUME);
 }
 
 SUITE_MAIN("server/replica/expiry_delay", SUITE_CASE(a_replica_that_has_just_loaded_does_not_expire_the_first_of_many),

@@ -5,6 +5,7 @@
 #include <CUnit/CUnit.h>
 
 #include "server/store/local.h"
+#include "tests/support/suite.h"
 
 struct news {
     struct list link;
@@ -56,7 +57,7 @@ void held_store_replace(struct held_store *held, struct store *inner)
 {
     struct held_log *log = held->log;
     store_close_log(log->inner);
-    CU_ASSERT_EQUAL_FATAL(store_open_log(inner, "default", on_changes, log, &log->inner), QVT_OK);
+    EXPECT_EQUAL_FATAL(store_open_log(inner, "default", on_changes, log, &log->inner), QVT_OK);
     log->base.leases = log->inner->leases;
     held->inner = inner;
 }
@@ -79,7 +80,7 @@ static qvt_status open_log(struct store *store, const char *name, struct store_l
     struct held_store *held = (struct held_store *)(void *)store;
     struct held_log *log = calloc(1, sizeof *log);
     CU_ASSERT_PTR_NOT_NULL_FATAL(log);
-    CU_ASSERT_EQUAL_FATAL(store_open_log(held->inner, name, on_changes, log, &log->inner), QVT_OK);
+    EXPECT_EQUAL_FATAL(store_open_log(held->inner, name, on_changes, log, &log->inner), QVT_OK);
     list_init(&log->news);
     log->held = held;
     log->base.store = store;

@@ -16,13 +16,13 @@ static void a_silo_expires_when_its_lease_is_over_and_not_before(void)
 {
     struct world world;
     world_init(&world);
-    CU_ASSERT_EQUAL(world_register(&world, "a", 1, 15000), QVT_OK);
+    EXPECT_EQUAL(world_register(&world, "a", 1, 15000), QVT_OK);
     world_advance_ms(&world, 14999);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
     world_advance_ms(&world, 1);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_DEAD);
+    EXPECT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_DEAD);
     EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_SUSPECT SILO_EXPIRED");
-    CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_NOT_FOUND);
+    EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "LEASE_EXPIRED");
     world_deinit(&world);
 }
@@ -37,17 +37,17 @@ static void the_silo_of_an_agent_expires_an_hour_late_and_has_not_crashed(void)
     const struct command command = command_register(&given);
     replica_submit(world.replica, &command, world_on_outcome, &world);
     world_settle(&world);
-    CU_ASSERT_EQUAL(world_register(&world, "b", 1, 60000), QVT_OK);
+    EXPECT_EQUAL(world_register(&world, "b", 1, 60000), QVT_OK);
 
     world_advance_ms(&world, AGENT_AWAITED_US / 1000);
-    CU_ASSERT_EQUAL(world_silo(&world, "b")->status, SILO_STATUS_DEAD);
-    CU_ASSERT_NOT_EQUAL(world_silo(&world, "b")->crashed_at_us, 0);
+    EXPECT_EQUAL(world_silo(&world, "b")->status, SILO_STATUS_DEAD);
+    EXPECT_COMPARE(world_silo(&world, "b")->crashed_at_us, !=, 0);
     CU_ASSERT(world_silo(&world, "a")->suspect);
-    CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
+    EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
 
     world_advance_ms(&world, AGENT_AWAITED_US / 1000 + 16000);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_DEAD);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->crashed_at_us, 0);
+    EXPECT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_DEAD);
+    EXPECT_EQUAL(world_silo(&world, "a")->crashed_at_us, 0);
     world_deinit(&world);
 }
 
@@ -58,11 +58,11 @@ static void heartbeats_keep_a_silo_alive_without_touching_the_log(void)
     (void)world_register(&world, "a", 1, 15000);
     for (int i = 0; i < 1000; i++) {
         world_advance_ms(&world, 5000);
-        CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
-        CU_ASSERT_EQUAL(world.remaining_ms, 15000);
+        EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
+        EXPECT_EQUAL(world.remaining_ms, 15000);
     }
-    CU_ASSERT_EQUAL(world.changes, 1);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->type_count, 1);
+    EXPECT_EQUAL(world.changes, 1);
+    EXPECT_EQUAL(world_silo(&world, "a")->type_count, 1);
     world_deinit(&world);
 }
 
@@ -75,7 +75,7 @@ static void a_silo_that_misses_two_heartbeats_is_suspect(void)
     CU_ASSERT_FALSE(world_silo(&world, "a")->suspect);
     world_advance_ms(&world, 1);
     CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
     world_deinit(&world);
 }
 
@@ -102,7 +102,7 @@ static void one_missed_heartbeat_is_forgiven(void)
     (void)world_beat(&world, "a", -1);
     world_advance_ms(&world, 10000);
     (void)world_beat(&world, "a", -1);
-    CU_ASSERT_EQUAL(world.changes, 1);
+    EXPECT_EQUAL(world.changes, 1);
     world_deinit(&world);
 }
 
@@ -134,7 +134,7 @@ static void a_restart_is_no_renewal(void)
     world_restart(&world);
     for (int renewals = 0; renewals < 3; renewals++) {
         CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
-        CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
+        EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
         world_advance_ms(&world, 5000);
     }
     CU_ASSERT_FALSE(world_silo(&world, "a")->suspect);
@@ -148,7 +148,7 @@ static void a_score_below_fifty_is_unhealthy_at_once_and_clears_after_three_good
     (void)world_register(&world, "a", 1, 15000);
     world_advance_ms(&world, 5000);
     (void)world_beat(&world, "a", 84);
-    CU_ASSERT_TRUE(world_silo(&world, "a")->unhealthy == (0.6 * 16 + 40 < 50));
+    EXPECT_EQUAL(world_silo(&world, "a")->unhealthy, (0.6 * 16 + 40 < 50));
     for (int i = 0; i < 3; i++) {
         CU_ASSERT_TRUE(world_silo(&world, "a")->unhealthy);
         world_advance_ms(&world, 5000);
@@ -165,7 +165,7 @@ static void exactly_fifty_is_healthy(void)
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
     (void)world_beat(&world, "a", 83.0);
-    CU_ASSERT_EQUAL(world.changes, 1);
+    EXPECT_EQUAL(world.changes, 1);
     (void)world_beat(&world, "a", 1000);
     CU_ASSERT_TRUE(world_silo(&world, "a")->unhealthy);
     world_deinit(&world);
@@ -182,13 +182,13 @@ static void many_silos_expire_in_one_change_of_a_thousand(void)
     for (int i = 0; i < SILOS; i++) {
         char id[16];
         snprintf(id, sizeof id, "s%d", i);
-        CU_ASSERT_EQUAL(world_register(&world, id, 1, 15000), QVT_OK);
+        EXPECT_EQUAL(world_register(&world, id, 1, 15000), QVT_OK);
     }
     world.changes = 0;
     world_advance_ms(&world, 15000);
-    CU_ASSERT_EQUAL(world_counts(&world)->silos_by_status[SILO_STATUS_DEAD], 1500);
+    EXPECT_EQUAL(world_counts(&world)->silos_by_status[SILO_STATUS_DEAD], 1500);
     /* Two of suspicion, two of expiry. */
-    CU_ASSERT_EQUAL(world.changes, 4);
+    EXPECT_EQUAL(world.changes, 4);
     world_deinit(&world);
 }
 
@@ -199,9 +199,9 @@ static void registering_again_is_a_sign_of_life(void)
     (void)world_register(&world, "a", 1, 15000);
     for (int i = 0; i < 5; i++) {
         world_advance_ms(&world, 11000);
-        CU_ASSERT_EQUAL(world_register(&world, "a", 1, 15000), QVT_OK);
+        EXPECT_EQUAL(world_register(&world, "a", 1, 15000), QVT_OK);
     }
-    CU_ASSERT_EQUAL(world.changes, 1);
+    EXPECT_EQUAL(world.changes, 1);
     world_deinit(&world);
 }
 
@@ -214,13 +214,13 @@ static void a_superseded_heartbeat_is_refused(void)
     uint64_t old = world_silo(&world, "a")->incarnation;
     (void)world_register(&world, "a", 2, 15000);
     quark__version__v1__heartbeat_request__init(&request);
-    CU_ASSERT_EQUAL(world_beat(&world, "nobody", -1), QVT_NOT_FOUND);
+    EXPECT_EQUAL(world_beat(&world, "nobody", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "SILO_NOT_FOUND");
-    CU_ASSERT(old < world_silo(&world, "a")->incarnation);
+    EXPECT_COMPARE(old, <, world_silo(&world, "a")->incarnation);
     world_advance_ms(&world, 10000);
-    CU_ASSERT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
+    EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
     world_advance_ms(&world, 10000);
-    CU_ASSERT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
+    EXPECT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
     world_deinit(&world);
 }
 
@@ -229,8 +229,8 @@ static Quark__Version__V1__SiloInfo *get(const struct world *world, const char *
 {
     struct buf bytes = BUF_INIT;
     const struct mirror_silo *silo = world_silo(world, silo_id);
-    CU_ASSERT_EQUAL(buf_append_slice(&bytes, image_value(silo->image)), QVT_OK);
-    CU_ASSERT_EQUAL(replica_append_heartbeat_fields(world->replica, silo, &bytes), QVT_OK);
+    EXPECT_EQUAL(buf_append_slice(&bytes, image_value(silo->image)), QVT_OK);
+    EXPECT_EQUAL(replica_append_heartbeat_fields(world->replica, silo, &bytes), QVT_OK);
     Quark__Version__V1__SiloInfo *info = quark__version__v1__silo_info__unpack(NULL, bytes.len, bytes.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(info);
     buf_deinit(&bytes);
@@ -247,9 +247,9 @@ static void volatile_facts_are_appended_to_the_record(void)
     world_advance_ms(&world, 1000);
     Quark__Version__V1__SiloInfo *info = get(&world, "a");
     EXPECT_TEXT(info->silo_id, "a");
-    CU_ASSERT_EQUAL(info->lease_remaining_ms, 14000);
-    CU_ASSERT_DOUBLE_EQUAL(info->health->score, 70, 0.001);
-    CU_ASSERT_EQUAL(info->last_heartbeat->seconds, world.clock.wall_us / 1000000 - 1);
+    EXPECT_EQUAL(info->lease_remaining_ms, 14000);
+    EXPECT_NEAR(info->health->score, 70, 0.001);
+    EXPECT_EQUAL(info->last_heartbeat->seconds, world.clock.wall_us / 1000000 - 1);
     quark__version__v1__silo_info__free_unpacked(info, NULL);
     world_deinit(&world);
 }
@@ -268,14 +268,14 @@ static void the_last_heartbeat_is_one_that_was_heard_or_the_registration(void)
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
-    CU_ASSERT_EQUAL(last_heartbeat(&world, "a"), world.clock.wall_us / 1000000);
+    EXPECT_EQUAL(last_heartbeat(&world, "a"), world.clock.wall_us / 1000000);
     world_advance_ms(&world, 3000);
     world_restart(&world);
-    CU_ASSERT_EQUAL(last_heartbeat(&world, "a"), -1);
+    EXPECT_EQUAL(last_heartbeat(&world, "a"), -1);
     world_advance_ms(&world, 10000);
-    CU_ASSERT_EQUAL(last_heartbeat(&world, "a"), -1);
+    EXPECT_EQUAL(last_heartbeat(&world, "a"), -1);
     (void)world_beat(&world, "a", -1);
-    CU_ASSERT_EQUAL(last_heartbeat(&world, "a"), world.clock.wall_us / 1000000);
+    EXPECT_EQUAL(last_heartbeat(&world, "a"), world.clock.wall_us / 1000000);
     world_deinit(&world);
 }
 
@@ -302,9 +302,9 @@ static void dead_silos_are_purged_after_seven_days(void)
     (void)world_register(&world, "a", 1, 15000);
     (void)world_unregister(&world, "a");
     world_advance_ms(&world, INT64_C(7) * 86400 * 1000 - 60000);
-    CU_ASSERT_EQUAL(world_counts(&world)->silos, 1);
+    EXPECT_EQUAL(world_counts(&world)->silos, 1);
     world_advance_ms(&world, 120001);
-    CU_ASSERT_EQUAL(world_counts(&world)->silos, 0);
+    EXPECT_EQUAL(world_counts(&world)->silos, 0);
     world_deinit(&world);
 }
 
@@ -315,8 +315,8 @@ static void the_seven_days_count_from_death_whatever_operators_set_meanwhile(voi
     (void)world_register(&world, "a", 1, 15000);
     (void)world_unregister(&world, "a");
     world_advance_ms(&world, INT64_C(6) * 86400 * 1000);
-    CU_ASSERT_EQUAL(world_cordon(&world, "a"), QVT_OK);
-    CU_ASSERT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
+    EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
+    EXPECT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
     CU_ASSERT_PTR_NOT_NULL(world_silo(&world, "a"));
     world_restart(&world);
     world_advance_ms(&world, INT64_C(86400) * 1000 - 120000);
@@ -331,12 +331,12 @@ static void a_dead_silo_that_operators_cordoned_stays_until_they_lift_it(void)
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
-    CU_ASSERT_EQUAL(world_cordon(&world, "a"), QVT_OK);
+    EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
     (void)world_unregister(&world, "a");
     world_restart(&world);
     world_advance_ms(&world, INT64_C(30) * 86400 * 1000);
     CU_ASSERT_PTR_NOT_NULL(world_silo(&world, "a"));
-    CU_ASSERT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
+    EXPECT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
     CU_ASSERT_PTR_NULL(world_silo(&world, "a"));
     world_deinit(&world);
 }
@@ -353,8 +353,8 @@ static void who_died_first_goes_first_after_a_restart_too(void)
     (void)world_unregister(&world, "a");
     world_advance_ms(&world, 1000);
     (void)world_unregister(&world, "b");
-    CU_ASSERT_EQUAL(world_cordon(&world, "a"), QVT_OK);
-    CU_ASSERT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
+    EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
+    EXPECT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
     world_restart(&world);
     (void)world_unregister(&world, "c");
     CU_ASSERT_PTR_NULL(world_silo(&world, "a"));
@@ -371,9 +371,9 @@ static void the_record_says_since_when_a_silo_is_dead(void)
     int64_t died_us = world.clock.wall_us;
     (void)world_unregister(&world, "a");
     world_advance_ms(&world, 5000);
-    CU_ASSERT_EQUAL(world_cordon(&world, "a"), QVT_OK);
+    EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
     Quark__Version__V1__SiloInfo *info = get(&world, "a");
-    CU_ASSERT_EQUAL(info->dead_since->seconds, died_us / 1000000);
+    EXPECT_EQUAL(info->dead_since->seconds, died_us / 1000000);
     quark__version__v1__silo_info__free_unpacked(info, NULL);
     (void)world_register(&world, "a", 2, 15000);
     info = get(&world, "a");
@@ -401,11 +401,11 @@ static void a_superseding_silo_has_its_team_before_its_first_heartbeat(void)
         command.caller = caller;
         replica_submit(world.replica, &command, world_on_outcome, &world);
         world_settle(&world);
-        CU_ASSERT_EQUAL_FATAL(world.status, QVT_OK);
+        EXPECT_EQUAL_FATAL(world.status, QVT_OK);
 
         const struct live_silo *live =
             live_silos_find(&world.replica->live_silos, world_silo(&world, "a")->incarnation);
-        CU_ASSERT_EQUAL(live->team, silo_view_team(qvt_slice_text("shop")));
+        EXPECT_EQUAL(live->team, silo_view_team(qvt_slice_text("shop")));
     }
     world_deinit(&world);
     free(caller);

@@ -21,7 +21,7 @@ static void submit(struct world *world, const struct command *command)
 {
     replica_submit(world->replica, command, world_on_outcome, world);
     world_settle(world);
-    CU_ASSERT_EQUAL(world->status, QVT_OK);
+    EXPECT_EQUAL(world->status, QVT_OK);
 }
 
 static void set_mode(struct world *world, enum proto_compatibility_mode mode)
@@ -73,7 +73,7 @@ static struct replica *open_shared(struct held_store *held, struct world *world)
     held->base.shared = true;
     const struct replica_options options = {
         .store = &held->base, .cluster = "default", .entropy = &world->entropy, .limits = world->limits};
-    CU_ASSERT_EQUAL_FATAL(replica_new(&replica, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(replica_new(&replica, &options), QVT_OK);
     return replica;
 }
 
@@ -84,13 +84,13 @@ static void scene_lose(struct scene *scene, int64_t ahead_us)
     world_init(&scene->lost);
     set_mode(&scene->lost, COMPATIBILITY_MODE_PATCH);
     scene->lost.clock.wall_us += ahead_us;
-    CU_ASSERT_EQUAL(world_register(&scene->lost, "s", 1, 60000), QVT_OK);
+    EXPECT_EQUAL(world_register(&scene->lost, "s", 1, 60000), QVT_OK);
     scene->lost.clock.wall_us -= ahead_us;
     scene->replica = open_shared(&scene->held, &scene->lost);
     world_init(&scene->anew);
     scene->anew.seed = 12;
     virtual_clock_advance_ms(&scene->anew.clock, 1);
-    CU_ASSERT_EQUAL(world_register(&scene->anew, "s", 1, 60000), QVT_OK);
+    EXPECT_EQUAL(world_register(&scene->anew, "s", 1, 60000), QVT_OK);
     held_store_replace(&scene->held, scene->anew.store);
 }
 
@@ -132,8 +132,8 @@ static void a_lost_policy_comes_back(void)
         struct scene scene;
         scene_begin(&scene, 0);
         let_go(&scene, fates[i]);
-        CU_ASSERT_EQUAL(mode_of(scene.replica), COMPATIBILITY_MODE_PATCH);
-        CU_ASSERT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_PATCH);
+        EXPECT_EQUAL(mode_of(scene.replica), COMPATIBILITY_MODE_PATCH);
+        EXPECT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_PATCH);
         scene_end(&scene);
     }
 }
@@ -144,7 +144,7 @@ static void a_lost_policy_comes_back_if_a_fail_over_has_closed_the_new_history(v
     scene_lose(&scene, 0);
     scene.held.has_failed_over = true;
     turn_for_2_s(&scene);
-    CU_ASSERT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_PATCH);
+    EXPECT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_PATCH);
     scene_end(&scene);
 }
 
@@ -158,7 +158,7 @@ static void lose_again(struct scene *scene, struct world *third)
     replica_turn(refiller);
     replica_close(refiller, NULL, NULL);
     world_restart(third);
-    CU_ASSERT_TRUE(mirror_head(replica_mirror(third->replica))->revision > 1);
+    EXPECT_COMPARE(mirror_head(replica_mirror(third->replica))->revision, >, 1);
     held_store_replace(&scene->held, third->store);
 }
 
@@ -179,8 +179,8 @@ static void a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted(
         turn_for_2_s(&scene);
         CU_ASSERT_TRUE(
             position_equal(mirror_head(replica_mirror(scene.replica)), mirror_head(replica_mirror(third.replica))));
-        CU_ASSERT_EQUAL(mode_of(third.replica),
-                        deleted == NOTHING ? COMPATIBILITY_MODE_PATCH : COMPATIBILITY_MODE_UNSPECIFIED);
+        EXPECT_EQUAL(mode_of(third.replica),
+                     deleted == NOTHING ? COMPATIBILITY_MODE_PATCH : COMPATIBILITY_MODE_UNSPECIFIED);
         scene_end(&scene);
         world_deinit(&third);
     }
@@ -227,9 +227,9 @@ static void the_view_follows_policies_of_the_new_history(void)
     turn_for_2_s(&scene);
     const struct mirror *view = replica_view(scene.replica);
     CU_ASSERT_PTR_NOT_EQUAL_FATAL(view, replica_mirror(scene.replica));
-    CU_ASSERT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_PATCH);
+    EXPECT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_PATCH);
     set_mode(&scene.anew, COMPATIBILITY_MODE_MAJOR);
-    CU_ASSERT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_MAJOR);
+    EXPECT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_MAJOR);
     delete_mode(&scene.anew);
     CU_ASSERT_PTR_NULL(mirror_policy(view, order));
     scene_end(&scene);
@@ -242,8 +242,8 @@ static void a_policy_that_was_set_meanwhile_stays(void)
     scene_begin(&scene, 0);
     set_mode(&scene.anew, COMPATIBILITY_MODE_MAJOR);
     let_go(&scene, HELD_UNCERTAIN_LOST);
-    CU_ASSERT_EQUAL(mode_of(scene.replica), COMPATIBILITY_MODE_MAJOR);
-    CU_ASSERT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_MAJOR);
+    EXPECT_EQUAL(mode_of(scene.replica), COMPATIBILITY_MODE_MAJOR);
+    EXPECT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_MAJOR);
     scene_end(&scene);
 }
 
@@ -254,8 +254,8 @@ static void nothing_comes_back_into_a_cluster_that_was_deleted_meanwhile(void)
     scene_begin(&scene, 0);
     delete_cluster(&scene.anew);
     let_go(&scene, HELD_UNCERTAIN_LOST);
-    CU_ASSERT_EQUAL(mode_of(scene.replica), COMPATIBILITY_MODE_UNSPECIFIED);
-    CU_ASSERT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_UNSPECIFIED);
+    EXPECT_EQUAL(mode_of(scene.replica), COMPATIBILITY_MODE_UNSPECIFIED);
+    EXPECT_EQUAL(mode_of(scene.anew.replica), COMPATIBILITY_MODE_UNSPECIFIED);
     scene_end(&scene);
 }
 
@@ -274,10 +274,10 @@ static void an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied
     command = command_register(&given);
     replica_submit(scene.replica, &command, world_on_outcome, &scene.lost);
     replica_turn(scene.replica);
-    CU_ASSERT_EQUAL(scene.lost.status, QVT_OK);
+    EXPECT_EQUAL(scene.lost.status, QVT_OK);
     silo = mirror_silo(replica_mirror(scene.replica), qvt_slice_text("s"));
     CU_ASSERT_PTR_NOT_NULL_FATAL(silo);
-    CU_ASSERT_EQUAL(silo->incarnation, world_silo(&scene.lost, "s")->incarnation);
+    EXPECT_EQUAL(silo->incarnation, world_silo(&scene.lost, "s")->incarnation);
     scene_end(&scene);
 }
 
@@ -289,13 +289,13 @@ static void steps_wait_until_all_trackers_had_time_to_put_back(void)
     CU_ASSERT_FALSE(replica_may_step(scene.replica));
     replica_submit(scene.replica, &step, world_on_outcome, &scene.lost);
     let_go(&scene, HELD_PASS);
-    CU_ASSERT_EQUAL(scene.lost.status, QVT_UNAVAILABLE);
+    EXPECT_EQUAL(scene.lost.status, QVT_UNAVAILABLE);
     CU_ASSERT_FALSE(replica_may_step(scene.replica));
     turn_for_2_s(&scene);
     CU_ASSERT_TRUE(replica_may_step(scene.replica));
     replica_submit(scene.replica, &step, world_on_outcome, &scene.lost);
     replica_turn(scene.replica);
-    CU_ASSERT_EQUAL(scene.lost.status, QVT_OK);
+    EXPECT_EQUAL(scene.lost.status, QVT_OK);
     scene_end(&scene);
 }
 
@@ -337,7 +337,7 @@ static void drains_wait_until_all_trackers_had_time_to_tell_of_their_callers(voi
     scene_lose(&scene, 0);
     for (int elapsed_ms = 0; elapsed_ms <= 3500; elapsed_ms += 100) {
         replica_turn(scene.replica);
-        CU_ASSERT_EQUAL(drain_waits_for_callers(&scene), elapsed_ms < 3500);
+        EXPECT_EQUAL(drain_waits_for_callers(&scene), elapsed_ms < 3500);
         virtual_clock_advance_ms(&scene.lost.clock, 100);
     }
     scene_end(&scene);
@@ -352,9 +352,9 @@ static void a_tracker_tells_of_its_callers_at_once_after_a_load(void)
     drains_init(&drains, &(struct acks_source){.look = see_no_callers}, &(struct drains_gate){.data = NULL},
                 scene.replica, &scene.held.base, "one");
     drains_turn(&drains, now_us);
-    CU_ASSERT(acks_deadline_us(&drains.acks) > now_us);
+    EXPECT_COMPARE(acks_deadline_us(&drains.acks), >, now_us);
     drains_on_change(&drains, NULL);
-    CU_ASSERT(acks_deadline_us(&drains.acks) <= now_us);
+    EXPECT_COMPARE(acks_deadline_us(&drains.acks), <=, now_us);
     drains_deinit(&drains);
     scene_end(&scene);
 }

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "server/replica/replica.h"
+#include "tests/support/suite.h"
 #include "tests/unit/server/propose/seed_rules.h"
 #include "tests/unit/server/store/scene.h"
 
@@ -71,7 +72,7 @@ static void open_replica(struct durable *durable)
         .observer = {.on_wake = on_wake, .on_ready = on_ready, .data = durable},
     };
     durable->ready = false;
-    CU_ASSERT_EQUAL_FATAL(replica_new(&durable->replica, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(replica_new(&durable->replica, &options), QVT_OK);
     drive(durable, &durable->ready);
 }
 
@@ -102,7 +103,7 @@ static const struct mirror *restart(void *data)
     scene_restart(&durable->scene);
     open_replica(durable);
     const struct mirror *mirror = replica_mirror(durable->replica);
-    CU_ASSERT_NOT_EQUAL(before.revision, 0);
+    EXPECT_COMPARE(before.revision, !=, 0);
     CU_ASSERT_TRUE(position_equal(mirror_head(mirror), &before));
     return mirror;
 }

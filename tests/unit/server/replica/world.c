@@ -5,6 +5,8 @@
 
 #include <CUnit/CUnit.h>
 
+#include "tests/support/suite.h"
+
 #define WORLD_BEGIN_US INT64_C(1769731200000000)
 #define TURNS_MAX 10000
 
@@ -22,7 +24,7 @@ static void on_change(void *data, struct change *change)
     world->changes++;
     snprintf(world->events + len, sizeof world->events - len, "%s%s", len == 0 ? "" : " ",
              event->name + strlen("CHANGE_EVENT_"));
-    CU_ASSERT_EQUAL(mirror_head(replica_mirror(world->replica))->revision, change->position.revision);
+    EXPECT_EQUAL(mirror_head(replica_mirror(world->replica))->revision, change->position.revision);
 }
 
 static void open_replica(struct world *world)
@@ -34,7 +36,7 @@ static void open_replica(struct world *world)
         .limits = world->limits,
         .observer = {.on_wake = on_wake, .on_change = on_change, .data = world},
     };
-    CU_ASSERT_EQUAL_FATAL(replica_new(&world->replica, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(replica_new(&world->replica, &options), QVT_OK);
     world_settle(world);
 }
 
@@ -43,7 +45,7 @@ void world_init_limits(struct world *world, const struct cluster_limits *limits)
     *world = (struct world){.seed = 11, .limits = *limits};
     virtual_clock_init(&world->clock, WORLD_BEGIN_US);
     world->entropy = entropy_seeded(&world->seed);
-    CU_ASSERT_EQUAL_FATAL(store_memory_new(&world->store, &world->clock.clock), QVT_OK);
+    EXPECT_EQUAL_FATAL(store_memory_new(&world->store, &world->clock.clock), QVT_OK);
     open_replica(world);
 }
 
@@ -75,7 +77,7 @@ void world_settle(struct world *world)
 {
     int turns = 0;
     while (is_due(world)) {
-        CU_ASSERT_FATAL(turns++ < TURNS_MAX);
+        EXPECT_COMPARE_FATAL(turns++, <, TURNS_MAX);
         world->woken = false;
         replica_turn(world->replica);
     }
@@ -111,7 +113,7 @@ static qvt_status run(struct world *world, const struct command *command)
     unsigned before = world->answers;
     replica_submit(world->replica, command, world_on_outcome, world);
     world_settle(world);
-    CU_ASSERT_EQUAL(world->answers, before + 1);
+    EXPECT_EQUAL(world->answers, before + 1);
     return world->status;
 }
 
@@ -199,7 +201,7 @@ qvt_status world_beat(struct world *world, const char *silo_id, double cpu_perce
         request.health = &health;
     }
     replica_heartbeat(world->replica, &request, on_heartbeat, world);
-    CU_ASSERT_EQUAL(world->answers, before + 1);
+    EXPECT_EQUAL(world->answers, before + 1);
     world_settle(world);
     return world->status;
 }

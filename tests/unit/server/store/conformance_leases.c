@@ -50,7 +50,7 @@ static enum store_append_outcome append(const struct store_lease *grants, size_t
 static void grant(uint64_t incarnation, uint32_t ttl_ms)
 {
     struct store_lease lease = {incarnation, ttl_ms};
-    CU_ASSERT_EQUAL(append(&lease, 1, NULL, 0), STORE_APPENDED);
+    EXPECT_EQUAL(append(&lease, 1, NULL, 0), STORE_APPENDED);
 }
 
 struct renewed {
@@ -61,7 +61,7 @@ struct renewed {
 static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
 {
     struct renewed *renewed = data;
-    CU_ASSERT_EQUAL_FATAL(status, QVT_OK);
+    EXPECT_EQUAL_FATAL(status, QVT_OK);
     *renewed = (struct renewed){true, remaining_ms};
 }
 
@@ -83,8 +83,8 @@ struct lapsed_answer {
 static void on_lapsed(void *data, qvt_status status, const uint64_t *incarnations, size_t count)
 {
     struct lapsed_answer *answer = data;
-    CU_ASSERT_EQUAL_FATAL(status, QVT_OK);
-    CU_ASSERT_FATAL(count <= 8);
+    EXPECT_EQUAL_FATAL(status, QVT_OK);
+    EXPECT_COMPARE_FATAL(count, <=, 8);
     if (count > 0) {
         memcpy(answer->incarnations, incarnations, count * sizeof *incarnations);
     }
@@ -108,7 +108,7 @@ static void register_silo(struct store_lease lease)
     struct store_append asked = {
         .expected = &before, .changes = &change, .change_count = 1, .grants = &lease, .grant_count = 1, .keep_from = 1};
     scene_append(&scene, log_one, &asked, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_APPENDED);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     appended_deinit(&answer);
     change_unref(change);
 }
@@ -116,17 +116,17 @@ static void register_silo(struct store_lease lease)
 void a_granted_lease_runs_for_its_ttl(void)
 {
     begin();
-    CU_ASSERT_EQUAL(store_next_lapse_us(log_one), INT64_MAX);
+    EXPECT_EQUAL(store_next_lapse_us(log_one), INT64_MAX);
     register_silo((struct store_lease){7, 2000});
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(log_one, 7), 2000);
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(log_one, 8), 0);
+    EXPECT_EQUAL(store_lease_remaining_ms(log_one, 7), 2000);
+    EXPECT_EQUAL(store_lease_remaining_ms(log_one, 8), 0);
     scene_advance_ms(&scene, log_one, 1999);
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(log_one, 7), 1);
-    CU_ASSERT_EQUAL(lapsed(8).count, 0);
+    EXPECT_EQUAL(store_lease_remaining_ms(log_one, 7), 1);
+    EXPECT_EQUAL(lapsed(8).count, 0);
     scene_advance_ms(&scene, log_one, 1);
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(log_one, 7), 0);
-    CU_ASSERT_EQUAL(lapsed(8).count, 1);
-    CU_ASSERT_EQUAL(lapsed(8).incarnations[0], 7);
+    EXPECT_EQUAL(store_lease_remaining_ms(log_one, 7), 0);
+    EXPECT_EQUAL(lapsed(8).count, 1);
+    EXPECT_EQUAL(lapsed(8).incarnations[0], 7);
     end();
 }
 
@@ -137,20 +137,20 @@ void a_renewal_gives_the_full_ttl_again(void)
     int rounds = STORE_KIND == SCENE_redis ? 20 : 1000;
     for (int i = 0; i < rounds; i++) {
         scene_advance_ms(&scene, log_one, 1500);
-        CU_ASSERT_EQUAL(renew(log_one, 7, 2000), 2000);
-        CU_ASSERT_EQUAL(lapsed(8).count, 0);
+        EXPECT_EQUAL(renew(log_one, 7, 2000), 2000);
+        EXPECT_EQUAL(lapsed(8).count, 0);
     }
-    CU_ASSERT_EQUAL(renew(log_one, 7, 500), 500);
+    EXPECT_EQUAL(renew(log_one, 7, 500), 500);
     scene_advance_ms(&scene, log_one, 500);
-    CU_ASSERT_EQUAL(lapsed(8).count, 1);
+    EXPECT_EQUAL(lapsed(8).count, 1);
     end();
 }
 
 void a_renewal_without_lease_finds_none(void)
 {
     begin();
-    CU_ASSERT_EQUAL(renew(log_one, 7, 2000), 0);
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(log_one, 7), 0);
+    EXPECT_EQUAL(renew(log_one, 7, 2000), 0);
+    EXPECT_EQUAL(store_lease_remaining_ms(log_one, 7), 0);
     end();
 }
 
@@ -162,16 +162,16 @@ void lapsed_leases_are_listed_longest_first_and_at_most_max(void)
     grant(3, 3000);
     grant(4, 9000);
     scene_advance_ms(&scene, log_one, 2000);
-    CU_ASSERT_EQUAL(lapsed(8).count, 1);
+    EXPECT_EQUAL(lapsed(8).count, 1);
     scene_advance_ms(&scene, log_one, 3000);
     struct lapsed_answer over = lapsed(8);
-    CU_ASSERT_EQUAL_FATAL(over.count, 3);
-    CU_ASSERT_EQUAL(over.incarnations[0], 2);
-    CU_ASSERT_EQUAL(over.incarnations[1], 3);
-    CU_ASSERT_EQUAL(over.incarnations[2], 1);
-    CU_ASSERT_EQUAL(lapsed(2).count, 2);
-    CU_ASSERT_EQUAL(lapsed(2).incarnations[1], 3);
-    CU_ASSERT_EQUAL(lapsed(0).count, 0);
+    EXPECT_EQUAL_FATAL(over.count, 3);
+    EXPECT_EQUAL(over.incarnations[0], 2);
+    EXPECT_EQUAL(over.incarnations[1], 3);
+    EXPECT_EQUAL(over.incarnations[2], 1);
+    EXPECT_EQUAL(lapsed(2).count, 2);
+    EXPECT_EQUAL(lapsed(2).incarnations[1], 3);
+    EXPECT_EQUAL(lapsed(0).count, 0);
     end();
 }
 
@@ -182,12 +182,12 @@ void a_dropped_lease_is_gone(void)
     grant(1, 2000);
     grant(2, 3000);
     scene_advance_ms(&scene, log_one, 2500);
-    CU_ASSERT_EQUAL(lapsed(8).count, 1);
+    EXPECT_EQUAL(lapsed(8).count, 1);
     store_drop(log_one, gone, 3);
-    CU_ASSERT_EQUAL(lapsed(8).count, 0);
-    CU_ASSERT_EQUAL(renew(log_one, 1, 2000), 0);
-    CU_ASSERT_EQUAL(renew(log_one, 2, 2000), 0);
-    CU_ASSERT_EQUAL(store_next_lapse_us(log_one), INT64_MAX);
+    EXPECT_EQUAL(lapsed(8).count, 0);
+    EXPECT_EQUAL(renew(log_one, 1, 2000), 0);
+    EXPECT_EQUAL(renew(log_one, 2, 2000), 0);
+    EXPECT_EQUAL(store_next_lapse_us(log_one), INT64_MAX);
     end();
 }
 
@@ -196,9 +196,9 @@ void a_lease_that_is_over_can_be_renewed_until_dropped(void)
     begin();
     grant(1, 2000);
     scene_advance_ms(&scene, log_one, 60000);
-    CU_ASSERT_EQUAL(lapsed(8).count, 1);
-    CU_ASSERT_EQUAL(renew(log_one, 1, 2000), 2000);
-    CU_ASSERT_EQUAL(lapsed(8).count, 0);
+    EXPECT_EQUAL(lapsed(8).count, 1);
+    EXPECT_EQUAL(renew(log_one, 1, 2000), 2000);
+    EXPECT_EQUAL(lapsed(8).count, 0);
     end();
 }
 
@@ -210,14 +210,14 @@ void an_append_on_lapsed_leases_is_unmet_while_one_runs(void)
     grant(2, 3000);
     scene_advance_ms(&scene, log_one, 2500);
     struct position before = head;
-    CU_ASSERT_EQUAL(append(NULL, 0, over, 2), STORE_UNMET);
+    EXPECT_EQUAL(append(NULL, 0, over, 2), STORE_UNMET);
     struct position seen;
-    CU_ASSERT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
+    EXPECT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
     CU_ASSERT_TRUE(position_equal(&seen, &before));
-    CU_ASSERT_EQUAL(append(NULL, 0, over, 1), STORE_APPENDED);
-    CU_ASSERT_EQUAL(renew(log_one, 1, 2000), 2000);
+    EXPECT_EQUAL(append(NULL, 0, over, 1), STORE_APPENDED);
+    EXPECT_EQUAL(renew(log_one, 1, 2000), 2000);
     scene_advance_ms(&scene, log_one, 2500);
-    CU_ASSERT_EQUAL(append(NULL, 0, over, 2), STORE_APPENDED);
+    EXPECT_EQUAL(append(NULL, 0, over, 2), STORE_APPENDED);
     end();
 }
 
@@ -229,9 +229,9 @@ void an_append_counts_the_renewals_that_were_asked_for_before(void)
     grant(1, 2000);
     scene_advance_ms(&scene, log_one, 2500);
     store_renew(log_one, &lease, on_renew, &renewed);
-    CU_ASSERT_EQUAL(append(NULL, 0, &lease.incarnation, 1), STORE_UNMET);
+    EXPECT_EQUAL(append(NULL, 0, &lease.incarnation, 1), STORE_UNMET);
     scene_wait(&scene, &renewed.done);
-    CU_ASSERT_EQUAL(renewed.remaining_ms, 2000);
+    EXPECT_EQUAL(renewed.remaining_ms, 2000);
     end();
 }
 
@@ -242,10 +242,10 @@ void a_refused_append_grants_nothing(void)
     grant(1, 2000);
     struct position right = head;
     head.token ^= 1;
-    CU_ASSERT_EQUAL(append(&lease, 1, NULL, 0), STORE_CONFLICT);
+    EXPECT_EQUAL(append(&lease, 1, NULL, 0), STORE_CONFLICT);
     head = right;
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(log_one, 9), 0);
-    CU_ASSERT_EQUAL(renew(log_one, 9, 2000), 0);
+    EXPECT_EQUAL(store_lease_remaining_ms(log_one, 9), 0);
+    EXPECT_EQUAL(renew(log_one, 9, 2000), 0);
     end();
 }
 
@@ -253,7 +253,7 @@ static void append_silo(const char *id, struct store_lease lease, bool dead)
 {
     struct position before = head;
     struct change *change = scene_silo(&scene, &head, id, lease, dead);
-    CU_ASSERT_EQUAL(scene_commit(&scene, log_one, &before, &change, 1), STORE_APPENDED);
+    EXPECT_EQUAL(scene_commit(&scene, log_one, &before, &change, 1), STORE_APPENDED);
     change_unref(change);
 }
 
@@ -269,10 +269,10 @@ void loaded_silos_that_are_not_dead_have_a_full_lease(void)
     log_one = scene_log(&scene, "one");
     scene_load(&scene, log_one, &loaded);
     scene_tick(&scene, log_one);
-    CU_ASSERT_EQUAL(loaded.record_count, 2);
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(log_one, 5), 4000);
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(log_one, 6), 0);
-    CU_ASSERT_EQUAL(renew(log_one, 6, 4000), 0);
+    EXPECT_EQUAL(loaded.record_count, 2);
+    EXPECT_EQUAL(store_lease_remaining_ms(log_one, 5), 4000);
+    EXPECT_EQUAL(store_lease_remaining_ms(log_one, 6), 0);
+    EXPECT_EQUAL(renew(log_one, 6, 4000), 0);
     loaded_deinit(&loaded);
     end();
 }
@@ -283,18 +283,19 @@ void leases_end_when_the_next_lapse_says(void)
     grant(1, 5000);
     grant(2, 2000);
     int64_t now_us = store_monotonic_us(scene.store);
-    CU_ASSERT_EQUAL(store_next_lapse_us(log_one), now_us + 2000000);
-    CU_ASSERT_EQUAL(renew(log_one, 2, 9000), 9000);
+    EXPECT_EQUAL(store_next_lapse_us(log_one), now_us + 2000000);
+    EXPECT_EQUAL(renew(log_one, 2, 9000), 9000);
     size_t asked = 0;
     while (lapsed(8).count == 0 && asked < 10) {
         int64_t next_us = store_next_lapse_us(log_one);
-        CU_ASSERT_FATAL(next_us <= now_us + 5000000 && next_us > store_monotonic_us(scene.store));
+        EXPECT_COMPARE_FATAL(next_us, <=, now_us + 5000000);
+        EXPECT_COMPARE_FATAL(next_us, >, store_monotonic_us(scene.store));
         scene_advance_ms(&scene, log_one, (next_us - store_monotonic_us(scene.store)) / 1000);
         asked++;
     }
-    CU_ASSERT_EQUAL(store_monotonic_us(scene.store), now_us + 5000000);
-    CU_ASSERT_EQUAL(lapsed(8).incarnations[0], 1);
-    CU_ASSERT_TRUE(store_next_lapse_us(log_one) > store_monotonic_us(scene.store));
+    EXPECT_EQUAL(store_monotonic_us(scene.store), now_us + 5000000);
+    EXPECT_EQUAL(lapsed(8).incarnations[0], 1);
+    EXPECT_COMPARE(store_next_lapse_us(log_one), >, store_monotonic_us(scene.store));
     end();
 }
 
@@ -306,7 +307,7 @@ void the_end_of_a_lease_is_not_passed_over(void)
     scene_advance_ms(&scene, log_one, 1990);
     scene.clock.wall_us += 20000;
     scene_tick(&scene, log_one);
-    CU_ASSERT(store_next_lapse_us(log_one) <= store_monotonic_us(scene.store) + 10000);
+    EXPECT_COMPARE(store_next_lapse_us(log_one), <=, store_monotonic_us(scene.store) + 10000);
     end();
 }
 
@@ -315,8 +316,8 @@ void leases_of_clusters_are_apart(void)
     begin();
     struct store_log *other = scene_log(&scene, "two");
     grant(1, 2000);
-    CU_ASSERT_EQUAL(renew(other, 1, 2000), 0);
-    CU_ASSERT_EQUAL(store_next_lapse_us(other), INT64_MAX);
+    EXPECT_EQUAL(renew(other, 1, 2000), 0);
+    EXPECT_EQUAL(store_next_lapse_us(other), INT64_MAX);
     store_close_log(other);
     end();
 }
@@ -333,7 +334,7 @@ static void on_collect(void *data, qvt_status status, const struct store_value *
     struct collected *collected = data;
     char *out = collected->text;
     collected->done = true;
-    CU_ASSERT_EQUAL_FATAL(status, QVT_OK);
+    EXPECT_EQUAL_FATAL(status, QVT_OK);
     for (size_t i = 0; i < count; i++) {
         (void)strcat(out, values[i].replica);
         (void)strcat(out, "=");
@@ -352,7 +353,7 @@ static void expect_collected(struct store_log *log, const char *key, const char 
 
 static void publish(const char *replica, const char *key, const char *value, uint32_t ttl_ms)
 {
-    CU_ASSERT_EQUAL(store_publish(log_one, replica, key, qvt_slice_text(value), ttl_ms), QVT_OK);
+    EXPECT_EQUAL(store_publish(log_one, replica, key, qvt_slice_text(value), ttl_ms), QVT_OK);
 }
 
 void published_values_are_collected_until_they_expire(void)
@@ -393,8 +394,8 @@ void a_published_value_never_moves_the_head(void)
     begin();
     grant(1, 2000);
     publish("r1", "load", "5", 1000);
-    CU_ASSERT_EQUAL(renew(log_one, 1, 2000), 2000);
-    CU_ASSERT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
+    EXPECT_EQUAL(renew(log_one, 1, 2000), 2000);
+    EXPECT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
     CU_ASSERT_TRUE(position_equal(&seen, &head));
     end();
 }
@@ -417,10 +418,10 @@ void a_commit_ends_leases_after_its_grants(void)
                                  .end_count = 3,
                                  .keep_from = 1};
     scene_append(&scene, log_one, &asked, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_APPENDED);
-    CU_ASSERT_EQUAL(renew(log_one, 7, 2000), 0);
-    CU_ASSERT_EQUAL(renew(log_one, 8, 2000), 0);
-    CU_ASSERT_EQUAL(renew(log_one, 9, 2000), 2000);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
+    EXPECT_EQUAL(renew(log_one, 7, 2000), 0);
+    EXPECT_EQUAL(renew(log_one, 8, 2000), 0);
+    EXPECT_EQUAL(renew(log_one, 9, 2000), 2000);
     appended_deinit(&answer);
     change_unref(change);
     end();

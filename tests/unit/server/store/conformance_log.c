@@ -35,7 +35,7 @@ static void restart(void)
 /* One change that must be committed on *head. */
 static void commit(struct store_log *log, const struct position *expected, struct change *change)
 {
-    CU_ASSERT_EQUAL(scene_commit(&scene, log, expected, &change, 1), STORE_APPENDED);
+    EXPECT_EQUAL(scene_commit(&scene, log, expected, &change, 1), STORE_APPENDED);
     change_unref(change);
 }
 
@@ -65,14 +65,14 @@ void a_cluster_that_nobody_created_is_empty_at_revision_0(void)
     struct position head;
     begin();
     scene_load(&scene, log_one, &loaded);
-    CU_ASSERT_EQUAL(loaded.status, QVT_OK);
-    CU_ASSERT_EQUAL(loaded.head.revision, 0);
-    CU_ASSERT_EQUAL(loaded.head.token, 0);
+    EXPECT_EQUAL(loaded.status, QVT_OK);
+    EXPECT_EQUAL(loaded.head.revision, 0);
+    EXPECT_EQUAL(loaded.head.token, 0);
     EXPECT_TEXT(loaded.head.store_id, "");
-    CU_ASSERT_EQUAL(loaded.record_count, 0);
-    CU_ASSERT_EQUAL(loaded.history_count, 0);
-    CU_ASSERT_EQUAL(scene_head(&scene, log_one, &head), QVT_OK);
-    CU_ASSERT_EQUAL(head.revision, 0);
+    EXPECT_EQUAL(loaded.record_count, 0);
+    EXPECT_EQUAL(loaded.history_count, 0);
+    EXPECT_EQUAL(scene_head(&scene, log_one, &head), QVT_OK);
+    EXPECT_EQUAL(head.revision, 0);
     loaded_deinit(&loaded);
     end();
 }
@@ -85,16 +85,16 @@ void an_append_moves_the_head_and_keeps_records_and_history(void)
     begin();
     put(log_one, &head, "a", "1");
     put(log_one, &head, "b", "2");
-    CU_ASSERT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
+    EXPECT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
     CU_ASSERT_TRUE(position_equal(&seen, &head));
     restart();
     scene_load(&scene, log_one, &loaded);
     CU_ASSERT_TRUE(position_equal(&loaded.head, &head));
-    CU_ASSERT_EQUAL(loaded.record_count, 2);
-    CU_ASSERT_EQUAL_FATAL(loaded.history_count, 2);
-    CU_ASSERT_EQUAL(loaded.history[0]->position.revision, 1);
+    EXPECT_EQUAL(loaded.record_count, 2);
+    EXPECT_EQUAL_FATAL(loaded.history_count, 2);
+    EXPECT_EQUAL(loaded.history[0]->position.revision, 1);
     CU_ASSERT_TRUE(position_equal(&loaded.history[1]->position, &head));
-    CU_ASSERT_EQUAL(loaded.history[1]->previous_token, loaded.history[0]->position.token);
+    EXPECT_EQUAL(loaded.history[1]->previous_token, loaded.history[0]->position.token);
     loaded_deinit(&loaded);
     end();
 }
@@ -111,12 +111,12 @@ void positions_and_origins_come_back_bit_by_bit(void)
     restart();
     scene_load(&scene, log_one, &loaded);
     CU_ASSERT_TRUE(position_equal(&loaded.head, &head));
-    CU_ASSERT_EQUAL_FATAL(loaded.record_count, 1);
-    CU_ASSERT_EQUAL(image_kind(loaded.records[0]), 77);
-    CU_ASSERT_EQUAL(image_field(loaded.records[0]), 79);
-    CU_ASSERT_EQUAL(image_origin(loaded.records[0]).revision, head.revision);
-    CU_ASSERT_EQUAL(image_origin(loaded.records[0]).time_us, change->time_us);
-    CU_ASSERT_EQUAL(loaded.history[0]->previous_token, UINT64_MAX);
+    EXPECT_EQUAL_FATAL(loaded.record_count, 1);
+    EXPECT_EQUAL(image_kind(loaded.records[0]), 77);
+    EXPECT_EQUAL(image_field(loaded.records[0]), 79);
+    EXPECT_EQUAL(image_origin(loaded.records[0]).revision, head.revision);
+    EXPECT_EQUAL(image_origin(loaded.records[0]).time_us, change->time_us);
+    EXPECT_EQUAL(loaded.history[0]->previous_token, UINT64_MAX);
     change_unref(change);
     loaded_deinit(&loaded);
     end();
@@ -165,10 +165,10 @@ void an_append_on_an_old_head_conflicts_with_what_was_missed(void)
     struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "a", "mine");
     struct store_append append = {.expected = &old, .changes = &change, .change_count = 1};
     scene_append(&scene, log_one, &append, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_CONFLICT);
-    CU_ASSERT_EQUAL_FATAL(answer.missed_count, 2);
-    CU_ASSERT_EQUAL(answer.missed[0]->previous_token, old.token);
-    CU_ASSERT_EQUAL(answer.missed[0]->position.revision, 2);
+    EXPECT_EQUAL(answer.outcome, STORE_CONFLICT);
+    EXPECT_EQUAL_FATAL(answer.missed_count, 2);
+    EXPECT_EQUAL(answer.missed[0]->previous_token, old.token);
+    EXPECT_EQUAL(answer.missed[0]->position.revision, 2);
     CU_ASSERT_TRUE(position_equal(&answer.missed[1]->position, &head));
     EXPECT_SLICE(image_value(answer.missed[1]->puts[0]), "3");
     expect_value(log_one, "a", "3");
@@ -191,15 +191,15 @@ void an_append_on_another_history_conflicts_with_nothing(void)
     struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "a", "mine");
     struct store_append append = {.expected = &other, .changes = &change, .change_count = 1};
     scene_append(&scene, log_one, &append, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_CONFLICT);
-    CU_ASSERT_EQUAL(answer.missed_count, 0);
+    EXPECT_EQUAL(answer.outcome, STORE_CONFLICT);
+    EXPECT_EQUAL(answer.missed_count, 0);
     appended_deinit(&answer);
     other = head;
     other.store_id[0] = other.store_id[0] == 'f' ? 'e' : 'f';
-    CU_ASSERT_EQUAL(scene_commit(&scene, log_one, &other, &change, 1), STORE_CONFLICT);
+    EXPECT_EQUAL(scene_commit(&scene, log_one, &other, &change, 1), STORE_CONFLICT);
     other = head;
     other.token ^= 1;
-    CU_ASSERT_EQUAL(scene_commit(&scene, log_one, &other, &change, 1), STORE_CONFLICT);
+    EXPECT_EQUAL(scene_commit(&scene, log_one, &other, &change, 1), STORE_CONFLICT);
     expect_value(log_one, "a", "2");
     change_unref(change);
     end();
@@ -214,11 +214,11 @@ void a_refused_append_applies_nothing(void)
     put(log_one, &head, "a", "1");
     struct change *changes[2] = {scene_put(&scene, &mine, RECORD_KIND_POLICY, "b", "2"),
                                  scene_delete(&scene, &mine, RECORD_KIND_POLICY, "a")};
-    CU_ASSERT_EQUAL(scene_commit(&scene, log_one, &none, changes, 2), STORE_CONFLICT);
+    EXPECT_EQUAL(scene_commit(&scene, log_one, &none, changes, 2), STORE_CONFLICT);
     restart();
     expect_value(log_one, "a", "1");
     expect_value(log_one, "b", NULL);
-    CU_ASSERT_EQUAL(scene_head(&scene, log_one, &mine), QVT_OK);
+    EXPECT_EQUAL(scene_head(&scene, log_one, &mine), QVT_OK);
     CU_ASSERT_TRUE(position_equal(&mine, &head));
     change_unref(changes[0]);
     change_unref(changes[1]);
@@ -233,9 +233,9 @@ void a_change_with_many_records_is_applied_whole(void)
     begin();
     put(log_one, &head, "old", "1");
     for (size_t i = 0; i < 3; i++) {
-        CU_ASSERT_EQUAL(image_new(&puts[i], RECORD_KIND_POLICY, 4, qvt_slice_text(keys[i]), qvt_slice_text("1"),
-                                  (struct image_origin){head.revision + 1, 5}),
-                        QVT_OK);
+        EXPECT_EQUAL(image_new(&puts[i], RECORD_KIND_POLICY, 4, qvt_slice_text(keys[i]), qvt_slice_text("1"),
+                               (struct image_origin){head.revision + 1, 5}),
+                     QVT_OK);
     }
     struct change_key gone = {RECORD_KIND_POLICY, qvt_slice_text("old")};
     struct position before = head;
@@ -243,10 +243,10 @@ void a_change_with_many_records_is_applied_whole(void)
     restart();
     struct loaded loaded;
     scene_load(&scene, log_one, &loaded);
-    CU_ASSERT_EQUAL(loaded.record_count, 3);
+    EXPECT_EQUAL(loaded.record_count, 3);
     CU_ASSERT_PTR_NULL(loaded_value(&loaded, RECORD_KIND_POLICY, "old"));
-    CU_ASSERT_EQUAL(loaded.history[1]->put_count, 3);
-    CU_ASSERT_EQUAL(loaded.history[1]->delete_count, 1);
+    EXPECT_EQUAL(loaded.history[1]->put_count, 3);
+    EXPECT_EQUAL(loaded.history[1]->delete_count, 1);
     loaded_deinit(&loaded);
     for (size_t i = 0; i < 3; i++) {
         image_unref(puts[i]);
@@ -301,7 +301,7 @@ struct forgotten {
 
 static void on_forgotten(void *data, qvt_status status, const struct position *head)
 {
-    CU_ASSERT_EQUAL_FATAL(status, QVT_OK);
+    EXPECT_EQUAL_FATAL(status, QVT_OK);
     *(struct forgotten *)data = (struct forgotten){true, head->revision};
 }
 
@@ -324,9 +324,9 @@ void a_forgotten_log_leaves_nothing_and_may_begin_anew(void)
     put(log_one, &old, "b", "1");
     struct position wrong = old;
     wrong.token++;
-    CU_ASSERT_EQUAL(forget(&wrong), 2);
+    EXPECT_EQUAL(forget(&wrong), 2);
     expect_value(log_one, "a", "1");
-    CU_ASSERT_EQUAL(forget(&old), 0);
+    EXPECT_EQUAL(forget(&old), 0);
     scene_names(&scene, names, sizeof names);
     EXPECT_TEXT(names, "");
     expect_value(log_one, "a", NULL);
@@ -355,9 +355,9 @@ static void expect_history(uint64_t first, size_t count)
 {
     struct loaded loaded;
     scene_load(&scene, log_one, &loaded);
-    CU_ASSERT_EQUAL_FATAL(loaded.status, QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(loaded.history_count, count);
-    CU_ASSERT_EQUAL(loaded.history[0]->position.revision, first);
+    EXPECT_EQUAL_FATAL(loaded.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(loaded.history_count, count);
+    EXPECT_EQUAL(loaded.history[0]->position.revision, first);
     CU_ASSERT_TRUE(position_equal(&loaded.history[count - 1]->position, &loaded.head));
     loaded_deinit(&loaded);
 }
@@ -368,13 +368,13 @@ void history_below_keep_from_goes_and_the_newest_change_stays(void)
     begin();
     put(log_one, &head, "first", "1");
     for (int i = 0; i < 9; i++) {
-        CU_ASSERT_EQUAL(append_and_keep(&head, 1), STORE_APPENDED);
+        EXPECT_EQUAL(append_and_keep(&head, 1), STORE_APPENDED);
     }
     expect_history(1, 10);
-    CU_ASSERT_EQUAL(append_and_keep(&head, 7), STORE_APPENDED);
+    EXPECT_EQUAL(append_and_keep(&head, 7), STORE_APPENDED);
     restart();
     expect_history(7, 5);
-    CU_ASSERT_EQUAL(append_and_keep(&head, 1000), STORE_APPENDED);
+    EXPECT_EQUAL(append_and_keep(&head, 1000), STORE_APPENDED);
     restart();
     expect_history(12, 1);
     expect_value(log_one, "first", "1");
@@ -389,14 +389,14 @@ void an_append_on_a_trimmed_head_conflicts_with_nothing(void)
     put(log_one, &head, "a", "1");
     struct position old = head;
     for (int i = 0; i < 4; i++) {
-        CU_ASSERT_EQUAL(append_and_keep(&head, 4), STORE_APPENDED);
+        EXPECT_EQUAL(append_and_keep(&head, 4), STORE_APPENDED);
     }
     struct position mine = old;
     struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "a", "mine");
     struct store_append append = {.expected = &old, .changes = &change, .change_count = 1};
     scene_append(&scene, log_one, &append, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_CONFLICT);
-    CU_ASSERT_EQUAL(answer.missed_count, 0);
+    EXPECT_EQUAL(answer.outcome, STORE_CONFLICT);
+    EXPECT_EQUAL(answer.missed_count, 0);
     appended_deinit(&answer);
     change_unref(change);
     end();
@@ -426,23 +426,23 @@ void other_logs_are_told_every_change_once_and_in_order(void)
     struct loaded loaded;
     begin();
     put(log_one, &head, "a", "1");
-    CU_ASSERT_EQUAL_FATAL(store_open_log(scene.store, "one", on_changes, &listener, &other), QVT_OK);
+    EXPECT_EQUAL_FATAL(store_open_log(scene.store, "one", on_changes, &listener, &other), QVT_OK);
     scene_load(&scene, other, &loaded);
-    CU_ASSERT_EQUAL(loaded.head.revision, 1);
+    EXPECT_EQUAL(loaded.head.revision, 1);
     for (int i = 0; i < 5; i++) {
         struct position before = head;
         struct change *changes[2] = {scene_put(&scene, &head, RECORD_KIND_POLICY, "a", "2"),
                                      scene_put(&scene, &head, RECORD_KIND_POLICY, "b", "3")};
-        CU_ASSERT_EQUAL(scene_commit(&scene, log_one, &before, changes, 2), STORE_APPENDED);
+        EXPECT_EQUAL(scene_commit(&scene, log_one, &before, changes, 2), STORE_APPENDED);
         change_unref(changes[0]);
         change_unref(changes[1]);
     }
     scene_wait_count(&scene, &listener.count, 10);
-    CU_ASSERT_EQUAL(listener.count, 10);
-    CU_ASSERT_EQUAL(listener.last, head.revision);
+    EXPECT_EQUAL(listener.count, 10);
+    EXPECT_EQUAL(listener.last, head.revision);
     CU_ASSERT_TRUE(listener.in_order);
     put(other, &head, "a", "own");
-    CU_ASSERT_EQUAL(listener.count, 10);
+    EXPECT_EQUAL(listener.count, 10);
     loaded_deinit(&loaded);
     store_close_log(other);
     end();
@@ -464,14 +464,14 @@ static void close_on_load(void *data, qvt_status status, const struct store_snap
 {
     (void)snapshot;
     (void)error;
-    CU_ASSERT_EQUAL(status, QVT_OK);
+    EXPECT_EQUAL(status, QVT_OK);
     close_log(data);
 }
 
 static void close_on_changes(void *data, struct change *const *changes, size_t count)
 {
     (void)changes;
-    CU_ASSERT_EQUAL(count, 1);
+    EXPECT_EQUAL(count, 1);
     close_log(data);
 }
 
@@ -481,7 +481,7 @@ static void close_on_append(void *data, enum store_append_outcome outcome, struc
     (void)missed;
     (void)missed_count;
     (void)error;
-    CU_ASSERT_EQUAL(outcome, STORE_APPENDED);
+    EXPECT_EQUAL(outcome, STORE_APPENDED);
     close_log(data);
 }
 
@@ -495,7 +495,7 @@ void a_log_may_be_closed_from_its_own_callbacks(void)
     closers[0].log = scene_log(&scene, "one");
     store_load(closers[0].log, close_on_load, &closers[0]);
     scene_wait(&scene, &closers[0].done);
-    CU_ASSERT_EQUAL_FATAL(store_open_log(scene.store, "one", close_on_changes, &closers[1], &closers[1].log), QVT_OK);
+    EXPECT_EQUAL_FATAL(store_open_log(scene.store, "one", close_on_changes, &closers[1], &closers[1].log), QVT_OK);
     scene_load(&scene, closers[1].log, &loaded);
     struct change *change = scene_put(&scene, &head, RECORD_KIND_POLICY, "a", "1");
     struct store_append append = {.expected = &none, .changes = &change, .change_count = 1};
@@ -518,7 +518,7 @@ void a_reload_shares_the_newest_images_with_the_history(void)
     put(log_one, &head, "a", "2");
     restart();
     scene_load(&scene, log_one, &loaded);
-    CU_ASSERT_EQUAL_FATAL(loaded.record_count, 1);
+    EXPECT_EQUAL_FATAL(loaded.record_count, 1);
     CU_ASSERT_PTR_EQUAL(loaded.records[0], loaded.history[1]->puts[0]);
     CU_ASSERT_PTR_NOT_EQUAL(loaded.records[0], loaded.history[0]->puts[0]);
     loaded_deinit(&loaded);
@@ -569,7 +569,7 @@ static void walk_step(struct store_log *log, struct model *model, uint64_t *seed
         .expected = &before, .changes = changes, .change_count = count, .keep_from = keep_from};
     struct appended answer;
     scene_append(&scene, log, &append, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_APPENDED);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     model->first_kept = keep_from;
     appended_deinit(&answer);
     for (size_t i = 0; i < count; i++) {
@@ -582,20 +582,20 @@ static void expect_model(struct store_log *log, const struct model *model)
     struct loaded loaded;
     size_t records = 0;
     scene_load(&scene, log, &loaded);
-    CU_ASSERT_EQUAL_FATAL(loaded.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(loaded.status, QVT_OK);
     CU_ASSERT_TRUE(position_equal(&loaded.head, &model->head));
     for (size_t kind = 0; kind < 2; kind++) {
         for (size_t i = 0; i < MODEL_KEYS; i++) {
             char key[8];
             (void)snprintf(key, sizeof key, "k%zu", i);
             const char *value = loaded_value(&loaded, model_kind(kind), key);
-            CU_ASSERT_EQUAL(value == NULL ? 0 : strtol(value, NULL, 10), model->values[kind][i]);
+            EXPECT_EQUAL(value == NULL ? 0 : strtol(value, NULL, 10), model->values[kind][i]);
             records += model->values[kind][i] != 0;
         }
     }
-    CU_ASSERT_EQUAL(loaded.record_count, records);
-    CU_ASSERT_EQUAL(loaded.history[0]->position.revision, model->first_kept);
-    CU_ASSERT_EQUAL(loaded.history_count, model->head.revision - model->first_kept + 1);
+    EXPECT_EQUAL(loaded.record_count, records);
+    EXPECT_EQUAL(loaded.history[0]->position.revision, model->first_kept);
+    EXPECT_EQUAL(loaded.history_count, model->head.revision - model->first_kept + 1);
     loaded_deinit(&loaded);
 }
 
@@ -632,7 +632,7 @@ static void on_raw_append(void *data, enum store_append_outcome outcome, struct 
     struct raw_answer *answer = data;
     (void)missed;
     (void)count;
-    CU_ASSERT_EQUAL(error != NULL, outcome == STORE_FAILED);
+    EXPECT_EQUAL(error != NULL, outcome == STORE_FAILED);
     CU_ASSERT_TRUE(error == NULL || error->status == QVT_NO_MEMORY);
     *answer = (struct raw_answer){true, outcome};
 }
@@ -664,11 +664,11 @@ void running_out_of_memory_applies_nothing(void)
         scene_wait(&scene, &answer.done);
         committed = !alloc_failed();
         alloc_fail_at(0);
-        CU_ASSERT_EQUAL(answer.outcome, committed ? STORE_APPENDED : STORE_FAILED);
-        CU_ASSERT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
+        EXPECT_EQUAL(answer.outcome, committed ? STORE_APPENDED : STORE_FAILED);
+        EXPECT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
         CU_ASSERT_TRUE(position_equal(&seen, committed ? &next : &head));
         expect_value(log_one, "a", committed ? "2" : "1");
-        CU_ASSERT_EQUAL(store_lease_remaining_ms(log_one, 7), committed ? 1000 : 0);
+        EXPECT_EQUAL(store_lease_remaining_ms(log_one, 7), committed ? 1000 : 0);
         change_unref(change);
     }
     end();

@@ -17,13 +17,13 @@ static void expect_model(struct leases *leases, int64_t now_us)
     size_t count = leases_lapsed(leases, now_us, over, MODEL_LEASES);
     for (size_t i = 0; i < MODEL_LEASES; i++) {
         expected += model[i] != 0 && model[i] <= now_us;
-        CU_ASSERT_EQUAL(leases_has(leases, i), model[i] != 0);
-        CU_ASSERT_EQUAL(leases_remaining_ms(leases, i, now_us),
-                        model[i] <= now_us ? 0 : (uint32_t)((model[i] - now_us + 999) / 1000));
+        EXPECT_EQUAL(leases_has(leases, i), model[i] != 0);
+        EXPECT_EQUAL(leases_remaining_ms(leases, i, now_us),
+                     model[i] <= now_us ? 0 : (uint32_t)((model[i] - now_us + 999) / 1000));
     }
-    CU_ASSERT_EQUAL_FATAL(count, expected);
+    EXPECT_EQUAL_FATAL(count, expected);
     for (size_t i = 1; i < count; i++) {
-        CU_ASSERT_TRUE(model[over[i - 1]] <= model[over[i]]);
+        EXPECT_COMPARE(model[over[i - 1]], <=, model[over[i]]);
     }
     for (size_t i = 0; i < MODEL_LEASES; i++) {
         CU_ASSERT_TRUE(model[i] <= now_us || leases_next_us(leases) <= model[i]);
@@ -47,7 +47,7 @@ static void a_random_walk_agrees_with_a_plain_list(void)
         int64_t end_us = now_us + (int64_t)ttl_ms * 1000;
         switch (random % 8) {
         case 0:
-            CU_ASSERT_EQUAL_FATAL(leases_reserve(&leases, 1), QVT_OK);
+            EXPECT_EQUAL_FATAL(leases_reserve(&leases, 1), QVT_OK);
             leases_grant(&leases, incarnation, ttl_ms, now_us);
             model[incarnation] = end_us;
             break;
@@ -57,7 +57,7 @@ static void a_random_walk_agrees_with_a_plain_list(void)
             break;
         case 2: now_us += (int64_t)(random >> 40) % 700000; break;
         default:
-            CU_ASSERT_EQUAL(leases_renew(&leases, incarnation, ttl_ms, now_us), model[incarnation] != 0);
+            EXPECT_EQUAL(leases_renew(&leases, incarnation, ttl_ms, now_us), model[incarnation] != 0);
             model[incarnation] = model[incarnation] == 0 ? 0 : end_us;
             break;
         }
@@ -73,9 +73,9 @@ static void a_held_lease_is_not_renewed_until_released(void)
     struct leases leases;
     uint64_t over;
     leases_init(&leases);
-    CU_ASSERT_EQUAL_FATAL(leases_reserve(&leases, 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(leases_reserve(&leases, 1), QVT_OK);
     leases_grant(&leases, 7, 1, 0);
-    CU_ASSERT_EQUAL(leases_lapsed(&leases, 2000, &over, 1), 1);
+    EXPECT_EQUAL(leases_lapsed(&leases, 2000, &over, 1), 1);
     leases_hold(&leases, 7, true);
     leases_hold(&leases, 7, true);
     CU_ASSERT_FALSE(leases_renew(&leases, 7, 5, 2000));

@@ -80,8 +80,8 @@ static void every_address_of_a_name_is_tried(void)
     struct attempts attempts = {.waiter = {.on_ready = on_ready}};
     struct redis_url url = {.addresses = {{.host = "redis.test", .port = (uint16_t)redis_child_fresh()}}, .count = 1};
     const struct redis_conn_options options = {.loop = &loop, .url = &url, .name = "test", .timeout_ms = 5000};
-    CU_ASSERT_EQUAL_FATAL(uv_loop_init(&loop), 0);
-    CU_ASSERT_EQUAL_FATAL(redis_conn_new(&attempts.conn, &options), QVT_OK);
+    EXPECT_EQUAL_FATAL(uv_loop_init(&loop), 0);
+    EXPECT_EQUAL_FATAL(redis_conn_new(&attempts.conn, &options), QVT_OK);
     while (!attempts.up && attempts.failed < 6) {
         unsigned failed = attempts.failed;
         redis_conn_wait(attempts.conn, &attempts.waiter);
@@ -90,12 +90,12 @@ static void every_address_of_a_name_is_tried(void)
         }
     }
     CU_ASSERT_TRUE(attempts.up);
-    CU_ASSERT_EQUAL(attempts.failed, 2);
+    EXPECT_EQUAL(attempts.failed, 2);
     redis_conn_close(attempts.conn, on_closed, &attempts.closed);
     while (!attempts.closed) {
         (void)uv_run(&loop, UV_RUN_ONCE);
     }
-    CU_ASSERT_EQUAL(uv_loop_close(&loop), 0);
+    EXPECT_EQUAL(uv_loop_close(&loop), 0);
 }
 
 SUITE_MAIN("server/store/redis/addresses", SUITE_CASE(every_address_of_a_name_is_tried))

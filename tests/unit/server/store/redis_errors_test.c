@@ -72,7 +72,7 @@ static void a_frequent_error_hides_no_other(void)
     CU_ASSERT_TRUE(receive("MISCONF no disk", 0));
     scene.origin.command = "SADD";
     CU_ASSERT_TRUE(receive("OOM full", 0));
-    CU_ASSERT_EQUAL(scene.lines, 3);
+    EXPECT_EQUAL(scene.lines, 3);
 }
 
 static void a_flood_of_different_errors_is_limited_too(void)
@@ -83,7 +83,7 @@ static void a_flood_of_different_errors_is_limited_too(void)
         (void)snprintf(words, sizeof words, "ERR number %u", i);
         (void)receive(words, 0);
     }
-    CU_ASSERT_EQUAL(scene.lines, REDIS_ERRORS_KEPT + 1);
+    EXPECT_EQUAL(scene.lines, REDIS_ERRORS_KEPT + 1);
     CU_ASSERT_TRUE(receive("ERR late", 1000));
     CU_ASSERT_FALSE(receive("ERR number 0", 2000));
 

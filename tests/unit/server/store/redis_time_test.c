@@ -51,7 +51,7 @@ static enum store_append_outcome append(const struct store_lease *grant, const u
 static void grant(uint64_t incarnation, uint32_t ttl_ms)
 {
     struct store_lease lease = {incarnation, ttl_ms};
-    CU_ASSERT_EQUAL(append(&lease, NULL), STORE_APPENDED);
+    EXPECT_EQUAL(append(&lease, NULL), STORE_APPENDED);
 }
 
 struct lapsed_answer {
@@ -62,7 +62,7 @@ struct lapsed_answer {
 static void on_lapsed(void *data, qvt_status status, const uint64_t *incarnations, size_t count)
 {
     (void)incarnations;
-    CU_ASSERT_EQUAL(status, QVT_OK);
+    EXPECT_EQUAL(status, QVT_OK);
     *(struct lapsed_answer *)data = (struct lapsed_answer){true, count};
 }
 
@@ -88,7 +88,7 @@ static void register_silo(const char *id, struct store_lease lease, const uint64
                                  .end_count = before == NULL ? 0 : 1,
                                  .keep_from = 1};
     scene_append(&scene, log_one, &asked, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_APPENDED);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     appended_deinit(&answer);
     change_unref(change);
 }
@@ -104,8 +104,8 @@ static void the_lease_of_a_silos_incarnation_before_is_not_granted_again(void)
     while (store_lease_remaining_ms(other, 8) == 0) {
         scene_tick(&scene, other);
     }
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(other, 7), 0);
-    CU_ASSERT_EQUAL(store_lease_count(other), 1);
+    EXPECT_EQUAL(store_lease_remaining_ms(other, 7), 0);
+    EXPECT_EQUAL(store_lease_count(other), 1);
     scene_advance_ms(&scene, other, 5000);
     EXPECT_TEXT(redis_child_ask("ZSCORE", "{qvt:one}:leases", "7", NULL), "");
     EXPECT_TEXT(redis_child_ask("HGET", "{qvt:one}:ttls", "7", NULL), "");
@@ -127,7 +127,7 @@ static void a_replica_that_is_behind_drops_only_leases_that_are_over(void)
     while (redis_child_ask("ZSCORE", "{qvt:one}:leases", "7", NULL)[0] != '\0') {
         (void)uv_run(&scene.loop, UV_RUN_NOWAIT);
     }
-    CU_ASSERT_NOT_EQUAL(redis_child_ask("ZSCORE", "{qvt:one}:leases", "8", NULL)[0], '\0');
+    EXPECT_COMPARE(redis_child_ask("ZSCORE", "{qvt:one}:leases", "8", NULL)[0], !=, '\0');
     store_close_log(other);
     end();
 }
@@ -135,8 +135,8 @@ static void a_replica_that_is_behind_drops_only_leases_that_are_over(void)
 static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
     (void)values;
-    CU_ASSERT_EQUAL(status, QVT_OK);
-    CU_ASSERT_EQUAL(count, 1);
+    EXPECT_EQUAL(status, QVT_OK);
+    EXPECT_EQUAL(count, 1);
     *(bool *)data = true;
 }
 
@@ -144,8 +144,8 @@ static void what_replicas_that_are_gone_published_does_not_stay(void)
 {
     bool done = false;
     begin();
-    CU_ASSERT_EQUAL(store_publish(log_one, "gone", "load", qvt_slice_text("5"), 1000), QVT_OK);
-    CU_ASSERT_EQUAL(store_publish(log_one, "here", "load", qvt_slice_text("6"), 9000), QVT_OK);
+    EXPECT_EQUAL(store_publish(log_one, "gone", "load", qvt_slice_text("5"), 1000), QVT_OK);
+    EXPECT_EQUAL(store_publish(log_one, "here", "load", qvt_slice_text("6"), 9000), QVT_OK);
     scene_advance_ms(&scene, log_one, 2000);
     store_collect(log_one, "load", on_collect, &done);
     scene_wait(&scene, &done);
@@ -157,7 +157,7 @@ static void publish_large(const char *letter)
 {
     char value[4096];
     memset(value, letter[0], sizeof value);
-    CU_ASSERT_EQUAL(store_publish(log_one, "here", "load", qvt_slice_make(value, sizeof value), 1000), QVT_OK);
+    EXPECT_EQUAL(store_publish(log_one, "here", "load", qvt_slice_make(value, sizeof value), 1000), QVT_OK);
 }
 
 struct collected {
@@ -168,7 +168,7 @@ struct collected {
 static void on_large(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
     struct collected *collected = data;
-    CU_ASSERT_EQUAL(status, QVT_OK);
+    EXPECT_EQUAL(status, QVT_OK);
     if (count > 0) {
         collected->letter[0] = (char)values[0].value.data[values[0].value.len - 1];
     }
@@ -208,7 +208,7 @@ static void a_large_value_is_replaced_while_it_is_collected(void)
     expect_large("b");
     EXPECT_TEXT(first.letter, "a");
 
-    CU_ASSERT_EQUAL(store_publish(log_one, "here", "load", qvt_slice_text("c"), 5000), QVT_OK);
+    EXPECT_EQUAL(store_publish(log_one, "here", "load", qvt_slice_text("c"), 5000), QVT_OK);
     scene_advance_ms(&scene, log_one, 2000);
     expect_large("c");
     end();
@@ -222,14 +222,14 @@ static void uncounted_time_gives_each_lease_its_own_time_again(void)
     grant(8, 600000);
     scene_advance_ms(&scene, log_one, 1000);
     scene.clock.wall_us += INT64_C(3600) * 1000000;
-    CU_ASSERT_EQUAL(lapsed(), 0);
-    CU_ASSERT_EQUAL(append(NULL, &gone), STORE_UNMET);
+    EXPECT_EQUAL(lapsed(), 0);
+    EXPECT_EQUAL(append(NULL, &gone), STORE_UNMET);
     scene_advance_ms(&scene, log_one, 1900);
-    CU_ASSERT_EQUAL(lapsed(), 0);
-    CU_ASSERT_EQUAL(store_renewed_us(log_one), scene.clock.monotonic_us - 1900000);
+    EXPECT_EQUAL(lapsed(), 0);
+    EXPECT_EQUAL(store_renewed_us(log_one), scene.clock.monotonic_us - 1900000);
     scene_advance_ms(&scene, log_one, 200);
-    CU_ASSERT_EQUAL(lapsed(), 1);
-    CU_ASSERT_EQUAL(append(NULL, &gone), STORE_APPENDED);
+    EXPECT_EQUAL(lapsed(), 1);
+    EXPECT_EQUAL(append(NULL, &gone), STORE_APPENDED);
     end();
 }
 
@@ -244,9 +244,9 @@ static void the_hold_of_an_earlier_version_becomes_new_leases(void)
     (void)snprintf(hold, sizeof hold, "%lld", (long long)scene.clock.wall_us + 600000000);
     (void)redis_child_ask("HSET", "{qvt:one}:records", "hold", hold, NULL);
     scene_advance_ms(&scene, log_one, 1900);
-    CU_ASSERT_EQUAL(lapsed(), 0);
+    EXPECT_EQUAL(lapsed(), 0);
     scene_advance_ms(&scene, log_one, 2100);
-    CU_ASSERT_EQUAL(lapsed(), 1);
+    EXPECT_EQUAL(lapsed(), 1);
     EXPECT_TEXT(redis_child_ask("HGET", "{qvt:one}:records", "hold", NULL), "");
     end();
 }
@@ -257,12 +257,12 @@ static void a_clock_that_steps_back_cuts_leases_to_their_own_length(void)
     grant(7, 2000);
     grant(8, 60000);
     scene.clock.wall_us -= INT64_C(3600) * 1000000;
-    CU_ASSERT_EQUAL(lapsed(), 0);
+    EXPECT_EQUAL(lapsed(), 0);
     int64_t now_us = scene.clock.wall_us;
-    CU_ASSERT_EQUAL(strtoll(redis_child_ask("ZSCORE", "{qvt:one}:leases", "7", NULL), NULL, 10), now_us + 2000000);
-    CU_ASSERT_EQUAL(strtoll(redis_child_ask("ZSCORE", "{qvt:one}:leases", "8", NULL), NULL, 10), now_us + 60000000);
+    EXPECT_EQUAL(strtoll(redis_child_ask("ZSCORE", "{qvt:one}:leases", "7", NULL), NULL, 10), now_us + 2000000);
+    EXPECT_EQUAL(strtoll(redis_child_ask("ZSCORE", "{qvt:one}:leases", "8", NULL), NULL, 10), now_us + 60000000);
     scene_advance_ms(&scene, log_one, 61000);
-    CU_ASSERT_EQUAL(lapsed(), 2);
+    EXPECT_EQUAL(lapsed(), 2);
     end();
 }
 
@@ -277,14 +277,14 @@ static void a_clock_that_steps_back_does_not_hide_what_another_replica_renews(vo
     }
     scene.clock.wall_us -= INT64_C(3600) * 1000000;
     scene_tick(&scene, other);
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(other, 7), 4000);
+    EXPECT_EQUAL(store_lease_remaining_ms(other, 7), 4000);
     scene_advance_ms(&scene, other, 2500);
     grant(7, 4000);
     scene_advance_ms(&scene, other, 1000);
     while (store_lease_remaining_ms(other, 7) <= 1500) {
         scene_tick(&scene, other);
     }
-    CU_ASSERT_EQUAL(store_lease_remaining_ms(other, 7), 3000);
+    EXPECT_EQUAL(store_lease_remaining_ms(other, 7), 3000);
     store_close_log(other);
     end();
 }
@@ -294,7 +294,7 @@ static void ticks_each_second_hold_nothing(void)
     begin();
     grant(7, 2000);
     scene_advance_ms(&scene, log_one, 2000);
-    CU_ASSERT_EQUAL(lapsed(), 1);
+    EXPECT_EQUAL(lapsed(), 1);
     EXPECT_TEXT(redis_child_ask("HGET", "{qvt:one}:records", "renewed", NULL), "");
     end();
 }
@@ -317,7 +317,7 @@ static void a_turn_left_by_a_loser_makes_others_wait_until_it_is_over(void)
     }
     (void)redis_child_ask("HDEL", "{qvt:one}:records", "turn", NULL);
     scene_wait(&scene, &answer.done);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_APPENDED);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     head = next;
     appended_deinit(&answer);
     change_unref(change);
@@ -345,8 +345,9 @@ static void anothers_turn_is_over_by_the_monotonic_clock(void)
         until_us = store_turn_us(log_one) > until_us ? store_turn_us(log_one) : until_us;
     }
     int64_t now_us = store_monotonic_us(scene.store);
-    CU_ASSERT(until_us > now_us && until_us <= now_us + 21000);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_CONFLICT);
+    EXPECT_COMPARE(until_us, >, now_us);
+    EXPECT_COMPARE(until_us, <=, now_us + 21000);
+    EXPECT_EQUAL(answer.outcome, STORE_CONFLICT);
     appended_deinit(&answer);
     change_unref(change);
     end();
@@ -360,7 +361,7 @@ struct head_answer {
 static void on_reset(void *data, qvt_status status, const struct position *position)
 {
     struct head_answer *answer = data;
-    CU_ASSERT_EQUAL_FATAL(status, QVT_OK);
+    EXPECT_EQUAL_FATAL(status, QVT_OK);
     answer->done = true;
     answer->head = *position;
 }
@@ -382,11 +383,11 @@ static void a_reset_needs_the_head_it_saw_and_forgets_the_history(void)
     store_reset(log_one, &head, store_id, on_reset, &answer);
     scene_wait(&scene, &answer.done);
     EXPECT_TEXT(answer.head.store_id, store_id);
-    CU_ASSERT_EQUAL(answer.head.revision, head.revision);
-    CU_ASSERT_EQUAL(answer.head.token, head.token);
+    EXPECT_EQUAL(answer.head.revision, head.revision);
+    EXPECT_EQUAL(answer.head.token, head.token);
     scene_load(&scene, log_one, &loaded);
-    CU_ASSERT_EQUAL(loaded.history_count, 0);
-    CU_ASSERT_EQUAL(loaded.record_count, 1);
+    EXPECT_EQUAL(loaded.history_count, 0);
+    EXPECT_EQUAL(loaded.record_count, 1);
     loaded_deinit(&loaded);
     head = answer.head;
     grant(9, 2000);

@@ -71,19 +71,19 @@ static void expect_acknowledged(unsigned cluster, const struct child_ack *ack)
     (void)snprintf(name, sizeof name, "c%u", cluster);
     struct store_log *log = scene_log(&scene, name);
     scene_load(&scene, log, &loaded);
-    CU_ASSERT_EQUAL_FATAL(loaded.status, QVT_OK);
-    CU_ASSERT_TRUE(loaded.head.revision >= ack->revision);
-    CU_ASSERT_TRUE(loaded.head.revision <= ack->revision + 1);
+    EXPECT_EQUAL_FATAL(loaded.status, QVT_OK);
+    EXPECT_COMPARE(loaded.head.revision, >=, ack->revision);
+    EXPECT_COMPARE(loaded.head.revision, <=, ack->revision + 1);
     for (size_t i = 0; i < loaded.history_count; i++) {
         found = found || (loaded.history[i]->position.revision == ack->revision &&
                           loaded.history[i]->position.token == ack->token);
     }
     CU_ASSERT_TRUE(found);
-    CU_ASSERT_EQUAL(loaded.record_count, loaded.head.revision < 50 ? loaded.head.revision : 50);
+    EXPECT_EQUAL(loaded.record_count, loaded.head.revision < 50 ? loaded.head.revision : 50);
     for (size_t i = 0; i < loaded.record_count; i++) {
         qvt_slice value = image_value(loaded.records[i]);
-        CU_ASSERT_EQUAL(decimal(value), image_origin(loaded.records[i]).revision);
-        CU_ASSERT_TRUE(image_origin(loaded.records[i]).revision + 50 > loaded.head.revision);
+        EXPECT_EQUAL(decimal(value), image_origin(loaded.records[i]).revision);
+        EXPECT_COMPARE(image_origin(loaded.records[i]).revision + 50, >, loaded.head.revision);
     }
     loaded_deinit(&loaded);
     store_close_log(log);
@@ -99,11 +99,11 @@ static void what_was_acknowledged_is_there_after_kill_9(void)
     for (unsigned round = 0; round < KILL_ROUNDS; round++) {
         int out;
         pid_t pid = child_start("append", scene.path, &out);
-        CU_ASSERT_EQUAL(read_acks(out, KILL_ACKS + 37 * round, last), KILL_ACKS + 37 * round);
-        CU_ASSERT_EQUAL(kill(pid, SIGKILL), 0);
+        EXPECT_EQUAL(read_acks(out, KILL_ACKS + 37 * round, last), KILL_ACKS + 37 * round);
+        EXPECT_EQUAL(kill(pid, SIGKILL), 0);
         (void)read_acks(out, SIZE_MAX, last);
-        CU_ASSERT_EQUAL(child_finish(pid, out, ignored, sizeof ignored), -SIGKILL);
-        CU_ASSERT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+        EXPECT_EQUAL(child_finish(pid, out, ignored, sizeof ignored), -SIGKILL);
+        EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
         for (unsigned i = 0; i < CHILD_CLUSTERS; i++) {
             expect_acknowledged(i, &last[i]);
         }
@@ -139,18 +139,18 @@ static void append_big(struct store_log *log, struct position *head, struct appe
 static void wait_until_idle(struct store_log *log)
 {
     struct position ignored;
-    CU_ASSERT_EQUAL(scene_head(&scene, log, &ignored), QVT_OK);
+    EXPECT_EQUAL(scene_head(&scene, log, &ignored), QVT_OK);
 }
 
 static void expect_head(struct store_log *log, const struct position *head)
 {
     struct loaded loaded;
     scene_load(&scene, log, &loaded);
-    CU_ASSERT_EQUAL_FATAL(loaded.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(loaded.status, QVT_OK);
     CU_ASSERT_TRUE(position_equal(&loaded.head, head));
-    CU_ASSERT_EQUAL_FATAL(loaded.record_count, 1);
-    CU_ASSERT_EQUAL(image_value(loaded.records[0]).data[0], 'a' + (head->revision - 1) % 26);
-    CU_ASSERT_EQUAL(image_origin(loaded.records[0]).revision, head->revision);
+    EXPECT_EQUAL_FATAL(loaded.record_count, 1);
+    EXPECT_EQUAL(image_value(loaded.records[0]).data[0], 'a' + (head->revision - 1) % 26);
+    EXPECT_EQUAL(image_origin(loaded.records[0]).revision, head->revision);
     loaded_deinit(&loaded);
 }
 
@@ -169,18 +169,19 @@ static void a_full_disk_is_resource_exhausted_and_applies_nothing(void)
         faulty_disk.log_room = DISK_ROOMY;
         if (answer.outcome != STORE_APPENDED) {
             refused++;
-            CU_ASSERT_EQUAL(answer.outcome, STORE_FAILED);
-            CU_ASSERT_EQUAL(answer.error.status, QVT_RESOURCE_EXHAUSTED);
+            EXPECT_EQUAL(answer.outcome, STORE_FAILED);
+            EXPECT_EQUAL(answer.error.status, QVT_RESOURCE_EXHAUSTED);
             CU_ASSERT_PTR_NOT_NULL(strstr(answer.error.message, "is full"));
         }
         expect_head(log, &head);
     }
-    CU_ASSERT_TRUE(head.revision > 5 && refused > 5);
+    EXPECT_COMPARE(head.revision, >, 5);
+    EXPECT_COMPARE(refused, >, 5);
     append_big(log, &head, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_APPENDED);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     store_close_log(log);
     scene_stop(&scene);
-    CU_ASSERT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
     log = scene_log(&scene, "c");
     expect_head(log, &head);
     store_close_log(log);
@@ -206,8 +207,8 @@ static void copy_file(const char *from, const char *to)
         (void)execvp(arguments[0], arguments);
         _exit(127);
     }
-    CU_ASSERT_EQUAL_FATAL(waitpid(pid, &status, 0), pid);
-    CU_ASSERT_EQUAL_FATAL(status, 0);
+    EXPECT_EQUAL_FATAL(waitpid(pid, &status, 0), pid);
+    EXPECT_EQUAL_FATAL(status, 0);
 }
 
 static void move_file(const char *from, const char *to)
@@ -216,15 +217,15 @@ static void move_file(const char *from, const char *to)
     char target[128];
     name_file(source, from);
     name_file(target, to);
-    CU_ASSERT_EQUAL_FATAL(rename(source, target), 0);
+    EXPECT_EQUAL_FATAL(rename(source, target), 0);
 }
 
 static void limit_files(rlim_t bytes)
 {
     struct rlimit limit;
-    CU_ASSERT_EQUAL_FATAL(getrlimit(RLIMIT_FSIZE, &limit), 0);
+    EXPECT_EQUAL_FATAL(getrlimit(RLIMIT_FSIZE, &limit), 0);
     limit.rlim_cur = bytes;
-    CU_ASSERT_EQUAL_FATAL(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    EXPECT_EQUAL_FATAL(setrlimit(RLIMIT_FSIZE, &limit), 0);
 }
 
 static void a_file_that_may_not_grow_is_resource_exhausted_and_applies_nothing(void)
@@ -240,13 +241,13 @@ static void a_file_that_may_not_grow_is_resource_exhausted_and_applies_nothing(v
     while (answer.outcome == STORE_APPENDED) {
         append_big(log, &head, &answer);
     }
-    CU_ASSERT_EQUAL(answer.outcome, STORE_FAILED);
-    CU_ASSERT_EQUAL(answer.error.status, QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(answer.outcome, STORE_FAILED);
+    EXPECT_EQUAL(answer.error.status, QVT_RESOURCE_EXHAUSTED);
     CU_ASSERT_PTR_NOT_NULL(strstr(answer.error.message, "may not grow"));
     limit_files(RLIM_INFINITY);
     expect_head(log, &head);
     append_big(log, &head, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_APPENDED);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     store_close_log(log);
     end();
 }
@@ -261,7 +262,7 @@ static void what_a_full_disk_refused_is_not_there_after_a_crash(void)
     append_big(log, &head, &answer);
     faulty_disk.log_room = 30000;
     append_big(log, &head, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_FAILED);
+    EXPECT_EQUAL(answer.outcome, STORE_FAILED);
     /* The files as a crash at this moment leaves them. */
     copy_file("", ".copy");
     copy_file("-wal", ".copy-wal");
@@ -270,7 +271,7 @@ static void what_a_full_disk_refused_is_not_there_after_a_crash(void)
     scene_stop(&scene);
     move_file(".copy", "");
     move_file(".copy-wal", "-wal");
-    CU_ASSERT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
     log = scene_log(&scene, "c");
     expect_head(log, &head);
     store_close_log(log);
@@ -287,18 +288,18 @@ static void a_checkpoint_on_a_full_disk_is_tried_again(void)
     faulty_disk.file_room = 0;
     for (int i = 0; i < 600; i++) {
         append_big(log, &head, &answer);
-        CU_ASSERT_EQUAL_FATAL(answer.outcome, STORE_APPENDED);
+        EXPECT_EQUAL_FATAL(answer.outcome, STORE_APPENDED);
         wait_until_idle(log);
     }
-    CU_ASSERT_EQUAL(faulty_disk.file_writes, 0);
-    CU_ASSERT_TRUE(faulty_disk.refusals > 0);
+    EXPECT_EQUAL(faulty_disk.file_writes, 0);
+    EXPECT_COMPARE(faulty_disk.refusals, >, 0);
     faulty_disk.file_room = DISK_ROOMY;
     for (int i = 0; i < 600 && faulty_disk.file_writes == 0; i++) {
         append_big(log, &head, &answer);
-        CU_ASSERT_EQUAL_FATAL(answer.outcome, STORE_APPENDED);
+        EXPECT_EQUAL_FATAL(answer.outcome, STORE_APPENDED);
         wait_until_idle(log);
     }
-    CU_ASSERT_TRUE(faulty_disk.file_writes > 0);
+    EXPECT_COMPARE(faulty_disk.file_writes, >, 0);
     expect_head(log, &head);
     store_close_log(log);
     end();
@@ -317,7 +318,7 @@ static void closing_on_a_full_disk_loses_nothing(void)
     faulty_disk.file_room = 0;
     scene_stop(&scene);
     faulty_disk_repair();
-    CU_ASSERT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
     log = scene_log(&scene, "c");
     expect_head(log, &head);
     store_close_log(log);
@@ -331,7 +332,7 @@ static void a_failed_fsync_ends_the_process_with_a_clear_line(void)
     begin();
     scene_stop(&scene);
     pid_t pid = child_start("sync", scene.path, &out);
-    CU_ASSERT_EQUAL(child_finish(pid, out, text, sizeof text), EXIT_FAILURE);
+    EXPECT_EQUAL(child_finish(pid, out, text, sizeof text), EXIT_FAILURE);
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "fsync failed"));
     CU_ASSERT_PTR_NOT_NULL(strstr(text, scene.path));
     end();
@@ -360,12 +361,13 @@ static void appends_that_wait_share_one_commit(void)
     }
     for (unsigned i = 0; i < GROUP_CLUSTERS; i++) {
         scene_wait(&scene, &answers[i].done);
-        CU_ASSERT_EQUAL(answers[i].outcome, STORE_APPENDED);
+        EXPECT_EQUAL(answers[i].outcome, STORE_APPENDED);
         appended_deinit(&answers[i]);
         change_unref(changes[i]);
         store_close_log(logs[i]);
     }
-    CU_ASSERT_TRUE(faulty_disk.log_syncs >= 1 && faulty_disk.log_syncs <= 4);
+    EXPECT_COMPARE(faulty_disk.log_syncs, >=, 1);
+    EXPECT_COMPARE(faulty_disk.log_syncs, <=, 4);
     end();
 }
 
@@ -387,11 +389,11 @@ static void a_conflict_in_a_group_does_not_harm_the_others(void)
     for (unsigned i = 0; i < 3; i++) {
         scene_wait(&scene, &answers[i].done);
     }
-    CU_ASSERT_EQUAL(answers[0].outcome, STORE_APPENDED);
-    CU_ASSERT_EQUAL(answers[1].outcome, STORE_CONFLICT);
-    CU_ASSERT_EQUAL_FATAL(answers[1].missed_count, 1);
+    EXPECT_EQUAL(answers[0].outcome, STORE_APPENDED);
+    EXPECT_EQUAL(answers[1].outcome, STORE_CONFLICT);
+    EXPECT_EQUAL_FATAL(answers[1].missed_count, 1);
     CU_ASSERT_TRUE(position_equal(&answers[1].missed[0]->position, &heads[0]));
-    CU_ASSERT_EQUAL(answers[2].outcome, STORE_APPENDED);
+    EXPECT_EQUAL(answers[2].outcome, STORE_APPENDED);
     for (unsigned i = 0; i < 3; i++) {
         appended_deinit(&answers[i]);
         change_unref(changes[i]);
@@ -404,7 +406,7 @@ static void a_conflict_in_a_group_does_not_harm_the_others(void)
 
 static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
 {
-    CU_ASSERT_EQUAL(status, QVT_OK);
+    EXPECT_EQUAL(status, QVT_OK);
     *(uint32_t *)data = remaining_ms;
 }
 
@@ -433,9 +435,9 @@ static void no_renewal_is_confirmed_while_the_end_of_the_lease_is_written(void)
     expire.lapsed_count = 1;
     scene_append_start(log, &expire, &answer);
     store_renew(log, &lease, on_renew, &remaining);
-    CU_ASSERT_EQUAL(remaining, 0);
+    EXPECT_EQUAL(remaining, 0);
     scene_wait(&scene, &answer.done);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_APPENDED);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     appended_deinit(&answer);
     change_unref(change);
     store_close_log(log);

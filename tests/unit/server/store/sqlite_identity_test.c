@@ -32,7 +32,7 @@ static void append_one(const char *key, struct position *head)
     struct store_log *log = scene_log(&scene, "c");
     struct position before = *head;
     struct change *change = scene_put(&scene, head, RECORD_KIND_POLICY, key, "value");
-    CU_ASSERT_EQUAL(scene_commit(&scene, log, &before, &change, 1), STORE_APPENDED);
+    EXPECT_EQUAL(scene_commit(&scene, log, &before, &change, 1), STORE_APPENDED);
     change_unref(change);
     store_close_log(log);
 }
@@ -72,8 +72,8 @@ static void expect_refusal(qvt_status status, const char *words)
     struct buf before = BUF_INIT;
     struct buf after = BUF_INIT;
     read_file(scene.path, &before);
-    CU_ASSERT_EQUAL(scene_start(&scene, &error), status);
-    CU_ASSERT_EQUAL(error.status, status);
+    EXPECT_EQUAL(scene_start(&scene, &error), status);
+    EXPECT_EQUAL(error.status, status);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, words));
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, scene.path));
     CU_ASSERT_PTR_NULL(scene.store);
@@ -88,8 +88,8 @@ static void expect_private(const char *suffix)
     char path[128];
     struct stat found;
     (void)snprintf(path, sizeof path, "%s%s", scene.path, suffix);
-    CU_ASSERT_EQUAL_FATAL(stat(path, &found), 0);
-    CU_ASSERT_EQUAL(found.st_mode & 0777, 0600);
+    EXPECT_EQUAL_FATAL(stat(path, &found), 0);
+    EXPECT_EQUAL(found.st_mode & 0777, 0600);
 }
 
 static void its_files_are_for_their_owner_only(void)
@@ -111,9 +111,9 @@ static void closing_leaves_one_file(void)
     begin();
     append_one("a", &head);
     (void)snprintf(log, sizeof log, "%s-wal", scene.path);
-    CU_ASSERT_EQUAL(access(log, F_OK), 0);
+    EXPECT_EQUAL(access(log, F_OK), 0);
     scene_stop(&scene);
-    CU_ASSERT_NOT_EQUAL(access(log, F_OK), 0);
+    EXPECT_COMPARE(access(log, F_OK), !=, 0);
     end();
 }
 
@@ -121,7 +121,7 @@ static void on_list(void *data, qvt_status status, const char *const *names, siz
 {
     (void)names;
     (void)list_error;
-    CU_ASSERT_EQUAL(status, QVT_OK);
+    EXPECT_EQUAL(status, QVT_OK);
     *(size_t *)data = count;
 }
 
@@ -134,9 +134,9 @@ static void closing_waits_for_what_is_pending(void)
     for (size_t i = 0; i < 3; i++) {
         store_list(scene.store, on_list, &counts[i]);
     }
-    CU_ASSERT_EQUAL(counts[0], 9);
+    EXPECT_EQUAL(counts[0], 9);
     scene_stop(&scene);
-    CU_ASSERT_EQUAL(counts[0] + counts[1] + counts[2], 3);
+    EXPECT_EQUAL(counts[0] + counts[1] + counts[2], 3);
     end();
 }
 
@@ -145,7 +145,7 @@ static void a_second_store_in_the_process_is_refused(void)
     struct position head = {.revision = 0};
     begin();
     struct store *first = scene.store;
-    CU_ASSERT_EQUAL(scene_start(&scene, &error), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_start(&scene, &error), QVT_FAILED_PRECONDITION);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "is in use by another process"));
     scene.store = first;
     append_one("a", &head);
@@ -159,15 +159,15 @@ static void another_process_is_refused_as_long_as_the_store_is_open(void)
     struct position head = {.revision = 0};
     begin();
     pid_t pid = child_start("open", scene.path, &out);
-    CU_ASSERT_EQUAL(child_finish(pid, out, text, sizeof text), 2);
+    EXPECT_EQUAL(child_finish(pid, out, text, sizeof text), 2);
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "FAILED_PRECONDITION"));
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "is in use by another process"));
     append_one("a", &head);
     pid = child_start("open", scene.path, &out);
-    CU_ASSERT_EQUAL(child_finish(pid, out, text, sizeof text), 2);
+    EXPECT_EQUAL(child_finish(pid, out, text, sizeof text), 2);
     scene_stop(&scene);
     pid = child_start("open", scene.path, &out);
-    CU_ASSERT_EQUAL(child_finish(pid, out, text, sizeof text), 0);
+    EXPECT_EQUAL(child_finish(pid, out, text, sizeof text), 0);
     EXPECT_TEXT(text, "");
     end();
 }
@@ -179,12 +179,12 @@ static void the_lock_ends_with_the_process_that_held_it(void)
     begin();
     scene_stop(&scene);
     pid_t pid = child_start("hold", scene.path, &out);
-    CU_ASSERT_EQUAL(read(out, text, 4), 4);
+    EXPECT_EQUAL(read(out, text, 4), 4);
     EXPECT_TEXT(text, "held");
-    CU_ASSERT_EQUAL(scene_start(&scene, &error), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(kill(pid, SIGKILL), 0);
-    CU_ASSERT_EQUAL(child_finish(pid, out, text, sizeof text), -SIGKILL);
-    CU_ASSERT_EQUAL(scene_start(&scene, &error), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &error), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(kill(pid, SIGKILL), 0);
+    EXPECT_EQUAL(child_finish(pid, out, text, sizeof text), -SIGKILL);
+    EXPECT_EQUAL(scene_start(&scene, &error), QVT_OK);
     end();
 }
 
@@ -219,7 +219,7 @@ static void a_newer_format_and_an_older_one_are_refused_untouched(void)
     execute("PRAGMA user_version = 1");
     expect_refusal(QVT_FAILED_PRECONDITION, "has format 1, written by an older version; this one reads formats 2 to 4");
     execute("PRAGMA user_version = 2");
-    CU_ASSERT_EQUAL(scene_start(&scene, &error), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &error), QVT_OK);
     end();
 }
 
@@ -230,7 +230,7 @@ static void an_empty_file_becomes_a_store(void)
     begin();
     scene_stop(&scene);
     write_file(scene.path, &nothing);
-    CU_ASSERT_EQUAL(scene_start(&scene, &error), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &error), QVT_OK);
     append_one("a", &head);
     end();
 }
@@ -242,10 +242,10 @@ static void a_path_that_cannot_be_a_file_is_refused(void)
     char good[sizeof scene.path];
     (void)memcpy(good, scene.path, sizeof good);
     (void)snprintf(scene.path, sizeof scene.path, "%s/none/qvt.db", scene.folder);
-    CU_ASSERT_EQUAL(scene_start(&scene, &error), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(scene_start(&scene, &error), QVT_UNAVAILABLE);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "No such file or directory"));
     (void)snprintf(scene.path, sizeof scene.path, "%s", scene.folder);
-    CU_ASSERT_EQUAL(scene_start(&scene, &error), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(scene_start(&scene, &error), QVT_UNAVAILABLE);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, scene.folder));
     (void)memcpy(scene.path, good, sizeof good);
     end();
@@ -267,13 +267,13 @@ static void what_may_only_be_read_is_refused_and_called_so(void)
     uid_t me = geteuid();
     QVT_ASSERT(me != 0 || (chown(scene.path, 65534, 65534) == 0 && chown(scene.folder, 65534, 65534) == 0));
     QVT_ASSERT(chmod(scene.folder, 0500) == 0);
-    CU_ASSERT_EQUAL(start_as_a_user(me), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(start_as_a_user(me), QVT_UNAVAILABLE);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "its folder is read-only"));
     QVT_ASSERT(chmod(scene.folder, 0700) == 0 && chmod(scene.path, 0400) == 0);
-    CU_ASSERT_EQUAL(start_as_a_user(me), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(start_as_a_user(me), QVT_UNAVAILABLE);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "qvt.db is read-only"));
     QVT_ASSERT(chmod(scene.path, 0600) == 0);
-    CU_ASSERT_EQUAL(start_as_a_user(me), QVT_OK);
+    EXPECT_EQUAL(start_as_a_user(me), QVT_OK);
     end();
 }
 
@@ -288,7 +288,7 @@ static void a_damaged_file_is_data_loss(void)
     }
     scene_stop(&scene);
     read_file(scene.path, &content);
-    CU_ASSERT_TRUE_FATAL(content.len > 16384);
+    EXPECT_COMPARE_FATAL(content.len, >, 16384);
     memset(content.data + 8192, 0xa5, content.len - 8192);
     write_file(scene.path, &content);
     qvt_status status = scene_start(&scene, &error);
@@ -299,7 +299,7 @@ static void a_damaged_file_is_data_loss(void)
         status = loaded.status;
         error = loaded.error;
     }
-    CU_ASSERT_EQUAL(status, QVT_DATA_LOSS);
+    EXPECT_EQUAL(status, QVT_DATA_LOSS);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "damaged"));
     buf_deinit(&content);
     end();
@@ -316,25 +316,25 @@ static void an_older_copy_put_back_goes_on_under_other_tokens(void)
     scene_stop(&scene);
     read_file(scene.path, &copy);
     restored = head;
-    CU_ASSERT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
     append_one("lost", &head);
     append_one("lost", &head);
     scene_stop(&scene);
     write_file(scene.path, &copy);
-    CU_ASSERT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
     struct store_log *log = scene_log(&scene, "c");
     struct position mine = head;
     struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "b", "value");
     struct store_append append = {.expected = &head, .changes = &change, .change_count = 1};
     struct appended answer;
     scene_append(&scene, log, &append, &answer);
-    CU_ASSERT_EQUAL(answer.outcome, STORE_CONFLICT);
-    CU_ASSERT_EQUAL(answer.missed_count, 0);
+    EXPECT_EQUAL(answer.outcome, STORE_CONFLICT);
+    EXPECT_EQUAL(answer.missed_count, 0);
     appended_deinit(&answer);
     change_unref(change);
     append_one("b", &restored);
     append_one("b", &restored);
-    CU_ASSERT_EQUAL(restored.revision, head.revision);
+    EXPECT_EQUAL(restored.revision, head.revision);
     EXPECT_TEXT(restored.store_id, head.store_id);
     CU_ASSERT_FALSE(position_equal(&restored, &head));
     store_close_log(log);
@@ -353,14 +353,14 @@ static void a_log_of_another_kind_is_left_alone(void)
     scene_stop(&scene);
     execute("INSERT INTO logs SELECT id + 1, name, 1, store_id, 9, 9, 0, 1 FROM logs;"
             "INSERT INTO logs SELECT id + 2, 'other', 1, store_id, 9, 9, 0, 1 FROM logs WHERE kind = 0");
-    CU_ASSERT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
     append_one("b", &head);
     scene_names(&scene, names, sizeof names);
     EXPECT_TEXT(names, "c");
     struct store_log *log = scene_log(&scene, "c");
     scene_load(&scene, log, &loaded);
     CU_ASSERT_TRUE(position_equal(&loaded.head, &head));
-    CU_ASSERT_EQUAL(loaded.record_count, 2);
+    EXPECT_EQUAL(loaded.record_count, 2);
     loaded_deinit(&loaded);
     store_close_log(log);
     end();

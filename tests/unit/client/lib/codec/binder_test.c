@@ -117,7 +117,7 @@ static qvt_silo_info random_silo(void)
 static struct buf encode_silo(const qvt_silo_info *silo)
 {
     struct buf wire = BUF_INIT;
-    CU_ASSERT_EQUAL_FATAL(binder_append(&wire, SILO_NUMBER, &silo_fields, silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(binder_append(&wire, SILO_NUMBER, &silo_fields, silo, NULL), QVT_OK);
     return wire;
 }
 
@@ -136,13 +136,14 @@ static void random_silo_comes_back_from_the_wire(void)
         const qvt_silo_info sent = random_silo();
         qvt_silo_info got;
         struct buf wire = encode_silo(&sent);
-        CU_ASSERT_EQUAL_FATAL(decode_silo(buf_slice(&wire), &got, &source), QVT_OK);
+        EXPECT_EQUAL_FATAL(decode_silo(buf_slice(&wire), &got, &source), QVT_OK);
         CU_ASSERT_FATAL(binder_equal(&silo_fields, &sent, &got));
-        CU_ASSERT_EQUAL(
-            decode_message(buf_slice(&wire), &source, quark_version_v1_GetSiloResponse_fields, &answer, NULL), QVT_OK);
-        CU_ASSERT(answer.silo.port == sent.port && answer.silo.incarnation == sent.incarnation);
-        CU_ASSERT_EQUAL(decode_duration_ms(&answer.silo.lease_ttl), sent.lease_ttl_ms);
-        CU_ASSERT_EQUAL(decode_time_us(&answer.silo.registered_at), sent.registered_at_us);
+        EXPECT_EQUAL(decode_message(buf_slice(&wire), &source, quark_version_v1_GetSiloResponse_fields, &answer, NULL),
+                     QVT_OK);
+        EXPECT_EQUAL(answer.silo.port, sent.port);
+        EXPECT_EQUAL(answer.silo.incarnation, sent.incarnation);
+        EXPECT_EQUAL(decode_duration_ms(&answer.silo.lease_ttl), sent.lease_ttl_ms);
+        EXPECT_EQUAL(decode_time_us(&answer.silo.registered_at), sent.registered_at_us);
         buf_deinit(&wire);
     }
     arena_deinit(&source);
@@ -158,12 +159,13 @@ static void silos_are_equal_exactly_if_their_bytes_are(void)
         randomize_member(&silo_fields.rows[round % silo_fields.row_count], (char *)&other);
         struct buf a = encode_silo(&one), b = encode_silo(&other);
         const bool is_equal = qvt_slice_equal(buf_slice(&a), buf_slice(&b));
-        CU_ASSERT_EQUAL(binder_equal(&silo_fields, &one, &other), is_equal);
+        EXPECT_EQUAL(binder_equal(&silo_fields, &one, &other), is_equal);
         differing += !is_equal;
         buf_deinit(&a);
         buf_deinit(&b);
     }
-    CU_ASSERT(differing > 0 && differing < ROUNDS);
+    EXPECT_COMPARE(differing, >, 0);
+    EXPECT_COMPARE(differing, <, ROUNDS);
     arena_deinit(&source);
 }
 
@@ -195,7 +197,7 @@ static void copy_outlives_its_original(void)
         qvt_silo_info silo = random_silo();
         struct buf before = encode_silo(&silo);
         arena_init(&arena, SIZE_MAX / 2);
-        CU_ASSERT_EQUAL_FATAL(binder_copy(&arena, &silo_fields, &silo), QVT_OK);
+        EXPECT_EQUAL_FATAL(binder_copy(&arena, &silo_fields, &silo), QVT_OK);
         arena_deinit(&source);
         (void)random_silo(); /* overwrites the freed memory, for builds without a sanitizer */
         struct buf after = encode_silo(&silo);
@@ -220,7 +222,7 @@ static void damaged_silo_is_refused_or_decoded(void)
         refused += status == QVT_INTERNAL;
         buf_deinit(&wire);
     }
-    CU_ASSERT(refused > 0);
+    EXPECT_COMPARE(refused, >, 0);
     arena_deinit(&source);
 }
 
@@ -259,27 +261,32 @@ static void numbers_have_the_encoding_of_protobuf(void)
     const struct numbers sent = {-2, 300, -1, 1.5, 2};
     struct numbers got;
     struct buf wire = BUF_INIT;
-    CU_ASSERT_EQUAL(binder_append(&wire, 1, &number_fields, &sent, NULL), QVT_OK);
+    EXPECT_EQUAL(binder_append(&wire, 1, &number_fields, &sent, NULL), QVT_OK);
     CU_ASSERT(qvt_slice_equal(buf_slice(&wire), expected));
-    CU_ASSERT_EQUAL(decode_numbers(expected, &got), QVT_OK);
-    CU_ASSERT(got.int32 == -2 && got.uint32 == 300 && got.int64 == -1 && got.real == 1.5 && got.choice == 2);
+    EXPECT_EQUAL(decode_numbers(expected, &got), QVT_OK);
+    EXPECT_EQUAL(got.int32, -2);
+    EXPECT_EQUAL(got.uint32, 300);
+    EXPECT_EQUAL(got.int64, -1);
+    EXPECT_EQUAL(got.real, 1.5);
+    EXPECT_EQUAL(got.choice, 2);
     buf_deinit(&wire);
 }
 
 static void unknown_fields_and_enum_values_are_ignored(void)
 {
     struct numbers got;
-    CU_ASSERT_EQUAL(decode_numbers(BYTES("\x0a\x07\x28\x03\x32\x01x\x10\x07"), &got), QVT_OK);
-    CU_ASSERT(got.choice == 0 && got.uint32 == 7);
+    EXPECT_EQUAL(decode_numbers(BYTES("\x0a\x07\x28\x03\x32\x01x\x10\x07"), &got), QVT_OK);
+    EXPECT_EQUAL(got.choice, 0);
+    EXPECT_EQUAL(got.uint32, 7);
 }
 
 static void malformed_fields_are_refused(void)
 {
     struct numbers got;
-    CU_ASSERT_EQUAL(decode_numbers(BYTES("\x0a\x06\x10\x80\x80\x80\x80\x10"), &got), QVT_INTERNAL); /* 2^32 */
-    CU_ASSERT_EQUAL(decode_numbers(BYTES("\x0a\x02\x12\x00"), &got), QVT_INTERNAL); /* bytes for a number */
-    CU_ASSERT_EQUAL(decode_numbers(BYTES("\x0a\x02\x00\x00"), &got), QVT_INTERNAL); /* the number 0 */
-    CU_ASSERT_EQUAL(decode_numbers(BYTES("\x0a\x01\x10\x07"), &got), QVT_INTERNAL); /* the value is outside */
+    EXPECT_EQUAL(decode_numbers(BYTES("\x0a\x06\x10\x80\x80\x80\x80\x10"), &got), QVT_INTERNAL); /* 2^32 */
+    EXPECT_EQUAL(decode_numbers(BYTES("\x0a\x02\x12\x00"), &got), QVT_INTERNAL); /* bytes for a number */
+    EXPECT_EQUAL(decode_numbers(BYTES("\x0a\x02\x00\x00"), &got), QVT_INTERNAL); /* the number 0 */
+    EXPECT_EQUAL(decode_numbers(BYTES("\x0a\x01\x10\x07"), &got), QVT_INTERNAL); /* the value is outside */
 }
 
 static void unsorted_map_of_a_silo_is_sorted_and_the_last_entry_counts(void)
@@ -289,8 +296,8 @@ static void unsorted_map_of_a_silo_is_sorted_and_the_last_entry_counts(void)
     qvt_silo_info silo = {.versions = versions, .version_count = 3};
     struct buf wire = encode_silo(&silo);
     begin();
-    CU_ASSERT_EQUAL_FATAL(decode_silo(buf_slice(&wire), &silo, &source), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(silo.version_count, 2);
+    EXPECT_EQUAL_FATAL(decode_silo(buf_slice(&wire), &silo, &source), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo.version_count, 2);
     EXPECT_TEXT(silo.versions[0].version, "2");
     EXPECT_TEXT(silo.versions[1].version, "3");
     CU_ASSERT(silo.versions[0].build_id == NULL && silo.shard_group_id == NULL);
@@ -312,7 +319,7 @@ static void every_failing_allocation_is_a_status(void)
         buf_deinit(&wire);
         alloc_fail_at(++nth);
         const qvt_status status = binder_append(&wire, SILO_NUMBER, &silo_fields, &sent, NULL);
-        CU_ASSERT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
     } while (alloc_failed());
     alloc_fail_at(0);
     qvt_status status = QVT_NO_MEMORY;
@@ -325,7 +332,7 @@ static void every_failing_allocation_is_a_status(void)
         CU_ASSERT(status == QVT_NO_MEMORY || (cap > 0 && got.label_count == 3 && got.version_count == 2));
         arena_deinit(&arena);
     }
-    CU_ASSERT_EQUAL(status, QVT_OK);
+    EXPECT_EQUAL(status, QVT_OK);
     buf_deinit(&wire);
 }
 

@@ -50,7 +50,7 @@ static void answer_cut_anywhere_is_an_error_or_a_shorter_answer(void)
         struct arena arena;
         /* An exact copy, so that a sanitizer sees a read behind the end. */
         struct buf cut = BUF_INIT;
-        CU_ASSERT_EQUAL_FATAL(buf_append(&cut, wire.data, len), QVT_OK);
+        EXPECT_EQUAL_FATAL(buf_append(&cut, wire.data, len), QVT_OK);
         arena_init(&arena, 1 << 20);
         qvt_status status = decode_capabilities(buf_slice(&cut), &arena, &found, &count, NULL);
         CU_ASSERT(status == QVT_INTERNAL || (status == QVT_OK && count == (len == wire.len ? 2 : 0)));
@@ -63,10 +63,10 @@ static void answer_cut_anywhere_is_an_error_or_a_shorter_answer(void)
 static void strings_that_are_not_utf8_are_refused(void)
 {
     qvt_error error;
-    CU_ASSERT_EQUAL(decode_version_text("1.0.0-\xff", 1 << 20, &error), QVT_INTERNAL);
+    EXPECT_EQUAL(decode_version_text("1.0.0-\xff", 1 << 20, &error), QVT_INTERNAL);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "UTF-8"));
-    CU_ASSERT_EQUAL(decode_version_text("1.0.0-\xc0\x80", 1 << 20, &error), QVT_INTERNAL);
-    CU_ASSERT_EQUAL(decode_version_text("1.0.0-\xc3\xa9", 1 << 20, &error), QVT_OK);
+    EXPECT_EQUAL(decode_version_text("1.0.0-\xc0\x80", 1 << 20, &error), QVT_INTERNAL);
+    EXPECT_EQUAL(decode_version_text("1.0.0-\xc3\xa9", 1 << 20, &error), QVT_OK);
 }
 
 static void strings_with_nul_are_refused(void)
@@ -77,8 +77,7 @@ static void strings_with_nul_are_refused(void)
     size_t count;
     struct arena arena;
     arena_init(&arena, 1 << 20);
-    CU_ASSERT_EQUAL(decode_capabilities(qvt_slice_make(wire, sizeof wire), &arena, &versions, &count, NULL),
-                    QVT_INTERNAL);
+    EXPECT_EQUAL(decode_capabilities(qvt_slice_make(wire, sizeof wire), &arena, &versions, &count, NULL), QVT_INTERNAL);
     arena_deinit(&arena);
 }
 
@@ -92,8 +91,8 @@ static void number_in_place_of_a_string_or_a_message_is_refused(void)
         size_t count;
         struct arena arena;
         arena_init(&arena, 1 << 20);
-        CU_ASSERT_EQUAL(decode_capabilities(qvt_slice_make(wires[i], sizeof wires[i]), &arena, &versions, &count, NULL),
-                        QVT_INTERNAL);
+        EXPECT_EQUAL(decode_capabilities(qvt_slice_make(wires[i], sizeof wires[i]), &arena, &versions, &count, NULL),
+                     QVT_INTERNAL);
         arena_deinit(&arena);
     }
 }
@@ -101,8 +100,8 @@ static void number_in_place_of_a_string_or_a_message_is_refused(void)
 static void answer_over_its_budget_is_out_of_memory(void)
 {
     qvt_error error;
-    CU_ASSERT_EQUAL(decode_version_text("1.0.0", 16, &error), QVT_NO_MEMORY);
-    CU_ASSERT_EQUAL(error.status, QVT_NO_MEMORY);
+    EXPECT_EQUAL(decode_version_text("1.0.0", 16, &error), QVT_NO_MEMORY);
+    EXPECT_EQUAL(error.status, QVT_NO_MEMORY);
 }
 
 static void last_of_equal_map_keys_counts(void)
@@ -117,8 +116,8 @@ static void last_of_equal_map_keys_counts(void)
     struct arena arena;
     answer_capabilities(&wire, "silo-1", sent, 4);
     arena_init(&arena, 1 << 20);
-    CU_ASSERT_EQUAL(decode_capabilities(buf_slice(&wire), &arena, &versions, &count, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(count, 2);
+    EXPECT_EQUAL(decode_capabilities(buf_slice(&wire), &arena, &versions, &count, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(count, 2);
     EXPECT_TEXT(versions[0].version, "2");
     EXPECT_TEXT(versions[1].version, "4");
     arena_deinit(&arena);
@@ -134,18 +133,17 @@ static void unknown_fields_are_skipped(void)
     size_t count;
     struct arena arena;
     arena_init(&arena, 1 << 20);
-    CU_ASSERT_EQUAL(decode_capabilities(qvt_slice_make(wire, sizeof wire), &arena, &versions, &count, NULL), QVT_OK);
+    EXPECT_EQUAL(decode_capabilities(qvt_slice_make(wire, sizeof wire), &arena, &versions, &count, NULL), QVT_OK);
     arena_deinit(&arena);
 }
 
 static void durations_are_clamped(void)
 {
-    CU_ASSERT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = 2, .nanos = 999999999}), 2999);
-    CU_ASSERT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = -1, .nanos = 0}), 0);
-    CU_ASSERT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = 0, .nanos = -1}), 0);
-    CU_ASSERT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = INT64_MAX, .nanos = 0}), UINT32_MAX);
-    CU_ASSERT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = 4294967, .nanos = 295000000}),
-                    UINT32_MAX);
+    EXPECT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = 2, .nanos = 999999999}), 2999);
+    EXPECT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = -1, .nanos = 0}), 0);
+    EXPECT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = 0, .nanos = -1}), 0);
+    EXPECT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = INT64_MAX, .nanos = 0}), UINT32_MAX);
+    EXPECT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = 4294967, .nanos = 295000000}), UINT32_MAX);
 }
 
 static void registration_without_incarnation_or_lease_is_no_answer(void)
@@ -153,15 +151,16 @@ static void registration_without_incarnation_or_lease_is_no_answer(void)
     struct silo_grant grant = {.incarnation = 1};
     struct buf wire = BUF_INIT;
     answer_register(&wire, 0, 15000, STORE_ID);
-    CU_ASSERT_EQUAL(silo_decode_register(buf_slice(&wire), &grant, NULL), QVT_INTERNAL);
+    EXPECT_EQUAL(silo_decode_register(buf_slice(&wire), &grant, NULL), QVT_INTERNAL);
     buf_clear(&wire);
     answer_register(&wire, 9, 0, STORE_ID);
-    CU_ASSERT_EQUAL(silo_decode_register(buf_slice(&wire), &grant, NULL), QVT_INTERNAL);
-    CU_ASSERT_EQUAL(grant.incarnation, 1);
+    EXPECT_EQUAL(silo_decode_register(buf_slice(&wire), &grant, NULL), QVT_INTERNAL);
+    EXPECT_EQUAL(grant.incarnation, 1);
     buf_clear(&wire);
     answer_register(&wire, 9, 15500, STORE_ID);
-    CU_ASSERT_EQUAL(silo_decode_register(buf_slice(&wire), &grant, NULL), QVT_OK);
-    CU_ASSERT(grant.incarnation == 9 && grant.lease_ttl_ms == 15500);
+    EXPECT_EQUAL(silo_decode_register(buf_slice(&wire), &grant, NULL), QVT_OK);
+    EXPECT_EQUAL(grant.incarnation, 9);
+    EXPECT_EQUAL(grant.lease_ttl_ms, 15500);
     EXPECT_TEXT(grant.store_id, STORE_ID);
     buf_deinit(&wire);
 }
@@ -169,8 +168,8 @@ static void registration_without_incarnation_or_lease_is_no_answer(void)
 static void time_that_overflows_by_its_nanos_is_zero(void)
 {
     const int64_t seconds = INT64_MAX / 1000000 - 1;
-    CU_ASSERT_EQUAL(decode_time_us(&(google_protobuf_Timestamp){seconds, INT32_MAX}), 0);
-    CU_ASSERT_EQUAL(decode_time_us(&(google_protobuf_Timestamp){-seconds, INT32_MIN}), 0);
+    EXPECT_EQUAL(decode_time_us(&(google_protobuf_Timestamp){seconds, INT32_MAX}), 0);
+    EXPECT_EQUAL(decode_time_us(&(google_protobuf_Timestamp){-seconds, INT32_MIN}), 0);
 }
 
 SUITE_MAIN("client/decode", SUITE_CASE(answer_cut_anywhere_is_an_error_or_a_shorter_answer),

@@ -59,7 +59,7 @@ static bool kind_fits(enum bind_kind kind, const pb_field_iter_t *field)
 static void expect_rows(const char *name, const struct bind_table *table, const pb_msgdesc_t *message)
 {
     pb_field_iter_t field;
-    CU_ASSERT_EQUAL(table->row_count, message->field_count);
+    EXPECT_EQUAL(table->row_count, message->field_count);
     CU_ASSERT_FATAL(pb_field_iter_begin(&field, message, NULL));
     do {
         const struct bind_row *row = row_for(table, field.tag);
@@ -143,7 +143,7 @@ static void watcher_of_the_local_tracker_sees_every_option_of_a_silo(void)
     struct watcher watcher = {.options = &silo};
     qvt_client *client = NULL;
     qvt_watch *watch;
-    CU_ASSERT_FATAL(silo_fields.row_count <= sizeof texts / sizeof texts[0]);
+    EXPECT_COMPARE_FATAL(silo_fields.row_count, <=, sizeof texts / sizeof texts[0]);
     for (size_t i = 0; i < silo_fields.row_count; i++) {
         if (silo_fields.rows[i].option != 0) {
             set_option(&silo, &silo_fields.rows[i], texts[i]);
@@ -155,12 +155,12 @@ static void watcher_of_the_local_tracker_sees_every_option_of_a_silo(void)
     watching.on_record = on_record;
     watching.on_walk_end = on_walk_end;
     watching.data = &watcher;
-    CU_ASSERT_EQUAL_FATAL(sem_init(&watcher.walked, 0, 0), 0);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(sem_init(&watcher.walked, 0, 0), 0);
+    EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
     CU_ASSERT_FATAL(qvt_client_is_local(client));
-    CU_ASSERT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(qvt_client_watch(&watch, client, &watching, NULL), QVT_OK);
-    CU_ASSERT_EQUAL(sem_wait(&watcher.walked), 0);
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, client, &watching, NULL), QVT_OK);
+    EXPECT_EQUAL(sem_wait(&watcher.walked), 0);
     qvt_client_free(client);
     sem_destroy(&watcher.walked);
     CU_ASSERT(watcher.saw_them);

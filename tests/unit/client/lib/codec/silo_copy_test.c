@@ -35,21 +35,21 @@ static void copy_owns_everything_it_shows(void)
     char id[] = "silo-1";
     qvt_silo_options silo = a_silo();
     silo.silo_id = id;
-    CU_ASSERT_EQUAL_FATAL(silo_copy_new(&copy, &silo), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_copy_new(&copy, &silo), QVT_OK);
     memset(id, 'x', sizeof id - 1);
     EXPECT_TEXT(copy->options.silo_id, "silo-1");
     EXPECT_TEXT(copy->options.labels[1].name, "empty");
     EXPECT_TEXT(copy->options.zone_id, "z");
     CU_ASSERT_PTR_NULL(copy->options.region_id);
     CU_ASSERT_PTR_NULL(copy->options.versions);
-    CU_ASSERT_EQUAL(copy->versions->count, 3);
+    EXPECT_EQUAL(copy->versions->count, 3);
     silo_copy_free(copy);
 }
 
 static void last_of_equal_actor_types_is_the_one_found(void)
 {
     struct version_set *set = NULL;
-    CU_ASSERT_EQUAL_FATAL(version_set_new(&set, versions, 3), QVT_OK);
+    EXPECT_EQUAL_FATAL(version_set_new(&set, versions, 3), QVT_OK);
     EXPECT_TEXT(version_find(set->versions, set->count, "Order")->version, "2.0.0");
     EXPECT_TEXT(version_find(set->versions, set->count, "Cart")->version, "3.0.0");
     CU_ASSERT_PTR_NULL(version_find(set->versions, set->count, "Nobody"));
@@ -70,11 +70,11 @@ static void every_failing_allocation_is_a_status_and_leaks_nothing(void)
         if (status == QVT_OK) {
             status = silo_encode_register(&wire, &(struct silo_name){.cluster = "c"}, copy, instance_id, &held);
         }
-        CU_ASSERT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
+        EXPECT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
         buf_deinit(&wire);
         silo_copy_free(copy);
     } while (alloc_failed());
-    CU_ASSERT(nth > 3);
+    EXPECT_COMPARE(nth, >, 3);
 }
 
 SUITE_MAIN("client/silo_copy", SUITE_CASE(copy_owns_everything_it_shows),

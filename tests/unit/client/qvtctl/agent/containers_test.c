@@ -60,17 +60,17 @@ static enum container_end end_after(int signal, int exit_code)
 
 static void only_a_failure_that_nobody_asked_for_is_a_crash(void)
 {
-    CU_ASSERT_EQUAL(end_after(0, 1), END_CRASH);
-    CU_ASSERT_EQUAL(end_after(0, 128 + SIGKILL), END_CRASH);
-    CU_ASSERT_EQUAL(end_after(SIGHUP, 1), END_CRASH);
-    CU_ASSERT_EQUAL(end_after(0, 0), END_STOP);
-    CU_ASSERT_EQUAL(end_after(SIGUSR1, 128 + SIGUSR1), END_STOP);
-    CU_ASSERT_EQUAL(end_after(SIGTERM, 1), END_STOP);
+    EXPECT_EQUAL(end_after(0, 1), END_CRASH);
+    EXPECT_EQUAL(end_after(0, 128 + SIGKILL), END_CRASH);
+    EXPECT_EQUAL(end_after(SIGHUP, 1), END_CRASH);
+    EXPECT_EQUAL(end_after(0, 0), END_STOP);
+    EXPECT_EQUAL(end_after(SIGUSR1, 128 + SIGUSR1), END_STOP);
+    EXPECT_EQUAL(end_after(SIGTERM, 1), END_STOP);
 
     tell(CONTAINER_START, 0);
     tell(CONTAINER_DIE, 1);
-    CU_ASSERT_EQUAL(container_take_end(shop), END_CRASH);
-    CU_ASSERT_EQUAL(container_take_end(shop), END_NONE);
+    EXPECT_EQUAL(container_take_end(shop), END_CRASH);
+    EXPECT_EQUAL(container_take_end(shop), END_NONE);
 }
 
 static void a_stop_signal_makes_a_container_unfit_for_a_while(void)
@@ -91,12 +91,12 @@ static void short_lives_count_once_a_list_names_their_build(void)
         tell(CONTAINER_START, 0);
         tell(CONTAINER_DIE, 1);
     }
-    CU_ASSERT_NOT_EQUAL(container_take_end(shop), END_CRASH);
+    EXPECT_COMPARE(container_take_end(shop), !=, END_CRASH);
 
     list_for_long(EXITED);
     for (int i = 0; i < 3; i++) {
         containers_forget_if_over(&all, shop);
-        CU_ASSERT_EQUAL(container_take_end(shop), END_CRASH);
+        EXPECT_EQUAL(container_take_end(shop), END_CRASH);
     }
     containers_forget_if_over(&all, shop);
     CU_ASSERT_STRING_EQUAL(shop->id, "");
@@ -106,7 +106,7 @@ static void a_list_that_is_early_or_late_changes_nothing(void)
 {
     begin(RUNNING);
     list(EXITED);
-    CU_ASSERT_EQUAL(container_take_end(shop), END_NONE);
+    EXPECT_EQUAL(container_take_end(shop), END_NONE);
 
     tell(CONTAINER_DIE, 0);
     containers_forget_if_over(&all, shop);
@@ -124,7 +124,7 @@ static void lists_make_up_for_lost_events(void)
     begin(RUNNING);
     tell(CONTAINER_KILL, SIGTERM);
     list_for_long(MISSING);
-    CU_ASSERT_EQUAL(container_take_end(shop), END_STOP);
+    EXPECT_EQUAL(container_take_end(shop), END_STOP);
 
     list_for_long(RUNNING);
     CU_ASSERT(container_needs_silo(shop));
@@ -136,11 +136,11 @@ static void replayed_events_only_tell_of_signals(void)
     begin(RUNNING);
     replay(CONTAINER_DIE, 1);
     replay(CONTAINER_START, 0);
-    CU_ASSERT_EQUAL(container_take_end(shop), END_NONE);
+    EXPECT_EQUAL(container_take_end(shop), END_NONE);
 
     replay(CONTAINER_KILL, SIGTERM);
     tell(CONTAINER_DIE, 1);
-    CU_ASSERT_EQUAL(container_take_end(shop), END_STOP);
+    EXPECT_EQUAL(container_take_end(shop), END_STOP);
 }
 
 static void a_wrapper_speaks_for_its_container(void)
@@ -150,7 +150,7 @@ static void a_wrapper_speaks_for_its_container(void)
     CU_ASSERT_FALSE(container_needs_silo(shop));
 
     tell(CONTAINER_DIE, 1);
-    CU_ASSERT_EQUAL(container_take_end(shop), END_STOP);
+    EXPECT_EQUAL(container_take_end(shop), END_STOP);
 }
 
 static void only_running_containers_take_the_limited_room(void)
@@ -169,12 +169,12 @@ static void the_id_replaces_a_name_that_may_not_resolve(void)
 {
     char address[CONTAINER_ADDRESS_SIZE];
     container_choose_address(address, "my_shop-1", ID);
-    CU_ASSERT_STRING_EQUAL(address, "my_shop-1");
+    EXPECT_TEXT(address, "my_shop-1");
 
     const char *const names[] = {"", "Shop", "10.0.0.1", "42", (ID ID ID ID)};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         container_choose_address(address, names[i], ID);
-        CU_ASSERT_STRING_EQUAL(address, "0123456789ab");
+        EXPECT_TEXT(address, "0123456789ab");
     }
 }
 

@@ -8,6 +8,7 @@
 #include "quark/version/v1/change.fields.h"
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "server/store/memory.h"
+#include "tests/support/suite.h"
 
 enum { TEXT_MAX = 512 };
 
@@ -16,7 +17,7 @@ void asking_open(struct asking *asking)
     memset(asking, 0, sizeof(*asking));
     scene_init(&asking->scene);
     virtual_clock_init(&asking->clock, asking->scene.now_us);
-    CU_ASSERT_EQUAL_FATAL(store_memory_new(&asking->store, &asking->clock.clock), QVT_OK);
+    EXPECT_EQUAL_FATAL(store_memory_new(&asking->store, &asking->clock.clock), QVT_OK);
     demand_init(&asking->demand, NULL, asking->store, "one");
 }
 
@@ -43,7 +44,7 @@ static bool next_part(const char **rest, char end, char *out)
     const char *begin = *rest + strspn(*rest, " ");
     const char *stop = strchr(begin, end);
     size_t len = stop == NULL ? strlen(begin) : (size_t)(stop - begin);
-    CU_ASSERT_FATAL(len < TEXT_MAX);
+    EXPECT_COMPARE_FATAL(len, <, TEXT_MAX);
     memcpy(out, begin, len);
     out[len] = '\0';
     *rest = stop == NULL ? begin + len : stop + 1;
@@ -64,7 +65,7 @@ void asking_deploy(struct asking *asking, const char *service, const char *build
         given.silo.service = text(service);
         given.silo.build_id = text(build);
         const struct command command = command_register(&given);
-        CU_ASSERT_EQUAL_FATAL(scene_run(&asking->scene, &command), QVT_OK);
+        EXPECT_EQUAL_FATAL(scene_run(&asking->scene, &command), QVT_OK);
     }
 }
 
@@ -82,12 +83,12 @@ void asking_put(struct asking *asking, uint32_t kind, uint32_t field, qvt_slice 
     struct change draft = {.position = *head, .previous_token = head->token, .puts = &image, .put_count = 1};
     draft.position.revision++;
     draft.position.token++;
-    CU_ASSERT_FATAL(protobuf_c_message_get_packed_size(message) <= sizeof value);
+    EXPECT_COMPARE_FATAL(protobuf_c_message_get_packed_size(message), <=, sizeof value);
     qvt_slice packed = qvt_slice_make(value, protobuf_c_message_pack(message, value));
     const struct image_origin origin = {.revision = draft.position.revision};
-    CU_ASSERT_EQUAL_FATAL(image_new(&image, kind, field, key, packed, origin), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(change_new(&change, &draft), QVT_OK);
-    CU_ASSERT_EQUAL(mirror_apply(asking->scene.mirror, change, asking->scene.now_us), QVT_OK);
+    EXPECT_EQUAL_FATAL(image_new(&image, kind, field, key, packed, origin), QVT_OK);
+    EXPECT_EQUAL_FATAL(change_new(&change, &draft), QVT_OK);
+    EXPECT_EQUAL(mirror_apply(asking->scene.mirror, change, asking->scene.now_us), QVT_OK);
     change_unref(change);
     image_unref(image);
 }

@@ -51,7 +51,7 @@ static qvt_status write_told(struct demand *demand, struct buf *out)
 static size_t told_bytes(struct demand *demand)
 {
     struct buf value = BUF_INIT;
-    CU_ASSERT_EQUAL(write_told(demand, &value), QVT_OK);
+    EXPECT_EQUAL(write_told(demand, &value), QVT_OK);
     size_t len = value.len;
     buf_deinit(&value);
     return len;
@@ -63,15 +63,15 @@ static void finds_count_for_10_minutes(void)
     for (int minute = 0; minute < 30; minute++) {
         asking_ask(&asking, "web Order 1.0.0; app Order 1.0.0; web Order 2.0.0");
         uint64_t minutes = minute < 10 ? (uint64_t)minute + 1 : 10;
-        CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 2 * minutes);
-        CU_ASSERT_EQUAL(finds_of(&asking.demand, "app"), minutes);
+        EXPECT_EQUAL(finds_of(&asking.demand, "web"), 2 * minutes);
+        EXPECT_EQUAL(finds_of(&asking.demand, "app"), minutes);
         virtual_clock_advance_ms(&asking.clock, 60000);
     }
     virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000);
-    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 0);
+    EXPECT_EQUAL(finds_of(&asking.demand, "web"), 0);
     asking_ask(&asking, "late Cart 1.0.0");
-    CU_ASSERT_EQUAL(asking.demand.callers.count, 1); /* the others are forgotten */
-    CU_ASSERT_EQUAL(asking.demand.types.count, 1);
+    EXPECT_EQUAL(asking.demand.callers.count, 1); /* the others are forgotten */
+    EXPECT_EQUAL(asking.demand.types.count, 1);
     asking_close(&asking);
 }
 
@@ -81,11 +81,11 @@ static void too_many_callers_are_counted_without_their_names(void)
 {
     asking_open(&asking);
     asking_flood(&asking, "caller-# Order 1.0.0", ROOM_CALLERS + 100);
-    CU_ASSERT_EQUAL(asking.demand.callers.count, ROOM_CALLERS + 1);
-    CU_ASSERT_EQUAL(finds_of(&asking.demand, "caller-0"), 1);
-    CU_ASSERT_EQUAL(finds_of(&asking.demand, ""), 100);
+    EXPECT_EQUAL(asking.demand.callers.count, ROOM_CALLERS + 1);
+    EXPECT_EQUAL(finds_of(&asking.demand, "caller-0"), 1);
+    EXPECT_EQUAL(finds_of(&asking.demand, ""), 100);
     asking_ask(&asking, "web Order 2.0.0");
-    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 1);
+    EXPECT_EQUAL(finds_of(&asking.demand, "web"), 1);
     asking_close(&asking);
 }
 
@@ -95,7 +95,7 @@ static void long_names_are_limited_by_their_bytes(void)
     (void)snprintf(question, sizeof question, "%0250d# Order 1.0.0", 0);
     asking_open(&asking);
     asking_flood(&asking, question, 6000);
-    CU_ASSERT_TRUE(told_bytes(&asking.demand) < 1200000);
+    EXPECT_COMPARE(told_bytes(&asking.demand), <, 1200000);
     asking_close(&asking);
 }
 
@@ -105,10 +105,11 @@ static void one_caller_leaves_room_for_the_others(void)
     asking_register(&asking, "a Order=1.0.0");
     asking_flood(&asking, "flood Order 1.1.#; flood Type# 1.0.0", 6000);
     asking_ask(&asking, "web Order 0.9.0; web Typo 1.0.0");
-    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 2);
+    EXPECT_EQUAL(finds_of(&asking.demand, "web"), 2);
     uint64_t in_rest =
         finds_in(demand_about(&asking.demand, qvt_slice_text("Order")), "flood", true, demand_now_us(&asking.demand));
-    CU_ASSERT_TRUE(in_rest > 4000 && in_rest < 5000);
+    EXPECT_COMPARE(in_rest, >, 4000);
+    EXPECT_COMPARE(in_rest, <, 5000);
     asking_close(&asking);
 }
 
@@ -120,18 +121,18 @@ static void many_callers_leave_room_for_offered_versions_and_other_types(void)
     asking_ask(&asking, "early Order 0.8.0");
     asking_flood(&asking, "flood-# Order 1.1.#; flood-# Type# 1.0.0", 8000);
     asking_ask(&asking, "early Order 0.8.0; web Order 1.0.0; web Order; web Cart 0.9.0");
-    CU_ASSERT_EQUAL(finds_of(&asking.demand, "early"), 2);
-    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 3);
+    EXPECT_EQUAL(finds_of(&asking.demand, "early"), 2);
+    EXPECT_EQUAL(finds_of(&asking.demand, "web"), 3);
     CU_ASSERT_TRUE(has_rest(&asking.demand, "Order") && has_rest(&asking.demand, ""));
     CU_ASSERT_FALSE(has_rest(&asking.demand, "Cart"));
     CU_ASSERT_TRUE(demand_is_known(&asking.demand, demand_now_us(&asking.demand)));
-    CU_ASSERT_TRUE(told_bytes(&asking.demand) < 400000);
+    EXPECT_COMPARE(told_bytes(&asking.demand), <, 400000);
 
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
     CU_ASSERT_FALSE(has_rest(&asking.demand, "Order"));
-    CU_ASSERT_EQUAL(asking.demand.room.known_types.bytes + asking.demand.room.unknown_types.bytes, 0);
-    CU_ASSERT_EQUAL(asking.demand.room.names, 1);
+    EXPECT_EQUAL(asking.demand.room.known_types.bytes + asking.demand.room.unknown_types.bytes, 0);
+    EXPECT_EQUAL(asking.demand.room.names, 1);
     asking_close(&asking);
 }
 
@@ -145,7 +146,7 @@ static void a_type_that_no_silo_may_have_is_not_kept(void)
                   &(struct demand_report){.who.name = qvt_slice_text("web"), .finds = 1},
                   demand_now_us(&asking.demand));
     CU_ASSERT_TRUE(has_rest(&asking.demand, ""));
-    CU_ASSERT_TRUE(told_bytes(&asking.demand) < 100);
+    EXPECT_COMPARE(told_bytes(&asking.demand), <, 100);
     asking_close(&asking);
 }
 
@@ -155,7 +156,7 @@ static void a_clock_that_is_set_begins_anew(void)
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
     asking.clock.wall_us += INT64_C(86400000000);
-    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 0);
+    EXPECT_EQUAL(finds_of(&asking.demand, "web"), 0);
     CU_ASSERT_FALSE(demand_is_known(&asking.demand, demand_now_us(&asking.demand)));
     asking_ask(&asking, "web Order 1.0.0");
     asking_wait(&asking);
@@ -172,8 +173,8 @@ static void tell(struct demand *from, struct demand *to)
 {
     struct buf value = BUF_INIT;
     if (from != NULL) {
-        CU_ASSERT_EQUAL_FATAL(write_told(from, &value), QVT_OK);
-        CU_ASSERT_NOT_EQUAL(value.len, 0);
+        EXPECT_EQUAL_FATAL(write_told(from, &value), QVT_OK);
+        EXPECT_COMPARE(value.len, !=, 0);
     }
     const struct store_value heard = {.replica = "other", .value = buf_slice(&value)};
     demand_apply_others(to, asking.scene.mirror, &heard, from == NULL ? 0 : 1);
@@ -190,15 +191,15 @@ static void trackers_tell_each_other_what_they_counted(void)
     CU_ASSERT_FALSE(demand_is_known(&late, demand_now_us(&late)));
     tell(&asking.demand, &late);
     CU_ASSERT_TRUE(demand_is_known(&late, demand_now_us(&late)));
-    CU_ASSERT_EQUAL(finds_of(&late, "web"), 2);
-    CU_ASSERT_EQUAL(finds_of(&late, ""), 1);
-    CU_ASSERT_EQUAL(late.types.count, 2);
+    EXPECT_EQUAL(finds_of(&late, "web"), 2);
+    EXPECT_EQUAL(finds_of(&late, ""), 1);
+    EXPECT_EQUAL(late.types.count, 2);
 
     /* The first tracker ends. What it told stays true until it is too old. */
     virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000 - 10000);
-    CU_ASSERT_EQUAL(finds_of(&late, "web"), 2);
+    EXPECT_EQUAL(finds_of(&late, "web"), 2);
     virtual_clock_advance_ms(&asking.clock, 10000);
-    CU_ASSERT_EQUAL(finds_of(&late, "web"), 0);
+    EXPECT_EQUAL(finds_of(&late, "web"), 0);
     tell(NULL, &late);
     CU_ASSERT_TRUE(demand_is_known(&late, demand_now_us(&late)));
     demand_deinit(&late);
@@ -224,8 +225,8 @@ static void a_flood_at_another_tracker_concerns_only_its_type(void)
 static const struct demand_caller *only_caller(const struct demand *demand, const char *actor_type)
 {
     const struct demand_type *type = demand_about(demand, qvt_slice_text(actor_type));
-    CU_ASSERT_EQUAL_FATAL(type->count, 1);
-    CU_ASSERT_EQUAL_FATAL(type->list[0]->caller_count, 1);
+    EXPECT_EQUAL_FATAL(type->count, 1);
+    EXPECT_EQUAL_FATAL(type->list[0]->caller_count, 1);
     return type->list[0]->callers;
 }
 
@@ -243,11 +244,11 @@ static void trackers_tell_each_other_who_is_idle_who_looks_and_which_silo_asks(v
     CU_ASSERT_FALSE(demand_is_active(only_caller(&second, "Order"), now_us));
     CU_ASSERT_FALSE(demand_may_ask(only_caller(&second, "Order"), now_us + DEMAND_TIME_US));
     CU_ASSERT_FALSE(demand_may_ask(only_caller(&second, "Cart"), now_us));
-    CU_ASSERT_EQUAL(finds_of(&second, "ann"), 1);
+    EXPECT_EQUAL(finds_of(&second, "ann"), 1);
 
     const struct demand_asker *who = &only_caller(&second, "Stock")->who;
     CU_ASSERT_TRUE(qvt_slice_equal(who->silo_id, qvt_slice_text("front-1")));
-    CU_ASSERT_EQUAL(who->build, mirror_silo_build_key(scene_silo(&asking.scene, "front-1")));
+    EXPECT_EQUAL(who->build, mirror_silo_build_key(scene_silo(&asking.scene, "front-1")));
     CU_ASSERT_FALSE(who->is_verified);
     demand_deinit(&second);
     asking_close(&asking);
@@ -261,7 +262,7 @@ static void trackers_tell_when_a_caller_asked(void)
     virtual_clock_advance_ms(&asking.clock, 4321);
     asking_ask(&asking, "web Order 1.0.0");
     tell(&asking.demand, &second);
-    CU_ASSERT_EQUAL(demand_about(&second, qvt_slice_text("Order"))->list[0]->callers->last_us, demand_now_us(&second));
+    EXPECT_EQUAL(demand_about(&second, qvt_slice_text("Order"))->list[0]->callers->last_us, demand_now_us(&second));
     demand_deinit(&second);
     asking_close(&asking);
 }
@@ -274,8 +275,8 @@ static void finds_of_others_are_not_told_again(void)
     asking_ask(&asking, "web Order 1.0.0");
     tell(&asking.demand, &second);
     tell(&second, &asking.demand);
-    CU_ASSERT_EQUAL(finds_of(&asking.demand, "web"), 1);
-    CU_ASSERT_EQUAL(finds_of(&second, "web"), 1);
+    EXPECT_EQUAL(finds_of(&asking.demand, "web"), 1);
+    EXPECT_EQUAL(finds_of(&second, "web"), 1);
     demand_deinit(&second);
     asking_close(&asking);
 }
@@ -291,10 +292,10 @@ static void a_tracker_that_nobody_asks_forgets_what_others_told(void)
     virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000 + 10000);
     asking_ask(&asking, "web-2 Order 2.0.0");
     tell(&asking.demand, &idle);
-    CU_ASSERT_EQUAL(write_told(&idle, &value), QVT_OK);
-    CU_ASSERT_EQUAL(idle.callers.count, 1);
-    CU_ASSERT_EQUAL(idle.types.count, 1);
-    CU_ASSERT_EQUAL(finds_of(&idle, "web-2"), 1);
+    EXPECT_EQUAL(write_told(&idle, &value), QVT_OK);
+    EXPECT_EQUAL(idle.callers.count, 1);
+    EXPECT_EQUAL(idle.types.count, 1);
+    EXPECT_EQUAL(finds_of(&idle, "web-2"), 1);
     buf_deinit(&value);
     demand_deinit(&idle);
     asking_close(&asking);
@@ -305,15 +306,15 @@ static void an_unchanged_demand_is_told_once_in_a_window(void)
     struct buf value = BUF_INIT;
     asking_open(&asking);
     asking_ask(&asking, "web Order 1.0.0");
-    CU_ASSERT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
+    EXPECT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
     size_t len = value.len;
-    CU_ASSERT_NOT_EQUAL(len, 0);
+    EXPECT_COMPARE(len, !=, 0);
     asking_ask(&asking, "web Order 1.0.0");
-    CU_ASSERT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
-    CU_ASSERT_EQUAL(value.len, len);
+    EXPECT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
+    EXPECT_EQUAL(value.len, len);
     asking_ask(&asking, "web Order 2.0.0");
-    CU_ASSERT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
-    CU_ASSERT_TRUE(value.len > 2 * len);
+    EXPECT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
+    EXPECT_COMPARE(value.len, >, 2 * len);
     buf_deinit(&value);
     asking_close(&asking);
 }

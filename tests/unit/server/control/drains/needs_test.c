@@ -37,13 +37,13 @@ static void the_current_build_is_needed_if_the_target_cannot_serve_a_caller(void
 {
     begin();
     asking_ask(&asking, "web Order; web Order 1.0.0 BACKWARD; web Order 0.9.0");
-    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+    EXPECT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
 
     asking_ask(&asking, "f1 Order 1.0.0; billing Order 1.0.0; ? Order 1.0.0; a2 Order 1.0.0");
-    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_CALLERS);
-    CU_ASSERT_EQUAL(need_of("a1", NULL).silos, 2);
-    CU_ASSERT_STRING_EQUAL(need_of("a1", NULL).why, "a caller without a name, billing and f1 ask for \"Order\" 1.0.0");
-    CU_ASSERT_EQUAL(need_of("b1", NULL).cause, NEED_NONE);
+    EXPECT_EQUAL(need_of("a1", NULL).cause, NEED_CALLERS);
+    EXPECT_EQUAL(need_of("a1", NULL).silos, 2);
+    EXPECT_TEXT(need_of("a1", NULL).why, "a caller without a name, billing and f1 ask for \"Order\" 1.0.0");
+    EXPECT_EQUAL(need_of("b1", NULL).cause, NEED_NONE);
     asking_close(&asking);
 }
 
@@ -52,12 +52,12 @@ static void a_caller_keeps_a_build_for_10_minutes_after_its_last_word(void)
     begin();
     asking_ask(&asking, "billing Order 1.0.0");
     asking_wait(&asking);
-    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+    EXPECT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
 
     asking_ask(&asking, "~billing Order 1.0.0");
-    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_CALLERS);
+    EXPECT_EQUAL(need_of("a1", NULL).cause, NEED_CALLERS);
     asking_wait(&asking);
-    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+    EXPECT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
     asking_close(&asking);
 }
 
@@ -65,11 +65,11 @@ static void the_target_is_a_caller_but_a_dead_build_is_none(void)
 {
     begin();
     asking_ask(&asking, "f1 Order 1.0.0");
-    CU_ASSERT_EQUAL(scene_unregister(&asking.scene, "f1"), QVT_OK);
-    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+    EXPECT_EQUAL(scene_unregister(&asking.scene, "f1"), QVT_OK);
+    EXPECT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
 
     asking_ask(&asking, "b1 Order 1.0.0");
-    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_CALLERS);
+    EXPECT_EQUAL(need_of("a1", NULL).cause, NEED_CALLERS);
     asking_close(&asking);
 }
 
@@ -77,10 +77,10 @@ static void old_silos_keep_nothing_alive_even_without_room_for_their_names(void)
 {
     begin();
     asking_flood(&asking, "worker-#@a1 Order 1.0.0", ROOM_CALLERS + 100);
-    CU_ASSERT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
+    EXPECT_EQUAL(need_of("a1", NULL).cause, NEED_NONE);
 
     asking_ask(&asking, "worker@f1 Order 1.0.0");
-    CU_ASSERT_STRING_EQUAL(need_of("a1", NULL).why, "a caller without a name asks for \"Order\" 1.0.0");
+    EXPECT_TEXT(need_of("a1", NULL).why, "a caller without a name asks for \"Order\" 1.0.0");
     asking_close(&asking);
 }
 
@@ -88,9 +88,9 @@ static void in_doubt_only_the_last_build_of_a_version_is_kept(void)
 {
     begin();
     asking_deploy(&asking, "front", "g", "g1 Front=1.0.0");
-    CU_ASSERT_EQUAL(need_of("a1", "it has restarted").cause, NEED_DOUBT);
-    CU_ASSERT_STRING_EQUAL(need_of("a1", "it has restarted").why, "it has restarted");
-    CU_ASSERT_EQUAL(need_of("f1", "it has restarted").cause, NEED_NONE);
+    EXPECT_EQUAL(need_of("a1", "it has restarted").cause, NEED_DOUBT);
+    EXPECT_TEXT(need_of("a1", "it has restarted").why, "it has restarted");
+    EXPECT_EQUAL(need_of("f1", "it has restarted").cause, NEED_NONE);
     asking_close(&asking);
 }
 

@@ -23,8 +23,8 @@ static const char *const CAUSES[] = {"",         " to-target", " to-third", " to
 
 static void add(struct buf *out, const char *before, qvt_slice text)
 {
-    CU_ASSERT_EQUAL_FATAL(buf_append(out, before, strlen(before)), QVT_OK);
-    CU_ASSERT_EQUAL_FATAL(buf_append_slice(out, text), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_append(out, before, strlen(before)), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_append_slice(out, text), QVT_OK);
 }
 
 static void show_row(struct buf *out, const struct stop_check *check, const struct stop_row *row)
@@ -51,7 +51,7 @@ static void show(const struct stop_check *check, struct buf *out)
         show_row(out, check, &check->rows[i]);
     }
     add(out, check->is_needed ? ", needed" : "", qvt_slice_text(check->is_last_of_version ? ", last of version" : ""));
-    CU_ASSERT_EQUAL_FATAL(buf_append_byte(out, 0), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_append_byte(out, 0), QVT_OK);
 }
 
 /* Judges the stop of these silos, "orders-1 orders-2", with the rest of the plan as given. */
@@ -63,14 +63,14 @@ static const char *judge(struct stop_plan plan, const char *stops)
     struct stop_check check;
     (void)snprintf(names, sizeof(names), "%s", stops);
     for (char *rest = names, *name = strtok_r(rest, " ", &rest); name != NULL; name = strtok_r(NULL, " ", &rest)) {
-        CU_ASSERT_FATAL(plan.silo_count < IDS_MAX);
+        EXPECT_COMPARE_FATAL(plan.silo_count, <, IDS_MAX);
         ids[plan.silo_count++] = qvt_slice_text(name);
     }
     plan.mirror = asking.scene.mirror;
     plan.demand = &asking.demand;
     plan.wall_us = demand_now_us(&asking.demand);
     plan.silo_ids = ids;
-    CU_ASSERT_EQUAL_FATAL(stop_check(&check, &plan), QVT_OK);
+    EXPECT_EQUAL_FATAL(stop_check(&check, &plan), QVT_OK);
     struct buf shown = BUF_INIT;
     show(&check, &shown);
     (void)snprintf(text, sizeof(text), "%s", (const char *)shown.data);
@@ -185,11 +185,11 @@ static void silos_that_take_no_calls_do_not_count_as_left(void)
     asking_register(&asking, "a Order=1.0.0; b Order=1.0.0; c Order=1.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
-    CU_ASSERT_EQUAL(scene_update(&asking.scene, "b", "scheduling", SCHEDULING_CORDONED), QVT_OK);
-    CU_ASSERT_EQUAL(scene_update(&asking.scene, "c", "scheduling", SCHEDULING_DRAINING), QVT_OK);
+    EXPECT_EQUAL(scene_update(&asking.scene, "b", "scheduling", SCHEDULING_CORDONED), QVT_OK);
+    EXPECT_EQUAL(scene_update(&asking.scene, "c", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
-    CU_ASSERT_EQUAL(scene_update(&asking.scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
+    EXPECT_EQUAL(scene_update(&asking.scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     asking_close(&asking);
@@ -203,7 +203,7 @@ static void callers_that_died_do_not_count(void)
     asking_ask(&asking, "web Order 1.0.0");
     EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     asking.scene.now_us = demand_now_us(&asking.demand);
-    CU_ASSERT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
     EXPECT_TEXT(stop("a"), "SAFE");
 
     /* The last report of the dead process comes late. */
@@ -257,7 +257,7 @@ static void other_policies_and_more_silos_are_taken_into_account(void)
     const struct stop_policy both[] = {lax, strict};
     struct semver version;
     const char *why = NULL;
-    CU_ASSERT_EQUAL_FATAL(semver_parse(&version, qvt_slice_text("1.0.0"), &why), QVT_OK);
+    EXPECT_EQUAL_FATAL(semver_parse(&version, qvt_slice_text("1.0.0"), &why), QVT_OK);
     const struct stop_added added[] = {
         {qvt_slice_text("Order"), {.version = &version, .status = SILO_STATUS_ACTIVE}},
         {qvt_slice_text("Order"), {.version = &version, .status = SILO_STATUS_ACTIVE}},
@@ -287,7 +287,7 @@ static void begin_rollout(uint32_t basis_points, int new_silos)
     if (basis_points < 10000) {
         given_step(&start, 10000, 3600);
     }
-    CU_ASSERT_EQUAL_FATAL(scene_start(&asking.scene, &start), QVT_OK);
+    EXPECT_EQUAL_FATAL(scene_start(&asking.scene, &start), QVT_OK);
     scene_register_many(&asking.scene, "new", new_silos, "Order=2.0.0");
     asking_wait(&asking);
 }
@@ -344,7 +344,7 @@ static void what_if_questions_follow_the_shares(void)
 static void after_a_rollback_only_good_versions_replace_the_current_one(void)
 {
     begin_rollout(100, 2);
-    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
+    EXPECT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-rolled-back");
     EXPECT_TEXT(stop("old1 old2 old3 old4"), "DEGRADED: DEGRADED Order 1.0.0 (2 of 6 silos left) half");
     EXPECT_TEXT(stop("new1 new2"), "SAFE");
@@ -370,12 +370,12 @@ static void the_last_old_silo_may_make_room_for_the_last_step(void)
     static const char *const REPLACED[] = {"old1", "old2", "old3", "old4", "old5"};
     begin_rollout(5000, 5);
     for (size_t i = 0; i < sizeof REPLACED / sizeof REPLACED[0]; i++) {
-        CU_ASSERT_EQUAL(scene_unregister(&asking.scene, REPLACED[i]), QVT_OK);
+        EXPECT_EQUAL(scene_unregister(&asking.scene, REPLACED[i]), QVT_OK);
     }
     EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) to-target");
     pass_step();
     EXPECT_TEXT(stop("old6"), "DEGRADED: DEGRADED Order 1.0.0 (0 of 1 silos left) half");
-    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(PAUSE)), QVT_OK);
+    EXPECT_EQUAL(scene_control(&asking.scene, "Order", ACTION(PAUSE)), QVT_OK);
     EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) to-target");
     asking_close(&asking);
     begin_rollout(100, 5);
@@ -400,7 +400,7 @@ static void an_overflow_is_no_rollout(void)
 static void a_type_retires_only_if_it_is_known_that_nobody_calls_it(void)
 {
     begin_rollout(100, 0);
-    CU_ASSERT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
+    EXPECT_EQUAL(scene_control(&asking.scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     EXPECT_TEXT(stop(ALL_OLD), "DEGRADED: DEGRADED Order (0 of 6 silos left) assumed");
     demand_restart(&asking.demand);
     EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) nowhere");

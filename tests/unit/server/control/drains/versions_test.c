@@ -17,7 +17,7 @@ static const char *show(const char *actor_type)
     static char out[1024];
     struct versions versions = {
         .mirror = asking.scene.mirror, .demand = &asking.demand, .wall_us = demand_now_us(&asking.demand)};
-    CU_ASSERT_EQUAL_FATAL(versions_read(&versions, qvt_slice_text(actor_type)), QVT_OK);
+    EXPECT_EQUAL_FATAL(versions_read(&versions, qvt_slice_text(actor_type)), QVT_OK);
     size_t len = 0;
     out[0] = '\0';
     for (size_t i = 0; i < versions.count; i++) {
@@ -110,8 +110,8 @@ static void no_version_is_retirable_while_finds_found_no_room(void)
 static uint32_t count_unserved(enum proto_empty_reason reason)
 {
     struct caller_troubles troubles;
-    CU_ASSERT_EQUAL(
-        versions_count_troubles(&troubles, asking.scene.mirror, &asking.demand, demand_now_us(&asking.demand)), QVT_OK);
+    EXPECT_EQUAL(versions_count_troubles(&troubles, asking.scene.mirror, &asking.demand, demand_now_us(&asking.demand)),
+                 QVT_OK);
     return troubles.unserved[reason];
 }
 
@@ -120,14 +120,14 @@ static void a_caller_is_in_trouble_until_it_gets_a_silo_dies_or_stops_asking(voi
     asking_open(&asking);
     asking_register(&asking, "a Order=2.0.0; web Cart=1.0.0");
     asking_ask(&asking, "web Order 1.0.0; app Order 1.0.0; job Order 1.1.0; fine Order 2.0.0; app Typo");
-    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 3);
-    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_UNKNOWN_TYPE), 1);
+    EXPECT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 3);
+    EXPECT_EQUAL(count_unserved(EMPTY_REASON_UNKNOWN_TYPE), 1);
     asking_register(&asking, "b Order=1.1.0");
-    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 2);
-    CU_ASSERT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
-    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 1);
+    EXPECT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 2);
+    EXPECT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
+    EXPECT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 1);
     virtual_clock_advance_ms(&asking.clock, 60000);
-    CU_ASSERT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 0);
+    EXPECT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 0);
     asking_close(&asking);
 }
 
@@ -142,7 +142,7 @@ static void of_many_callers_those_who_ask_most_are_shown(void)
             (void)snprintf(names[number], sizeof(names[0]), "c%03zu", number);
             callers[i] = (struct question_caller){.name = qvt_slice_text(names[number]), .finds = 1 + number / 300};
         }
-        CU_ASSERT_EQUAL(question_callers_rank(callers, MANY), QUESTION_CALLERS_SHOWN);
+        EXPECT_EQUAL(question_callers_rank(callers, MANY), QUESTION_CALLERS_SHOWN);
         for (size_t i = 0; i < QUESTION_CALLERS_SHOWN; i++) {
             EXPECT_SLICE(callers[i].name, names[900 + i]); /* 900 to 999 ask 4 times */
         }

@@ -22,14 +22,14 @@ static size_t missing_at(int64_t at_s)
 static void a_silent_proxy_is_missing_for_an_hour_or_until_it_reports(void)
 {
     report(1, 0);
-    CU_ASSERT_EQUAL(missing_at(9), 0);
-    CU_ASSERT_EQUAL(missing_at(10), 1);
-    CU_ASSERT_EQUAL(missing_at(3599), 1);
-    CU_ASSERT_EQUAL(missing_at(3600), 0);
+    EXPECT_EQUAL(missing_at(9), 0);
+    EXPECT_EQUAL(missing_at(10), 1);
+    EXPECT_EQUAL(missing_at(3599), 1);
+    EXPECT_EQUAL(missing_at(3600), 0);
     report(1, 20);
-    CU_ASSERT_EQUAL(missing_at(21), 0);
+    EXPECT_EQUAL(missing_at(21), 0);
     attendance_record_report(&attendance, 1, "shop", PROXY_LEAVES, 22 * SECOND_US);
-    CU_ASSERT_EQUAL(missing_at(60), 0);
+    EXPECT_EQUAL(missing_at(60), 0);
     attendance_clear(&attendance);
 }
 
@@ -40,11 +40,11 @@ static void each_new_proxy_replaces_one_of_its_type(void)
     report(3, 0);
     report(3, 20);
     attendance_record_report(&attendance, 4, "blog", PROXY_RUNS, 20 * SECOND_US);
-    CU_ASSERT_EQUAL(missing_at(20), 2);
+    EXPECT_EQUAL(missing_at(20), 2);
     report(5, 21);
-    CU_ASSERT_EQUAL(missing_at(21), 1);
+    EXPECT_EQUAL(missing_at(21), 1);
     report(6, 22);
-    CU_ASSERT_EQUAL(missing_at(22), 0);
+    EXPECT_EQUAL(missing_at(22), 0);
     attendance_clear(&attendance);
 }
 
@@ -53,9 +53,9 @@ static void a_proxy_that_restarts_again_and_again_is_missing_once(void)
     for (int64_t i = 1; i <= 1000; i++) {
         report((uint64_t)i, i);
     }
-    CU_ASSERT_EQUAL(missing_at(1001), 0);
-    CU_ASSERT_EQUAL_FATAL(missing_at(1010), 1);
-    CU_ASSERT_EQUAL(missing[0]->proxy_id, 1000);
+    EXPECT_EQUAL(missing_at(1001), 0);
+    EXPECT_EQUAL_FATAL(missing_at(1010), 1);
+    EXPECT_EQUAL(missing[0]->proxy_id, 1000);
     attendance_clear(&attendance);
 }
 
@@ -65,10 +65,10 @@ static void a_gap_hides_only_the_proxies_that_may_have_left_in_it(void)
     report(2, 0);
     report(2, 30);
     attendance_record_gap(&attendance, 31 * SECOND_US);
-    CU_ASSERT_EQUAL_FATAL(missing_at(60), 1);
-    CU_ASSERT_EQUAL(missing[0]->proxy_id, 1);
+    EXPECT_EQUAL_FATAL(missing_at(60), 1);
+    EXPECT_EQUAL(missing[0]->proxy_id, 1);
     report(2, 61);
-    CU_ASSERT_EQUAL(missing_at(71), 2);
+    EXPECT_EQUAL(missing_at(71), 2);
     attendance_clear(&attendance);
 }
 

@@ -26,7 +26,7 @@ static void begin(void)
 static void end(void)
 {
     recordings_clear(&recordings);
-    CU_ASSERT_EQUAL(recordings.series_count, 0);
+    EXPECT_EQUAL(recordings.series_count, 0);
     traffic_deinit(&traffic);
     world_deinit(&world);
 }
@@ -42,7 +42,7 @@ static struct semver parse(const char *version)
 {
     struct semver parsed;
     const char *why;
-    CU_ASSERT_EQUAL_FATAL(semver_parse(&parsed, qvt_slice_text(version), &why), QVT_OK);
+    EXPECT_EQUAL_FATAL(semver_parse(&parsed, qvt_slice_text(version), &why), QVT_OK);
     return parsed;
 }
 
@@ -97,21 +97,21 @@ static void reports_that_straddle_points_give_an_even_rate(void)
     serve_s(20 * MINUTE_S, 0);
     const struct series *recent = &find(&traffic, "2")->recent;
     const struct traffic_period period = traffic_recent(&traffic);
-    CU_ASSERT_EQUAL(period.end_us - period.start_us, 590 * SECOND_US);
+    EXPECT_EQUAL(period.end_us - period.start_us, 590 * SECOND_US);
     for (int64_t at_us = period.start_us; at_us < period.end_us; at_us += SERIES_INTERVAL_US) {
-        CU_ASSERT_DOUBLE_EQUAL(recent->points[(at_us - recent->start_us) / SERIES_INTERVAL_US].calls, 100, 0.01);
+        EXPECT_NEAR(recent->points[(at_us - recent->start_us) / SERIES_INTERVAL_US].calls, 100, 0.01);
     }
     wait_s(HOUR_S + 1);
-    CU_ASSERT_EQUAL(traffic.entries.count, 0);
+    EXPECT_EQUAL(traffic.entries.count, 0);
     end();
 }
 
 static void latency_is_estimated_within_its_bucket(void)
 {
     const struct series_point point = {.calls = 200, .buckets = {[0] = 80, [4] = 20}};
-    CU_ASSERT_DOUBLE_EQUAL(series_latency_ms(&point, 0.4), 0.5, 0.001);
-    CU_ASSERT_DOUBLE_EQUAL(series_latency_ms(&point, 0.9), 12, 0.001);
-    CU_ASSERT_DOUBLE_EQUAL(series_latency_ms(&(struct series_point){.calls = 200}, 0.99), 0, 0.001);
+    EXPECT_NEAR(series_latency_ms(&point, 0.4), 0.5, 0.001);
+    EXPECT_NEAR(series_latency_ms(&point, 0.9), 12, 0.001);
+    EXPECT_NEAR(series_latency_ms(&(struct series_point){.calls = 200}, 0.99), 0, 0.001);
 }
 
 static void pass_on(const struct exchange *from, struct traffic *to)
@@ -119,7 +119,7 @@ static void pass_on(const struct exchange *from, struct traffic *to)
     struct buf told = BUF_INIT;
     struct encoder encoder = {.out = &told};
     from->subject->encode(from->data, &encoder);
-    CU_ASSERT_EQUAL_FATAL(encoder.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(encoder.status, QVT_OK);
     from->subject->decode(to, &(struct store_value){.replica = from->tracker, .value = buf_slice(&told)}, 1);
     buf_deinit(&told);
 }
@@ -138,11 +138,11 @@ static void another_tracker_counts_each_call_since_its_start_once(void)
         pass_on(&early.exchange, &traffic);
         serve_s(round < 2 ? 10 : 0, 1);
     }
-    CU_ASSERT_DOUBLE_EQUAL(sum_of(&find(&traffic, "2.0.0")->recent).calls, 600, 0.01);
-    CU_ASSERT_DOUBLE_EQUAL(sum_of(&find(&early, "2.0.0")->recent).calls, 600, 0.01);
-    CU_ASSERT_DOUBLE_EQUAL(sum_of(&find(&early, "2.0.0")->recent).failed, 6, 0.01);
-    CU_ASSERT_DOUBLE_EQUAL(sum_of(&find(&late, "2.0.0")->recent).calls, 400, 0.01);
-    CU_ASSERT_EQUAL(comparison_count(&find(&early, "2.0.0")->own.calls), 0);
+    EXPECT_NEAR(sum_of(&find(&traffic, "2.0.0")->recent).calls, 600, 0.01);
+    EXPECT_NEAR(sum_of(&find(&early, "2.0.0")->recent).calls, 600, 0.01);
+    EXPECT_NEAR(sum_of(&find(&early, "2.0.0")->recent).failed, 6, 0.01);
+    EXPECT_NEAR(sum_of(&find(&late, "2.0.0")->recent).calls, 400, 0.01);
+    EXPECT_EQUAL(comparison_count(&find(&early, "2.0.0")->own.calls), 0);
     traffic_deinit(&early);
     traffic_deinit(&late);
     end();
@@ -169,9 +169,9 @@ static void builds_of_services_are_counted_apart_and_told_to_other_trackers(void
     pass_on(&traffic.exchange, &other);
     for (size_t i = 0; i < 3; i++) {
         const struct traffic_key key = traffic_key_of_build(names[i].actor_type, names[i].service, names[i].build);
-        CU_ASSERT_EQUAL_FATAL(traffic_baseline(&other, key).calls.ok, 10 + i);
+        EXPECT_EQUAL_FATAL(traffic_baseline(&other, key).calls.ok, 10 + i);
         CU_ASSERT(qvt_slice_equal(qvt_slice_text(traffic_find(&other, key)->build), names[i].build));
-        CU_ASSERT_DOUBLE_EQUAL(sum_of(&traffic_find(&other, key)->recent).calls, (double)(10 + i), 0.01);
+        EXPECT_NEAR(sum_of(&traffic_find(&other, key)->recent).calls, (double)(10 + i), 0.01);
     }
     traffic_deinit(&other);
     end();
@@ -196,7 +196,7 @@ static void register_flood(bool has_calls)
         const struct command command = command_register(&given);
         replica_submit(world.replica, &command, world_on_outcome, &world);
         world_settle(&world);
-        CU_ASSERT_EQUAL_FATAL(world.status, QVT_OK);
+        EXPECT_EQUAL_FATAL(world.status, QVT_OK);
         for (unsigned i = 0; has_calls && i < REQUEST_ENTRIES; i++) {
             report(&traffic, given.versions.entry[i].key, "1", 1, 0);
         }
@@ -208,9 +208,9 @@ static void one_team_leaves_room_for_others_and_idle_entries_make_room(void)
     const struct traffic_names shop = build_of("shop", "a1");
     begin();
     register_flood(true);
-    CU_ASSERT_EQUAL(traffic.entries.count, 7373);
+    EXPECT_EQUAL(traffic.entries.count, 7373);
     report_for(&traffic, &shop, 1, 1, 0);
-    CU_ASSERT_EQUAL(traffic.entries.count, 7374);
+    EXPECT_EQUAL(traffic.entries.count, 7374);
     wait_s(9 * MINUTE_S);
     serve_s(REPORT_S, 0);
     CU_ASSERT_PTR_NULL(find(&traffic, "2.0.0"));
@@ -218,14 +218,14 @@ static void one_team_leaves_room_for_others_and_idle_entries_make_room(void)
     wait_s(MINUTE_S);
     serve_s(REPORT_S, 0);
     CU_ASSERT_TRUE(silo_lives(world_silo(&world, "flood0")));
-    CU_ASSERT_EQUAL(traffic.entries.count, 2);
+    EXPECT_EQUAL(traffic.entries.count, 2);
     end();
 }
 
 static void versions_without_silos_make_room(void)
 {
     begin();
-    CU_ASSERT_EQUAL_FATAL(world_register(&world, "a", 1, 15000), QVT_OK);
+    EXPECT_EQUAL_FATAL(world_register(&world, "a", 1, 15000), QVT_OK);
     serve_s(REPORT_S, 0);
     register_flood(true);
     CU_ASSERT(find(&traffic, "1.0.0") != NULL && find(&traffic, "2.0.0") == NULL);
@@ -238,7 +238,7 @@ static void submit(const struct command *command)
 {
     replica_submit(world.replica, command, world_on_outcome, &world);
     world_settle(&world);
-    CU_ASSERT_EQUAL_FATAL(world.status, QVT_OK);
+    EXPECT_EQUAL_FATAL(world.status, QVT_OK);
     recordings_on_change(&recordings, NULL);
 }
 
@@ -256,7 +256,7 @@ static void start_rollout(void)
     rollout.n_actor_types = 1;
     quark__version__v1__start_rollout_request__init(&request);
     request.rollout = &rollout;
-    CU_ASSERT_EQUAL_FATAL(world_register(&world, "a", 1, 15000), QVT_OK);
+    EXPECT_EQUAL_FATAL(world_register(&world, "a", 1, 15000), QVT_OK);
     submit(&(struct command){.kind = COMMAND_START_ROLLOUT, .start_rollout = &request});
 }
 
@@ -295,15 +295,15 @@ static void a_rollout_of_days_keeps_all_calls_and_its_stop_in_detail(void)
     serve_s(HOUR_S, 0);
 
     CU_ASSERT_FATAL(read_recording(RECORDING_WHOLE));
-    CU_ASSERT_EQUAL(recorded_s(), MINUTE_S + 51 * HOUR_S + 20 + MINUTE_S);
-    CU_ASSERT_EQUAL(recorded.target.interval_us, 2560 * SECOND_US);
-    CU_ASSERT_DOUBLE_EQUAL(sum_of(&recorded.target).calls, 20 * recorded_s(), 1);
-    CU_ASSERT_DOUBLE_EQUAL(sum_of(&recorded.current).calls, 60 * recorded_s(), 1);
-    CU_ASSERT_DOUBLE_EQUAL(sum_of(&recorded.target).failed, 200, 0.01);
+    EXPECT_EQUAL(recorded_s(), MINUTE_S + 51 * HOUR_S + 20 + MINUTE_S);
+    EXPECT_EQUAL(recorded.target.interval_us, 2560 * SECOND_US);
+    EXPECT_NEAR(sum_of(&recorded.target).calls, 20 * recorded_s(), 1);
+    EXPECT_NEAR(sum_of(&recorded.current).calls, 60 * recorded_s(), 1);
+    EXPECT_NEAR(sum_of(&recorded.target).failed, 200, 0.01);
 
     CU_ASSERT_FATAL(read_recording(RECORDING_STOP));
-    CU_ASSERT_EQUAL(recorded_s(), 5 * MINUTE_S);
-    CU_ASSERT_DOUBLE_EQUAL(recorded.target.points[4 * MINUTE_S / REPORT_S - 1].failed, 50, 0.01);
+    EXPECT_EQUAL(recorded_s(), 5 * MINUTE_S);
+    EXPECT_NEAR(recorded.target.points[4 * MINUTE_S / REPORT_S - 1].failed, 50, 0.01);
     CU_ASSERT_FALSE(recorded.is_incomplete);
     end();
 }
@@ -315,8 +315,8 @@ static void an_open_rollout_shows_copied_and_recent_calls_once(void)
     for (int round = 0; round < 60; round++) {
         serve_s(25, 0);
         CU_ASSERT_FATAL(read_recording(RECORDING_WHOLE));
-        CU_ASSERT_EQUAL(recorded_s(), 25 * (round + 1) - REPORT_S);
-        CU_ASSERT_DOUBLE_EQUAL(sum_of(&recorded.target).calls, 20 * recorded_s(), 0.1);
+        EXPECT_EQUAL(recorded_s(), 25 * (round + 1) - REPORT_S);
+        EXPECT_NEAR(sum_of(&recorded.target).calls, 20 * recorded_s(), 0.1);
     }
     end();
 }
@@ -339,7 +339,7 @@ static void a_small_rollout_is_recorded_while_large_ones_fill_the_room(void)
     start_rollout();
     serve_s(5 * MINUTE_S, 0);
     CU_ASSERT(read_recording(RECORDING_WHOLE) && !recorded.is_incomplete);
-    CU_ASSERT_EQUAL(recordings.series_count, taken + 2);
+    EXPECT_EQUAL(recordings.series_count, taken + 2);
     recordings.series_count -= taken;
     end();
 }
@@ -367,8 +367,8 @@ static uint64_t hear_other_history(int64_t later_ms)
 
 static void the_baseline_of_a_dead_tracker_outlasts_a_fail_over_but_no_reset(void)
 {
-    CU_ASSERT_EQUAL(hear_other_history(1000), 300);
-    CU_ASSERT_EQUAL(hear_other_history(-1000), 0);
+    EXPECT_EQUAL(hear_other_history(1000), 300);
+    EXPECT_EQUAL(hear_other_history(-1000), 0);
 }
 
 SUITE_MAIN("server/control/traffic", SUITE_CASE(reports_that_straddle_points_give_an_even_rate),

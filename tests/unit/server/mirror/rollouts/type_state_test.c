@@ -24,7 +24,7 @@ static qvt_status apply(struct scene *scene, const char *actor_type, struct imag
     };
     draft.position.revision++;
     draft.position.token++;
-    CU_ASSERT_EQUAL_FATAL(change_new(&change, &draft), QVT_OK);
+    EXPECT_EQUAL_FATAL(change_new(&change, &draft), QVT_OK);
     qvt_status status = mirror_apply(scene->mirror, change, scene->now_us);
     change_unref(change);
     return status;
@@ -34,12 +34,12 @@ static qvt_status put_state(struct scene *scene, const Quark__Version__V1__Actor
 {
     struct buf value = BUF_INIT;
     struct image *image;
-    CU_ASSERT_EQUAL_FATAL(buf_reserve(&value, protobuf_c_message_get_packed_size(&state->base) + 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(buf_reserve(&value, protobuf_c_message_get_packed_size(&state->base) + 1), QVT_OK);
     value.len = protobuf_c_message_pack(&state->base, value.data);
-    CU_ASSERT_EQUAL_FATAL(image_new(&image, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
-                                    qvt_slice_text(state->actor_type), buf_slice(&value),
-                                    (struct image_origin){.revision = scene_revision(scene) + 1}),
-                          QVT_OK);
+    EXPECT_EQUAL_FATAL(image_new(&image, RECORD_KIND_ACTOR_TYPE, RECORD_FIELD_ACTOR_TYPE,
+                                 qvt_slice_text(state->actor_type), buf_slice(&value),
+                                 (struct image_origin){.revision = scene_revision(scene) + 1}),
+                       QVT_OK);
     qvt_status status = apply(scene, state->actor_type, image);
     image_unref(image);
     buf_deinit(&value);
@@ -55,7 +55,7 @@ static bool was_rolled_back(const struct scene *scene, const char *actor_type, c
 {
     const char *why;
     struct semver version;
-    CU_ASSERT_EQUAL_FATAL(semver_parse(&version, qvt_slice_text(text), &why), QVT_OK);
+    EXPECT_EQUAL_FATAL(semver_parse(&version, qvt_slice_text(text), &why), QVT_OK);
     return mirror_type_was_rolled_back(state_of(scene, actor_type), &version);
 }
 
@@ -70,16 +70,18 @@ static void a_state_is_read_with_all_its_versions(void)
     state.rolled_back_versions = rolled_back, state.n_rolled_back_versions = 2;
     state.mod_revision = 1, state.etag = text("e");
     scene_init(&scene);
-    CU_ASSERT_EQUAL(put_state(&scene, &state), QVT_OK);
+    EXPECT_EQUAL(put_state(&scene, &state), QVT_OK);
     const struct mirror_type_state *read = state_of(&scene, "Order");
     CU_ASSERT_PTR_NOT_NULL_FATAL(read);
     EXPECT_SLICE(read->actor_type, "Order");
     EXPECT_SLICE(read->current_version, "1.4");
     EXPECT_SLICE(read->target_version, "2.0.0-rc.1");
     EXPECT_SLICE(read->etag, "e");
-    CU_ASSERT(read->mod_revision == 1 && read->placement.rollout == 12);
-    CU_ASSERT(read->placement.basis_points == 2500 && read->placement.state_floor == 3);
-    CU_ASSERT_EQUAL(read->placement.current->part[1], 4);
+    EXPECT_EQUAL(read->mod_revision, 1);
+    EXPECT_EQUAL(read->placement.rollout, 12);
+    EXPECT_EQUAL(read->placement.basis_points, 2500);
+    EXPECT_EQUAL(read->placement.state_floor, 3);
+    EXPECT_EQUAL(read->placement.current->part[1], 4);
     EXPECT_SLICE(read->placement.target->prerelease, "rc.1");
     CU_ASSERT(was_rolled_back(&scene, "Order", "1.5.0") && was_rolled_back(&scene, "Order", "1.6.0-rc.1"));
     CU_ASSERT_FALSE(was_rolled_back(&scene, "Order", "1.6.0"));
@@ -95,12 +97,12 @@ static void a_state_is_replaced_and_deleted(void)
     quark__version__v1__actor_type_state__init(&state);
     state.actor_type = text("Order"), state.current_version = text("1.4");
     scene_init(&scene);
-    CU_ASSERT_EQUAL(put_state(&scene, &state), QVT_OK);
+    EXPECT_EQUAL(put_state(&scene, &state), QVT_OK);
     CU_ASSERT_PTR_NULL(state_of(&scene, "Order")->placement.target);
     state.current_version = text("2.0");
-    CU_ASSERT_EQUAL(put_state(&scene, &state), QVT_OK);
+    EXPECT_EQUAL(put_state(&scene, &state), QVT_OK);
     EXPECT_SLICE(state_of(&scene, "Order")->current_version, "2.0");
-    CU_ASSERT_EQUAL(apply(&scene, "Order", NULL), QVT_OK);
+    EXPECT_EQUAL(apply(&scene, "Order", NULL), QVT_OK);
     CU_ASSERT_PTR_NULL(state_of(&scene, "Order"));
     scene_deinit(&scene);
 }
@@ -112,9 +114,9 @@ static void a_state_without_a_current_version_has_its_floor(void)
     quark__version__v1__actor_type_state__init(&state);
     state.actor_type = text("Order"), state.state_floor = 2;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(put_state(&scene, &state), QVT_OK);
+    EXPECT_EQUAL(put_state(&scene, &state), QVT_OK);
     CU_ASSERT_PTR_NULL(state_of(&scene, "Order")->placement.current);
-    CU_ASSERT_EQUAL(state_of(&scene, "Order")->placement.state_floor, 2);
+    EXPECT_EQUAL(state_of(&scene, "Order")->placement.state_floor, 2);
     scene_deinit(&scene);
 }
 
@@ -125,9 +127,9 @@ static void a_state_that_cannot_be_read_is_refused(void)
     quark__version__v1__actor_type_state__init(&state);
     state.actor_type = text("Order"), state.current_version = text("one");
     scene_init(&scene);
-    CU_ASSERT_EQUAL(put_state(&scene, &state), QVT_DATA_LOSS);
+    EXPECT_EQUAL(put_state(&scene, &state), QVT_DATA_LOSS);
     CU_ASSERT_PTR_NULL(state_of(&scene, "Order"));
-    CU_ASSERT_EQUAL(scene_revision(&scene), 0);
+    EXPECT_EQUAL(scene_revision(&scene), 0);
     scene_deinit(&scene);
 }
 
@@ -138,15 +140,15 @@ static void a_type_that_had_no_silos_gets_the_size_of_its_rollout_again(void)
     struct scene scene;
     struct start start;
     scene_begin_rollouts(&scene, &start, 2);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "old2"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_run(&scene, &shares), QVT_OK);
-    CU_ASSERT_EQUAL(mirror_type_size(scene.mirror, state_of(&scene, "Order")), 0);
-    CU_ASSERT_EQUAL(scene_register(&scene, "old1", 1, "Order=1.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "new1", 1, "Order=2.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_run(&scene, &shares), QVT_OK);
-    CU_ASSERT_EQUAL(mirror_type_size(scene.mirror, state_of(&scene, "Order")), 2);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "old2"), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &shares), QVT_OK);
+    EXPECT_EQUAL(mirror_type_size(scene.mirror, state_of(&scene, "Order")), 0);
+    EXPECT_EQUAL(scene_register(&scene, "old1", 1, "Order=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "new1", 1, "Order=2.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &shares), QVT_OK);
+    EXPECT_EQUAL(mirror_type_size(scene.mirror, state_of(&scene, "Order")), 2);
     scene_deinit(&scene);
 }
 

@@ -24,7 +24,7 @@ static void begin(struct scene *scene, int count)
     for (int i = 1; i <= count; i++) {
         char silo_id[16];
         (void)snprintf(silo_id, sizeof silo_id, "silo%d", i);
-        CU_ASSERT_EQUAL(scene_register(scene, silo_id, 1, "Order=1.0.0"), QVT_OK);
+        EXPECT_EQUAL(scene_register(scene, silo_id, 1, "Order=1.0.0"), QVT_OK);
     }
 }
 
@@ -67,7 +67,7 @@ static void step(struct scene *scene, const char *silo_id, enum proto_drain_phas
                                     mirror_offers_revision(scene->mirror),
                                     drain_of(scene, silo_id).announced_revision};
     const struct command command = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&step, 1}};
-    CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(scene, &command), QVT_OK);
 }
 
 static void an_update_that_drains_a_silo_keeps_its_record_in_the_same_change(void)
@@ -75,17 +75,17 @@ static void an_update_that_drains_a_silo_keeps_its_record_in_the_same_change(voi
     struct scene scene;
     begin(&scene, 1);
     uint64_t revision = scene_revision(&scene);
-    CU_ASSERT_EQUAL(schedule(&scene, "silo1", SCHEDULING_DRAINING), QVT_OK);
-    CU_ASSERT_EQUAL(scene_revision(&scene), revision + 1);
-    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_SILO);
+    EXPECT_EQUAL(schedule(&scene, "silo1", SCHEDULING_DRAINING), QVT_OK);
+    EXPECT_EQUAL(scene_revision(&scene), revision + 1);
+    EXPECT_EQUAL(image_kind(scene.last.image), RECORD_KIND_SILO);
     CU_ASSERT_TRUE(scene.last.change->ack_wanted);
     struct mirror_drain drain = drain_of(&scene, "silo1");
     expect_phase(&scene, "silo1", "ANNOUNCED");
-    CU_ASSERT_EQUAL(drain.incarnation, scene_silo(&scene, "silo1")->incarnation);
-    CU_ASSERT_EQUAL(drain.announced_revision, revision + 1);
-    CU_ASSERT_EQUAL(drain.announced_at_us, scene.now_us);
-    CU_ASSERT_EQUAL(drain.timeout_us, DRAIN_TIMEOUT_US);
-    CU_ASSERT_EQUAL(schedule(&scene, "silo1", SCHEDULING_CORDONED), QVT_OK);
+    EXPECT_EQUAL(drain.incarnation, scene_silo(&scene, "silo1")->incarnation);
+    EXPECT_EQUAL(drain.announced_revision, revision + 1);
+    EXPECT_EQUAL(drain.announced_at_us, scene.now_us);
+    EXPECT_EQUAL(drain.timeout_us, DRAIN_TIMEOUT_US);
+    EXPECT_EQUAL(schedule(&scene, "silo1", SCHEDULING_CORDONED), QVT_OK);
     expect_phase(&scene, "silo1", "CANCELLED");
     scene_deinit(&scene);
 }
@@ -95,17 +95,17 @@ static void the_end_of_the_silo_is_the_end_of_its_drain(void)
     struct scene scene;
     begin(&scene, 4);
     for (int i = 1; i <= 3; i++) {
-        CU_ASSERT_EQUAL(schedule(&scene, i == 1 ? "silo1" : i == 2 ? "silo2" : "silo3", SCHEDULING_DRAINING), QVT_OK);
+        EXPECT_EQUAL(schedule(&scene, i == 1 ? "silo1" : i == 2 ? "silo2" : "silo3", SCHEDULING_DRAINING), QVT_OK);
     }
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "silo1"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "silo1"), QVT_OK);
     expect_phase(&scene, "silo1", "EMPTY");
     const struct silo_condition condition = {qvt_slice_text("silo2"), scene_silo(&scene, "silo2")->incarnation, true};
     const struct command expire = {.kind = COMMAND_EXPIRE, .conditions = {&condition, 1}};
-    CU_ASSERT_EQUAL(scene_run(&scene, &expire), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &expire), QVT_OK);
     expect_phase(&scene, "silo2", "LOST");
-    CU_ASSERT_EQUAL(scene_register(&scene, "silo3", 2, "Order=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "silo3", 2, "Order=1.0.0"), QVT_OK);
     expect_phase(&scene, "silo3", "LOST");
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "silo4"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "silo4"), QVT_OK);
     expect_phase(&scene, "silo4", "");
     scene_deinit(&scene);
 }
@@ -120,13 +120,13 @@ static void a_displaced_silo_does_not_drain(void)
         given.silo.address = text("10.0.0.1");
         given.silo.port = 1;
         const struct command command = command_register(&given);
-        CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+        EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     }
-    CU_ASSERT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_DRAINING);
+    EXPECT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_DRAINING);
     expect_phase(&scene, "old", "");
-    CU_ASSERT_EQUAL(drain(&scene, "old", false), QVT_OK);
+    EXPECT_EQUAL(drain(&scene, "old", false), QVT_OK);
     expect_phase(&scene, "old", "ANNOUNCED");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "old")->displaced_by.len, 0);
+    EXPECT_EQUAL(scene_silo(&scene, "old")->displaced_by.len, 0);
     scene_deinit(&scene);
 }
 
@@ -134,20 +134,20 @@ static void careful_drains_wait_for_room_and_others_do_not(void)
 {
     struct scene scene;
     begin(&scene, 4);
-    CU_ASSERT_EQUAL(drain(&scene, "silo1", true), QVT_OK);
-    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
+    EXPECT_EQUAL(drain(&scene, "silo1", true), QVT_OK);
+    EXPECT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
     expect_phase(&scene, "silo1", "ANNOUNCED");
-    CU_ASSERT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
+    EXPECT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
     expect_phase(&scene, "silo2", "QUEUED");
-    CU_ASSERT_EQUAL(scene_silo(&scene, "silo2")->scheduling, SCHEDULING_SCHEDULABLE);
+    EXPECT_EQUAL(scene_silo(&scene, "silo2")->scheduling, SCHEDULING_SCHEDULABLE);
     step(&scene, "silo2", DRAIN_PHASE_QUEUED, DRAIN_PHASE_ANNOUNCED); /* a tracker thought that there is room */
     expect_phase(&scene, "silo2", "QUEUED");
     uint64_t revision = scene_revision(&scene);
-    CU_ASSERT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
-    CU_ASSERT_EQUAL(scene_revision(&scene), revision);
-    CU_ASSERT_EQUAL(drain(&scene, "silo3", false), QVT_OK);
+    EXPECT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
+    EXPECT_EQUAL(scene_revision(&scene), revision);
+    EXPECT_EQUAL(drain(&scene, "silo3", false), QVT_OK);
     expect_phase(&scene, "silo3", "ANNOUNCED");
-    CU_ASSERT_EQUAL(schedule(&scene, "silo2", SCHEDULING_DRAINING), QVT_OK); /* the silo stops itself */
+    EXPECT_EQUAL(schedule(&scene, "silo2", SCHEDULING_DRAINING), QVT_OK); /* the silo stops itself */
     expect_phase(&scene, "silo2", "ANNOUNCED");
     scene_deinit(&scene);
 }
@@ -161,10 +161,10 @@ static void careful_drains_need_a_new_check_when_the_silos_have_changed(void)
     request.careful = true;
     uint64_t checked = mirror_offers_revision(scene.mirror);
     struct command command = {.kind = COMMAND_DRAIN_SILO, .drain_silo = {&request, false, {NULL, 0}, checked}};
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "silo20"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "silo20"), QVT_OK);
     for (int i = 1; i <= 2; i++) {
         request.silo_id = text(i == 1 ? "silo1" : "silo2");
-        CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+        EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
         expect_phase(&scene, request.silo_id, "QUEUED");
     }
     struct drain_step steps[2];
@@ -178,11 +178,11 @@ static void careful_drains_need_a_new_check_when_the_silos_have_changed(void)
                                        0};
     }
     command = (struct command){.kind = COMMAND_DRAIN_STEPS, .drain_steps = {steps, 2}};
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     expect_phase(&scene, "silo1", "QUEUED");
     /* There is room for both, but each was checked while the other one served. */
     steps[0].offers_revision = steps[1].offers_revision = mirror_offers_revision(scene.mirror);
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     expect_phase(&scene, "silo1", "ANNOUNCED");
     expect_phase(&scene, "silo2", "QUEUED");
     scene_deinit(&scene);
@@ -192,18 +192,18 @@ static void each_step_is_taken_once(void)
 {
     struct scene scene;
     begin(&scene, 2);
-    CU_ASSERT_EQUAL(drain(&scene, "silo1", true), QVT_OK);
-    CU_ASSERT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
+    EXPECT_EQUAL(drain(&scene, "silo1", true), QVT_OK);
+    EXPECT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
     step(&scene, "silo1", DRAIN_PHASE_ANNOUNCED, DRAIN_PHASE_TIMED_OUT);
     uint64_t revision = scene_revision(&scene);
     step(&scene, "silo1", DRAIN_PHASE_ANNOUNCED, DRAIN_PHASE_UNREACHABLE);
-    CU_ASSERT_EQUAL(scene_revision(&scene), revision);
+    EXPECT_EQUAL(scene_revision(&scene), revision);
     expect_phase(&scene, "silo1", "TIMED_OUT");
     step(&scene, "silo2", DRAIN_PHASE_QUEUED, DRAIN_PHASE_ANNOUNCED);
     step(&scene, "silo2", DRAIN_PHASE_QUEUED, DRAIN_PHASE_ANNOUNCED);
-    CU_ASSERT_EQUAL(scene_revision(&scene), revision + 1);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "silo2")->scheduling, SCHEDULING_DRAINING);
-    CU_ASSERT_EQUAL(drain_of(&scene, "silo2").announced_revision, revision + 1);
+    EXPECT_EQUAL(scene_revision(&scene), revision + 1);
+    EXPECT_EQUAL(scene_silo(&scene, "silo2")->scheduling, SCHEDULING_DRAINING);
+    EXPECT_EQUAL(drain_of(&scene, "silo2").announced_revision, revision + 1);
     scene_deinit(&scene);
 }
 
@@ -211,17 +211,17 @@ static void a_cancelled_silo_is_scheduled_as_before(void)
 {
     struct scene scene;
     begin(&scene, 2);
-    CU_ASSERT_EQUAL(cancel(&scene, "nobody"), QVT_NOT_FOUND);
-    CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
+    EXPECT_EQUAL(cancel(&scene, "nobody"), QVT_NOT_FOUND);
+    EXPECT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.image);
-    CU_ASSERT_EQUAL(schedule(&scene, "silo1", SCHEDULING_CORDONED), QVT_OK);
-    CU_ASSERT_EQUAL(drain(&scene, "silo1", true), QVT_OK);
-    CU_ASSERT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
-    CU_ASSERT_EQUAL(cancel(&scene, "silo2"), QVT_OK);
+    EXPECT_EQUAL(schedule(&scene, "silo1", SCHEDULING_CORDONED), QVT_OK);
+    EXPECT_EQUAL(drain(&scene, "silo1", true), QVT_OK);
+    EXPECT_EQUAL(drain(&scene, "silo2", true), QVT_OK);
+    EXPECT_EQUAL(cancel(&scene, "silo2"), QVT_OK);
     expect_phase(&scene, "silo2", "CANCELLED");
-    CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
-    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
-    CU_ASSERT_EQUAL(scene_silo(&scene, "silo1")->scheduling, SCHEDULING_CORDONED);
+    EXPECT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
+    EXPECT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
+    EXPECT_EQUAL(scene_silo(&scene, "silo1")->scheduling, SCHEDULING_CORDONED);
     scene_deinit(&scene);
 }
 
@@ -239,14 +239,14 @@ static void a_request_that_makes_no_sense_changes_nothing(void)
     for (size_t i = 0; i < sizeof BAD / sizeof BAD[0]; i++) {
         timeout.seconds = BAD[i][0];
         timeout.nanos = (int32_t)BAD[i][1];
-        CU_ASSERT_EQUAL(drain_with(&scene, &request, false), QVT_INVALID_ARGUMENT);
+        EXPECT_EQUAL(drain_with(&scene, &request, false), QVT_INVALID_ARGUMENT);
         EXPECT_TEXT(scene.error.field, "timeout");
     }
     timeout.seconds = 5;
     request.incarnation = 1;
-    CU_ASSERT_EQUAL(drain_with(&scene, &request, false), QVT_ABORTED);
-    CU_ASSERT_EQUAL(drain(&scene, "nobody", true), QVT_NOT_FOUND);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 1);
+    EXPECT_EQUAL(drain_with(&scene, &request, false), QVT_ABORTED);
+    EXPECT_EQUAL(drain(&scene, "nobody", true), QVT_NOT_FOUND);
+    EXPECT_EQUAL(scene_revision(&scene), 1);
     scene_deinit(&scene);
 }
 
@@ -258,11 +258,11 @@ static void a_repeated_request_gets_the_same_drain(void)
     quark__version__v1__drain_silo_request__init(&request);
     request.silo_id = text("silo1");
     request.request_id = text("one");
-    CU_ASSERT_EQUAL(drain_with(&scene, &request, false), QVT_OK);
-    CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
-    CU_ASSERT_EQUAL(drain_with(&scene, &request, false), QVT_OK);
-    CU_ASSERT_EQUAL(scene.last.position.revision, 2);
-    CU_ASSERT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
+    EXPECT_EQUAL(drain_with(&scene, &request, false), QVT_OK);
+    EXPECT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
+    EXPECT_EQUAL(drain_with(&scene, &request, false), QVT_OK);
+    EXPECT_EQUAL(scene.last.position.revision, 2);
+    EXPECT_EQUAL(image_kind(scene.last.image), RECORD_KIND_DRAIN);
     expect_phase(&scene, "silo1", "CANCELLED");
     scene_deinit(&scene);
 }
@@ -272,10 +272,10 @@ static void a_silo_that_is_forgotten_takes_its_drain_along(void)
     struct scene scene;
     const struct command purge = {.kind = COMMAND_PURGE};
     begin(&scene, 1);
-    CU_ASSERT_EQUAL(schedule(&scene, "silo1", SCHEDULING_DRAINING), QVT_OK);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "silo1"), QVT_OK);
+    EXPECT_EQUAL(schedule(&scene, "silo1", SCHEDULING_DRAINING), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "silo1"), QVT_OK);
     scene.now_us += scene.limits.dead_us + 1;
-    CU_ASSERT_EQUAL(scene_run(&scene, &purge), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &purge), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "silo1"));
     CU_ASSERT_PTR_NULL(drain_of(&scene, "silo1").image);
     scene_deinit(&scene);
@@ -285,15 +285,15 @@ static void a_late_step_of_a_cancelled_drain_leaves_the_next_drain_alone(void)
 {
     struct scene scene;
     begin(&scene, 2);
-    CU_ASSERT_EQUAL(drain(&scene, "silo1", false), QVT_OK);
+    EXPECT_EQUAL(drain(&scene, "silo1", false), QVT_OK);
     const struct mirror_drain first = drain_of(&scene, "silo1");
     const struct drain_step late = {
         qvt_slice_text("silo1"), first.incarnation, DRAIN_PHASE_ANNOUNCED, DRAIN_PHASE_UNREACHABLE, 0,
         first.announced_revision};
     const struct command command = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&late, 1}};
-    CU_ASSERT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
-    CU_ASSERT_EQUAL(drain(&scene, "silo1", false), QVT_OK);
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(cancel(&scene, "silo1"), QVT_OK);
+    EXPECT_EQUAL(drain(&scene, "silo1", false), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     expect_phase(&scene, "silo1", "ANNOUNCED");
     scene_deinit(&scene);
 }

@@ -37,19 +37,19 @@ static void ready_silo_stays_ready_with_one_change(void)
 {
     struct scene scene;
     scene_init(&scene);
-    CU_ASSERT_EQUAL(check_ready(&scene, "a"), QVT_NOT_FOUND);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
-    CU_ASSERT_EQUAL(check_ready(&scene, "a"), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "a"), QVT_NOT_FOUND);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "a"), QVT_OK);
     CU_ASSERT_TRUE(scene_silo(&scene, "a")->was_ready);
-    CU_ASSERT_EQUAL(check_ready(&scene, "a"), QVT_OK);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK); /* the same process again */
-    CU_ASSERT_EQUAL(scene_revision(&scene), 2);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 2, "Order=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "a"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK); /* the same process again */
+    EXPECT_EQUAL(scene_revision(&scene), 2);
+    EXPECT_EQUAL(scene_register(&scene, "a", 2, "Order=1.0.0"), QVT_OK);
     CU_ASSERT_TRUE(scene_silo(&scene, "a")->was_ready);
-    CU_ASSERT_EQUAL(scene_register(&scene, "a", 3, "Order=1.0.1"), QVT_OK);
+    EXPECT_EQUAL(scene_register(&scene, "a", 3, "Order=1.0.1"), QVT_OK);
     CU_ASSERT_FALSE(scene_silo(&scene, "a")->was_ready);
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
-    CU_ASSERT_EQUAL(check_ready(&scene, "a"), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "a"), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "NOT_READY");
     scene_deinit(&scene);
 }
@@ -59,25 +59,25 @@ static void deployment_waits_until_a_step_needs_its_silos(void)
     struct scene scene;
     struct start start;
     scene_begin_rollouts(&scene, &start, 6);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK); /* 1 %, which needs 2 silos */
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK); /* 1 %, which needs 2 silos */
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
-    CU_ASSERT_EQUAL(check_ready(&scene, "new1"), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "new1"), QVT_OK);
     scene_register_many(&scene, "next", 1, "Order=2.0.0");
-    CU_ASSERT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(check_ready(&scene, "new1"), QVT_OK);
-    CU_ASSERT_EQUAL(check_ready(&scene, "old1"), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready(&scene, "new1"), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "old1"), QVT_OK);
     for (int i = 0; i < 3; i++) {
-        CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_OK);
+        EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_OK);
     }
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
-    CU_ASSERT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
-    CU_ASSERT_EQUAL(check_ready(&scene, "next1"), QVT_OK);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "next1"), QVT_OK);
     scene_register_many(&scene, "third", 1, "Order=2.0.1");
-    CU_ASSERT_EQUAL(check_ready(&scene, "third1"), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
-    CU_ASSERT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(check_ready(&scene, "third1"), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "third1"), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready(&scene, "third1"), QVT_OK);
     scene_deinit(&scene);
 }
 
@@ -90,20 +90,20 @@ static void nobody_is_let_in_while_the_share_cannot_follow(void)
     scene_begin_rollouts(&scene, &start, 10);
     given_step(&start, 1000, 60);
     given_step(&start, 10000, 60);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
-    CU_ASSERT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_OK); /* the step itself needs it */
+    EXPECT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_OK); /* the step itself needs it */
     scene_register_many(&scene, "next", 2, "Order=2.0.0");
     scene_move(&scene, "Order", NULL);
-    CU_ASSERT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
     evidence.lacks_reports = false;
     type.verdict.is_silent = true;
-    CU_ASSERT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
     type.verdict.is_silent = false;
     evidence.holds_steps = true;
-    CU_ASSERT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
     evidence.holds_steps = false;
-    CU_ASSERT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_OK);
+    EXPECT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_OK);
     scene_deinit(&scene);
 }
 
@@ -114,12 +114,12 @@ static void nobody_is_let_in_while_silos_return_to_an_emptied_store(void)
     struct rollout_type_evidence type = {.verdict.move = VERDICT_STAYS};
     struct rollout_evidence evidence = {.may_lack_silos = true, .types = &type};
     scene_begin_rollouts(&scene, &start, 6);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
-    CU_ASSERT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(check_ready_with(&scene, "old1", &evidence), QVT_OK);
+    EXPECT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready_with(&scene, "old1", &evidence), QVT_OK);
     evidence.may_lack_silos = false;
-    CU_ASSERT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_OK);
+    EXPECT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_OK);
     scene_deinit(&scene);
 }
 
@@ -129,12 +129,12 @@ static void silos_of_a_frozen_or_rolled_back_version_are_not_ready(void)
     struct start start;
     const struct comparison decision = {.verdict = COMPARISON_FAILS_MORE};
     scene_begin_rollouts(&scene, &start, 6);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", &decision);
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
-    CU_ASSERT_EQUAL(check_ready(&scene, "new1"), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
-    CU_ASSERT_EQUAL(check_ready(&scene, "new1"), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready(&scene, "new1"), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "new1"), QVT_FAILED_PRECONDITION);
     scene_deinit(&scene);
 }
 
@@ -148,13 +148,13 @@ static void rollout_that_would_strand_actors_needs_one_way(void)
     scene_register_schema(&scene, "old", "1.0.0", 1, 1);
     scene_register_schema(&scene, "new", "2.0.0", 2, 2);
     given_step(&start, 10000, 0);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "STATE_UNREADABLE");
     start.rollout.one_way = true;
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "#1 COMPLETED, step 0, current 2.0.0, state floor 2");
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "STATE_UNREADABLE");
     scene_deinit(&scene);
 }
@@ -165,15 +165,15 @@ static void target_whose_states_turn_out_unreadable_gets_no_actors(void)
     struct start start;
     scene_begin_rollouts(&scene, &start, 0);
     scene_register_schema(&scene, "old", "1.0.0", 1, 1);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_register_schema(&scene, "new", "2.0.0", 2, 2);
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "#1 FROZEN, step 0, current 1.0.0, target 2.0.0 at 0%");
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 FROZEN, step 0, current 1.0.0, target 2.0.0 at 0%");
     scene_register_schema(&scene, "new", "2.0.0", 2, 1); /* it was mended */
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     scene_deinit(&scene);
 }
@@ -185,7 +185,7 @@ static void change_current(struct scene *scene)
     const struct mirror_type_state *state = mirror_type_state(scene->mirror, qvt_slice_text("Order"));
     const struct command command = {.kind = COMMAND_CHANGE_CURRENT,
                                     .change_current = {qvt_slice_text("Order"), state->mod_revision}};
-    CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(scene, &command), QVT_OK);
 }
 
 static void orphaned_type_gets_the_highest_version_that_may_be_current(void)
@@ -198,14 +198,14 @@ static void orphaned_type_gets_the_highest_version_that_may_be_current(void)
     scene_register_many(&scene, "low", 1, "Order=1.2.0");
     start.rollout.target_version = text("3.0.0");
     start.type[0].from_version = text("1.0.0");
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-    CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     start.rollout.target_version = text("2.0.0");
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     change_current(&scene);
     CU_ASSERT_PTR_NULL(scene.last.change); /* a silo offers it still */
-    CU_ASSERT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
+    EXPECT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
     change_current(&scene);
     scene_expect_rollout(&scene, "Order", "#3 RUNNING, step 0, current 1.5.0, target 2.0.0 at 1%");
     scene_deinit(&scene);
@@ -218,7 +218,7 @@ static void expect_counts(const struct scene *scene, const struct semver *versio
     struct mirror_host hosts[32];
     uint32_t count = mirror_candidate_count(scene->mirror, qvt_slice_text("Order"));
     uint32_t eligible = 0;
-    CU_ASSERT_FATAL(count <= 32);
+    EXPECT_COMPARE_FATAL(count, <=, 32);
     mirror_candidates(scene->mirror, qvt_slice_text("Order"), candidates, hosts);
     for (uint32_t i = 0; i < count; i++) {
         const struct mirror_silo *silo = hosts[i].silo;
@@ -227,7 +227,7 @@ static void expect_counts(const struct scene *scene, const struct semver *versio
         eligible += is_eligible && semver_compare(candidates[i].version, version) == 0 ? 1 : 0;
     }
     struct version_facts facts = mirror_version_facts(scene->mirror, qvt_slice_text("Order"), version);
-    CU_ASSERT_EQUAL(facts.silos.eligible, eligible);
+    EXPECT_EQUAL(facts.silos.eligible, eligible);
 }
 
 static void change_silo(struct scene *scene, const char *id, unsigned choice)
@@ -272,11 +272,11 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
     scene_begin_rollouts(&scene, &start, 1);
     given_start(&start, "2.0.0", "Cart");
     start.type[0].from_version = text("1.0.0");
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK); /* stays open */
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK); /* stays open */
     given_start(&start, "2.0.0", "Order");
     for (int i = 0; i < 102; i++) {
-        CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
-        CU_ASSERT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
+        EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+        EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     }
     unsigned count = 0;
     struct image *image = mirror_record_after(scene.mirror, RECORD_KIND_ROLLOUT, qvt_slice_text(""));
@@ -285,8 +285,8 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
     for (; image != NULL && image_kind(image) == RECORD_KIND_ROLLOUT; count++) {
         image = mirror_record_after(scene.mirror, RECORD_KIND_ROLLOUT, image_key(image));
     }
-    CU_ASSERT_EQUAL(count, 101);
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(count, 101);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#206 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     scene_deinit(&scene);
 }

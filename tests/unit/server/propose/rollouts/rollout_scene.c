@@ -106,7 +106,7 @@ void scene_move(struct scene *scene, const char *actor_type, const struct compar
     if (finding != NULL) {
         types[0].verdict = (struct verdict){.move = VERDICT_FINDS, .reason = *finding};
     }
-    CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(scene, &command), QVT_OK);
 }
 
 void scene_expect_rollout(const struct scene *scene, const char *actor_type, const char *expected)
@@ -144,7 +144,7 @@ void scene_register_schema(struct scene *scene, const char *silo_id, const char 
     given_types(&given, types);
     given.versions.info[0].state_schema = &schema;
     const struct command command = command_register(&given);
-    CU_ASSERT_EQUAL(scene_run(scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(scene, &command), QVT_OK);
 }
 
 void scene_register_many(struct scene *scene, const char *prefix, int count, const char *types)
@@ -152,7 +152,7 @@ void scene_register_many(struct scene *scene, const char *prefix, int count, con
     for (int i = 1; i <= count; i++) {
         char id[32];
         snprintf(id, sizeof id, "%s%d", prefix, i);
-        CU_ASSERT_EQUAL(scene_register(scene, id, 0, types), QVT_OK);
+        EXPECT_EQUAL(scene_register(scene, id, 0, types), QVT_OK);
     }
 }
 

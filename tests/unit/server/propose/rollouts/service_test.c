@@ -26,7 +26,7 @@ static void add_typed(const char *silo_id, const char *build, const char *types)
     name_silo(&given, silo_id, build, types);
     scene.now_us += 1000;
     const struct command command = command_register(&given);
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
 }
 
 /* The silos of the build `a` are called a1, a2 and so on. */
@@ -44,7 +44,7 @@ static void end(const char *build, int first, int last)
     char silo_id[32];
     for (int i = first; i <= last; i++) {
         snprintf(silo_id, sizeof silo_id, "%s%d", build, i);
-        CU_ASSERT_EQUAL(scene_unregister(&scene, silo_id), QVT_OK);
+        EXPECT_EQUAL(scene_unregister(&scene, silo_id), QVT_OK);
     }
 }
 
@@ -79,7 +79,7 @@ static void control(int action, int times)
 {
     while (times-- > 0) {
         scene.now_us += 1000;
-        CU_ASSERT_EQUAL(scene_control(&scene, "orders", action), QVT_OK);
+        EXPECT_EQUAL(scene_control(&scene, "orders", action), QVT_OK);
     }
 }
 
@@ -90,7 +90,7 @@ static void freeze(void)
     request.actor_type = text("orders");
     request.action = ACTION(FREEZE);
     request.why = text("errors");
-    CU_ASSERT_EQUAL(
+    EXPECT_EQUAL(
         scene_run(&scene, &(const struct command){.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = &request}),
         QVT_OK);
 }
@@ -113,13 +113,13 @@ static void catch_up(const char *gone)
     for (size_t i = 0; gone != NULL && i < orders()->n_builds; i++) {
         clock.key = strcmp(orders()->builds[i]->build_id, gone) == 0 ? orders()->builds[i]->key : clock.key;
     }
-    CU_ASSERT_EQUAL_FATAL(table_reserve(&clocks, 1), QVT_OK);
+    EXPECT_EQUAL_FATAL(table_reserve(&clocks, 1), QVT_OK);
     table_add(&clocks, clock.key, &clock);
     do {
         scene.now_us += 1000;
-        CU_ASSERT_EQUAL_FATAL(scene_run(&scene, &(const struct command){.kind = COMMAND_FOLLOW_BUILDS,
-                                                                        .witness = gone == NULL ? NULL : &witness}),
-                              QVT_OK);
+        EXPECT_EQUAL_FATAL(scene_run(&scene, &(const struct command){.kind = COMMAND_FOLLOW_BUILDS,
+                                                                     .witness = gone == NULL ? NULL : &witness}),
+                           QVT_OK);
     } while (scene.last.change != NULL);
     table_deinit(&clocks);
 }
@@ -137,9 +137,9 @@ static void a_new_build_gets_its_rollout_in_the_change_of_its_first_silo(void)
     expect_builds("proven a: 1024 slots");
     uint64_t revision = scene_revision(&scene);
     add("b", 1, 1);
-    CU_ASSERT_EQUAL(scene_revision(&scene), revision + 1);
+    EXPECT_EQUAL(scene_revision(&scene), revision + 1);
     expect_builds("proven a: 972 slots, untried target b: 52 slots");
-    CU_ASSERT_EQUAL(last_rollout()->n_steps, 4);
+    EXPECT_EQUAL(last_rollout()->n_steps, 4);
     control(ACTION(ADVANCE), 3);
     expect_builds("proven a: 819 slots, untried target b: 205 slots");
     control(ACTION(ADVANCE), 1);
@@ -155,7 +155,7 @@ static void a_finding_keeps_the_limit_of_load_and_a_rollback_by_hand_does_not(vo
     end("a", 2, 10);
     freeze();
     expect_builds("proven a: 204 slots, rejected b: 820 slots");
-    CU_ASSERT_EQUAL(orders()->builds[1]->first_rank, 0);
+    EXPECT_EQUAL(orders()->builds[1]->first_rank, 0);
     CU_ASSERT_FALSE(is_ready("b1"));
     control(ACTION(ROLL_BACK), 1);
     expect_builds("proven a: 1024 slots, rejected b: 0 slots");
@@ -173,7 +173,7 @@ static void a_target_that_had_more_silos_for_a_moment_does_not_need_them_later(v
     catch_up(NULL);
     end("b", 11, 12);
     catch_up(NULL);
-    CU_ASSERT_EQUAL(orders()->size, 10);
+    EXPECT_EQUAL(orders()->size, 10);
     scene_deinit(&scene);
 }
 
@@ -189,7 +189,7 @@ static void a_build_that_has_lost_no_silo_carries_all_that_it_carried(void)
     freeze();
     catch_up(NULL);
     expect_builds("proven a: 1024 slots, rejected b: 0 slots");
-    CU_ASSERT_EQUAL(orders()->size, 2);
+    EXPECT_EQUAL(orders()->size, 2);
     scene_deinit(&scene);
 }
 
@@ -202,7 +202,7 @@ static void silos_that_stop_before_their_successors_start_keep_the_size(void)
     add("b", 1, 4);
     expect_builds("proven a: 819 slots, untried target b: 205 slots");
     CU_ASSERT_FATAL(mirror_owner_lineup(&lineup, scene.mirror, owner_service(qvt_slice_text("orders"))));
-    CU_ASSERT_EQUAL(shares_needed(lineup.size, 10000), 8);
+    EXPECT_EQUAL(shares_needed(lineup.size, 10000), 8);
     build_tick(lineup.builds, &lineup, MINUTE_US);
     lineup.size--; /* one more silo stops, so the time begins again */
     build_tick(lineup.builds, &lineup, MINUTE_US);
@@ -250,24 +250,25 @@ static void the_rejection_of_the_current_build_pauses_a_later_rollout(void)
 {
     begin_with_standby();
     add("c", 1, 2);
-    CU_ASSERT_EQUAL(reject("x"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(reject("b"), QVT_OK);
+    EXPECT_EQUAL(reject("x"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(reject("b"), QVT_OK);
     expect_builds("proven a: 972 slots, untried target c: 52 slots, rejected b: 0 slots");
-    CU_ASSERT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_PAUSED);
+    EXPECT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_PAUSED);
     EXPECT_TEXT(last_rollout()->from_build->build_id, "a");
-    CU_ASSERT(reject("b") == QVT_OK && scene.last.change == NULL);
-    CU_ASSERT_EQUAL(reject("c"), QVT_OK);
-    CU_ASSERT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_ROLLED_BACK);
-    CU_ASSERT_EQUAL(orders()->rollout, 0);
+    EXPECT_EQUAL(reject("b"), QVT_OK);
+    CU_ASSERT_PTR_NULL(scene.last.change);
+    EXPECT_EQUAL(reject("c"), QVT_OK);
+    EXPECT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_ROLLED_BACK);
+    EXPECT_EQUAL(orders()->rollout, 0);
     scene_deinit(&scene);
 }
 
 static void the_last_proven_build_is_neither_rejected_nor_rolled_back(void)
 {
     begin_with_standby();
-    CU_ASSERT_EQUAL(reject("a"), QVT_OK);
-    CU_ASSERT_EQUAL(reject("b"), QVT_FAILED_PRECONDITION);
-    CU_ASSERT_EQUAL(scene_control(&scene, "orders", ACTION(ROLL_BACK)), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(reject("a"), QVT_OK);
+    EXPECT_EQUAL(reject("b"), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(scene_control(&scene, "orders", ACTION(ROLL_BACK)), QVT_FAILED_PRECONDITION);
     expect_builds("proven b: 1024 slots, rejected a: 0 slots");
     scene_deinit(&scene);
 }
@@ -275,31 +276,33 @@ static void the_last_proven_build_is_neither_rejected_nor_rolled_back(void)
 static void a_rejection_completes_the_rollout_back_to_the_earlier_build(void)
 {
     begin_with_standby();
-    CU_ASSERT(skip("a") == QVT_OK && last_rollout()->skipped);
-    CU_ASSERT_EQUAL(reject("b"), QVT_OK);
+    EXPECT_EQUAL(skip("a"), QVT_OK);
+    CU_ASSERT(last_rollout()->skipped);
+    EXPECT_EQUAL(reject("b"), QVT_OK);
     expect_builds("proven a: 1024 slots, rejected b: 0 slots");
-    CU_ASSERT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_COMPLETED);
+    EXPECT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_COMPLETED);
     scene_deinit(&scene);
 }
 
 static void a_skip_is_for_one_build_and_waits_for_half_an_hour(void)
 {
     begin();
-    CU_ASSERT_EQUAL(skip(""), QVT_OK);
+    EXPECT_EQUAL(skip(""), QVT_OK);
     scene.now_us += 30 * MINUTE_US;
     add("b", 1, 1);
     CU_ASSERT_FALSE(last_rollout()->skipped);
-    CU_ASSERT_EQUAL(skip("fix"), QVT_OK);
+    EXPECT_EQUAL(skip("fix"), QVT_OK);
     add("c", 1, 1);
     CU_ASSERT_FALSE(last_rollout()->skipped);
     control(ACTION(PAUSE), 1);
     scene.now_us += 29 * MINUTE_US;
     add("fix", 1, 1);
-    CU_ASSERT(rollout_step_us(last_rollout()) == 0 && orders()->skip == NULL);
-    CU_ASSERT_EQUAL(scene_control_build(&scene, "orders", BUILD_ACTION_WITHDRAW_SKIP, ""), QVT_OK);
-    CU_ASSERT_EQUAL(rollout_step_us(last_rollout()), 2 * MINUTE_US);
+    EXPECT_EQUAL(rollout_step_us(last_rollout()), 0);
+    CU_ASSERT_PTR_NULL(orders()->skip);
+    EXPECT_EQUAL(scene_control_build(&scene, "orders", BUILD_ACTION_WITHDRAW_SKIP, ""), QVT_OK);
+    EXPECT_EQUAL(rollout_step_us(last_rollout()), 2 * MINUTE_US);
     freeze();
-    CU_ASSERT_EQUAL(skip("fix"), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(skip("fix"), QVT_FAILED_PRECONDITION);
     scene_deinit(&scene);
 }
 
@@ -313,13 +316,13 @@ static void only_a_start_by_hand_tries_a_rejected_build_again(void)
     catch_up(NULL);
     expect_builds("proven a: 1024 slots, rejected b: 0 slots");
     given_start(&start, "c", "orders");
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     given_start(&start, "b", "orders");
-    CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+    EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     expect_builds("proven a: 972 slots, untried target b: 52 slots");
     end("b", 1, 2);
     catch_up("b");
-    CU_ASSERT_NOT_EQUAL(orders()->rollout, 0);
+    EXPECT_COMPARE(orders()->rollout, !=, 0);
     scene_deinit(&scene);
 }
 
@@ -365,7 +368,7 @@ static void of_the_builds_that_waited_behind_a_pause_only_the_last_one_starts(vo
     control(ACTION(RESUME), 1);
     catch_up(NULL);
     EXPECT_TEXT(last_rollout()->target_build->build_id, "d");
-    CU_ASSERT_EQUAL(last_rollout()->number, 2);
+    EXPECT_EQUAL(last_rollout()->number, 2);
     scene_deinit(&scene);
 }
 
@@ -377,13 +380,13 @@ static void build_ids_of_single_silos_replace_a_rollout_three_times(void)
         snprintf(name, sizeof name, "pod%d-", i);
         add(name, 1, 1);
     }
-    CU_ASSERT_EQUAL(last_rollout()->number, 4);
-    CU_ASSERT_EQUAL(orders()->n_builds, LINEUP_BUILDS_MAX);
-    CU_ASSERT_EQUAL(orders()->builds[0]->slots, 972);
+    EXPECT_EQUAL(last_rollout()->number, 4);
+    EXPECT_EQUAL(orders()->n_builds, LINEUP_BUILDS_MAX);
+    EXPECT_EQUAL(orders()->builds[0]->slots, 972);
     CU_ASSERT_FALSE(is_ready("pod119-1"));
     scene.now_us += 11 * MINUTE_US;
     catch_up(NULL);
-    CU_ASSERT_EQUAL(last_rollout()->number, 5);
+    EXPECT_EQUAL(last_rollout()->number, 5);
     scene_deinit(&scene);
 }
 
@@ -410,7 +413,7 @@ static void a_service_has_no_effect_beside_an_older_orleans_package(void)
     given_types(&given, "Order=1.0.0");
     given_label(&given, "orleans.silo", "S127.0.0.1:1:1");
     const struct command command = command_register(&given);
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     add("b", 1, 1);
     CU_ASSERT_FALSE(mirror_has_services(scene.mirror));
     end("old", 1, 1);
@@ -426,7 +429,7 @@ static void come_back(const char *silo_id, const char *build, uint8_t instance, 
     given_instance(&given, instance);
     given_held(&given, incarnation, "0123456789abcdef0123456789abcdef");
     const struct command command = command_register(&given);
-    CU_ASSERT_EQUAL(scene_run(&scene, &command), QVT_OK);
+    EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
 }
 
 static void after_a_loss_of_data_the_build_with_the_most_silos_is_current(void)
@@ -455,11 +458,10 @@ static void a_lost_service_also_settles_if_its_record_is_made_later(void)
     given_instance(&given, 1);
     given_held(&given, (uint64_t)(scene.now_us - 10 * MINUTE_US), "0123456789abcdef0123456789abcdef");
     const struct command command = command_register(&given);
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     batch_set_recovering(batch);
-    CU_ASSERT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error),
-                          QVT_OK);
-    CU_ASSERT_EQUAL(mirror_apply(scene.mirror, proposal.change, scene.now_us), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error), QVT_OK);
+    EXPECT_EQUAL(mirror_apply(scene.mirror, proposal.change, scene.now_us), QVT_OK);
     proposal_deinit(&proposal);
     batch_free(batch);
     catch_up(NULL);
@@ -476,18 +478,18 @@ static void the_changes_of_one_batch_see_each_others_silos(void)
     name_silo(&given[0], "b1", "b", "Order=1.0.0");
     name_silo(&given[1], "b2", "b", "Order=1.0.0");
     name_silo(&given[2], "b1", "a", "Order=1.0.0");
-    CU_ASSERT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (size_t i = 0; i < 3; i++) {
         const struct command command = command_register(&given[i]);
-        CU_ASSERT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposals[i], &scene.error),
-                              QVT_OK);
+        EXPECT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposals[i], &scene.error),
+                           QVT_OK);
     }
     for (size_t i = 0; i < 3; i++) {
-        CU_ASSERT_EQUAL(mirror_apply(scene.mirror, proposals[i].change, scene.now_us), QVT_OK);
+        EXPECT_EQUAL(mirror_apply(scene.mirror, proposals[i].change, scene.now_us), QVT_OK);
         proposal_deinit(&proposals[i]);
     }
     batch_free(batch);
-    CU_ASSERT_EQUAL(last_rollout()->number, 1);
+    EXPECT_EQUAL(last_rollout()->number, 1);
     expect_builds("proven a: 972 slots, untried target b: 52 slots");
     scene_deinit(&scene);
 }
@@ -501,7 +503,7 @@ static void a_build_is_its_id_together_with_its_versions(void)
     CU_ASSERT_FALSE(scene_silo(&scene, "a1")->was_ready);
     EXPECT_TEXT(last_rollout()->actor_types[0]->from_version, "1.0.0");
     EXPECT_TEXT(last_rollout()->actor_types[1]->from_version, "");
-    CU_ASSERT_EQUAL(scene_versions(&scene, "a2", "Order=0.9.0 Voucher=1.0.0"), QVT_OK);
+    EXPECT_EQUAL(scene_versions(&scene, "a2", "Order=0.9.0 Voucher=1.0.0"), QVT_OK);
     CU_ASSERT_FALSE(scene_silo(&scene, "a2")->was_ready);
     scene_deinit(&scene);
 }

@@ -67,7 +67,7 @@ static qvt_status try_join(const char *id)
 
 static void join(const char *id)
 {
-    CU_ASSERT_EQUAL_FATAL(try_join(id), QVT_OK);
+    EXPECT_EQUAL_FATAL(try_join(id), QVT_OK);
     beat(id);
 }
 
@@ -82,7 +82,7 @@ static void control(int action, int times)
 {
     while (times-- > 0) {
         scene.now_us += 1000;
-        CU_ASSERT_EQUAL(scene_control(&scene, "orders", action), QVT_OK);
+        EXPECT_EQUAL(scene_control(&scene, "orders", action), QVT_OK);
     }
 }
 
@@ -99,7 +99,7 @@ static void pass(int64_t time_us)
 {
     scene.now_us += time_us;
     do {
-        CU_ASSERT_EQUAL_FATAL(scene_run(&scene, &(const struct command){.kind = COMMAND_FOLLOW_BUILDS}), QVT_OK);
+        EXPECT_EQUAL_FATAL(scene_run(&scene, &(const struct command){.kind = COMMAND_FOLLOW_BUILDS}), QVT_OK);
     } while (scene.last.change != NULL);
 }
 
@@ -164,10 +164,11 @@ static void a_rejection_stays_in_each_order_of_return(void)
         begin_with_lost_rollback();
         each(join, ORDERS[i]);
         EXPECT_TEXT(standings(), "settling: proven a, rejected b");
-        CU_ASSERT_EQUAL(orders()->builds[1]->slots, 0);
+        EXPECT_EQUAL(orders()->builds[1]->slots, 0);
         pass(MINUTE_US);
         EXPECT_TEXT(standings(), "proven a, rejected b");
-        CU_ASSERT(orders()->builds[1]->absolute && orders()->builds[1]->slots == 0);
+        CU_ASSERT(orders()->builds[1]->absolute);
+        EXPECT_EQUAL(orders()->builds[1]->slots, 0);
         end();
     }
 }
@@ -180,14 +181,15 @@ static void a_build_that_a_finding_has_rejected_takes_no_overflow_while_silos_re
     request.action = ACTION(FREEZE);
     request.why = text("errors");
     begin();
-    CU_ASSERT_EQUAL(
+    EXPECT_EQUAL(
         scene_run(&scene, &(const struct command){.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = &request}),
         QVT_OK);
     beat("b1");
     lose_store();
     each(join, "b1 b2 b3 a1");
     EXPECT_TEXT(standings(), "settling: proven a, rejected b");
-    CU_ASSERT(!orders()->builds[1]->absolute && orders()->builds[1]->slots == 0);
+    CU_ASSERT(!orders()->builds[1]->absolute);
+    EXPECT_EQUAL(orders()->builds[1]->slots, 0);
     end();
 }
 
@@ -198,7 +200,9 @@ static void the_current_build_may_come_after_the_service_has_settled(void)
     pass(MINUTE_US);
     join("a9");
     EXPECT_TEXT(standings(), "proven a, rejected b");
-    CU_ASSERT(is_ready("a9") && !is_ready("b1") && orders()->builds[1]->slots == 0);
+    CU_ASSERT(is_ready("a9"));
+    CU_ASSERT(!is_ready("b1"));
+    EXPECT_EQUAL(orders()->builds[1]->slots, 0);
     end();
 }
 
@@ -226,7 +230,9 @@ static void a_paused_or_replaced_target_gets_no_rollout(void)
     lose_store();
     each(join, "b2 b1 c1 a1");
     pass(MINUTE_US);
-    CU_ASSERT(orders()->rollout == 0 && orders()->n_builds == 3 && !orders()->settling);
+    EXPECT_EQUAL(orders()->rollout, 0);
+    EXPECT_EQUAL(orders()->n_builds, 3);
+    CU_ASSERT(!orders()->settling);
     EXPECT_TEXT(orders()->builds[0]->build_id, "a");
     end();
 }
@@ -241,7 +247,7 @@ static void a_later_completion_wins_over_a_rejection_and_over_a_larger_standby(v
         each(beat, "a1 b1");
         struct start start;
         given_start(&start, "b", "orders");
-        CU_ASSERT_EQUAL(scene_start(&scene, &start), QVT_OK);
+        EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
         control(ACTION(ADVANCE), 4);
         each(beat, "a2 b2");
         lose_store();
@@ -310,7 +316,7 @@ static void claims_from_the_future_keep_their_order_but_not_their_time(void)
     each(join, "b1 b3 a2");
     pass(MINUTE_US);
     EXPECT_TEXT(standings(), "proven a, rejected b");
-    CU_ASSERT(timestamp_us(orders()->builds[1]->left_at) <= scene.now_us);
+    EXPECT_COMPARE(timestamp_us(orders()->builds[1]->left_at), <=, scene.now_us);
     end();
 }
 
@@ -326,7 +332,7 @@ static void silos_without_a_service_stay_the_current_build(void)
     scene_register_many(&scene, "old", 1, "Order=1.0.0");
     pass(MINUTE_US);
     EXPECT_TEXT(standings(), "proven unnamed, rejected b");
-    CU_ASSERT_EQUAL(orders()->builds[1]->slots, 0);
+    EXPECT_EQUAL(orders()->builds[1]->slots, 0);
     end();
 }
 
@@ -335,13 +341,13 @@ static void a_malformed_claim_is_refused_and_one_of_another_build_is_ignored(voi
     begin_with_lost_rollback();
     Quark__Version__V1__ClaimedBuild **builds = process_of("b1")->answer->claim->builds;
     builds[1]->key = 0;
-    CU_ASSERT_EQUAL(try_join("b1"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(try_join("b1"), QVT_INVALID_ARGUMENT);
     builds[1]->key = 7;
     builds[0]->build_id[0] = '\n';
-    CU_ASSERT_EQUAL(try_join("b1"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(try_join("b1"), QVT_INVALID_ARGUMENT);
     process_of("b2")->answer->claim->builds[0]->standing = QUARK__VERSION__V1__CLAIMED__CLAIMED_UNSPECIFIED;
-    CU_ASSERT_EQUAL(try_join("b2"), QVT_INVALID_ARGUMENT);
-    CU_ASSERT_EQUAL(scene_revision(&scene), 0);
+    EXPECT_EQUAL(try_join("b2"), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(scene_revision(&scene), 0);
     builds[0]->build_id[0] = 'a';
     join("b1");
     EXPECT_TEXT(standings(), "settling: proven b");
@@ -357,7 +363,7 @@ static void a_claim_does_not_count_against_the_size_of_an_update(void)
     CU_ASSERT_TRUE_FATAL(silo->has_claim);
 
     scene.mirror->limits.registration_bytes = (uint32_t)image_value(silo->image).len;
-    CU_ASSERT_EQUAL(scene_versions(&scene, "b1", "Order=1.0.0-longer.than.before"), QVT_OK);
+    EXPECT_EQUAL(scene_versions(&scene, "b1", "Order=1.0.0-longer.than.before"), QVT_OK);
     end();
 }
 
