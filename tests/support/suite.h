@@ -65,10 +65,14 @@ void suite_label_row(const char *label);
 
 /* ---- what the macros call ---- */
 
-/* A long double holds each 64-bit integer exactly, with or without a sign. */
+/* A long double holds each 64-bit integer exactly, with or without a sign. `actual` is evaluated first, because it may
+ * be a call that sets what `bound` reads. */
 #define SUITE_COMPARE(actual, relation, bound, actual_code, bound_code, is_fatal)                                      \
-    suite_compare((long double)(actual), relation, (long double)(bound), actual_code " " relation " " bound_code,      \
-                  is_fatal, __FILE__, __LINE__)
+    do {                                                                                                               \
+        const long double suite_actual = (long double)(actual);                                                        \
+        suite_compare(suite_actual, relation, (long double)(bound), actual_code " " relation " " bound_code, is_fatal, \
+                      __FILE__, __LINE__);                                                                             \
+    } while (0)
 
 void suite_expect_text(const char *actual, const char *expected, const char *file, unsigned line);
 void suite_expect_slice(qvt_slice actual, const char *expected, const char *file, unsigned line);
