@@ -8,7 +8,7 @@
 enum { NEEDED = 8 };
 
 /* Returns -1 with errno. Programs that this process starts get the standard streams, but no other descriptor. */
-static int open_one(void)
+static int open_placeholder(void)
 {
     int fd = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (fd >= 0 && fd <= STDERR_FILENO) {
@@ -23,7 +23,7 @@ qvt_status descriptors_prepare(void)
     int count = 0;
     bool is_out = false;
     while (count < NEEDED) {
-        int fd = open_one();
+        int fd = open_placeholder();
         if (fd < 0) {
             is_out = errno == EMFILE || errno == ENFILE;
             break;

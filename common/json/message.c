@@ -178,7 +178,8 @@ qvt_status json_members_begin(struct json_members *members, struct json_reader *
 }
 
 /* Refuses a name that the type does not have. The error names the nearest field, or else all fields. */
-static qvt_status refuse_unknown(struct json_reader *reader, const struct json_message_type *type, const char *name)
+static qvt_status refuse_unknown_field(struct json_reader *reader, const struct json_message_type *type,
+                                       const char *name)
 {
     json_reader_enter_field(reader, name);
     if (type->descriptor->n_fields == 0) {
@@ -203,7 +204,7 @@ static bool enter_member(struct json_members *members, struct json_reader *reade
     size_t index = json_type_find_field(members->type, key, strlen(key), members->index);
     if (index == descriptor->n_fields) {
         if (!reader->ignore_unknown) {
-            members->status = refuse_unknown(reader, members->type, key);
+            members->status = refuse_unknown_field(reader, members->type, key);
             json_reader_leave(reader);
         }
         return false;
@@ -387,8 +388,8 @@ static qvt_status read_field(struct json_reader *reader, const struct json_messa
     return read_list(reader, field, value_type, value, member, count);
 }
 
-static qvt_status expect_required(struct json_reader *reader, const struct json_message_type *type,
-                                  const struct json_value *value)
+static qvt_status check_required_fields(struct json_reader *reader, const struct json_message_type *type,
+                                        const struct json_value *value)
 {
     for (size_t i = 0; i < type->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->descriptor->fields[i];
@@ -470,7 +471,7 @@ qvt_status json_message_read(struct json_reader *reader, const struct json_messa
     }
 
     if (type->has_required) {
-        return expect_required(reader, type, value);
+        return check_required_fields(reader, type, value);
     }
     return QVT_OK;
 }
@@ -548,8 +549,8 @@ static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescript
 }
 
 /* The text must say the same as the member. */
-static qvt_status expect_same(struct json_reader *reader, const struct json_value *from,
-                              const ProtobufCFieldDescriptor *field, const void *member)
+static qvt_status check_same_value(struct json_reader *reader, const struct json_value *from,
+                                   const ProtobufCFieldDescriptor *field, const void *member)
 {
     union {
         uint64_t number;
@@ -578,7 +579,7 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
     const char *rest = path + len + (path[len] == '.' ? 1 : 0);
     size_t index = json_type_find_field(type, path, len, 0);
     if (index == type->descriptor->n_fields) {
-        return refuse_unknown(reader, type, path);
+        return refuse_unknown_field(reader, type, path);
     }
 
     const ProtobufCFieldDescriptor *field = &type->descriptor->fields[index];
@@ -603,7 +604,7 @@ static qvt_status set_field(struct json_reader *reader, const struct json_messag
     if (inner == NULL || inner->read_own != NULL) {
         QVT_TRY(refuse_second(reader, member));
         if (is_set(message, field)) {
-            return expect_same(reader, &from, field, member);
+            return check_same_value(reader, &from, field, member);
         }
     }
 

@@ -26,8 +26,8 @@ static const struct json_message_type *type_of(const json_type_list *types, cons
     return json_type_find(types, name, strlen(name));
 }
 
-static void write_held(struct json_writer *writer, const struct json_message_type *type, const char *url,
-                       const ProtobufCMessage *message)
+static void write_any_content(struct json_writer *writer, const struct json_message_type *type, const char *url,
+                              const ProtobufCMessage *message)
 {
     json_writer_name(writer, "\"@type\"");
     json_writer_string(writer, url);
@@ -54,15 +54,15 @@ static void write_any(struct json_writer *writer, const ProtobufCMessage *messag
             return;
         }
 
-        write_held(writer, type, any->type_url, held);
+        write_any_content(writer, type, any->type_url, held);
         protobuf_c_message_free_unpacked(held, NULL);
     }
     json_writer_end_object(writer);
 }
 
 /* `fields` is the object without its @type. */
-static qvt_status read_held(struct json_reader *reader, const struct json_message_type *type,
-                            const struct json_value *fields, ProtobufCMessage *held)
+static qvt_status read_any_content(struct json_reader *reader, const struct json_message_type *type,
+                                   const struct json_value *fields, ProtobufCMessage *held)
 {
     /* An object with the member `value`, as the wrapper's descriptor has it. */
     static const struct json_field value = {.name = "value"};
@@ -81,8 +81,8 @@ static qvt_status read_held(struct json_reader *reader, const struct json_messag
     return json_members_end(&members, reader);
 }
 
-static qvt_status read_typed(struct json_reader *reader, const struct json_message_type *type,
-                             const struct json_value *value, ProtobufCBinaryData *out)
+static qvt_status read_any_of_type(struct json_reader *reader, const struct json_message_type *type,
+                                   const struct json_value *value, ProtobufCBinaryData *out)
 {
     ProtobufCMessage *held = json_reader_alloc(reader, 1, type->descriptor->sizeof_message);
     if (held == NULL) {
@@ -97,7 +97,7 @@ static qvt_status read_typed(struct json_reader *reader, const struct json_messa
     }
     *link = (*link)->next;
     fields.count--;
-    QVT_TRY(read_held(reader, type, &fields, held));
+    QVT_TRY(read_any_content(reader, type, &fields, held));
 
     out->len = protobuf_c_message_get_packed_size(held);
     out->data = json_reader_alloc(reader, out->len + 1, 1);
@@ -134,7 +134,7 @@ static qvt_status read_any(struct json_reader *reader, const struct json_value *
 
     QVT_TRY(json_value_read(reader, url, &google__protobuf__any__descriptor.fields[0], &any->type_url));
     reader->depth++;
-    qvt_status status = read_typed(reader, type, from, &any->value);
+    qvt_status status = read_any_of_type(reader, type, from, &any->value);
     reader->depth--;
     return status;
 }

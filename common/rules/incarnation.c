@@ -105,7 +105,7 @@ static struct incarnation begin_another(const struct incarnation_request *reques
 }
 
 /* A status only moves forward. DRAINING is the only scheduling that a registered silo may set itself. */
-static struct incarnation continue_same(const struct incarnation_request *request, struct incarnation before)
+static struct incarnation continue_incarnation(const struct incarnation_request *request, struct incarnation before)
 {
     enum proto_silo_status asked = asked_status(request);
     if (asked > before.status) {
@@ -136,7 +136,7 @@ qvt_status incarnation_decide(struct incarnation *out, const struct incarnation_
     switch (verdict) {
     case VERDICT_NEW: *out = begin_another(request, before, false); break;
     case VERDICT_HELD: *out = begin_another(request, before, true); break;
-    case VERDICT_SAME: *out = continue_same(request, before); break;
+    case VERDICT_SAME: *out = continue_incarnation(request, before); break;
     case VERDICT_SUPERSEDED: return refuse_superseded(request->silo_id, before.number, error);
     }
     return QVT_OK;

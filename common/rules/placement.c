@@ -272,7 +272,7 @@ static uint32_t drop_suspects(const struct placement_candidate *candidates, uint
 }
 
 /* Takes the silos that have a reason in `drops` out of `order`; returns how many are left. */
-static uint32_t leave_out_dropped(uint32_t *order, uint32_t count, const enum proto_drop_reason *drops)
+static uint32_t remove_dropped_silos(uint32_t *order, uint32_t count, const enum proto_drop_reason *drops)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -355,7 +355,7 @@ static uint32_t drop_last_resorts(struct build_judge *judge, const struct placem
             drops[order[i]] = DROP_REASON_ROLLOUT;
         }
     }
-    return leave_out_dropped(order, count, drops);
+    return remove_dropped_silos(order, count, drops);
 }
 
 /* Keeps the best build of each service, and all silos without a service; returns how many are left. */
@@ -376,7 +376,7 @@ static uint32_t keep_builds(const struct placement_question *question, const str
     if (judged == NULL) {
         return count;
     }
-    return drop_last_resorts(&judge, candidates, order, leave_out_dropped(order, count, drops), drops);
+    return drop_last_resorts(&judge, candidates, order, remove_dropped_silos(order, count, drops), drops);
 }
 
 /* `actor_version` is the version that the actor belongs to, or NULL. If a silo of that version is left, this drops the other
@@ -399,7 +399,7 @@ static uint32_t keep_actor_version(const struct semver *actor_version, const str
             drops[order[i]] = DROP_REASON_ROLLOUT;
         }
     }
-    return leave_out_dropped(order, count, drops);
+    return remove_dropped_silos(order, count, drops);
 }
 
 /* ---- step 4: the selector ---- */
@@ -418,8 +418,8 @@ static const struct placement_candidate *select_best(const struct placement_orde
 }
 
 /* Keeps only silos of the selected version; returns how many. */
-static uint32_t keep_selected(const struct placement_order *rule, uint32_t *order, uint32_t count,
-                              enum proto_drop_reason *drops)
+static uint32_t keep_selected_version(const struct placement_order *rule, uint32_t *order, uint32_t count,
+                                      enum proto_drop_reason *drops)
 {
     bool selects =
         rule->selector == SELECTOR_LATEST || rule->selector == SELECTOR_MINIMUM || rule->selector == SELECTOR_CLOSEST;
@@ -433,7 +433,7 @@ static uint32_t keep_selected(const struct placement_order *rule, uint32_t *orde
             drops[order[i]] = DROP_REASON_SELECTOR;
         }
     }
-    return leave_out_dropped(order, count, drops);
+    return remove_dropped_silos(order, count, drops);
 }
 
 /* ---- the answer ---- */
@@ -522,7 +522,7 @@ void placement_answer(const struct placement_question *question, const struct pl
     kept = drop_suspects(candidates, order, kept, drops);
     kept = keep_builds(question, candidates, order, kept, drops);
     kept = keep_actor_version(question->actor_version, candidates, order, kept, drops);
-    kept = keep_selected(&rule, order, kept, drops);
+    kept = keep_selected_version(&rule, order, kept, drops);
 
     *chosen = kept;
     if (question->limit > 0) {

@@ -275,7 +275,7 @@ static uint64_t key_at(qvt_slice id, size_t from)
     return len == 0 ? 0 : key << 8 * (sizeof(key) - len);
 }
 
-static void sort_few(const struct placement_order *order, struct entry *entries, uint32_t count)
+static void insertion_sort(const struct placement_order *order, struct entry *entries, uint32_t count)
 {
     for (uint32_t i = 1; i < count; i++) {
         struct entry entry = entries[i];
@@ -295,7 +295,7 @@ static void sort_by_id(const struct placement_order *order, struct entry *entrie
     struct entry *sorted = entries;
     struct entry *other = spare;
     if (count <= FEW) {
-        sort_few(order, entries, count);
+        insertion_sort(order, entries, count);
         return;
     }
 

@@ -82,7 +82,7 @@ static void check_load_failure(struct cluster *cluster, int64_t now_us)
 }
 
 /* Answers carry an age while the store is unreachable. When that begins or ends, cached answers become stale. */
-static void update_degraded(struct cluster *cluster)
+static void update_degraded_state(struct cluster *cluster)
 {
     const struct log *log = cluster->api->options.log;
     uint32_t age_ms = replica_mirror_age_ms(cluster->replica);
@@ -140,7 +140,7 @@ static void log_new_leases(struct cluster *cluster)
 
 /* Somebody else may have written names into the store that no cluster can have. They are skipped, with one line in the
  * log for as long as there are any. */
-static qvt_status open_listed(struct api *api, const char *const *names, size_t count, qvt_error *error)
+static qvt_status open_listed_clusters(struct api *api, const char *const *names, size_t count, qvt_error *error)
 {
     bool foreign = false;
     for (size_t i = 0; i < count; i++) {
@@ -161,11 +161,11 @@ static qvt_status open_listed(struct api *api, const char *const *names, size_t 
     return QVT_OK;
 }
 
-static void apply_listing(struct api *api, const char *const *names, size_t count, int64_t now_us)
+static void apply_cluster_list(struct api *api, const char *const *names, size_t count, int64_t now_us)
 {
     qvt_error error;
     api->listed_us = now_us;
-    if (open_listed(api, names, count, &error) == QVT_OK) {
+    if (open_listed_clusters(api, names, count, &error) == QVT_OK) {
         api->listed = true;
     } else if (!api->listed) {
         api->fault = error;
@@ -197,7 +197,7 @@ static void on_list(void *data, qvt_status status, const char *const *names, siz
     }
 
     if (status == QVT_OK) {
-        apply_listing(api, names, count, now_us);
+        apply_cluster_list(api, names, count, now_us);
     } else if (!shared) {
         (void)qvt_error_set(&api->fault, status, NULL, "the store's clusters cannot be listed: %s", why);
     } else if (status == QVT_FAILED_PRECONDITION) {
@@ -285,7 +285,7 @@ static bool is_warming_up(const qvt_error *error)
 }
 
 /* Notifies the observer when all of the store's clusters are loaded, or when one cannot be loaded. */
-static void check_loading(struct api *api)
+static void check_loading_clusters(struct api *api)
 {
     qvt_error error;
     for (size_t i = 0; api->listed && i < api->cluster_count; i++) {
@@ -307,7 +307,7 @@ static void check_loading(struct api *api)
 
 /* Fails the writes that wait for a new cluster if its replica could not load it. If the next try may succeed, they
  * wait a while longer. That is so when a node of the store is down, or has redirected to another node. */
-static void check_waiting(struct cluster *cluster, int64_t now_us)
+static void check_waiting_writes(struct cluster *cluster, int64_t now_us)
 {
     qvt_error error;
     if (list_is_empty(&cluster->waiting) || !replica_load_failed(cluster->replica) ||
@@ -342,9 +342,9 @@ static void turn_cluster(struct cluster *cluster, int64_t now_us)
     controller_turn(cluster->controller, now_us);
 
     change_log_flush(&cluster->changes, cluster->api->options.log, cluster->name);
-    check_waiting(cluster, now_us);
+    check_waiting_writes(cluster, now_us);
     check_load_failure(cluster, now_us);
-    update_degraded(cluster);
+    update_degraded_state(cluster);
     log_new_leases(cluster);
 }
 
@@ -373,7 +373,7 @@ void api_turn(struct api *api)
     slow_reads_turn(api);
 
     if (!api->ready) {
-        check_loading(api);
+        check_loading_clusters(api);
     }
 }
 

@@ -442,7 +442,7 @@ static void keep_record(struct cluster *cluster, struct image *image)
     }
 }
 
-static void keep_all(struct cluster *cluster, uint32_t kind)
+static void keep_records_of_kind(struct cluster *cluster, uint32_t kind)
 {
     const struct mirror *mirror = replica_mirror(cluster->replica);
     struct image *image = mirror_first_of_kind(mirror, kind);
@@ -488,8 +488,8 @@ void rollout_log_on_change(struct cluster *cluster, const struct change *change)
 {
     if (change == NULL || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
         rollout_log_forget(cluster);
-        keep_all(cluster, RECORD_KIND_ROLLOUT);
-        keep_all(cluster, RECORD_KIND_ACTOR_TYPE);
+        keep_records_of_kind(cluster, RECORD_KIND_ROLLOUT);
+        keep_records_of_kind(cluster, RECORD_KIND_ACTOR_TYPE);
         return;
     }
 

@@ -33,7 +33,7 @@ static size_t search_clusters(const struct api *api, const char *name)
     return low;
 }
 
-static struct cluster *find_open(const struct api *api, const char *name)
+static struct cluster *find_open_cluster(const struct api *api, const char *name)
 {
     size_t index = search_clusters(api, name);
     bool found = index < api->cluster_count && strcmp(api->clusters[index]->name, name) == 0;
@@ -42,7 +42,7 @@ static struct cluster *find_open(const struct api *api, const char *name)
 
 struct cluster *cluster_find(const struct api *api, const char *name)
 {
-    struct cluster *cluster = find_open(api, name);
+    struct cluster *cluster = find_open_cluster(api, name);
     if (cluster != NULL) {
         cluster_touch(cluster);
     }
@@ -64,7 +64,7 @@ qvt_status cluster_look_up(const struct api *api, const char *requested, const c
 
 /* ---- callbacks of the replica ---- */
 
-static void count_expired(struct cluster *cluster, const struct change *change)
+static void count_expired_silos(struct cluster *cluster, const struct change *change)
 {
     for (size_t i = 0; change->event == CHANGE_EVENT_SILO_EXPIRED && i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_SILO) {
@@ -98,7 +98,7 @@ static void on_change(void *data, struct change *change)
 {
     struct cluster *cluster = data;
     change_log_add(&cluster->changes, cluster->api->options.log, cluster->name, change);
-    count_expired(cluster, change);
+    count_expired_silos(cluster, change);
     conflicts_on_change(cluster, change);
 
     controller_on_change(cluster->controller, change);
@@ -353,7 +353,7 @@ qvt_status cluster_check_write(const struct cluster *cluster, qvt_error *error)
 
 qvt_status cluster_open(struct api *api, const char *name, enum cluster_use use, struct cluster **out, qvt_error *error)
 {
-    *out = find_open(api, name);
+    *out = find_open_cluster(api, name);
     bool is_new = *out == NULL;
     if (!is_new && use != CLUSTER_LOAD) {
         cluster_touch(*out);

@@ -32,7 +32,7 @@ static bool has_eligible_silos(const struct lineup *lineup)
 
 /* How many of the build's silos a find offers. It offers suspect silos only if there are no others. build may be
  * NULL. */
-static uint32_t count_offered(const struct lineup *lineup, const struct build *build)
+static uint32_t count_offered_silos(const struct lineup *lineup, const struct build *build)
 {
     if (build == NULL || build->lacks_states) {
         return 0;
@@ -48,7 +48,7 @@ static bool give_to_any(struct lineup *lineup, bool to_rejected)
         const struct build *build = &lineup->builds[i];
         silos[i] = 0;
         if ((build->standing == STANDING_REJECTED) == to_rejected) {
-            silos[i] = count_offered(lineup, build);
+            silos[i] = count_offered_silos(lineup, build);
         }
         all += silos[i];
     }
@@ -72,7 +72,8 @@ static void give_type_shares(struct lineup *lineup, const struct cluster *cluste
 
     struct build *current = lineup_find(lineup, version_text_key(image_key(record), shares.current_version));
     struct build *target = lineup_find(lineup, version_text_key(image_key(record), shares.target_version));
-    const bool has_current = count_offered(lineup, current) > 0, has_target = count_offered(lineup, target) > 0;
+    const bool has_current = count_offered_silos(lineup, current) > 0,
+               has_target = count_offered_silos(lineup, target) > 0;
 
     for (uint32_t i = 0; i < lineup->count; i++) {
         lineup->builds[i].basis_points = 0;
@@ -102,7 +103,7 @@ static void give_real_shares(struct lineup *lineup, const struct cluster *cluste
     }
 
     shares_give(lineup);
-    if (lineup->count > 0 && count_offered(lineup, lineup->builds) == 0) {
+    if (lineup->count > 0 && count_offered_silos(lineup, lineup->builds) == 0) {
         lineup->builds[0].basis_points = 0; /* shares_give gave it the actors that no silo can take */
     }
 }

@@ -156,7 +156,7 @@ static struct slow_read *first_of(const struct list *list)
     return LIST_ENTRY(list->next, struct slow_read, in_api);
 }
 
-static void free_slow(struct slow_read *slow)
+static void free_slow_read(struct slow_read *slow)
 {
     list_remove(&slow->in_api);
     slow->read.cluster->reading--;
@@ -208,7 +208,7 @@ bool slow_reads_are_full(const struct api *api)
 
 /* Takes ownership of read->rest and of what the read has encoded. If too many slow reads are under way, the read starts
  * again when one of them has ended. */
-static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror)
+static void begin_slow_read(struct read *read, qvt_rpc_unary *unary, bool from_mirror)
 {
     struct api *api = read->api;
     struct slow_read *slow = malloc(sizeof(*slow));
@@ -237,29 +237,29 @@ static void begin_slow(struct read *read, qvt_rpc_unary *unary, bool from_mirror
         if (slow->view == NULL) {
             read->rest->free(read->rest);
         }
-        free_slow(slow);
+        free_slow_read(slow);
         answer_fail_without_memory(unary);
         return;
     }
     api_wake(api);
 }
 
-static void refuse_slow(struct slow_read *slow, const qvt_error *error)
+static void refuse_slow_read(struct slow_read *slow, const qvt_error *error)
 {
     qvt_rpc_unary *unary = slow->unary;
-    free_slow(slow);
+    free_slow_read(slow);
     answer_fail(unary, error);
 }
 
 /* Ends the read if its client has left or its deadline has passed. */
-static bool drop_unwanted(struct slow_read *slow)
+static bool drop_abandoned_read(struct slow_read *slow)
 {
     const qvt_rpc_server_call *call = qvt_rpc_server_call_of_unary(slow->unary);
     bool is_unwanted = call != NULL && qvt_rpc_server_call_is_cancelled(call);
     if (is_unwanted) {
         qvt_error error;
         (void)qvt_error_set(&error, QVT_CANCELLED, NULL, "nobody waits for the answer");
-        refuse_slow(slow, &error);
+        refuse_slow_read(slow, &error);
     }
     return is_unwanted;
 }
@@ -269,14 +269,14 @@ static void give_turn(struct slow_read *slow)
     bool is_done = false;
     qvt_error error;
     struct read_rest *rest = slow->read.rest;
-    if (drop_unwanted(slow)) {
+    if (drop_abandoned_read(slow)) {
         return;
     }
 
     qvt_status status = rest->encode(rest, &slow->read, &is_done, &error);
     if (status != QVT_OK || is_done) {
         end_answer(&slow->read, slow->unary, status, &error);
-        free_slow(slow);
+        free_slow_read(slow);
         return;
     }
 
@@ -303,7 +303,7 @@ static void answer_now(struct api *api, qvt_rpc_unary *unary, const struct read_
     }
 
     if (read.rest != NULL) {
-        begin_slow(&read, unary, from_mirror);
+        begin_slow_read(&read, unary, from_mirror);
     } else {
         end_answer(&read, unary, status, &error);
     }
@@ -312,24 +312,24 @@ static void answer_now(struct api *api, qvt_rpc_unary *unary, const struct read_
     trim_buffer(&api->shares.list);
 }
 
-static void begin_late(struct api *api)
+static void begin_late_read(struct api *api)
 {
     struct slow_read *late = first_of(&api->late_reads);
-    if (drop_unwanted(late)) {
+    if (drop_abandoned_read(late)) {
         return;
     }
 
     struct read_plan plan = late->plan;
     qvt_rpc_unary *unary = late->unary;
     bool from_mirror = late->from_mirror;
-    free_slow(late);
+    free_slow_read(late);
     answer_now(api, unary, &plan, from_mirror);
 }
 
 void slow_reads_turn(struct api *api)
 {
     if (!list_is_empty(&api->late_reads) && !slow_reads_are_full(api)) {
-        begin_late(api);
+        begin_late_read(api);
     } else if (!list_is_empty(&api->slow_reads)) {
         give_turn(first_of(&api->slow_reads));
     }
@@ -339,18 +339,18 @@ void slow_reads_turn(struct api *api)
     }
 }
 
-static void refuse_all(struct list *reads, const qvt_error *error)
+static void refuse_slow_reads(struct list *reads, const qvt_error *error)
 {
     for (struct list *node = reads->next, *next = NULL; node != reads; node = next) {
         next = node->next;
-        refuse_slow(LIST_ENTRY(node, struct slow_read, in_api), error);
+        refuse_slow_read(LIST_ENTRY(node, struct slow_read, in_api), error);
     }
 }
 
 void slow_reads_refuse(struct api *api, const qvt_error *error)
 {
-    refuse_all(&api->slow_reads, error);
-    refuse_all(&api->late_reads, error);
+    refuse_slow_reads(&api->slow_reads, error);
+    refuse_slow_reads(&api->late_reads, error);
 }
 
 /* ---- waiting until the mirror is current ---- */

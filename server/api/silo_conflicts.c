@@ -55,7 +55,7 @@ static struct contested_id *find_entry(struct cluster *cluster, qvt_slice silo_i
 }
 
 /* Returns whether the id has become contested just now. */
-static bool mark_contested(struct cluster *cluster, qvt_slice silo_id)
+static bool mark_contested_id(struct cluster *cluster, qvt_slice silo_id)
 {
     int64_t now_us = store_monotonic_us(cluster->api->options.store);
     struct contested_id *entry = find_entry(cluster, silo_id, now_us);
@@ -90,7 +90,7 @@ void conflicts_on_refused_heartbeat(struct cluster *cluster, qvt_slice silo_id, 
         return;
     }
 
-    if (mark_contested(cluster, silo_id)) {
+    if (mark_contested_id(cluster, silo_id)) {
         log_conflict(cluster, &(struct mirror_conflict){.kind = MIRROR_CONFLICT_ID, .silo = silo, .other = *silo});
     }
 }
@@ -136,7 +136,7 @@ static void check_silo(struct cluster *cluster, const struct mirror_silo *silo)
         return;
     }
     if (conflict.kind == MIRROR_CONFLICT_ID) {
-        (void)mark_contested(cluster, silo->id);
+        (void)mark_contested_id(cluster, silo->id);
     }
     if (conflict.should_log) {
         log_conflict(cluster, &conflict);

@@ -59,7 +59,7 @@ void write_answer_nothing(struct encoder *encoder, const struct cluster *cluster
     (void)record;
 }
 
-static void encode_unchanged(struct encoder *encoder, const struct write_plan *plan, bool is_unchanged)
+static void encode_unchanged_flag(struct encoder *encoder, const struct write_plan *plan, bool is_unchanged)
 {
     if (plan->unchanged_field != 0) {
         encode_uint(encoder, plan->unchanged_field, is_unchanged);
@@ -133,7 +133,7 @@ static void reply_to_write(struct write *write, const struct replica_outcome *ou
     }
 
     const bool is_repeated = requests_has(replica_mirror(cluster->replica), qvt_slice_text(write->plan.request_id));
-    encode_unchanged(&encoder, &write->plan, !outcome->changed && !is_repeated);
+    encode_unchanged_flag(&encoder, &write->plan, !outcome->changed && !is_repeated);
 
     if (store_is_shared(cluster->api->options.store) && is_decision(&write->plan.command)) {
         reply_when_replicated(write, &encoder);
@@ -203,7 +203,7 @@ static bool has_caller_gone(const struct write *write)
 }
 
 /* A caller that has given up may have gone to another tracker, and may have decided otherwise since. */
-static qvt_status check_wanted(void *data, qvt_error *error)
+static qvt_status check_caller_still_waits(void *data, qvt_error *error)
 {
     if (has_caller_gone(data)) {
         return qvt_error_set(error, QVT_CANCELLED, NULL,
@@ -245,7 +245,7 @@ static void submit_write(struct write *write)
     }
 
     cluster->submitted++;
-    write->plan.command.check_wanted = ends_incarnation(&write->plan.command) ? NULL : check_wanted;
+    write->plan.command.check_wanted = ends_incarnation(&write->plan.command) ? NULL : check_caller_still_waits;
     write->plan.command.is_history_young = replica_is_history_young(cluster->replica);
 
     if (write->plan.needs_baseline) {
@@ -255,7 +255,7 @@ static void submit_write(struct write *write)
     }
 }
 
-static struct write *pop_waiting(struct cluster *cluster)
+static struct write *pop_waiting_write(struct cluster *cluster)
 {
     struct write *write = LIST_ENTRY(cluster->waiting.next, struct write, in_cluster);
     list_remove(&write->in_cluster);
@@ -265,14 +265,14 @@ static struct write *pop_waiting(struct cluster *cluster)
 void write_release_waiting(struct cluster *cluster)
 {
     while (!list_is_empty(&cluster->waiting)) {
-        submit_write(pop_waiting(cluster));
+        submit_write(pop_waiting_write(cluster));
     }
 }
 
 void write_fail_waiting(struct cluster *cluster, const qvt_error *error)
 {
     while (!list_is_empty(&cluster->waiting)) {
-        answer_fail(pop_waiting(cluster)->unary, error);
+        answer_fail(pop_waiting_write(cluster)->unary, error);
     }
 }
 
@@ -298,7 +298,7 @@ static bool creates_cluster(struct api *api, qvt_rpc_unary *unary, const struct 
         if (!creates) {
             struct encoder encoder = answer_begin(api, mirror_head(api->empty), 0);
             encode_record(&encoder, proposal.image);
-            encode_unchanged(&encoder, plan, true);
+            encode_unchanged_flag(&encoder, plan, true);
             answer_end(&encoder, unary);
         }
         proposal_deinit(&proposal);

@@ -329,8 +329,8 @@ static enum flags_action find_action(int argc, char *const *argv)
     return FLAGS_SERVE;
 }
 
-static qvt_status read_all(struct settings *settings, int argc, char *const *argv,
-                           char *(*environment)(const char *name), qvt_error *error)
+static qvt_status read_all_sources(struct settings *settings, int argc, char *const *argv,
+                                   char *(*environment)(const char *name), qvt_error *error)
 {
     /* The first round finds out which file to read. In the second, flags and variables replace what the file says. */
     for (int round = 0; round < 2; round++) {
@@ -364,7 +364,7 @@ qvt_status flags_parse(struct settings *settings, int argc, char *const *argv, c
         return QVT_OK;
     }
 
-    qvt_status status = read_all(settings, argc, argv, environment, error);
+    qvt_status status = read_all_sources(settings, argc, argv, environment, error);
     if (status != QVT_OK) {
         settings_deinit(settings);
     }

@@ -11,7 +11,7 @@ static qvt_status set_health(const struct standard *standard, const char *servic
     return qvt_rpc_health_set(standard->health, service, serves ? QVT_RPC_HEALTH_SERVING : QVT_RPC_HEALTH_NOT_SERVING);
 }
 
-static qvt_status set_all(const struct standard *standard)
+static qvt_status set_health_of_all_services(const struct standard *standard)
 {
     QVT_TRY(set_health(standard, "", standard->answers));
     QVT_TRY(set_health(standard, quark_version_v1_version_tracker.name, standard->answers));
@@ -30,7 +30,7 @@ static qvt_status start_reflection(struct standard *standard, qvt_rpc_server *se
 qvt_status standard_start(struct standard *standard, qvt_rpc_server *server)
 {
     QVT_TRY(qvt_rpc_health_new(&standard->health));
-    QVT_TRY(set_all(standard));
+    QVT_TRY(set_health_of_all_services(standard));
     QVT_TRY(qvt_rpc_health_serve(standard->health, server));
     return start_reflection(standard, server);
 }
@@ -43,7 +43,7 @@ void standard_set_health(struct standard *standard, bool answers, bool writes)
 
     standard->answers = answers;
     standard->writes = writes;
-    qvt_status status = set_all(standard);
+    qvt_status status = set_health_of_all_services(standard);
     QVT_ASSERT(status == QVT_OK); /* only new services need memory */
 }
 

@@ -46,7 +46,7 @@ static unsigned find_bad_line(const char *text, size_t len, const char **rule)
     return 0;
 }
 
-static qvt_status read_all(FILE *file, const char *path, size_t max, char *text, qvt_error *error)
+static qvt_status read_whole_file(FILE *file, const char *path, size_t max, char *text, qvt_error *error)
 {
     struct text_source source;
     size_t len = 0;
@@ -84,7 +84,7 @@ qvt_status text_file_read(const char *path, size_t max, char **out, qvt_error *e
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
     }
 
-    qvt_status status = read_all(file, path, max, text, error);
+    qvt_status status = read_whole_file(file, path, max, text, error);
     fclose(file);
     if (status != QVT_OK) {
         free(text);

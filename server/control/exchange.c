@@ -25,7 +25,7 @@ static void publish_value(const struct exchange *exchange, const char *name, con
 }
 
 /* Publishes this tracker's value under its name, and its next page under "NAME/NUMBER". */
-static void publish_own(const struct exchange *exchange)
+static void publish_own_value(const struct exchange *exchange)
 {
     struct buf value = BUF_INIT;
     struct encoder encoder = {.out = &value};
@@ -49,7 +49,7 @@ static bool is_own(const struct exchange *exchange, const char *name)
 }
 
 /* Hands the values of the other trackers to the subject. */
-static qvt_status deliver_others(const struct exchange *exchange, const struct store_value *values, size_t count)
+static qvt_status deliver_other_values(const struct exchange *exchange, const struct store_value *values, size_t count)
 {
     size_t others = 0;
     struct store_value *of_others = malloc((count + 1) * sizeof *of_others);
@@ -81,7 +81,7 @@ static void on_collect(void *data, qvt_status status, const struct store_value *
     free(data);
 
     if (status == QVT_OK) {
-        status = deliver_others(asking.exchange, values, count);
+        status = deliver_other_values(asking.exchange, values, count);
     }
     asking.exchange->is_heard = status == QVT_OK;
     asking.on_done(asking.data, status);
@@ -106,7 +106,7 @@ void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *dat
     }
     *asking = (struct asking){exchange, on_done, data};
 
-    publish_own(exchange);
+    publish_own_value(exchange);
     replica_collect(exchange->replica, exchange->subject->key, on_collect, asking);
 }
 

@@ -48,7 +48,7 @@ static void on_connection(void *data, struct MHD_Connection *connection, void **
 }
 
 /* The route matcher decodes paths and parameters after it has split them. */
-static size_t leave_encoded(void *data, struct MHD_Connection *connection, char *text)
+static size_t keep_url_escapes(void *data, struct MHD_Connection *connection, char *text)
 {
     (void)data;
     (void)connection;
@@ -69,7 +69,7 @@ static struct MHD_Daemon *start_daemon(struct gateway *gateway)
     const unsigned flags =
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_TURBO | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_NO_THREAD_SAFETY;
     return MHD_start_daemon(flags, 0, NULL, NULL, intake_on_request, gateway, MHD_OPTION_URI_LOG_CALLBACK,
-                            intake_on_target, gateway, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, NULL,
+                            intake_on_target, gateway, MHD_OPTION_UNESCAPE_CALLBACK, keep_url_escapes, NULL,
                             MHD_OPTION_NOTIFY_COMPLETED, intake_on_completed, gateway, MHD_OPTION_NOTIFY_CONNECTION,
                             on_connection, gateway, MHD_OPTION_CONNECTION_LIMIT, (unsigned)options->connections_max,
                             MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)options->idle_timeout_ms / 1000,

@@ -134,7 +134,7 @@ void *intake_on_target(void *data, const char *target, struct MHD_Connection *co
 }
 
 /* Stops counting the body as unfinished, because it is parsed now or dropped. */
-static void leave_unfinished(struct request *request)
+static void uncount_unfinished_body(struct request *request)
 {
     if (request->body.len > 0) {
         request->gateway->unfinished_requests--;
@@ -197,7 +197,7 @@ static bool is_body_wanted(const struct request *request)
 
 static void drop_body(struct request *request)
 {
-    leave_unfinished(request);
+    uncount_unfinished_body(request);
     buf_deinit(&request->body);
 }
 
@@ -236,7 +236,7 @@ static enum MHD_Result append_body(struct request *request, const char *bytes, s
 static void serve(struct request *request)
 {
     request->dispatched = true;
-    leave_unfinished(request);
+    uncount_unfinished_body(request);
     if (request->body_len > request->gateway->options.body_bytes_max) {
         refuse_large(request);
     } else {
@@ -349,7 +349,7 @@ void intake_on_completed(void *data, struct MHD_Connection *connection, void **c
         event_stream_leave(request->stream);
     }
     if (!request->dispatched) {
-        leave_unfinished(request);
+        uncount_unfinished_body(request);
     }
 
     count_end(request);

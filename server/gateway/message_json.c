@@ -214,7 +214,7 @@ static void find_long_fields(struct level *level)
 
 /* ---- long messages: nesting ---- */
 
-static qvt_status decode_others(struct level *level)
+static qvt_status decode_other_fields(struct level *level)
 {
     struct finder finder = {.type = level->type->descriptor};
     struct buf others = BUF_INIT;
@@ -242,7 +242,7 @@ static qvt_status begin_level(struct long_json *json, const struct json_message_
     }
 
     arena_init(&level->memory, SIZE_MAX);
-    if (decode_others(level) != QVT_OK) {
+    if (decode_other_fields(level) != QVT_OK) {
         arena_deinit(&level->memory);
         return QVT_NO_MEMORY;
     }
@@ -302,7 +302,7 @@ static size_t write_long_field(struct long_json *json, struct level *level)
     return 0;
 }
 
-static size_t write_more(struct long_json *json)
+static size_t write_next_field(struct long_json *json)
 {
     struct level *level = &json->levels[json->depth - 1];
     if (level->next == level->type->descriptor->n_fields) {
@@ -320,7 +320,7 @@ bool long_json_write(struct long_json *json)
 {
     size_t written = 0;
     while (json->depth > 0 && json->writer.status == QVT_OK && written < LONG_JSON_PART) {
-        written += write_more(json);
+        written += write_next_field(json);
     }
     return json->depth == 0 || json->writer.status != QVT_OK;
 }

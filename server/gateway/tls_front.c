@@ -163,7 +163,7 @@ static void on_handle_closed(uv_handle_t *handle)
     gateway_closed_one(gateway);
 }
 
-static void leave_unused(struct tls_relay *relay)
+static void remove_from_unused_relays(struct tls_relay *relay)
 {
     if (!list_is_empty(&relay->unused_node)) {
         list_remove(&relay->unused_node);
@@ -179,7 +179,7 @@ static void close_relay(struct tls_relay *relay)
 
     /* An alert may say why. */
     (void)relay_end_send(&relay->outer);
-    leave_unused(relay);
+    remove_from_unused_relays(relay);
     relay_end_close(&relay->outer, on_handle_closed);
     relay_end_close(&relay->inner, on_handle_closed);
     uv_close((uv_handle_t *)&relay->timer, on_handle_closed);
@@ -230,7 +230,7 @@ static bool connect_to_daemon(struct tls_relay *relay)
 
     relay->handles++;
     uv_timer_stop(&relay->timer);
-    leave_unused(relay);
+    remove_from_unused_relays(relay);
     gateway_take_connection(relay->gateway, pair[1], &relay->peer, names);
     return true;
 }
@@ -404,7 +404,7 @@ static void update(struct tls_relay *relay)
 
 /* ---- all relays ---- */
 
-static void join_unused(struct tls_relay *relay)
+static void add_to_unused_relays(struct tls_relay *relay)
 {
     struct gateway *gateway = relay->gateway;
     struct tls_front *front = &gateway->front;
@@ -458,7 +458,7 @@ void tls_front_accept(struct gateway *gateway, int fd, const struct sockaddr_sto
     list_push_back(&gateway->front.relays, &relay->node);
     gateway->front.relay_count++;
     gateway->open_parts++;
-    join_unused(relay);
+    add_to_unused_relays(relay);
     update(relay);
 }
 

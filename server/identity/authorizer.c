@@ -181,7 +181,7 @@ const char *authorizer_name(const struct authorizer *authorizer, uint64_t caller
 }
 
 /* The proof in the old credentials with the same token and secret, or the same certificate name. */
-static const struct proof *find_same(const struct authorizer *authorizer, const struct proof *proof)
+static const struct proof *find_same_proof(const struct authorizer *authorizer, const struct proof *proof)
 {
     if (authorizer->credentials == NULL) {
         return NULL;
@@ -206,7 +206,7 @@ qvt_status authorizer_use(struct authorizer *authorizer, struct credentials *cre
 
     for (size_t i = 0; i < credentials->proof_count; i++) {
         struct proof *proof = &credentials->proofs[i];
-        const struct proof *same = find_same(authorizer, proof);
+        const struct proof *same = find_same_proof(authorizer, proof);
         if (same != NULL) {
             proof->number = same->number;
         } else {

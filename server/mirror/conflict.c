@@ -234,7 +234,7 @@ bool contents_differ(const struct version_contents *one, const struct version_co
            semver_compare(one->semver, other->semver) == 0;
 }
 
-static const struct mirror_silo *find_living(const struct version_set *set, silo_filter counts, const void *data)
+static const struct mirror_silo *find_living_member(const struct version_set *set, silo_filter counts, const void *data)
 {
     for (uint32_t i = 0; i < set->member_count; i++) {
         const struct mirror_silo *member = &set->members[i]->view;
@@ -253,7 +253,7 @@ const struct mirror_silo *contents_find_other(const struct actor_type *type, con
         const struct version_entry *entry = type->sets[i].version;
         const struct version_contents its = {&entry->semver, entry->fingerprint, entry->has_fingerprint};
         if (contents_differ(own, &its)) {
-            other = find_living(type->sets[i].set, counts, data);
+            other = find_living_member(type->sets[i].set, counts, data);
         }
     }
     return other;

@@ -449,7 +449,7 @@ static qvt_status list_entry(struct loss_search *loss, const struct audit_view *
     return QVT_OK;
 }
 
-static qvt_status list_all(struct loss_search *loss)
+static qvt_status list_lost_decisions(struct loss_search *loss)
 {
     const struct mirror *before = loss->before;
     for (struct image *image = mirror_first_of_kind(before, RECORD_KIND_ROLLOUT); image != NULL;
@@ -781,7 +781,7 @@ static qvt_status search_losses(struct loss_search *loss)
     QVT_TRY(audit_index_new(&loss->old_entries, loss->before));
     QVT_TRY(audit_index_new(&loss->new_entries, after));
 
-    QVT_TRY(list_all(loss));
+    QVT_TRY(list_lost_decisions(loss));
     QVT_TRY(keep_lost_decisions(loss));
     QVT_TRY(keep_lost_records(loss));
 

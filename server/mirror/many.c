@@ -18,7 +18,7 @@ struct mirror_read_view {
 
 /* ---- read views ---- */
 
-static void free_retired(struct mirror *mirror)
+static void free_retired_silos(struct mirror *mirror)
 {
     uint64_t oldest = UINT64_MAX;
     if (!list_is_empty(&mirror->read_views)) {
@@ -72,7 +72,7 @@ void mirror_read_view_free(struct mirror_read_view *view)
 
     struct mirror *mirror = view->mirror;
     list_remove(&view->link);
-    free_retired(mirror);
+    free_retired_silos(mirror);
     free(view);
 
     if (mirror->is_over && list_is_empty(&mirror->read_views)) {

@@ -125,7 +125,7 @@ static int compare_records(const void *a, const void *b)
 
 /* Orders DEAD silos by their time of death. The revision would not do, because an operator may have changed the record
  * later. */
-static int compare_dead(const void *a, const void *b)
+static int compare_death_times(const void *a, const void *b)
 {
     int64_t x = (*(struct record *const *)a)->silo->view.dead_since_us;
     int64_t y = (*(struct record *const *)b)->silo->view.dead_since_us;
@@ -148,7 +148,7 @@ static void relink_in_order(struct mirror *mirror, struct record **records, size
         }
     }
 
-    qsort(records, dead, sizeof(struct record *), compare_dead);
+    qsort(records, dead, sizeof(struct record *), compare_death_times);
     for (size_t i = 0; i < dead; i++) {
         list_remove(&records[i]->silo->dead_link);
         silo_link_dead(mirror, records[i]->silo);

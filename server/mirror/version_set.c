@@ -272,7 +272,7 @@ static uint64_t hash_build(const struct mirror_silo *silo)
     return table_hash(build.build_id, table_hash(build.service, 0));
 }
 
-static uint64_t hash_encoded(const struct mirror_silo *silo)
+static uint64_t hash_encoded_versions(const struct mirror_silo *silo)
 {
     return table_hash(silo->versions, hash_build(silo));
 }
@@ -476,7 +476,7 @@ static qvt_status new_set(struct version_index *index, const struct mirror_silo 
     }
 
     set->hash = hash_versions(silo);
-    set->encoded_hash = hash_encoded(silo);
+    set->encoded_hash = hash_encoded_versions(silo);
     table_add(&index->sets, set->hash, set);
     table_add(&index->encoded_sets, set->encoded_hash, set);
     join_family(index, set);
@@ -515,7 +515,7 @@ static qvt_status reserve_member(struct version_set *set)
  * silos differ in something that a set ignores, such as the name of an assembly. */
 struct version_set *version_set_find(const struct version_index *index, const struct mirror_silo *silo)
 {
-    struct version_set *set = table_find(&index->encoded_sets, hash_encoded(silo), has_same_bytes, silo);
+    struct version_set *set = table_find(&index->encoded_sets, hash_encoded_versions(silo), has_same_bytes, silo);
     if (set != NULL) {
         return set;
     }

@@ -64,7 +64,7 @@ static qvt_status list_all_types(struct draft *draft)
 
 /* Lets the change delete every record. It makes no overlays, because there may be 100,000 records and no command
  * follows in this batch. */
-static qvt_status delete_all(struct draft *draft)
+static qvt_status delete_all_records(struct draft *draft)
 {
     const struct mirror *mirror = draft->batch->mirror;
     struct change *change = &draft->change;
@@ -98,7 +98,7 @@ qvt_status propose_delete_cluster(struct draft *draft, const struct command *com
         return refuse_in_use(draft, request->cluster);
     }
 
-    QVT_TRY(delete_all(draft));
+    QVT_TRY(delete_all_records(draft));
     if (draft->change.delete_count == 0) {
         draft_answer_unchanged(draft, NULL, out);
         return QVT_OK;

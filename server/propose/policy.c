@@ -144,7 +144,7 @@ static Quark__Version__V1__Ramp *make_ramp(struct ramp_record *out, const Quark_
 }
 
 /* Keeps only the values that the policy sets itself. Keeps `inherits` only if it has an effect. */
-static void drop_inherited(policy_message *policy, struct rollout_settings *room)
+static void drop_inherited_values(policy_message *policy, struct rollout_settings *room)
 {
     const bool is_default = policy->actor_type[0] == '\0';
     if (is_default) {
@@ -174,7 +174,7 @@ qvt_status policy_put(struct draft *draft, const policy_message *asked, char *ac
     policy.base.n_unknown_fields = 0;
     policy.base.unknown_fields = NULL;
     policy.actor_type = actor_type;
-    drop_inherited(&policy, &settings);
+    drop_inherited_values(&policy, &settings);
 
     return draft_put_message(draft, RECORD_KIND_POLICY, RECORD_FIELD_POLICY, qvt_slice_text(actor_type), &policy.base);
 }

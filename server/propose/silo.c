@@ -392,7 +392,7 @@ static bool has_field(qvt_slice record, qvt_slice encoded_field)
 
 /* Finds the first field that the request sets, and whose encoding the record does not have. *number is 0 if there is
  * none. */
-static qvt_status find_changed(qvt_slice record, const Quark__Version__V1__SiloInfo *asked, uint32_t *number)
+static qvt_status find_changed_field(qvt_slice record, const Quark__Version__V1__SiloInfo *asked, uint32_t *number)
 {
     Quark__Version__V1__SiloInfo fixed;
     silo_info_copy_input(&fixed, asked);
@@ -441,12 +441,12 @@ static bool has_versions(const struct mirror_silo *silo, const struct map *asked
 
 /* Finds a field that only a registration sets, and that has another value in the request than in the record. *number
  * is 0 if there is none. Equal values are fine, because people send a whole record back with some fields changed. */
-static qvt_status find_fixed(const struct mirror_silo *silo, const Quark__Version__V1__SiloInfo *asked,
-                             uint32_t *number)
+static qvt_status find_fixed_field(const struct mirror_silo *silo, const Quark__Version__V1__SiloInfo *asked,
+                                   uint32_t *number)
 {
     const Google__Protobuf__Duration *lease = asked->lease_ttl;
     struct map versions = {NULL, 0};
-    QVT_TRY(find_changed(image_value(silo->image), asked, number));
+    QVT_TRY(find_changed_field(image_value(silo->image), asked, number));
     if (*number != 0 && *number < SILO_INFO_FIELD_PEER_PORT) {
         return QVT_OK; /* the error names these fields first */
     }
@@ -463,14 +463,15 @@ static qvt_status find_fixed(const struct mirror_silo *silo, const Quark__Versio
 
 /* Refuses an update that would change a field which only a registration sets. With a mask, other fields do not count
  * (google.aip.dev/134). */
-static qvt_status check_fixed(const struct draft *draft, const update_request *request, const struct mirror_silo *silo)
+static qvt_status check_fixed_fields(const struct draft *draft, const update_request *request,
+                                     const struct mirror_silo *silo)
 {
     uint32_t number;
     if (request->update_mask != NULL && request->update_mask->n_paths > 0) {
         return QVT_OK;
     }
 
-    QVT_TRY(find_fixed(silo, request->silo, &number));
+    QVT_TRY(find_fixed_field(silo, request->silo, &number));
     if (number == 0) {
         return QVT_OK;
     }
@@ -502,7 +503,7 @@ static qvt_status apply_update(struct draft *draft, const update_request *reques
     QVT_TRY(incarnation_check(mirror_incarnation(silo), silo_id, request->incarnation, needs_living_silo(patch),
                               draft->error));
     QVT_TRY(draft_check_etag(draft, silo->etag));
-    QVT_TRY(check_fixed(draft, request, silo));
+    QVT_TRY(check_fixed_fields(draft, request, silo));
     if ((patch->fields & SILO_PATCH_STATUS) != 0) {
         QVT_TRY(incarnation_check_status(mirror_incarnation(silo), silo_id, patch->status, draft->error));
     }

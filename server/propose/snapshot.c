@@ -174,8 +174,9 @@ static qvt_status put_absent(struct restore *restore, qvt_slice silo_id, enum pr
 
 /* Restores what operators set for a registered silo. In another history, its record counts as newer only if operators
  * set something else, because a registration alone decides nothing. */
-static qvt_status put_known(struct restore *restore, const struct mirror_silo *silo, enum proto_scheduling by_operator,
-                            bool drains, enum proto_restore_outcome *out)
+static qvt_status restore_registered_silo(struct restore *restore, const struct mirror_silo *silo,
+                                          enum proto_scheduling by_operator, bool drains,
+                                          enum proto_restore_outcome *out)
 {
     struct mirror_silo restored = *silo;
     if (by_operator != SCHEDULING_UNSPECIFIED) {
@@ -213,7 +214,7 @@ static qvt_status restore_silo(struct restore *restore, const record_message *re
         *out = RESTORE_OUTCOME_CREATED;
         QVT_TRY(put_absent(restore, silo_id, by_operator));
     } else if (silo != NULL && (drains || by_operator != SCHEDULING_UNSPECIFIED)) {
-        QVT_TRY(put_known(restore, silo, by_operator, drains, out));
+        QVT_TRY(restore_registered_silo(restore, silo, by_operator, drains, out));
     }
 
     if (drained && !drains && *out != RESTORE_OUTCOME_NEWER) {
@@ -265,7 +266,7 @@ static qvt_status check_not_seen(struct restore *restore, const record_message *
     return status;
 }
 
-static qvt_status restore_one(struct restore *restore, const Quark__Version__V1__SnapshotRecord *item)
+static qvt_status restore_record(struct restore *restore, const Quark__Version__V1__SnapshotRecord *item)
 {
     const struct change *change = &restore->draft->change;
     size_t puts = change->put_count;
@@ -318,7 +319,7 @@ static qvt_status check_restore(const struct restore *restore)
     return QVT_OK;
 }
 
-static qvt_status propose_restored(struct restore *restore, struct proposal *out)
+static qvt_status propose_restored_records(struct restore *restore, struct proposal *out)
 {
     const restore_request *request = restore->request;
     const struct write_meta meta = {&request->base, "", "", request->who, request->why};
@@ -328,7 +329,7 @@ static qvt_status propose_restored(struct restore *restore, struct proposal *out
     const char *cluster = request->cluster[0] == '\0' ? "default" : request->cluster;
     QVT_TRY(wire_put_text(&restore->report, RESTORE_REPORT_FIELD_CLUSTER, qvt_slice_text(cluster)));
     for (size_t i = 0; i < request->snapshot->n_records; i++) {
-        QVT_TRY(restore_one(restore, request->snapshot->records[i]));
+        QVT_TRY(restore_record(restore, request->snapshot->records[i]));
     }
 
     QVT_TRY(check_restore(restore));
@@ -340,7 +341,7 @@ qvt_status propose_snapshot(struct draft *draft, const struct command *command, 
 {
     const restore_request *request = command->restore_snapshot;
     struct restore restore = {.draft = draft, .request = request};
-    qvt_status status = propose_restored(&restore, out);
+    qvt_status status = propose_restored_records(&restore, out);
     images_deinit(&restore.set);
     images_deinit(&restore.seen);
     buf_deinit(&restore.report);

@@ -108,7 +108,7 @@ bool silo_view_share_type(const struct mirror_silo *a, const struct mirror_silo 
 
 /* ---- the view ---- */
 
-static enum proto_homed find_homed(qvt_slice versions)
+static enum proto_homed find_homed_mode(qvt_slice versions)
 {
     enum proto_homed homed = HOMED_NOT;
     struct silo_view_version version;
@@ -162,7 +162,7 @@ qvt_status silo_view_parse(struct mirror_silo *out, struct image *image)
     };
 
     if (out->peer_port != 0) {
-        out->homed = find_homed(out->versions);
+        out->homed = find_homed_mode(out->versions);
     }
     if (out->status == SILO_STATUS_DEAD && out->dead_since_us == 0) {
         out->dead_since_us = image_origin(image).time_us;

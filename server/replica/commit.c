@@ -68,7 +68,7 @@ size_t list_count(const struct list *list, size_t most)
 }
 
 /* Answers the command and frees it. If error is NULL, the answer is OK, with the proposal's record. */
-static void answer_pending(struct replica *replica, struct pending *pending, const qvt_error *error)
+static void answer_command(struct replica *replica, struct pending *pending, const qvt_error *error)
 {
     struct replica_outcome outcome = {
         .status = error == NULL ? QVT_OK : error->status,
@@ -91,7 +91,7 @@ static void answer_pending(struct replica *replica, struct pending *pending, con
     free(pending);
 }
 
-static struct pending *take_first_pending(struct list *list)
+static struct pending *take_first_command(struct list *list)
 {
     struct pending *pending = LIST_ENTRY(list->next, struct pending, link);
     list_remove(&pending->link);
@@ -99,7 +99,7 @@ static struct pending *take_first_pending(struct list *list)
 }
 
 /* A registration that changes nothing still renews the lease. */
-static void renew_unchanged(struct replica *replica, const struct pending *pending)
+static void renew_unchanged_silo(struct replica *replica, const struct pending *pending)
 {
     bool unchanged = pending->refusal == NULL && pending->proposal.change == NULL && pending->proposal.image != NULL;
     if (pending->command.kind != COMMAND_REGISTER_SILO || !unchanged) {
@@ -130,7 +130,7 @@ static void requeue_commands(struct replica *replica, struct list *commands)
     }
 }
 
-static void requeue_proposed(struct replica *replica)
+static void requeue_proposed_commands(struct replica *replica)
 {
     requeue_commands(replica, &replica->proposed);
 }
@@ -143,7 +143,7 @@ static bool depends_on_append(const struct pending *pending)
 /* Answers all proposed commands. If the append failed with `error`, the commands that depend on it get that error.
  * The other refusals and no-ops keep their own answer. With a shared store they are proposed again instead, because
  * nothing has confirmed the mirror's head. */
-static void answer_proposed(struct replica *replica, const qvt_error *error)
+static void answer_proposed_commands(struct replica *replica, const qvt_error *error)
 {
     struct list done;
     struct list again;
@@ -152,19 +152,19 @@ static void answer_proposed(struct replica *replica, const qvt_error *error)
     list_init(&again);
 
     while (!list_is_empty(&replica->proposed)) {
-        struct pending *pending = take_first_pending(&replica->proposed);
+        struct pending *pending = take_first_command(&replica->proposed);
         bool failed = error != NULL && depends_on_append(pending);
         list_push_back(unchecked && !failed ? &again : &done, &pending->link);
     }
     requeue_commands(replica, &again);
 
     while (!list_is_empty(&done)) {
-        struct pending *pending = take_first_pending(&done);
+        struct pending *pending = take_first_command(&done);
         if (error != NULL && depends_on_append(pending)) {
-            answer_pending(replica, pending, error);
+            answer_command(replica, pending, error);
         } else {
-            renew_unchanged(replica, pending);
-            answer_pending(replica, pending, pending->refusal);
+            renew_unchanged_silo(replica, pending);
+            answer_command(replica, pending, pending->refusal);
         }
     }
 }
@@ -175,11 +175,11 @@ void replica_refuse_all(struct replica *replica, const qvt_error *error)
     struct list all;
     list_init(&all);
     while (!list_is_empty(&replica->queue)) {
-        list_push_back(&all, &take_first_pending(&replica->queue)->link);
+        list_push_back(&all, &take_first_command(&replica->queue)->link);
     }
 
     while (!list_is_empty(&all)) {
-        answer_pending(replica, take_first_pending(&all), error);
+        answer_command(replica, take_first_command(&all), error);
     }
 }
 
@@ -230,7 +230,7 @@ static void add_leases_of_put(struct replica *replica, const struct change *chan
 }
 
 /* Ends the lease of a living silo whose cluster is deleted. If the store is not shared, replica_end_lease does that. */
-static void add_lease_of_deleted(struct replica *replica, qvt_slice silo_id)
+static void end_lease_of_deleted_silo(struct replica *replica, qvt_slice silo_id)
 {
     const struct mirror_silo *silo = mirror_silo(replica->mirror, silo_id);
     if (silo != NULL && silo->status != SILO_STATUS_DEAD) {
@@ -278,7 +278,7 @@ static qvt_status prepare_append(struct replica *replica)
         }
         for (size_t k = 0; store_is_shared(replica->store) && k < changes[i]->delete_count; k++) {
             if (changes[i]->deletes[k].kind == RECORD_KIND_SILO) {
-                add_lease_of_deleted(replica, changes[i]->deletes[k].key);
+                end_lease_of_deleted_silo(replica, changes[i]->deletes[k].key);
             }
         }
     }
@@ -335,7 +335,7 @@ bool replica_apply_change(struct replica *replica, struct change *change)
 /* ---- proposing ---- */
 
 /* Refuses a command that its caller no longer wants, or that must wait for the recovery from a loss of data. */
-static qvt_status check_pending(const struct replica *replica, const struct pending *pending, qvt_error *error)
+static qvt_status check_command(const struct replica *replica, const struct pending *pending, qvt_error *error)
 {
     if (pending->command.check_wanted != NULL) {
         QVT_TRY(pending->command.check_wanted(pending->data, error));
@@ -345,14 +345,14 @@ static qvt_status check_pending(const struct replica *replica, const struct pend
 
 /* Proposes the command, and keeps its proposal or its refusal until the batch ends. If there is no memory to keep a
  * refusal, the command is answered at once. */
-static void propose_pending(struct replica *replica, struct pending *pending)
+static void propose_command(struct replica *replica, struct pending *pending)
 {
     size_t before;
     (void)batch_changes(replica->batch, &before);
     pending->depends = before > 0;
 
     qvt_error error;
-    qvt_status status = check_pending(replica, pending, &error);
+    qvt_status status = check_command(replica, pending, &error);
     if (status == QVT_OK) {
         status = batch_propose(replica->batch, &pending->command, store_wall_us(replica->store), replica->entropy,
                                &pending->proposal, &error);
@@ -360,7 +360,7 @@ static void propose_pending(struct replica *replica, struct pending *pending)
     if (status != QVT_OK) {
         pending->refusal = malloc(sizeof *pending->refusal);
         if (pending->refusal == NULL) {
-            answer_pending(replica, pending, &replica_no_memory);
+            answer_command(replica, pending, &replica_no_memory);
             return;
         }
         *pending->refusal = error;
@@ -431,7 +431,7 @@ static void on_appended(struct replica *replica, const qvt_error *error)
     }
 
     end_batch(replica);
-    answer_proposed(replica, error);
+    answer_proposed_commands(replica, error);
 }
 
 /* Another replica appended first. Applies the missed changes, or reloads the mirror if the store did not send them. */
@@ -445,7 +445,7 @@ static void on_conflict(struct replica *replica, struct change *const *missed, s
     }
 
     end_batch(replica);
-    requeue_proposed(replica);
+    requeue_proposed_commands(replica);
     if (!is_in_step) {
         replica_reload(replica);
     }
@@ -467,13 +467,13 @@ static void on_unmet(struct replica *replica)
             list_push_back(&expiries, &pending->link);
         }
     }
-    requeue_proposed(replica);
+    requeue_proposed_commands(replica);
 
     while (!list_is_empty(&expiries)) {
-        struct pending *pending = take_first_pending(&expiries);
+        struct pending *pending = take_first_command(&expiries);
         proposal_deinit(&pending->proposal);
         pending->proposal.position = *mirror_head(replica->mirror);
-        answer_pending(replica, pending, NULL);
+        answer_command(replica, pending, NULL);
     }
 }
 
@@ -486,7 +486,7 @@ static void on_uncertain(struct replica *replica)
                         refusal[0] == '\0' ? "" : ". ", refusal);
 
     end_batch(replica);
-    answer_proposed(replica, &error);
+    answer_proposed_commands(replica, &error);
     replica_reload(replica);
 }
 
@@ -518,7 +518,7 @@ static void on_append(void *data, enum store_append_outcome outcome, struct chan
     case STORE_UNMET: on_unmet(replica); break;
     case STORE_FAILED:
         end_batch(replica);
-        answer_proposed(replica, error);
+        answer_proposed_commands(replica, error);
         break;
     case STORE_UNCERTAIN: on_uncertain(replica); break;
     }
@@ -530,7 +530,7 @@ static void on_append(void *data, enum store_append_outcome outcome, struct chan
 static void fail_all_without_memory(struct replica *replica)
 {
     end_batch(replica);
-    answer_proposed(replica, &replica_no_memory);
+    answer_proposed_commands(replica, &replica_no_memory);
     replica_refuse_all(replica, &replica_no_memory);
 }
 
@@ -547,18 +547,18 @@ static void on_head(void *data, qvt_status status, const struct position *head)
     if (status != QVT_OK) {
         qvt_error error;
         replica_refusal(&error, "STORE_UNAVAILABLE", replica_explain_silence(replica));
-        requeue_proposed(replica);
+        requeue_proposed_commands(replica);
         replica_refuse_all(replica, &error);
     } else if (position_equal(head, &replica->expected)) {
         replica_answered(replica);
         if (replica->batch_format == store_format(replica->log)) {
-            answer_proposed(replica, NULL);
+            answer_proposed_commands(replica, NULL);
         } else {
-            requeue_proposed(replica);
+            requeue_proposed_commands(replica);
         }
     } else {
         replica_answered(replica);
-        requeue_proposed(replica);
+        requeue_proposed_commands(replica);
         if (replica->phase == REPLICA_READY) {
             replica_judge_head(replica, &replica->expected, head);
         }
@@ -567,11 +567,11 @@ static void on_head(void *data, qvt_status status, const struct position *head)
     finish_callback(replica);
 }
 
-static void answer_unchanged(struct replica *replica)
+static void answer_empty_batch(struct replica *replica)
 {
     end_batch(replica);
     if (!store_is_shared(replica->store)) {
-        answer_proposed(replica, NULL);
+        answer_proposed_commands(replica, NULL);
         replica_wake_for_queue(replica);
         return;
     }
@@ -683,13 +683,13 @@ void replica_flush(struct replica *replica)
         return;
     }
     while (!list_is_empty(&replica->queue) && has_room(replica) && !needs_next_batch(replica)) {
-        propose_pending(replica, take_first_pending(&replica->queue));
+        propose_command(replica, take_first_command(&replica->queue));
     }
 
     size_t count;
     (void)batch_changes(replica->batch, &count);
     if (count == 0) {
-        answer_unchanged(replica);
+        answer_empty_batch(replica);
     } else {
         append_batch(replica);
     }

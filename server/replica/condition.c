@@ -42,7 +42,7 @@ void replica_judge_heard(struct replica *replica, struct live_silo *live, const 
     }
 }
 
-static void suspect_silent(struct replica *replica)
+static void suspect_silent_silos(struct replica *replica)
 {
     struct live_silo *live;
     while ((live = live_silos_take_late(&replica->live_silos, replica_now_us(replica))) != NULL) {
@@ -114,7 +114,7 @@ static void send_conditions(struct replica *replica, enum condition kind)
 
 void replica_check_conditions(struct replica *replica)
 {
-    suspect_silent(replica);
+    suspect_silent_silos(replica);
     send_conditions(replica, CONDITION_SUSPECT);
     send_conditions(replica, CONDITION_UNHEALTHY);
 }

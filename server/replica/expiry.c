@@ -94,7 +94,7 @@ static bool awaits_agent(const struct replica *replica, const struct live_silo *
 }
 
 /* Collects the lapsed silos that the log still shows as alive, up to the limit of one change. NULL: out of memory. */
-static struct bulk_command *collect_lapsed(struct replica *replica, const uint64_t *incarnations, size_t count)
+static struct bulk_command *collect_lapsed_silos(struct replica *replica, const uint64_t *incarnations, size_t count)
 {
     size_t most = replica->limits.bulk_silos;
     struct bulk_command *bulk = bulk_command_new(replica, &replica->expiring, min_size(count, most));
@@ -191,7 +191,7 @@ static void retry_expiry_later(struct replica *replica)
     replica_recheck_at(replica, replica->expiry_us);
 }
 
-static void judge_lapsed(struct replica *replica, qvt_status status, const uint64_t *incarnations, size_t count)
+static void judge_lapsed_leases(struct replica *replica, qvt_status status, const uint64_t *incarnations, size_t count)
 {
     bool paused = mirror_counts(replica->mirror)->expiry_paused;
     if (replica->phase != REPLICA_READY || (status == QVT_OK && count == 0 && !paused)) {
@@ -210,7 +210,7 @@ static void judge_lapsed(struct replica *replica, qvt_status status, const uint6
         return;
     }
 
-    struct bulk_command *bulk = collect_lapsed(replica, incarnations, count);
+    struct bulk_command *bulk = collect_lapsed_silos(replica, incarnations, count);
     if (bulk == NULL) {
         retry_expiry_later(replica);
         return;
@@ -234,7 +234,7 @@ static void on_lapsed(void *data, qvt_status status, const uint64_t *incarnation
     replica->asked--;
     replica->expiring = false;
 
-    judge_lapsed(replica, status, incarnations, count);
+    judge_lapsed_leases(replica, status, incarnations, count);
     if (replica->phase != REPLICA_CLOSING) {
         replica_wake(replica);
     }

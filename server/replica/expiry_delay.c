@@ -253,8 +253,8 @@ static uint8_t find_silent_team(const struct cluster_limits *limits, const struc
 }
 
 /* Adds an expected silo to the counts of the cluster and of its team. */
-static void count_expected(const struct replica *replica, const struct live_silo *live, int64_t now_us,
-                           struct lapse_counts *counts, struct team_counts *team)
+static void count_expected_silo(const struct replica *replica, const struct live_silo *live, int64_t now_us,
+                                struct lapse_counts *counts, struct team_counts *team)
 {
     bool lapsed = live_silo_end_us(live) <= now_us || (counts->paused && has_less_lease_left(replica, live, 1));
     bool late = live_silo_is_late(live, now_us) || has_less_lease_left(replica, live, live->ttl_ms / 2) ||
@@ -308,7 +308,7 @@ static struct lapse_counts count_silos(struct replica *replica, bool paused)
             replica_refresh(replica, live);
         }
         if ((paused && live->member && !live->leaving) || (!paused && was_alive(live, began_us))) {
-            count_expected(replica, live, now_us, &counts, &teams[live->team]);
+            count_expected_silo(replica, live, now_us, &counts, &teams[live->team]);
         }
     }
 
@@ -317,8 +317,8 @@ static struct lapse_counts count_silos(struct replica *replica, bool paused)
 }
 
 /* Counts silos as lapsed that were heard here, but whose leases the store reports as over. They would expire too. */
-static void count_unconfirmed(struct replica *replica, const uint64_t *incarnations, size_t count,
-                              struct lapse_counts *counts)
+static void count_unconfirmed_silos(struct replica *replica, const uint64_t *incarnations, size_t count,
+                                    struct lapse_counts *counts)
 {
     int64_t now_us = replica_now_us(replica);
     for (size_t i = 0; i < count; i++) {
@@ -352,7 +352,7 @@ enum lapse_verdict replica_judge_lapsed(struct replica *replica, const uint64_t 
 
     struct lapse_counts counts = count_silos(replica, paused);
     if (!paused) {
-        count_unconfirmed(replica, incarnations, count, &counts);
+        count_unconfirmed_silos(replica, incarnations, count, &counts);
     }
     enum lapse_verdict verdict = expiry_delay_decide(&replica->limits, &counts);
 

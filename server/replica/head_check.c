@@ -90,7 +90,7 @@ static void fail_wait(struct sync_wait *wait, const char *reason, const char *wh
 }
 
 /* Moves all waits to `out`. The caller walks that list, because callbacks may add to replica->waits. */
-static void take_all(struct replica *replica, struct list *out)
+static void take_all_waits(struct replica *replica, struct list *out)
 {
     list_init(out);
     while (!list_is_empty(&replica->waits)) {
@@ -129,7 +129,7 @@ static bool must_ask_again(const struct replica *replica, const struct sync_wait
 void replica_sync_settle(struct replica *replica)
 {
     struct list all;
-    take_all(replica, &all);
+    take_all_waits(replica, &all);
 
     while (!list_is_empty(&all)) {
         struct sync_wait *wait = take_first(&all);
@@ -163,7 +163,7 @@ static void mark_waits_asked(struct replica *replica)
 static void set_wait_targets(struct replica *replica, const struct position *head)
 {
     struct list all;
-    take_all(replica, &all);
+    take_all_waits(replica, &all);
 
     while (!list_is_empty(&all)) {
         struct sync_wait *wait = take_first(&all);
@@ -187,7 +187,7 @@ static void set_wait_targets(struct replica *replica, const struct position *hea
 void replica_sync_refuse_all(struct replica *replica)
 {
     struct list all;
-    take_all(replica, &all);
+    take_all_waits(replica, &all);
     while (!list_is_empty(&all)) {
         fail_wait(take_first(&all), "SHUTTING_DOWN", "the tracker is stopping");
     }

@@ -2,7 +2,7 @@
  *
  * 1. renew_lease checks the silo's incarnation against the mirror, and asks the store to renew the lease.
  * 2. on_renew checks the silo again, and records the heartbeat and its report in the live silo (live_silo.h).
- * 3. end_renewed answers.
+ * 3. finish_after_renewal answers.
  *
  * Nothing is written to the log, unless another silo at the same address has displaced this one. The heartbeat then
  * shows that the silo lives, so it is offered to callers again.
@@ -54,8 +54,8 @@ static void answer_beat(struct replica *replica, const struct beat *beat, const 
 }
 
 /* Checks the silo again after the renewal, because it may have left or been superseded meanwhile. */
-static qvt_status check_renewed(const struct beat *beat, const struct mirror_silo *silo, qvt_status status,
-                                uint32_t remaining_ms, qvt_error *error)
+static qvt_status check_silo_after_renewal(const struct beat *beat, const struct mirror_silo *silo, qvt_status status,
+                                           uint32_t remaining_ms, qvt_error *error)
 {
     if (status != QVT_OK) {
         const char *refusal = store_refusal(beat->replica->log);
@@ -93,7 +93,7 @@ static void on_offered(void *data, const struct replica_outcome *outcome)
 
 /* A displaced silo is offered to callers again before its heartbeat is answered. That is skipped while the replica
  * loads or closes, because the command would have to wait. */
-static void end_renewed(struct beat *beat, const struct mirror_silo *silo, uint32_t remaining_ms)
+static void finish_after_renewal(struct beat *beat, const struct mirror_silo *silo, uint32_t remaining_ms)
 {
     if (beat->replica->phase != REPLICA_READY || !address_is_displaced(silo->scheduling, silo->displaced_by)) {
         end_beat(beat, NULL, remaining_ms, silo);
@@ -147,9 +147,9 @@ static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
         replica_answered(replica);
     }
 
-    if (check_renewed(beat, silo, status, remaining_ms, &error) == QVT_OK) {
+    if (check_silo_after_renewal(beat, silo, status, remaining_ms, &error) == QVT_OK) {
         replica_record_heartbeat(replica, silo, &beat->report);
-        end_renewed(beat, silo, remaining_ms);
+        finish_after_renewal(beat, silo, remaining_ms);
     } else {
         refuse_or_retry(beat, &error);
     }

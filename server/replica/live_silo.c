@@ -246,7 +246,7 @@ void replica_refresh(struct replica *replica, struct live_silo *live)
 
 /* ---- following changes ---- */
 
-static void want_as_recorded(struct live_silo *live, const struct mirror_silo *silo)
+static void reset_conditions_to_record(struct live_silo *live, const struct mirror_silo *silo)
 {
     live->conditions[CONDITION_SUSPECT].wanted = silo->suspect;
     live->conditions[CONDITION_UNHEALTHY].wanted = silo->unhealthy;
@@ -261,7 +261,7 @@ static struct live_silo *ensure_live_silo(struct replica *replica, const struct 
             QVT_OK) {
             return NULL;
         }
-        want_as_recorded(live, silo);
+        reset_conditions_to_record(live, silo);
     }
 
     live->team = silo->team;
@@ -286,7 +286,7 @@ static struct live_silo *update_live_silo(struct replica *replica, const struct 
     }
 
     live_silos_replace(&replica->live_silos, live, now->incarnation, now->id, now->lease_ttl_ms, now_us);
-    want_as_recorded(live, now);
+    reset_conditions_to_record(live, now);
     live->team = now->team;
     return live;
 }

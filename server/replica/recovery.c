@@ -359,8 +359,8 @@ static void time_awaited_drains(struct replica *replica, const struct mirror *mi
 }
 
 /* Keeps the records of the mirror that `next` lacks. NO_MEMORY. */
-static qvt_status keep_lost(struct replica *replica, const struct store_snapshot *snapshot, const struct mirror *next,
-                            const struct change *after_loss)
+static qvt_status keep_lost_records(struct replica *replica, const struct store_snapshot *snapshot,
+                                    const struct mirror *next, const struct change *after_loss)
 {
     struct replica_put_back *put_back = &replica->put_back;
     if (was_emptied_on_purpose(replica, snapshot, next, after_loss)) {
@@ -392,7 +392,7 @@ qvt_status replica_keep_lost_records(struct replica *replica, const struct store
 {
     time_awaited_drains(replica, next);
     if (store_is_shared(replica->store) && mirror_head(replica->mirror)->revision > 0) {
-        QVT_TRY(keep_lost(replica, snapshot, next, after_loss));
+        QVT_TRY(keep_lost_records(replica, snapshot, next, after_loss));
     }
 
     update_found_empty(replica, snapshot);
@@ -536,7 +536,7 @@ static qvt_status make_refill(struct replica *replica, const struct images *kept
     return status;
 }
 
-static qvt_status list_refilled(const struct mirror *mirror, struct images *out)
+static qvt_status list_records_for_refill(const struct mirror *mirror, struct images *out)
 {
     struct image *image = mirror_record_after(mirror, 0, qvt_slice_make(NULL, 0));
     for (; image != NULL; image = mirror_record_after(mirror, image_kind(image), image_key(image))) {
@@ -550,7 +550,7 @@ static qvt_status list_refilled(const struct mirror *mirror, struct images *out)
 static qvt_status prepare_refill(struct replica *replica)
 {
     struct images kept = {.table = {NULL, 0, 0}};
-    qvt_status status = list_refilled(replica->mirror, &kept);
+    qvt_status status = list_records_for_refill(replica->mirror, &kept);
     if (status == QVT_OK) {
         status = make_refill(replica, &kept, &replica->refill);
     }

@@ -15,7 +15,7 @@ struct memory_cluster {
     struct position head;
     struct images records;
     struct history history; /* the changes that made the records */
-    struct table deleted;   /* images that the deletion of the cluster has left for free_some */
+    struct table deleted;   /* images that the deletion of the cluster has left for free_next_records */
     size_t cursor;          /* the images of `deleted` before this cursor are freed */
 };
 
@@ -29,7 +29,7 @@ static struct memory_cluster *cluster_of(struct store_log *log)
     return (struct memory_cluster *)(void *)local_log_of(log)->cluster;
 }
 
-static bool free_deleted(struct memory_cluster *cluster, size_t count)
+static bool free_deleted_records(struct memory_cluster *cluster, size_t count)
 {
     while (count-- > 0) {
         struct image *image = table_next(&cluster->deleted, &cluster->cursor);
@@ -43,14 +43,14 @@ static bool free_deleted(struct memory_cluster *cluster, size_t count)
     return false;
 }
 
-static bool free_some(struct store_log *log, size_t count)
+static bool free_next_records(struct store_log *log, size_t count)
 {
-    return free_deleted(cluster_of(log), count);
+    return free_deleted_records(cluster_of(log), count);
 }
 
 static void free_cluster(struct memory_cluster *cluster)
 {
-    (void)free_deleted(cluster, SIZE_MAX);
+    (void)free_deleted_records(cluster, SIZE_MAX);
     images_deinit(&cluster->records);
     history_deinit(&cluster->history);
     local_free_cluster(&cluster->local);
@@ -207,7 +207,7 @@ static const struct store_ops memory_ops = {
     .append = append_changes,
     .head = head,
     .forget = forget,
-    .free_some = free_some,
+    .free_some = free_next_records,
     .leases = &local_lease_ops,
     .publish = local_publish,
     .collect = local_collect,

@@ -115,8 +115,8 @@ qvt_mutant(time_of_step_before server/control/rollouts/rollout.c
     "if (is_new_step || has_crashed ||"
     "if (has_crashed ||" --releases)
 qvt_mutant(silence_passes common/rules/rollouts/rollout_plan.c
-    "find_flagged(question, ROLLOUT_SILENT, plan)"
-    "find_flagged(question, 0, plan)" --releases)
+    "find_flagged_type(question, ROLLOUT_SILENT, plan)"
+    "find_flagged_type(question, 0, plan)" --releases)
 qvt_mutant(crashes_unseen server/propose/guard/crashes.c
     "&& has_crashed(draft, before, now)"
     "&& has_crashed(draft, NULL, now)" --releases)

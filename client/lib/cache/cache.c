@@ -282,7 +282,7 @@ static qvt_status build_snapshot(struct cache *cache, struct snapshot **out)
 }
 
 /* Call this when the snapshot that showed the replaced objects has been swapped out. */
-static void retire_replaced(struct cache *cache)
+static void retire_replaced_objects(struct cache *cache)
 {
     struct retired *retired;
     while ((retired = cache->replaced.first) != NULL) {
@@ -310,7 +310,7 @@ static bool publish(struct cache *cache)
     if (before != NULL) {
         retire_push(&cache->retired, &before->retired, &before->answer, free_snapshot);
     }
-    retire_replaced(cache);
+    retire_replaced_objects(cache);
 
     const qvt_client_options *options = &cache->client->options;
     if (options->on_snapshot != NULL) {
@@ -399,7 +399,7 @@ void cache_unpublish(struct cache *cache)
         retire_push(&cache->retired, &snapshot->retired, &snapshot->answer, free_snapshot);
     }
     drop_cached_cluster(cache);
-    retire_replaced(cache);
+    retire_replaced_objects(cache);
 }
 
 /* ---- queries ---- */
@@ -432,7 +432,7 @@ void cache_watch_anyway(struct cache *cache, const char *actor_type)
     }
 }
 
-static struct cached_query *find_same(const struct cache *cache, const struct cached_query *query)
+static struct cached_query *find_equal_query(const struct cache *cache, const struct cached_query *query)
 {
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
@@ -460,7 +460,7 @@ static bool keep_query(struct cache *cache, struct cached_query *query)
 }
 
 /* kept: the equal query that the cache keeps, or NULL. */
-static void note_answered(struct cache *cache, const struct cached_query *query, struct cached_query *kept)
+static void note_query_answered(struct cache *cache, const struct cached_query *query, struct cached_query *kept)
 {
     if (kept == NULL) {
         client_demand_note(&cache->demand, query, query->extra);
@@ -486,7 +486,7 @@ void cache_add_query(struct cached_query *query)
         cache_start(cache);
     }
 
-    struct cached_query *kept = find_same(cache, query);
+    struct cached_query *kept = find_equal_query(cache, query);
     if (kept != NULL) {
         kept->extra += query->extra;
     } else if (keep_query(cache, query)) {
@@ -495,7 +495,7 @@ void cache_add_query(struct cached_query *query)
 
     /* Only an answered query is surely valid. The tracker would end a watch that reports an invalid one. */
     if (query->extra > 0) {
-        note_answered(cache, query, kept);
+        note_query_answered(cache, query, kept);
     }
     if (kept != query) {
         free(query);

@@ -159,7 +159,7 @@ static void leave(struct cached_type *type, const char *silo_id)
     }
 }
 
-static void leave_all(struct cached_cluster *cached, const struct cached_silo *silo)
+static void remove_silo_from_types(struct cached_cluster *cached, const struct cached_silo *silo)
 {
     const struct version_set *set = silo->versions->set;
     for (size_t i = 0; i < set->count; i++) {
@@ -171,7 +171,7 @@ static void leave_all(struct cached_cluster *cached, const struct cached_silo *s
     }
 }
 
-static qvt_status join_all(struct cached_cluster *cached, struct cached_silo *silo)
+static qvt_status add_silo_to_types(struct cached_cluster *cached, struct cached_silo *silo)
 {
     const struct version_set *set = silo->versions->set;
     for (uint32_t i = 0; i < set->count; i++) {
@@ -188,7 +188,7 @@ static void remove_silo(struct cached_cluster *cached, const char *silo_id)
 {
     struct cached_silo *silo = table_find_named(&cached->silos, silo_name, silo_id);
     if (silo != NULL) {
-        leave_all(cached, silo);
+        remove_silo_from_types(cached, silo);
         table_remove_named(&cached->silos, silo_id, silo);
         free_silo(silo);
     }
@@ -203,7 +203,7 @@ static qvt_status put_silo(struct cached_cluster *cached, const qvt_silo_info *i
         cached_silo_unref(silo);
         return QVT_NO_MEMORY;
     }
-    return join_all(cached, silo);
+    return add_silo_to_types(cached, silo);
 }
 
 /* Sets the types dirty to which a policy applies. The cluster's default policy applies to all. */
@@ -487,7 +487,7 @@ static void add_rollouts(const struct cached_cluster *cached, struct type_table 
 
 static void take_silo(struct cached_cluster *cached, void *item)
 {
-    if (join_all(cached, item) == QVT_OK) {
+    if (add_silo_to_types(cached, item) == QVT_OK) {
         cached->has_lost_records = true;
     } else {
         remove_silo(cached, silo_name(item));
@@ -503,8 +503,8 @@ static void take_service(struct cached_cluster *cached, void *item)
 }
 
 /* Moves the items of `from` whose names `to` lacks, and calls on_taken for each one unless that is NULL. */
-static void take_missing(struct cached_cluster *cached, struct table *to, struct table *from, table_name_of name_of,
-                         void (*on_taken)(struct cached_cluster *, void *))
+static void move_missing_items(struct cached_cluster *cached, struct table *to, struct table *from,
+                               table_name_of name_of, void (*on_taken)(struct cached_cluster *, void *))
 {
     void *item;
     /* The items come in the order of their hashes. In a smaller table, many of them would collide. */
@@ -541,13 +541,13 @@ static void take_type(struct cached_type *type, struct cached_type *earlier)
 /* All types of the cached cluster are dirty, because it has no tables yet. */
 void cached_cluster_take_lost(struct cached_cluster *cached, struct cached_cluster *earlier)
 {
-    take_missing(cached, &cached->silos, &earlier->silos, silo_name, take_silo);
+    move_missing_items(cached, &cached->silos, &earlier->silos, silo_name, take_silo);
     if (!cached->has_lost_records) {
         return;
     }
 
-    take_missing(cached, &cached->policies, &earlier->policies, policy_name, NULL);
-    take_missing(cached, &cached->services, &earlier->services, service_name, take_service);
+    move_missing_items(cached, &cached->policies, &earlier->policies, policy_name, NULL);
+    move_missing_items(cached, &cached->services, &earlier->services, service_name, take_service);
 
     struct cached_type *before;
     for (size_t cursor = 0; (before = table_next(&earlier->types, &cursor)) != NULL;) {

@@ -54,7 +54,7 @@ static bool read_silo(pb_istream_t *stream, const pb_field_t *field, void **arg)
     return binder_decode(stream, &found_silo_fields, &silo) && decode_push(stream, *arg, &silo, sizeof silo);
 }
 
-static bool read_dropped(pb_istream_t *stream, const pb_field_t *field, void **arg)
+static bool read_dropped_silo(pb_istream_t *stream, const pb_field_t *field, void **arg)
 {
     qvt_dropped_silo silo;
     (void)field;
@@ -72,7 +72,7 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
     quark_version_v1_FindCompatibleSilosResponse response = quark_version_v1_FindCompatibleSilosResponse_init_zero;
     response.position.store_id = decode_text(&store_id);
     response.silos = decode_each(read_silo, &silos);
-    response.dropped = decode_each(read_dropped, &dropped);
+    response.dropped = decode_each(read_dropped_silo, &dropped);
     QVT_TRY(
         decode_message(answer, &found->arena, quark_version_v1_FindCompatibleSilosResponse_fields, &response, error));
 
@@ -417,8 +417,8 @@ void pursuit_end_all(qvt_client *client)
 /* ---- finds ---- */
 
 /* Answers a find from the snapshot, as cache_find. *out is NULL if there is an error. */
-static bool find_cached(qvt_client *client, const qvt_find_request *request, enum query_kind kind,
-                        qvt_find_result **out, qvt_error *error)
+static bool find_in_cache(qvt_client *client, const qvt_find_request *request, enum query_kind kind,
+                          qvt_find_result **out, qvt_error *error)
 {
     if (kind == QUERY_PICK) {
         return pick_cached(client, request, out, error);
@@ -536,7 +536,7 @@ __attribute__((noinline)) static qvt_status find(qvt_find_result **out, qvt_clie
     QVT_TRY(read_find(&call, client, options, &request, given));
 
     const enum query_kind kind = is_pick ? QUERY_PICK : find_kind(&request);
-    if (find_cached(client, &request, kind, out, call.error) &&
+    if (find_in_cache(client, &request, kind, out, call.error) &&
         (*out == NULL || !result_is_moving(*out) || call.fail_fast || loop_is_current(&client->loop))) {
         return call_finish(&call);
     }
@@ -639,7 +639,7 @@ static qvt_status find_async(qvt_client *client, const qvt_find_request *given, 
     QVT_TRY(call_allow(&call, false));
 
     const enum query_kind kind = is_pick ? QUERY_PICK : find_kind(&request);
-    const bool is_cached = find_cached(client, &request, kind, &result, call.error);
+    const bool is_cached = find_in_cache(client, &request, kind, &result, call.error);
     if (!is_cached || call.error->status == QVT_OK) {
         (void)!begin_find(&call, &request, kind, result, on_done, data);
     }

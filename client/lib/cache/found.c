@@ -50,7 +50,7 @@ qvt_status found_read_question(struct placement_asked *out, const struct type_ta
 }
 
 /* The table is sorted by silo id, so the dropped silos have the same order as in a tracker's answer. */
-static void fill_dropped(qvt_dropped_silo *dropped, const struct type_table *table, const struct sorting *sorting)
+static void fill_dropped_silos(qvt_dropped_silo *dropped, const struct type_table *table, const struct sorting *sorting)
 {
     for (uint32_t i = 0; i < table->count; i++) {
         if (sorting->drops[i] != DROP_REASON_UNSPECIFIED) {
@@ -80,7 +80,7 @@ static qvt_status build(struct found **out, struct type_table *table, const stru
         silos[i] = type_host_show(&table->hosts[sorting->order[i]]);
     }
     if (explain) {
-        fill_dropped(dropped_silos, table, sorting);
+        fill_dropped_silos(dropped_silos, table, sorting);
     }
 
     *found = (struct found){

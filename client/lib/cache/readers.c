@@ -73,7 +73,7 @@ __attribute__((destructor)) static void on_unload(void)
     }
 }
 
-static struct reader *take_idle(void)
+static struct reader *take_idle_reader(void)
 {
     for (struct reader *reader = atomic_load(&readers); reader != NULL; reader = reader->next) {
         bool idle = false;
@@ -115,7 +115,7 @@ static struct reader *new_reader(void)
 
 struct reader *reader_join(void)
 {
-    struct reader *reader = take_idle();
+    struct reader *reader = take_idle_reader();
     if (reader == NULL) {
         reader = new_reader();
     }
@@ -199,7 +199,7 @@ static bool is_held(const void *object)
 }
 
 /* Unlinks and returns the objects that nobody uses any more. */
-static struct retired *take_unused(struct retire_list *list)
+static struct retired *take_unused_objects(struct retire_list *list)
 {
     if (list->first == NULL) {
         return NULL;
@@ -222,7 +222,7 @@ static struct retired *take_unused(struct retire_list *list)
 }
 
 /* Call this without the lock, because freeing a query gives back its counter, and that takes the lock. */
-static void free_unused(struct retired *unused)
+static void free_unused_objects(struct retired *unused)
 {
     while (unused != NULL) {
         struct retired *next = unused->next;
@@ -233,13 +233,13 @@ static void free_unused(struct retired *unused)
 
 void retire_sweep(struct retire_list *list)
 {
-    free_unused(take_unused(list));
+    free_unused_objects(take_unused_objects(list));
 }
 
 /* The caller holds the lock. */
 static struct retired *take_unused_abandoned(void)
 {
-    struct retired *unused = take_unused(&abandoned);
+    struct retired *unused = take_unused_objects(&abandoned);
     atomic_store(&retire_has_abandoned, abandoned.first != NULL);
     return unused;
 }
@@ -265,7 +265,7 @@ void retire_abandon(struct retire_list *list)
     struct retired *unused = take_unused_abandoned();
     pthread_mutex_unlock(&lock);
 
-    free_unused(unused);
+    free_unused_objects(unused);
 }
 
 void retire_sweep_abandoned(void)
@@ -273,5 +273,5 @@ void retire_sweep_abandoned(void)
     pthread_mutex_lock(&lock);
     struct retired *unused = take_unused_abandoned();
     pthread_mutex_unlock(&lock);
-    free_unused(unused);
+    free_unused_objects(unused);
 }

@@ -56,7 +56,7 @@ struct silent {
     uint32_t count;
 };
 
-static struct silent read_silent(struct silences *silences)
+static struct silent read_silent_silos(struct silences *silences)
 {
     struct silent silent = {.count = 0};
     int64_t last_us = atomic_load(&silences->until_us);
@@ -95,7 +95,7 @@ uint32_t silence_limit(struct silences *silences, const qvt_find_request *reques
     if (limit == 0 || request->explain || !silence_is_known(silences)) {
         return limit;
     }
-    const uint32_t more = read_silent(silences).count;
+    const uint32_t more = read_silent_silos(silences).count;
     return limit > UINT32_MAX - more ? limit : limit + more;
 }
 
@@ -149,7 +149,7 @@ qvt_status silence_order(struct silences *silences, uint32_t limit, qvt_find_res
 {
     qvt_find_result *before = *result;
     struct found *found = atomic_load_explicit(&before->found, memory_order_relaxed);
-    const struct silent silent = read_silent(silences);
+    const struct silent silent = read_silent_silos(silences);
     if (before->has_home || has_order(found, &silent, limit)) {
         return QVT_OK;
     }
@@ -169,7 +169,7 @@ qvt_status silence_order(struct silences *silences, uint32_t limit, qvt_find_res
 
 void silence_order_route(struct silences *silences, const qvt_found_silo *silos, struct route *route)
 {
-    const struct silent silent = read_silent(silences);
+    const struct silent silent = read_silent_silos(silences);
     const struct route before = *route;
     size_t count = 0;
 

@@ -71,7 +71,7 @@ const qvt_homed_type *homed_type_find(const qvt_homes_options *homes, const char
     return NULL;
 }
 
-static bool write_homed(pb_ostream_t *stream, const void *object, const void *homes)
+static bool write_homed_type(pb_ostream_t *stream, const void *object, const void *homes)
 {
     const qvt_actor_version *version = object;
     const qvt_homed_type *homed = homed_type_find(homes, version->actor_type);
@@ -97,9 +97,10 @@ static const struct bind_row assembly_rows[] = {
      FLAG(qvt_actor_version, has_contract_fingerprint)},
     {ASSEMBLY_VERSION_INFO_FIELD_STATE_SCHEMA, MESSAGE(state_schema_fields), FLAG(qvt_actor_version, has_state_schema)},
     {ASSEMBLY_VERSION_INFO_FIELD_TYPED_VERSION, MEMBER(qvt_actor_version, TYPED_VERSION, version)},
-    {ASSEMBLY_VERSION_INFO_FIELD_HOMED, SKIPPED}, /* write_homed sends it */
+    {ASSEMBLY_VERSION_INFO_FIELD_HOMED, SKIPPED}, /* write_homed_type sends it */
 };
-static const struct bind_table assembly_fields = {TABLE(qvt_actor_version, assembly_rows), .write_more = write_homed};
+static const struct bind_table assembly_fields = {TABLE(qvt_actor_version, assembly_rows),
+                                                  .write_more = write_homed_type};
 
 _Static_assert(offsetof(qvt_actor_version, actor_type) == 0, "binder_sort_map sorts by the first member");
 

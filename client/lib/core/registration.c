@@ -181,7 +181,7 @@ static void send_last_reports(struct registration *registration, uint32_t timeou
 
 /* --- the state of the silo, and its writes --- */
 
-static void send_queued(struct registration *registration);
+static void send_queued_writes(struct registration *registration);
 static void send_current(struct registration *registration);
 
 void registration_publish(struct registration *registration)
@@ -341,7 +341,7 @@ static void finish_write(struct registration *registration, const qvt_error *err
 
     write->on_done(write, error);
     registration->current = NULL;
-    send_queued(registration);
+    send_queued_writes(registration);
 }
 
 static void on_recovered(struct write *write, const qvt_error *error)
@@ -440,7 +440,7 @@ static void begin_write(struct registration *registration, struct write *write)
 
 /* If a write ends at once, finish calls this function again. That call returns, and the outer loop takes the next
  * write. */
-static void send_queued(struct registration *registration)
+static void send_queued_writes(struct registration *registration)
 {
     struct write *next;
     if (registration->is_sending_queued) {
@@ -469,7 +469,7 @@ void registration_write(struct registration *registration, struct write *write)
     }
 
     write_queue_push(&registration->queue, write);
-    send_queued(registration);
+    send_queued_writes(registration);
 }
 
 void registration_not_connected(struct registration *registration)

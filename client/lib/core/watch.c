@@ -268,7 +268,7 @@ static void on_message(struct stream *stream, qvt_slice wire)
     }
 }
 
-static void close_refused(struct qvt_watch *watch, const qvt_error *error)
+static void close_refused_watch(struct qvt_watch *watch, const qvt_error *error)
 {
     uv_timer_stop(&watch->timer);
     watch->is_refused = true;
@@ -292,7 +292,7 @@ static void on_end(struct stream *stream, const qvt_error *error)
 
     enum refusal refusal = refusal_of(error);
     if (refusal == REFUSAL_OF_REQUEST) {
-        close_refused(watch, error);
+        close_refused_watch(watch, error);
         return;
     }
 

@@ -106,7 +106,7 @@ static bool begin_cleaning(qvt_activity *activity)
 
 /* The thread that cleans looks at the list again when it is done. So it also removes actors that other threads ended
  * meanwhile. */
-static void remove_ended(qvt_activity *activity)
+static void remove_ended_actors(qvt_activity *activity)
 {
     while (atomic_load(&activity->ended) != NULL && begin_cleaning(activity)) {
         struct retired *ended = atomic_exchange(&activity->ended, NULL);
@@ -133,7 +133,7 @@ static void remove_actor(qvt_actor *actor)
     do {
         actor->retired.next = first;
     } while (!atomic_compare_exchange_weak(&activity->ended, &first, &actor->retired));
-    remove_ended(activity);
+    remove_ended_actors(activity);
 }
 
 size_t qvt_activity_clean(qvt_activity *activity, uint64_t idle_ms)
@@ -150,7 +150,7 @@ size_t qvt_activity_clean(qvt_activity *activity, uint64_t idle_ms)
     sweep(activity);
 
     atomic_store(&activity->cleaner, 0);
-    remove_ended(activity);
+    remove_ended_actors(activity);
     return count;
 }
 
@@ -225,7 +225,7 @@ static void visit_if_active(void *data, const qvt_actor *actor)
 }
 
 /* Visits every actor that is not gone; texts are borrowed. False: out of memory. */
-static bool visit_all(qvt_activity *activity, visit_actor *visit, void *data)
+static bool visit_actors(qvt_activity *activity, visit_actor *visit, void *data)
 {
     return visit_table(activity, visit_if_active, &(struct visitor){visit, data, coarse_now_ms()});
 }
@@ -272,7 +272,7 @@ qvt_status qvt_activity_list_new(qvt_activity_list **out, qvt_activity *activity
     }
 
     arena_init(&list->arena, SIZE_MAX / 2);
-    if (!visit_all(activity, add_to_list, list) || list->is_incomplete) {
+    if (!visit_actors(activity, add_to_list, list) || list->is_incomplete) {
         qvt_activity_list_free(list);
         return QVT_NO_MEMORY;
     }
@@ -317,7 +317,7 @@ static void add_to_totals(void *data, const qvt_actor_activity *actor)
 void qvt_activity_read_totals(qvt_activity *activity, qvt_activity_totals *out)
 {
     *out = (qvt_activity_totals){0, 0, 0, 0, 0};
-    (void)visit_all(activity, add_to_totals, out);
+    (void)visit_actors(activity, add_to_totals, out);
 }
 
 /* --- what the client reports of the activity --- */
@@ -333,7 +333,7 @@ struct hang_search {
 };
 
 /* Counts only the calls that have certainly run for longer than the hang time. */
-static void check_hanging(void *data, const qvt_actor *actor)
+static void count_hanging_calls(void *data, const qvt_actor *actor)
 {
     const struct hang_search *search = data;
     const uint32_t calls = atomic_load_explicit(&actor->calls, memory_order_acquire);
@@ -351,12 +351,12 @@ static void add_to_report(struct hooks *hooks, struct call_counts *counts, int64
     qvt_activity *activity = LIST_ENTRY(hooks, qvt_activity, hooks);
     struct hang_search search = {counts, now_ms - HANG_MARGIN_MS, call_counts_hang_ms(&activity->counts)};
     call_report_collect(counts, &activity->counts, now_ms);
-    (void)visit_table(activity, check_hanging, &search);
+    (void)visit_table(activity, count_hanging_calls, &search);
 }
 
 static void add_to_heartbeat(struct hooks *hooks, struct silo_load *load)
 {
-    (void)visit_all(LIST_ENTRY(hooks, qvt_activity, hooks), add_to_totals, &load->totals);
+    (void)visit_actors(LIST_ENTRY(hooks, qvt_activity, hooks), add_to_totals, &load->totals);
 }
 
 static void init_hooks(qvt_activity *activity)

@@ -214,7 +214,7 @@ static qvt_status merge(qvt_actor_version *versions, size_t *count, qvt_error *e
 }
 
 /* Needs the lock, because the texts belong to modules that may be unloaded. */
-static qvt_status copy_all(struct version_set **out, qvt_error *error)
+static qvt_status copy_declared_types(struct version_set **out, qvt_error *error)
 {
     struct buf collected = BUF_INIT;
     qvt_status status = collect(&collected);
@@ -238,7 +238,7 @@ static qvt_status new_declared_types(qvt_declared_types **out, qvt_error *error)
     pthread_mutex_lock(&lock);
     qvt_status status = QVT_NO_MEMORY;
     if (types != NULL) {
-        status = copy_all(&types->set, error);
+        status = copy_declared_types(&types->set, error);
     }
     pthread_mutex_unlock(&lock);
     if (status == QVT_OK) {

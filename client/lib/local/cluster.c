@@ -119,7 +119,7 @@ qvt_status local_cluster_open(struct local_cluster **out, const char *name)
     return cluster != NULL ? QVT_OK : QVT_NO_MEMORY;
 }
 
-static void drop_oldest(struct local_cluster *cluster)
+static void drop_oldest_change(struct local_cluster *cluster)
 {
     struct local_change *oldest = &cluster->changes[cluster->first_change];
     cluster->first_change = (cluster->first_change + 1) % LOCAL_HISTORY_CHANGES;
@@ -136,7 +136,7 @@ static void free_cluster(struct local_cluster *cluster)
     QVT_ASSERT(list_is_empty(&cluster->listeners));
     list_remove(&cluster->node);
     while (cluster->change_count > 0) {
-        drop_oldest(cluster);
+        drop_oldest_change(cluster);
     }
     for (size_t i = 0; i < cluster->entry_count; i++) {
         local_silo_unref(cluster->entries[i].silo);
@@ -221,7 +221,7 @@ static void commit(struct local_cluster *cluster, const struct local_change *cha
     }
     while (cluster->change_count == LOCAL_HISTORY_CHANGES ||
            (cluster->change_count > 0 && cluster->change_bytes + bytes > LOCAL_HISTORY_BYTES)) {
-        drop_oldest(cluster);
+        drop_oldest_change(cluster);
     }
 
     size_t at = (cluster->first_change + cluster->change_count) % LOCAL_HISTORY_CHANGES;

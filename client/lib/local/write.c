@@ -53,8 +53,8 @@ static struct incarnation incarnation_of(const struct local_entry *entry)
 }
 
 /* Finds the silo of a request. Fails unless it lives and has this incarnation. */
-static qvt_status find_living(const struct local_request *request, const char *silo_id, uint64_t incarnation,
-                              struct local_entry **out)
+static qvt_status find_living_silo(const struct local_request *request, const char *silo_id, uint64_t incarnation,
+                                   struct local_entry **out)
 {
     *out = local_cluster_find(request->cluster, silo_id);
     return incarnation_check(incarnation_of(*out), qvt_slice_text(silo_id), incarnation, true, request->error);
@@ -170,7 +170,7 @@ static bool is_same_address(const qvt_silo_info *one, const qvt_silo_info *other
 }
 
 /* The silo that the arriving one displaces from their common address. NULL: none. */
-static struct local_entry *find_displaced(const struct local_cluster *cluster, const qvt_silo_info *arrival)
+static struct local_entry *find_displaced_silo(const struct local_cluster *cluster, const qvt_silo_info *arrival)
 {
     struct local_entry *found = NULL;
     size_t open = 0;
@@ -194,7 +194,7 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
         before != NULL && before->incarnation == info->incarnation && is_same_address(&before->silo->info, info);
     struct local_entry *displaced = NULL;
     if (!stays) {
-        displaced = find_displaced(cluster, info);
+        displaced = find_displaced_silo(cluster, info);
     }
 
     if (displaced == NULL) {
@@ -292,7 +292,7 @@ qvt_status local_set_versions(struct local_request *request)
         return qvt_error_field(request->error, "actor_type_versions", "missing: at least one actor type");
     }
     QVT_TRY(check_versions(&given, "actor_type_versions", request->error));
-    QVT_TRY(find_living(request, silo_id, message.incarnation, &entry));
+    QVT_TRY(find_living_silo(request, silo_id, message.incarnation, &entry));
 
     qvt_silo_info info = entry->silo->info;
     info.versions = given.versions;
@@ -311,7 +311,7 @@ qvt_status local_update(struct local_request *request)
     QVT_TRY(local_read(request, quark_version_v1_UpdateSiloRequest_fields, &message));
 
     QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", request->error));
-    QVT_TRY(find_living(request, silo_id, message.incarnation, &entry));
+    QVT_TRY(find_living_silo(request, silo_id, message.incarnation, &entry));
 
     qvt_silo_info info = entry->silo->info;
     if (strcmp(path, "scheduling") == 0) {
@@ -358,7 +358,7 @@ qvt_status local_heartbeat(struct local_request *request)
     QVT_TRY(local_read(request, quark_version_v1_HeartbeatRequest_fields, &message));
 
     QVT_TRY(validate_silo_id(qvt_slice_text(silo_id), "silo_id", request->error));
-    QVT_TRY(find_living(request, silo_id, message.incarnation, &entry));
+    QVT_TRY(find_living_silo(request, silo_id, message.incarnation, &entry));
 
     if (message.has_health) {
         const quark_version_v1_Health *health = &message.health;

@@ -20,7 +20,7 @@
 /* ---- a cluster that does not exist ---- */
 
 /* Returns the answer to an RPC without parameters, or NULL. The session's error stays as it is. */
-static const void *ask_aside(struct session *session, const struct rpc *rpc)
+static const void *ask_without_error(struct session *session, const struct rpc *rpc)
 {
     ProtobufCMessage *request = ask_new_request(session, rpc), *answer;
     qvt_error error;
@@ -30,7 +30,7 @@ static const void *ask_aside(struct session *session, const struct rpc *rpc)
 
 static bool has_only_other_clusters(struct session *session)
 {
-    const Quark__Version__V1__ListClustersResponse *list = ask_aside(session, &rpc_list_clusters);
+    const Quark__Version__V1__ListClustersResponse *list = ask_without_error(session, &rpc_list_clusters);
     for (size_t i = 0; list != NULL && i < list->n_clusters; i++) {
         if (strcmp(list->clusters[i]->cluster, "default") == 0) {
             return false;
@@ -52,7 +52,7 @@ static void check_cluster(struct session *session, const struct rpc *rpc, const 
 {
     if (session->error.status == QVT_NOT_FOUND && !session->has_checked_cluster) {
         rpc = &rpc_get_policy;
-        answer = ask_aside(session, rpc);
+        answer = ask_without_error(session, rpc);
     }
 
     const Quark__Version__V1__Position *position = answer != NULL ? request_read_pointer(answer, "position") : NULL;

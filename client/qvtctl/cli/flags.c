@@ -269,7 +269,7 @@ bool flags_is_given(const struct flag_parse *parse, const char *name)
 
 /* False: the flag was given before with another value. An alias and a pasted command may well both name the same
  * cluster. */
-static bool record_given(struct flag_parse *parse, const struct flag *flag, const char *text)
+static bool record_given_flag(struct flag_parse *parse, const struct flag *flag, const char *text)
 {
     for (const struct flag_given *given = parse->given; given != NULL; given = given->next) {
         if (strcmp(given->flag->name, flag->name) == 0 && strcmp(given->text, text) != 0) {
@@ -303,7 +303,7 @@ static bool set_flag(struct flag_parse *parse, const struct flag *flag, void *op
         field.is_repeated = true;
     }
 
-    if (!field.is_repeated && !record_given(parse, flag, text == NULL ? "" : text)) {
+    if (!field.is_repeated && !record_given_flag(parse, flag, text == NULL ? "" : text)) {
         return false;
     }
     if (!value_read(parse, flag, field, text)) {

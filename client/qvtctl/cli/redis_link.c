@@ -139,7 +139,7 @@ void redis_link_free(struct redis_link *link)
 /* ---- asking ---- */
 
 /* Feeds the reader with what has come. */
-static bool read_more(struct redis_link *link)
+static bool read_from_socket(struct redis_link *link)
 {
     qvt_slice bytes;
     size_t len = 1;
@@ -158,7 +158,7 @@ static bool read_more(struct redis_link *link)
     return true;
 }
 
-static redisReply *ask_sealed(struct redis_link *link, const char *command, size_t len)
+static redisReply *ask_over_tls(struct redis_link *link, const char *command, size_t len)
 {
     void *reply = NULL;
     if (tls_session_write(link->tls, qvt_slice_make(command, len), &link->out) != QVT_OK) {
@@ -169,14 +169,14 @@ static redisReply *ask_sealed(struct redis_link *link, const char *command, size
     bool is_ok = send_out(link);
     if (!is_ok && errno != EAGAIN) {
         /* A server that does not accept our certificate closes the connection. Its reason was sent before that. */
-        (void)read_more(link);
+        (void)read_from_socket(link);
     }
 
     while (is_ok && reply == NULL) {
         if (redisReaderGetReply(link->context->reader, &reply) != REDIS_OK) {
             is_ok = fail(link, link->context->reader->errstr);
         } else if (reply == NULL) {
-            is_ok = read_more(link);
+            is_ok = read_from_socket(link);
         }
     }
     return reply;
@@ -196,7 +196,7 @@ redisReply *redis_link_ask(struct redis_link *link, const char *format, ...)
         if (len < 0) {
             (void)fail(link, "out of memory");
         } else {
-            reply = ask_sealed(link, command, (size_t)len);
+            reply = ask_over_tls(link, command, (size_t)len);
         }
         redisFreeCommand(command);
     }

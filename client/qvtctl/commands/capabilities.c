@@ -44,19 +44,19 @@ static enum exit_code show(silo_capabilities *const *silos, size_t count)
     return table_show(&table);
 }
 
-static enum exit_code show_all(const void *message)
+static enum exit_code show_capabilities_of_all_silos(const void *message)
 {
     const Quark__Version__V1__ListSiloCapabilitiesResponse *answer = message;
     return show(answer->capabilities, answer->n_capabilities);
 }
 
-static enum exit_code show_one(const void *message)
+static enum exit_code show_capabilities_of_silo(const void *message)
 {
     const Quark__Version__V1__GetSiloCapabilitiesResponse *answer = message;
     return show(&answer->capabilities, answer->capabilities != NULL ? 1 : 0);
 }
 
-static const struct rpc one = {RPC(GET_SILO_CAPABILITIES, get_silo_capabilities), NULL, show_one};
+static const struct rpc one = {RPC(GET_SILO_CAPABILITIES, get_silo_capabilities), NULL, show_capabilities_of_silo};
 
 static enum exit_code run(const struct invocation *invocation)
 {
@@ -75,6 +75,6 @@ const struct command command_capabilities = {
     .argument = "[SILO-ID]",
     .summary = "Show which versions one silo, or every active silo, serves",
     .details = "If the silo is unknown or has no versions, the exit code is 3.\n",
-    .rpc = {RPC(LIST_SILO_CAPABILITIES, list_silo_capabilities), "capabilities", show_all},
+    .rpc = {RPC(LIST_SILO_CAPABILITIES, list_silo_capabilities), "capabilities", show_capabilities_of_all_silos},
     .run = run,
 };

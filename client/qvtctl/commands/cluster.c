@@ -48,14 +48,14 @@ static enum exit_code show_list(const void *message)
     return table_show(&table);
 }
 
-static enum exit_code show_created(const void *message)
+static enum exit_code show_created_cluster(const void *message)
 {
     const Quark__Version__V1__CreateClusterResponse *answer = message;
     puts(answer->unchanged ? "nothing to do: the cluster exists" : "created: actors get their homes at once");
     return EXIT_DONE;
 }
 
-static enum exit_code show_deleted(const void *message)
+static enum exit_code show_deleted_cluster(const void *message)
 {
     const Quark__Version__V1__DeleteClusterResponse *answer = message;
     const Quark__Version__V1__ClusterInfo *deleted = answer->deleted;
@@ -69,7 +69,7 @@ static enum exit_code show_deleted(const void *message)
 }
 
 /* The argument has replaced --cluster in the request. */
-static enum exit_code ask_for_named(const struct invocation *invocation)
+static enum exit_code ask_for_named_cluster(const struct invocation *invocation)
 {
     const char *other = invocation->settings->cluster;
     if (other[0] != '\0' && strcmp(other, invocation->argument) != 0) {
@@ -110,9 +110,9 @@ const struct command command_cluster_create = {
         "of such a silo. If nothing waits, nothing changes, and the exit code is 0. Needs the role admin.\n"
         "example: qvtctl cluster create default\n",
     .flags = create_flags,
-    .rpc = {RPC(CREATE_CLUSTER, create_cluster), NULL, show_created},
+    .rpc = {RPC(CREATE_CLUSTER, create_cluster), NULL, show_created_cluster},
     .argument_field = "cluster",
-    .run = ask_for_named,
+    .run = ask_for_named_cluster,
 };
 
 const struct command command_cluster_delete = {
@@ -125,9 +125,9 @@ const struct command command_cluster_delete = {
         "creates the cluster anew. If the cluster does not exist, nothing changes, and the exit code is 0. Needs the "
         "role admin.\n",
     .flags = delete_flags,
-    .rpc = {RPC(DELETE_CLUSTER, delete_cluster), NULL, show_deleted},
+    .rpc = {RPC(DELETE_CLUSTER, delete_cluster), NULL, show_deleted_cluster},
     .argument_field = "cluster",
-    .run = ask_for_named,
+    .run = ask_for_named_cluster,
 };
 
 /* ---- status ---- */
@@ -308,7 +308,7 @@ const struct command command_status = {
 
 /* ---- expiry resume ---- */
 
-static enum exit_code show_resumed(const void *message)
+static enum exit_code show_resumed_expiry(const void *message)
 {
     (void)message;
     puts("expiry runs: silos that are silent become DEAD");
@@ -330,5 +330,5 @@ const struct command command_expiry_resume = {
         "the silos are\nreally gone. If expiry is not paused, nothing changes, and the exit code is 0.\n"
         "example: qvtctl expiry resume --why 'rack 7 has no power'\n",
     .flags = resume_flags,
-    .rpc = {RPC(RESUME_EXPIRY, resume_expiry), NULL, show_resumed},
+    .rpc = {RPC(RESUME_EXPIRY, resume_expiry), NULL, show_resumed_expiry},
 };

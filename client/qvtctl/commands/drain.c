@@ -57,7 +57,7 @@ static enum exit_code show_list(const void *message)
     return columns_show(drain_columns, answer->drains, answer->n_drains);
 }
 
-static enum exit_code show_one(const void *message)
+static enum exit_code show_drain_status(const void *message)
 {
     const Quark__Version__V1__GetDrainResponse *answer = message;
     if (answer->drain == NULL) {
@@ -66,7 +66,7 @@ static enum exit_code show_one(const void *message)
     return columns_show(drain_columns, &answer->drain, 1);
 }
 
-static enum exit_code show_cancelled(const void *message)
+static enum exit_code show_cancelled_drain(const void *message)
 {
     const Quark__Version__V1__CancelDrainResponse *answer = message;
     puts(answer->drain != NULL ? "cancelled" : "nothing to do: the silo did not drain");
@@ -86,7 +86,7 @@ const struct command command_drain_status = {
     .argument = "SILO-ID",
     .summary = "Show how far the last drain of a silo is",
     .details = "",
-    .rpc = {RPC(GET_DRAIN, get_drain), NULL, show_one},
+    .rpc = {RPC(GET_DRAIN, get_drain), NULL, show_drain_status},
     .argument_field = "silo_id",
 };
 
@@ -96,7 +96,7 @@ const struct command command_drain_cancel = {
     .summary = "End a drain: the silo is again what it was before",
     .details = "If the silo does not drain, nothing changes, and the exit code is 0.\n",
     .flags = command_audit_flags,
-    .rpc = {RPC(CANCEL_DRAIN, cancel_drain), NULL, show_cancelled},
+    .rpc = {RPC(CANCEL_DRAIN, cancel_drain), NULL, show_cancelled_drain},
     .argument_field = "silo_id",
 };
 

@@ -53,7 +53,7 @@ static const struct column dropped_columns[] = {
     {.header = NULL},
 };
 
-static enum exit_code show_found(const find_response *answer)
+static enum exit_code show_found_silos(const find_response *answer)
 {
     static const char *const header[] = {"SILO", "VERSION", "ADDRESS", "INCARNATION", "NOTES"};
     struct table table = TABLE_INIT(5);
@@ -81,7 +81,7 @@ static enum exit_code show(const void *message)
     char room[12];
     enum exit_code code = EXIT_DONE;
     if (answer->n_silos > 0) {
-        code = show_found(answer);
+        code = show_found_silos(answer);
     } else if (!table_has_names_only()) {
         fprintf(output(), "none: %s\n",
                 show_enum(&quark__version__v1__empty_reason__descriptor, (int)answer->empty_reason, room));

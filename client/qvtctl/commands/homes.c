@@ -85,7 +85,7 @@ static void add_obstacles(struct table *table, const homes_response *answer)
     }
 }
 
-static void print_waiting(const homes_response *answer)
+static void print_waiting_slots(const homes_response *answer)
 {
     struct table table = TABLE_INIT(2);
     char left[24];
@@ -106,7 +106,7 @@ static enum exit_code show_homes(const void *message)
     enum exit_code code = columns_show(silo_columns, answer->silos, answer->n_silos);
     if (code == EXIT_DONE && !table_has_names_only()) {
         print_moves(answer);
-        print_waiting(answer);
+        print_waiting_slots(answer);
         home_loads_print(answer);
     }
     return code;
@@ -167,7 +167,7 @@ static void add_home(struct table *table, const Quark__Version__V1__Home *home)
 
 /* ---- locate ---- */
 
-static enum exit_code show_located(const void *message)
+static enum exit_code show_actor_location(const void *message)
 {
     const find_response *answer = message;
     struct table table = TABLE_INIT(2);
@@ -202,14 +202,14 @@ const struct command command_actor_locate = {
     .takes_more = true,
     .summary = "Show the silo that is the home of an actor",
     .details = "The actor need not run now: its next message starts it there.\n",
-    .rpc = {RPC(FIND_COMPATIBLE_SILOS, find_compatible_silos), NULL, show_located},
+    .rpc = {RPC(FIND_COMPATIBLE_SILOS, find_compatible_silos), NULL, show_actor_location},
     .argument_field = "actor_type",
     .run = locate,
 };
 
 /* ---- move ---- */
 
-static enum exit_code show_moved(const void *message)
+static enum exit_code show_actor_move(const void *message)
 {
     const Quark__Version__V1__MoveActorResponse *answer = message;
     struct table table = TABLE_INIT(2);
@@ -312,7 +312,7 @@ const struct command command_actor_move = {
                "example: qvtctl actor move Cart alice --to silo-2\n",
     .flags = move_flags,
     .options_size = sizeof(struct options),
-    .rpc = {RPC(MOVE_ACTOR, move_actor), NULL, show_moved},
+    .rpc = {RPC(MOVE_ACTOR, move_actor), NULL, show_actor_move},
     .argument_field = "actor_type",
     .run = move,
 };

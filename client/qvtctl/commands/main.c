@@ -72,7 +72,7 @@ static const struct command *find_command(char *const *words, size_t count, size
 
 /* Says what is wrong with words that name no command. A first word such as "silo" needs another one after it. `second`
  * is NULL if nothing else was typed. */
-static void describe_unknown(const char *first, const char *second, char out[512])
+static void describe_unknown_command(const char *first, const char *second, char out[512])
 {
     /* `promote` of Argo Rollouts does the work of three commands. */
     static const char other_ways[] =
@@ -320,7 +320,7 @@ static enum exit_code run_without_command(char *const words[2], int argc, char *
         return EXIT_DONE;
     }
 
-    describe_unknown(words[0], words[1], text);
+    describe_unknown_command(words[0], words[1], text);
     return usage_error("", text);
 }
 
@@ -335,7 +335,7 @@ static enum exit_code help(char *const *words, size_t count)
     } else if (count == 0) {
         help_all();
     } else if (!help_group(words[0])) {
-        describe_unknown(words[0], count > 1 ? words[1] : NULL, text);
+        describe_unknown_command(words[0], count > 1 ? words[1] : NULL, text);
         return usage_error("", text);
     }
     return EXIT_DONE;

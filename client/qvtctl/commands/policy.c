@@ -106,13 +106,13 @@ static enum exit_code show(policy_message *const *policies, size_t count, const 
     return table_show(&table);
 }
 
-static enum exit_code show_all(const void *message)
+static enum exit_code show_policy_list(const void *message)
 {
     const Quark__Version__V1__ListPoliciesResponse *answer = message;
     return show(answer->policies, answer->n_policies, policy_find(answer, ""));
 }
 
-static enum exit_code show_one(const void *message)
+static enum exit_code show_one_policy(const void *message)
 {
     const Quark__Version__V1__GetPolicyResponse *answer = message;
     return show(&answer->policy, answer->policy != NULL ? 1 : 0, NULL);
@@ -126,7 +126,7 @@ static void mark_for_export(policy_message *policy)
     }
 }
 
-static enum exit_code export_all(struct session *session, const struct invocation *invocation)
+static enum exit_code export_policies(struct session *session, const struct invocation *invocation)
 {
     const policy_list *list = ask_tracker(session, &invocation->command->rpc, invocation->request);
     if (list == NULL) {
@@ -144,7 +144,7 @@ static enum exit_code export_all(struct session *session, const struct invocatio
 static enum exit_code run_list(const struct invocation *invocation)
 {
     if (invocation->settings->json && !invocation->settings->watch) {
-        return session_run(invocation, export_all);
+        return session_run(invocation, export_policies);
     }
     return ask(invocation->settings, &invocation->command->rpc, invocation->request);
 }
@@ -188,7 +188,7 @@ static enum exit_code run_get(const struct invocation *invocation)
     return session_run(invocation, send_get);
 }
 
-static enum exit_code show_deleted(const void *message)
+static enum exit_code show_deleted_policy(const void *message)
 {
     (void)message;
     puts("deleted");
@@ -323,7 +323,7 @@ const struct command command_policy_list = {
     .argument = "",
     .summary = "List the policies that were set",
     .details = "",
-    .rpc = {RPC(LIST_POLICIES, list_policies), "policies", show_all},
+    .rpc = {RPC(LIST_POLICIES, list_policies), "policies", show_policy_list},
     .run = run_list,
 };
 
@@ -333,7 +333,7 @@ const struct command command_policy_get = {
     .summary = "Show the policy in force for an actor type or a service, or the cluster's default",
     .details = "On a terminal or with -o wide, this lists each key with its value and its source: the own policy,\n"
                "the cluster's default, or built in. In a pipe, it prints one row.\n",
-    .rpc = {RPC(GET_POLICY, get_policy), NULL, show_one},
+    .rpc = {RPC(GET_POLICY, get_policy), NULL, show_one_policy},
     .run = run_get,
     .argument_field = "actor_type",
 };
@@ -363,6 +363,6 @@ const struct command command_policy_delete = {
                "If the policy was not set, nothing changes, and the exit code is 0.\n",
     .refuses_empty_names = true,
     .flags = command_audit_flags,
-    .rpc = {RPC(DELETE_POLICY, delete_policy), NULL, show_deleted},
+    .rpc = {RPC(DELETE_POLICY, delete_policy), NULL, show_deleted_policy},
     .argument_field = "actor_type",
 };

@@ -17,7 +17,7 @@
 
 typedef Quark__Version__V1__ListRolloutsResponse list_answer;
 
-/* The tracker that show_all asks. */
+/* The tracker that show_rollout_list asks. */
 static const struct settings *list_settings;
 
 /* A list lacks the share that a rejected target really keeps, so this asks for each rollout that was rolled back. */
@@ -37,7 +37,7 @@ static enum exit_code ask_kept_shares(struct session *session, const list_answer
     return EXIT_DONE;
 }
 
-static enum exit_code show_all(const void *message)
+static enum exit_code show_rollout_list(const void *message)
 {
     const list_answer *list = message;
     struct session session;
@@ -70,7 +70,7 @@ const struct command command_rollout_list = {
     .argument = "",
     .summary = "List rollouts, also those that have ended",
     .details = "`qvtctl rollout status NUMBER` shows one of them with its timeline. A rollback uses a number too.\n",
-    .rpc = {RPC(LIST_ROLLOUTS, list_rollouts), "rollouts", show_all},
+    .rpc = {RPC(LIST_ROLLOUTS, list_rollouts), "rollouts", show_rollout_list},
     .run = run_list,
 };
 

@@ -32,7 +32,8 @@ static void add_silo(const struct invocation *invocation, struct selection *sele
         memcpy(command_alloc(invocation->memory, size), silo_id, size);
 }
 
-static enum exit_code find_matching(struct session *session, const struct invocation *invocation, struct selection *out)
+static enum exit_code find_matching_silos(struct session *session, const struct invocation *invocation,
+                                          struct selection *out)
 {
     const struct selection_options *options = invocation->options;
     list_request *request = (list_request *)invocation->request;
@@ -63,7 +64,8 @@ static bool is_selected(const struct selection *selection, const char *silo_id)
 }
 
 /* Looks several ids up first, so that a wrong one stops the command before it has changed anything. */
-static enum exit_code find_named(struct session *session, const struct invocation *invocation, struct selection *out)
+static enum exit_code find_named_silos(struct session *session, const struct invocation *invocation,
+                                       struct selection *out)
 {
     for (size_t i = 0; i < invocation->argument_count; i++) {
         char *silo_id = invocation->arguments[i];
@@ -89,9 +91,9 @@ enum exit_code selection_run(const struct invocation *invocation, selection_work
     EXIT_TRY(session_open(&session, invocation->settings));
     enum exit_code code;
     if (invocation->argument_count > 0) {
-        code = find_named(&session, invocation, &selection);
+        code = find_named_silos(&session, invocation, &selection);
     } else {
-        code = find_matching(&session, invocation, &selection);
+        code = find_matching_silos(&session, invocation, &selection);
     }
 
     if (code == EXIT_DONE) {

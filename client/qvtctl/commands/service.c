@@ -71,7 +71,7 @@ const struct command command_services = {
 
 /* ---- delete ---- */
 
-static enum exit_code show_deleted(const void *message)
+static enum exit_code show_deleted_service(const void *message)
 {
     (void)message;
     puts("deleted");
@@ -85,7 +85,7 @@ const struct command command_service_delete = {
     .summary = "Delete a service that has no silos",
     .details = "The tracker forgets its rollouts and builds, also the rejected ones. Its policy stays.\n",
     .flags = command_audit_flags,
-    .rpc = {RPC(DELETE_SERVICE, delete_service), NULL, show_deleted},
+    .rpc = {RPC(DELETE_SERVICE, delete_service), NULL, show_deleted_service},
     .argument_field = "service",
 };
 
@@ -97,7 +97,7 @@ struct control_options {
     protobuf_c_boolean withdraw;
 };
 
-static enum exit_code show_controlled(const void *message)
+static enum exit_code show_build_control(const void *message)
 {
     const Quark__Version__V1__ControlBuildResponse *answer = message;
     service_message *service = answer->service;
@@ -149,8 +149,9 @@ static const struct flag skip_flags[] = {
 
 #define CONTROLS(action, its_flags)                                                                                    \
     .takes_more = true, .refuses_empty_names = true, .flags = (its_flags),                                             \
-    .options_size = sizeof(struct control_options), .rpc = {RPC(CONTROL_BUILD, control_build), NULL, show_controlled}, \
-    .argument_field = "service", .preset = ACTION(action), .run = control_build
+    .options_size = sizeof(struct control_options),                                                                    \
+    .rpc = {RPC(CONTROL_BUILD, control_build), NULL, show_build_control}, .argument_field = "service",                 \
+    .preset = ACTION(action), .run = control_build
 
 const struct command command_rollout_reject = {
     .words = "rollout reject",

@@ -84,7 +84,7 @@ static const struct flag register_flags[] = {
     {.name = NULL},
 };
 
-static enum exit_code show_registered(const void *message)
+static enum exit_code show_registered_silo(const void *message)
 {
     const Quark__Version__V1__SiloInfo *silo = ((const Quark__Version__V1__RegisterSiloResponse *)message)->silo;
     char room[24];
@@ -127,7 +127,7 @@ const struct command command_silo_register = {
                "example: qvtctl silo register orders-1 --address 10.0.0.5:11111 --type Order=2.1.0 --ttl 10m\n"
                "example: qvtctl silo register orders-1 --address 10.0.0.5:11111 --service orders --build 4be1c07\n",
     .flags = register_flags,
-    .rpc = {RPC(REGISTER_SILO, register_silo), NULL, show_registered},
+    .rpc = {RPC(REGISTER_SILO, register_silo), NULL, show_registered_silo},
     .argument_field = "silo.silo_id",
     .run = run_register,
 };

@@ -163,7 +163,7 @@ Quark__Version__V1__GetSiloResponse *silo_ask(struct session *session, char *sil
     return ask_tracker(session, &command_silo_get.rpc, &request->base);
 }
 
-static enum exit_code show_got(const void *message)
+static enum exit_code show_one_silo(const void *message)
 {
     return silo_show(((const Quark__Version__V1__GetSiloResponse *)message)->silo);
 }
@@ -173,7 +173,7 @@ const struct command command_silo_get = {
     .argument = "SILO-ID",
     .summary = "Show one silo with its lease and versions",
     .details = "",
-    .rpc = {RPC(GET_SILO, get_silo), NULL, show_got},
+    .rpc = {RPC(GET_SILO, get_silo), NULL, show_one_silo},
     .argument_field = "silo_id",
 };
 

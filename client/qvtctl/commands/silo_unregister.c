@@ -38,13 +38,13 @@ static const struct flag unregister_flags[] = {
     {.name = NULL},
 };
 
-static enum exit_code show_unregistered(const void *message)
+static enum exit_code show_unregistered_silo(const void *message)
 {
     puts(((const unregister_answer *)message)->silo != NULL ? "unregistered" : "nothing to do: the silo is unknown");
     return EXIT_DONE;
 }
 
-static const struct rpc UNREGISTER = {RPC(UNREGISTER_SILO, unregister_silo), NULL, show_unregistered};
+static const struct rpc UNREGISTER = {RPC(UNREGISTER_SILO, unregister_silo), NULL, show_unregistered_silo};
 
 static unregister_request *make_request(struct session *session, const struct unregister_options *options,
                                         char *silo_id)
@@ -63,18 +63,18 @@ static unregister_request *make_request(struct session *session, const struct un
 
 /* ---- one silo ---- */
 
-static enum exit_code show_ended(const void *message)
+static enum exit_code show_ended_silo(const void *message)
 {
     const silo_info *silo = ((const unregister_answer *)message)->silo;
     if (silo != NULL && silo->peer_port != 0 && !silo->lease_over) {
         return report(EXIT_REFUSED, "the silo is DEAD, but its slots wait for its lease: it belongs to another team");
     }
-    return show_unregistered(message);
+    return show_unregistered_silo(message);
 }
 
-static enum exit_code unregister_one(struct session *session, const struct invocation *invocation)
+static enum exit_code unregister_one_silo(struct session *session, const struct invocation *invocation)
 {
-    static const struct rpc ENDED = {RPC(UNREGISTER_SILO, unregister_silo), NULL, show_ended};
+    static const struct rpc ENDED = {RPC(UNREGISTER_SILO, unregister_silo), NULL, show_ended_silo};
     unregister_request *request = make_request(session, invocation->options, invocation->argument);
     if (!request->homes_ended) {
         return ask_on(session, &UNREGISTER, &request->base);
@@ -123,7 +123,8 @@ static bool is_confirmed(size_t count)
 
 /* Unregisters each silo as it was listed. A silo that has changed is left out. Any other failure ends the command,
  * because it would come again. */
-static enum exit_code unregister_all(struct session *session, const struct invocation *invocation, silo_list *list)
+static enum exit_code unregister_listed_silos(struct session *session, const struct invocation *invocation,
+                                              silo_list *list)
 {
     enum exit_code worst = EXIT_DONE;
     size_t count = 0;
@@ -152,7 +153,7 @@ static enum exit_code unregister_all(struct session *session, const struct invoc
     return worst;
 }
 
-static enum exit_code unregister_matching(struct session *session, const struct invocation *invocation)
+static enum exit_code unregister_matching_silos(struct session *session, const struct invocation *invocation)
 {
     const struct unregister_options *options = invocation->options;
     silo_list *list = ask_tracker(session, &command_silo_list.rpc, invocation->request);
@@ -183,7 +184,7 @@ static enum exit_code unregister_matching(struct session *session, const struct 
         return report(EXIT_REFUSED, "nothing was unregistered");
     }
 
-    return unregister_all(session, invocation, list);
+    return unregister_listed_silos(session, invocation, list);
 }
 
 /* NULL: the filters can be used. An empty value is most likely a variable that is not set. */
@@ -225,14 +226,14 @@ static enum exit_code run_unregister(const struct invocation *invocation)
     }
 
     if (invocation->argument != NULL) {
-        return session_run(invocation, unregister_one);
+        return session_run(invocation, unregister_one_silo);
     }
 
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
     request->zone_id = command_or_empty(options->selection.zone);
     request->linearizable = true;
-    return session_run(invocation, unregister_matching);
+    return session_run(invocation, unregister_matching_silos);
 }
 
 const struct command command_silo_unregister = {

@@ -59,12 +59,12 @@ static void merge_labels(struct arena *memory, update_request *request, const si
     }
 }
 
-static enum exit_code show_updated(const void *message)
+static enum exit_code show_updated_silo(const void *message)
 {
     return silo_show(((const update_answer *)message)->silo);
 }
 
-static const struct rpc UPDATE = {RPC(UPDATE_SILO, update_silo), NULL, show_updated};
+static const struct rpc UPDATE = {RPC(UPDATE_SILO, update_silo), NULL, show_updated_silo};
 
 /* Sends the update, as ask_tracker does. The tracker refuses to drain or to end a DEAD silo. But such a silo has
  * nothing left to drain or to end, so the answer then has its record as it is. */
@@ -116,7 +116,8 @@ static enum exit_code run_update(const struct invocation *invocation)
     return session_run(invocation, update_silo);
 }
 
-static update_answer *schedule_one(struct session *session, const struct invocation *invocation, char *silo_id)
+static update_answer *set_scheduling_of_silo(struct session *session, const struct invocation *invocation,
+                                             char *silo_id)
 {
     const struct selection_options *options = invocation->options;
     update_request *request = ask_new_request(session, &UPDATE);
@@ -139,7 +140,7 @@ enum exit_code silo_schedule(struct session *session, const struct invocation *i
     list.silos = command_alloc(&session->memory, selection->count * sizeof *list.silos);
 
     for (size_t i = 0; i < selection->count && code == EXIT_DONE; i++) {
-        const update_answer *answer = schedule_one(session, invocation, selection->silo_ids[i]);
+        const update_answer *answer = set_scheduling_of_silo(session, invocation, selection->silo_ids[i]);
         if (answer == NULL) {
             code = ask_report(session);
         } else if (selection->is_one) {

@@ -146,7 +146,7 @@ static qvt_status add_all_clusters(struct session *session, file_message *file)
     return session->error.status;
 }
 
-static enum exit_code show_saved(const struct invocation *invocation, const file_message *file)
+static enum exit_code show_saved_snapshot(const struct invocation *invocation, const file_message *file)
 {
     char records[24], clusters[24];
     size_t record_count = 0;
@@ -192,7 +192,7 @@ static enum exit_code save_snapshots(struct session *session, const struct invoc
     if (strcmp(invocation->argument, "-") == 0) {
         return EXIT_DONE;
     }
-    return show_saved(invocation, &file);
+    return show_saved_snapshot(invocation, &file);
 }
 
 static enum exit_code run_save(const struct invocation *invocation)

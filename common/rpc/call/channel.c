@@ -546,7 +546,7 @@ static void channel_set_state(qvt_rpc_channel *channel, qvt_rpc_channel_state st
     }
 }
 
-static void open_waiting(qvt_rpc_channel *channel)
+static void open_waiting_calls(qvt_rpc_channel *channel)
 {
     while (channel_is_ready(channel) && !list_is_empty(&channel->waiting)) {
         qvt_rpc_client_call *call = LIST_ENTRY(channel->waiting.next, qvt_rpc_client_call, link);
@@ -575,7 +575,7 @@ static void fail_calls_without_wait_for_ready(qvt_rpc_channel *channel)
  * Connects if calls still wait. */
 static void channel_dispatch(qvt_rpc_channel *channel)
 {
-    open_waiting(channel);
+    open_waiting_calls(channel);
     if (channel->state == QVT_RPC_CHANNEL_TRANSIENT_FAILURE) {
         fail_calls_without_wait_for_ready(channel);
     }

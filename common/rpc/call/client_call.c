@@ -204,7 +204,7 @@ static void limit_replay(qvt_rpc_client_call *call)
     }
 }
 
-static qvt_status send_queued(qvt_rpc_client_call *call)
+static qvt_status send_queued_messages(qvt_rpc_client_call *call)
 {
     if (call->replay.len > 0) {
         QVT_TRY(http2_stream_send_bytes(&call->stream, buf_slice(&call->replay)));
@@ -219,7 +219,7 @@ qvt_status client_call_open(qvt_rpc_client_call *call)
 {
     QVT_TRY(open_stream(call));
     list_remove(&call->link);
-    if (send_queued(call) != QVT_OK) {
+    if (send_queued_messages(call) != QVT_OK) {
         client_call_fail(call, QVT_NO_MEMORY, "out of memory");
     }
     limit_replay(call);

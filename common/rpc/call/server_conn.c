@@ -114,7 +114,7 @@ static bool on_noise(void *net_conn, enum http2_noise kind)
 }
 
 /* The GOAWAY tells a client that was about to call that its call was not begun. */
-static void end_unused(struct server_conn *conn)
+static void end_unused_conn(struct server_conn *conn)
 {
     server_unused_remove(conn);
     if (conn->net.closing) {
@@ -138,7 +138,7 @@ static void server_unused_add(struct server_conn *conn)
     list_push_back(&server->unused, &conn->unused);
     server->unused_count++;
     if (max != 0 && server->unused_count > max) {
-        end_unused(LIST_ENTRY(server->unused.next, struct server_conn, unused));
+        end_unused_conn(LIST_ENTRY(server->unused.next, struct server_conn, unused));
     }
 }
 
@@ -150,7 +150,7 @@ void server_unused_remove(struct server_conn *conn)
     }
 }
 
-static void set_unfinished(qvt_rpc_server_call *call, size_t bytes)
+static void set_unfinished_bytes(qvt_rpc_server_call *call, size_t bytes)
 {
     struct server_conn *conn = call->conn;
     qvt_rpc_server *server = call->server;
@@ -183,7 +183,7 @@ void server_unfinished_count(qvt_rpc_server_call *call, size_t bytes)
         return;
     }
 
-    set_unfinished(call, counted);
+    set_unfinished_bytes(call, counted);
     if (counted > before && has_too_much(call->conn)) {
         server_limit_passed(call->server, QVT_RPC_LIMIT_UNFINISHED_BYTES, call->conn->net.peer);
         server_respond_abort(call, QVT_RESOURCE_EXHAUSTED,
@@ -191,7 +191,7 @@ void server_unfinished_count(qvt_rpc_server_call *call, size_t bytes)
                              call->server->options.max_unfinished_bytes);
         frame_decoder_reset(&call->decoder, 0);
         buf_deinit(&call->inflated);
-        set_unfinished(call, 0);
+        set_unfinished_bytes(call, 0);
     }
 }
 
@@ -252,7 +252,7 @@ static uint64_t check_silence(struct server_conn *conn, uint64_t now_ms)
     return next_ms;
 }
 
-static uint64_t check_idle(struct server_conn *conn, uint64_t now_ms)
+static uint64_t check_idle_time(struct server_conn *conn, uint64_t now_ms)
 {
     uint64_t max_ms = conn->server->options.max_idle_ms;
     if (max_ms == 0 || conn->stop_announced) {
@@ -339,7 +339,7 @@ static void schedule_checks_within(struct server_conn *conn, uint64_t max_ms)
 static void on_due(struct net_timer *timer)
 {
     static uint64_t (*const checks[])(struct server_conn *, uint64_t) = {check_step,    check_write, check_headers,
-                                                                         check_silence, check_age,   check_idle};
+                                                                         check_silence, check_age,   check_idle_time};
     struct server_conn *conn = LIST_ENTRY(timer, struct server_conn, timer);
     uint64_t now_ms = net_timer_now_ms();
     uint64_t next_ms = UINT64_MAX;

@@ -161,7 +161,8 @@ static size_t put_packed(unsigned char *at, const ProtobufCFieldDescriptor *fiel
     return count;
 }
 
-static qvt_status put_repeated(struct assembly *assembly, const struct cursor *cursor, const struct wire_field *member)
+static qvt_status put_repeated_field(struct assembly *assembly, const struct cursor *cursor,
+                                     const struct wire_field *member)
 {
     const ProtobufCFieldDescriptor *field = cursor->field;
     unsigned char *array;
@@ -202,15 +203,15 @@ static void select_oneof_member(const struct cursor *cursor)
 }
 
 /* Inlined where members are looped over: most of them are plain texts. */
-static inline qvt_status put_known(struct assembly *assembly, const struct cursor *cursor,
-                                   const struct wire_field *member)
+static inline qvt_status put_known_field(struct assembly *assembly, const struct cursor *cursor,
+                                         const struct wire_field *member)
 {
     const ProtobufCFieldDescriptor *field = cursor->field;
     if (field->type == PROTOBUF_C_TYPE_STRING && field->label == PROTOBUF_C_LABEL_NONE && field->flags == 0) {
         return put_text(assembly, member_at(cursor->message, field->offset), member->bytes);
     }
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        return put_repeated(assembly, cursor, member);
+        return put_repeated_field(assembly, cursor, member);
     }
 
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
@@ -222,7 +223,7 @@ static inline qvt_status put_known(struct assembly *assembly, const struct curso
 }
 
 /* Allocates the array for this unknown member and all later ones. */
-static qvt_status make_unknown(struct assembly *assembly, const struct cursor *cursor)
+static qvt_status allocate_unknown_fields(struct assembly *assembly, const struct cursor *cursor)
 {
     size_t count = 1;
     qvt_slice rest = cursor->rest;
@@ -238,10 +239,11 @@ static qvt_status make_unknown(struct assembly *assembly, const struct cursor *c
 }
 
 /* protobuf-c keeps all bytes after the tag, including a length. */
-static qvt_status put_unknown(struct assembly *assembly, const struct cursor *cursor, const struct wire_field *member)
+static qvt_status put_unknown_field(struct assembly *assembly, const struct cursor *cursor,
+                                    const struct wire_field *member)
 {
     if (cursor->message->unknown_fields == NULL) {
-        QVT_TRY(make_unknown(assembly, cursor));
+        QVT_TRY(allocate_unknown_fields(assembly, cursor));
     }
 
     qvt_slice content = member->raw;
@@ -276,7 +278,8 @@ static bool has_field(qvt_slice wire, uint32_t number)
 }
 
 /* proto2; a required field with a default need not be there, as in protobuf-c. */
-static qvt_status check_required(struct assembly *assembly, const ProtobufCMessageDescriptor *type, qvt_slice wire)
+static qvt_status check_required_fields(struct assembly *assembly, const ProtobufCMessageDescriptor *type,
+                                        qvt_slice wire)
 {
     const ProtobufCFieldDescriptor *field = type->fields;
     for (unsigned left = type->n_fields; left > 0; left--, field++) {
@@ -303,15 +306,15 @@ static qvt_status assemble(struct assembly *assembly, const ProtobufCMessageDesc
         QVT_ASSERT(wire_next(&cursor.rest, &member));
         const ProtobufCFieldDescriptor *field = field_find(type, cursor.field, member.number);
         if (field == NULL) {
-            QVT_TRY(put_unknown(assembly, &cursor, &member));
+            QVT_TRY(put_unknown_field(assembly, &cursor, &member));
             continue;
         }
         cursor.field = field;
-        QVT_TRY(put_known(assembly, &cursor, &member));
+        QVT_TRY(put_known_field(assembly, &cursor, &member));
     }
 
     *out = cursor.message;
-    return check_required(assembly, type, wire);
+    return check_required_fields(assembly, type, wire);
 }
 
 qvt_status assemble_run(ProtobufCMessage **out, const ProtobufCMessageDescriptor *type, qvt_slice wire,

@@ -175,7 +175,7 @@ static void record_singular(struct check *check, struct frame *frame)
     frame->seen[index / 64] |= bit;
 }
 
-static qvt_status judge_packed(struct check *check, const ProtobufCFieldDescriptor *field, qvt_slice payload)
+static qvt_status check_packed_field(struct check *check, const ProtobufCFieldDescriptor *field, qvt_slice payload)
 {
     size_t count = 0;
     if (!field_count_packed(field, payload, &count)) {
@@ -195,14 +195,14 @@ static qvt_status judge_text(struct check *check, qvt_slice text)
 
 /* Rounds each element of a repeated field up, though assemble.c makes one array of them: the cost may be too high, but
  * never too low. */
-static qvt_status judge_known(struct check *check, struct frame *frame, const struct wire_field *member)
+static qvt_status check_known_field(struct check *check, struct frame *frame, const struct wire_field *member)
 {
     const ProtobufCFieldDescriptor *field = frame->field;
     const struct field_form *form = field_form(field);
     bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
     if (member->type != form->wire_type) {
         if (field_is_packed(field, member)) {
-            return judge_packed(check, field, member->bytes);
+            return check_packed_field(check, field, member->bytes);
         }
         return refuse(check, QVT_INTERNAL, "has another wire type than its declaration");
     }
@@ -223,7 +223,7 @@ static qvt_status judge_known(struct check *check, struct frame *frame, const st
     }
 }
 
-static qvt_status judge_unknown(struct check *check, const struct wire_field *member)
+static qvt_status check_unknown_field(struct check *check, const struct wire_field *member)
 {
     if (member->type == WIRE_GROUP) {
         check->result.irregular = true;
@@ -250,10 +250,10 @@ static qvt_status judge_next(struct check *check, struct frame *frame)
 
     const ProtobufCFieldDescriptor *field = field_find(frame->type, frame->field, member.number);
     if (field == NULL) {
-        return judge_unknown(check, &member);
+        return check_unknown_field(check, &member);
     }
     frame->field = field;
-    return judge_known(check, frame, &member);
+    return check_known_field(check, frame, &member);
 }
 
 qvt_status precheck_run(struct precheck *out, const ProtobufCMessageDescriptor *type, qvt_slice wire, size_t budget,

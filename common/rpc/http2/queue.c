@@ -135,7 +135,7 @@ static void copy_prefix(struct http2_queue *queue, size_t len)
     queue->bytes.len += FRAME_PREFIX_LEN;
 }
 
-static void push_copied(struct http2_queue *queue, size_t len)
+static void push_copied_segment(struct http2_queue *queue, size_t len)
 {
     push(queue, NULL, qvt_slice_make(NULL, len));
 }
@@ -155,7 +155,7 @@ qvt_status http2_queue_add_message(struct http2_queue *queue, const qvt_slice *p
     for (size_t i = 0; i < part_count; i++) {
         copy(queue, parts[i]);
     }
-    push_copied(queue, FRAME_PREFIX_LEN + len);
+    push_copied_segment(queue, FRAME_PREFIX_LEN + len);
     return QVT_OK;
 }
 
@@ -181,11 +181,11 @@ qvt_status http2_queue_add_parts(struct http2_queue *queue, const qvt_blob_part 
     QVT_TRY(reserve(queue, FRAME_PREFIX_LEN + copied, part_count + 1));
 
     copy_prefix(queue, copied + shared);
-    push_copied(queue, FRAME_PREFIX_LEN);
+    push_copied_segment(queue, FRAME_PREFIX_LEN);
     for (size_t i = 0; i < part_count; i++) {
         if (parts[i].blob == NULL) {
             copy(queue, parts[i].bytes);
-            push_copied(queue, parts[i].bytes.len);
+            push_copied_segment(queue, parts[i].bytes.len);
         } else if (parts[i].bytes.len > 0) {
             push(queue, qvt_blob_ref(parts[i].blob), parts[i].bytes);
         }
@@ -215,7 +215,7 @@ qvt_status http2_queue_add_bytes(struct http2_queue *queue, qvt_slice bytes)
 {
     QVT_TRY(reserve(queue, bytes.len, 1));
     copy(queue, bytes);
-    push_copied(queue, bytes.len);
+    push_copied_segment(queue, bytes.len);
     return QVT_OK;
 }
 

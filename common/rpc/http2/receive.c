@@ -59,7 +59,7 @@ static bool is_empty(const nghttp2_frame_hd *head)
 
 /* After the peer has ended a stream, only PRIORITY, WINDOW_UPDATE and RST_STREAM may follow (RFC 9113 §5.1). nghttp2
  * ignores all frames of streams that are over, because they may have been sent before our own reset arrived. */
-static int judge_ended(struct http2_session *session, int32_t id)
+static int judge_frame_on_ended_stream(struct http2_session *session, int32_t id)
 {
     for (size_t i = 0; i < HTTP2_ENDED_KEPT && id <= session->ended_highest; i++) {
         if (session->ended[i].id != id) {
@@ -81,7 +81,7 @@ static int judge_headers(struct http2_session *session, int32_t id)
         return fail_connection(session, NGHTTP2_PROTOCOL_ERROR);
     }
     if (id <= session->last_id) {
-        return judge_ended(session, id);
+        return judge_frame_on_ended_stream(session, id);
     }
     return 0;
 }
@@ -102,7 +102,7 @@ static int http2_judge_frame(struct http2_session *session, const nghttp2_frame_
     if (head->type == NGHTTP2_HEADERS) {
         result = judge_headers(session, head->stream_id);
     } else if (head->type == NGHTTP2_DATA && head->stream_id != 0) {
-        result = judge_ended(session, head->stream_id);
+        result = judge_frame_on_ended_stream(session, head->stream_id);
     }
     if (result != 0) {
         return result;
@@ -457,8 +457,8 @@ static int feed_headers(struct http2_session *session, const nghttp2_frame_hd *h
 
 /* Handles DATA whose head ends at `at`. The frame is judged before nghttp2 gets its head, because the head of an
  * empty frame may end the stream. */
-static int feed_judged(struct http2_session *session, const nghttp2_frame_hd *head, qvt_slice bytes, size_t *fed,
-                       size_t at)
+static int judge_and_feed_data(struct http2_session *session, const nghttp2_frame_hd *head, qvt_slice bytes,
+                               size_t *fed, size_t at)
 {
     int result = feed(session, bytes, fed, at < HTTP2_FRAME_HEAD_LEN ? 0 : at - HTTP2_FRAME_HEAD_LEN);
     if (result != 0) {
@@ -495,7 +495,7 @@ int http2_session_feed(struct http2_session *session, qvt_slice bytes)
         if (head->type == NGHTTP2_HEADERS && session->role == HTTP2_SERVER) {
             result = feed_headers(session, head, bytes, &fed, at);
         } else if (head->type == NGHTTP2_DATA && http2_data_needs_judge(head, last_id, was_reset)) {
-            result = feed_judged(session, head, bytes, &fed, at);
+            result = judge_and_feed_data(session, head, bytes, &fed, at);
         }
     }
 

@@ -555,7 +555,7 @@ void net_conn_flush(struct net_conn *conn)
     }
 }
 
-static void write_pending(struct net_conn *conn)
+static void write_pending_bytes(struct net_conn *conn)
 {
     struct buf *pending = &conn->pending;
     if (pending->len == 0) {
@@ -589,7 +589,7 @@ static void net_conn_write_ready(struct net_conn *conn)
 {
     bool was_yielded = conn->yielded;
     conn->yielded = false;
-    write_pending(conn);
+    write_pending_bytes(conn);
 
     if (was_yielded && !conn->broken && !conn->closing && conn->setup->events->on_turn != NULL) {
         net_conn_enter(conn);

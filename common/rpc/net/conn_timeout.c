@@ -82,7 +82,7 @@ static void on_poll(uv_poll_t *handle, int status, int events)
 }
 
 /* Bytes that the peer has not acknowledged. */
-static int count_undelivered(const struct net_conn *conn)
+static int count_unacknowledged_bytes(const struct net_conn *conn)
 {
     int count = 0;
     return ioctl(conn->fd, TIOCOUTQ, &count) == 0 ? count : 0;
@@ -91,7 +91,7 @@ static int count_undelivered(const struct net_conn *conn)
 static void on_step(struct net_timer *timer)
 {
     struct net_conn *conn = LIST_ENTRY(timer, struct net_conn, finish);
-    int undelivered = count_undelivered(conn);
+    int undelivered = count_unacknowledged_bytes(conn);
     if (undelivered < conn->undelivered) {
         conn->finish_steps = 0;
     } else {
@@ -122,6 +122,6 @@ bool net_conn_discard(struct net_conn *conn)
 
 void net_conn_finish(struct net_conn *conn, bool patient)
 {
-    conn->finishing = patient || count_undelivered(conn) > FAREWELL_BYTES;
+    conn->finishing = patient || count_unacknowledged_bytes(conn) > FAREWELL_BYTES;
     net_conn_close(conn);
 }

@@ -28,7 +28,7 @@ static int open_spare(void)
 }
 
 /* Uses the spare descriptor to accept the connection and close it. Otherwise it would wake the loop for ever. */
-static void refuse_one(struct net_listener *listener)
+static void refuse_one_conn(struct net_listener *listener)
 {
     struct sockaddr_storage peer = {0};
     close(listener->spare_fd);
@@ -63,7 +63,7 @@ static bool accept_next(struct net_listener *listener)
     int fd = accept_socket(listener, &peer);
 
     if (fd < 0 && (errno == EMFILE || errno == ENFILE) && listener->spare_fd >= 0) {
-        refuse_one(listener);
+        refuse_one_conn(listener);
     } else if (fd < 0) {
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
             /* The connection stays in the queue, and would wake the loop again at once. */

@@ -63,7 +63,7 @@ static qvt_status refuse(qvt_error *error, const char *what, const char *file, i
     return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "TLS %s %s: %s", what, file, gnutls_strerror(code));
 }
 
-static qvt_status refuse_reading(qvt_error *error, const char *what, const char *file)
+static qvt_status refuse_unreadable_file(qvt_error *error, const char *what, const char *file)
 {
     return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "TLS %s %s cannot be read: %s", what, file,
                          strerror(errno));
@@ -116,7 +116,7 @@ static qvt_status read_stream(struct buf *out, FILE *stream, const char *what, c
 
     out->len = fread(out->data, 1, FILE_BYTES_MAX + 1, stream);
     if (ferror(stream)) {
-        return refuse_reading(error, what, file);
+        return refuse_unreadable_file(error, what, file);
     }
     if (out->len > FILE_BYTES_MAX) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "TLS %s %s is over %d bytes", what, file,
@@ -138,7 +138,7 @@ static qvt_status read_source(struct buf *out, const char *what, const struct tl
 
     FILE *stream = fopen(source->file, "re");
     if (stream == NULL) {
-        return refuse_reading(error, what, source->file);
+        return refuse_unreadable_file(error, what, source->file);
     }
 
     qvt_status status = read_stream(out, stream, what, source->file, error);

@@ -93,7 +93,7 @@ static int refuse_name(struct tls_session *session, gnutls_x509_crt_t certificat
                   UTF8_SHORT_TEXT(names));
 }
 
-static int refuse_other(struct tls_session *session, unsigned verdict)
+static int refuse_with_gnutls_reason(struct tls_session *session, unsigned verdict)
 {
     gnutls_datum_t text = {NULL, 0};
     if (gnutls_certificate_verification_status_print(verdict, GNUTLS_CRT_X509, &text, 0) < 0) {
@@ -131,7 +131,7 @@ static int judge(struct tls_session *session, gnutls_x509_crt_t certificate, uns
     if ((verdict & GNUTLS_CERT_UNEXPECTED_OWNER) != 0) {
         return refuse_name(session, certificate);
     }
-    return refuse_other(session, verdict);
+    return refuse_with_gnutls_reason(session, verdict);
 }
 
 /* GnuTLS wants a pointer without const, but only reads the bytes. */

@@ -213,7 +213,8 @@ static void *alloc_block(void *data, size_t size)
     return *block;
 }
 
-static void answer_one(const qvt_rpc_reflection *reflection, qvt_rpc_server_call *call, ProtobufCMessage *message)
+static void answer_one_request(const qvt_rpc_reflection *reflection, qvt_rpc_server_call *call,
+                               ProtobufCMessage *message)
 {
     struct answer answer;
     qvt_status status = answer_init(&answer, &reflection->files, (answer_request *)(void *)message);
@@ -241,7 +242,7 @@ static void on_message(qvt_rpc_server_call *call, qvt_slice wire, void *data)
 
     if (qvt_rpc_message_decode(&message, &grpc__reflection__v1__server_reflection_request__descriptor, wire, &memory,
                                &error) == QVT_OK) {
-        answer_one(data, call, message);
+        answer_one_request(data, call, message);
     } else {
         qvt_rpc_server_call_finish(call, &error);
     }

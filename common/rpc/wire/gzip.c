@@ -105,7 +105,7 @@ qvt_status gzip_deflate(struct buf *out, const qvt_slice *parts, size_t part_cou
     return status;
 }
 
-static qvt_status add_framed(struct buf *out, const qvt_slice *parts, size_t part_count)
+static qvt_status add_framed_message(struct buf *out, const qvt_slice *parts, size_t part_count)
 {
     static const uint8_t room_for_prefix[FRAME_PREFIX_LEN] = {0};
     size_t start = out->len;
@@ -123,7 +123,7 @@ static qvt_status add_framed(struct buf *out, const qvt_slice *parts, size_t par
 qvt_status gzip_frame(struct buf *out, const qvt_slice *parts, size_t part_count)
 {
     size_t start = out->len;
-    qvt_status status = add_framed(out, parts, part_count);
+    qvt_status status = add_framed_message(out, parts, part_count);
     if (status != QVT_OK) {
         out->len = start;
     }

@@ -97,7 +97,7 @@ qvt_status metadata_list_add(struct metadata_list *list, qvt_slice name, qvt_sli
     return QVT_OK;
 }
 
-static qvt_status add_decoded(struct metadata_list *list, qvt_slice name, qvt_slice piece)
+static qvt_status add_decoded_entry(struct metadata_list *list, qvt_slice name, qvt_slice piece)
 {
     QVT_TRY(reserve_text(list, name.len + piece.len + 2));
     QVT_TRY(reserve_entry(list));
@@ -125,7 +125,7 @@ qvt_status metadata_list_add_wire(struct metadata_list *list, qvt_slice name, qv
     for (;;) {
         const uint8_t *comma = value.len == 0 ? NULL : memchr(value.data, ',', value.len);
         size_t len = comma == NULL ? value.len : (size_t)(comma - value.data);
-        QVT_TRY(add_decoded(list, name, metadata_trim(qvt_slice_make(value.data, len))));
+        QVT_TRY(add_decoded_entry(list, name, metadata_trim(qvt_slice_make(value.data, len))));
         if (comma == NULL) {
             return QVT_OK;
         }

@@ -208,7 +208,7 @@ static void end_broken_move(const struct slot_plan *plan, struct home_slot *slot
 }
 
 /* Clears counts_for if the silo that it names has left, or if the policy ignores load. */
-static uint32_t find_counted(const struct slot_plan *plan, struct home_slot *slot, uint32_t goal)
+static uint32_t find_counted_silo(const struct slot_plan *plan, struct home_slot *slot, uint32_t goal)
 {
     const struct home_scene *scene = plan->scene;
     const uint32_t giver = index_of(plan, slot->counts_for);
@@ -232,7 +232,7 @@ static void count_slot(struct slot_plan *plan, uint32_t index)
     uint32_t goal = plan->goals[index] = slot->target != 0 ? index_of(plan, slot->target) : holder;
     /* A move over a barred link will probably be given up, so no other slot moves to make up for it. */
     uint32_t likely = slot->target != 0 && !can_reach(plan, holder, goal) ? holder : goal;
-    uint32_t counted = plan->counted[index] = find_counted(plan, slot, likely);
+    uint32_t counted = plan->counted[index] = find_counted_silo(plan, slot, likely);
     plan->is_settled[index] = slot->target != 0;
 
     if (goal != NOBODY) {
@@ -319,7 +319,7 @@ static bool are_alike(const struct slot_plan *plan, uint32_t a, uint32_t b)
 }
 
 /* Finds the slots that must move and can. Only these stay unsettled, and they no longer count for their holders. */
-static void find_displaced(struct slot_plan *plan)
+static void find_slots_to_move(struct slot_plan *plan)
 {
     uint32_t judged = NOBODY;
     bool moves = false;
@@ -556,7 +556,7 @@ qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME
 
     home_share_choose(scene, slots, plan->wanted);
     list_takers(plan);
-    find_displaced(plan);
+    find_slots_to_move(plan);
     for (uint32_t slot = 0; slot < HOME_SLOTS; slot++) {
         if (!plan->is_settled[slot]) {
             spread_alike(plan, slot);

@@ -20,7 +20,7 @@ static enum claim claim_of(const struct home_scene *scene, const struct home_slo
 
 /* How many slots the silos of this rank that are waiting (rules/homes/home_joins.h) can expect from the next silos that
  * leave. */
-static uint32_t count_expected(const struct home_scene *scene, enum home_rank rank)
+static uint32_t count_slots_of_waiting_silos(const struct home_scene *scene, enum home_rank rank)
 {
     uint32_t waiting = 0, serving = 0;
     for (const struct home_silo *silo = scene->silos; silo < scene->silos + scene->silo_count; silo++) {
@@ -44,7 +44,7 @@ void home_share_choose(const struct home_scene *scene, const struct home_slot sl
         for (unsigned share = 0; share < HOME_SHARES; share++) {
             const enum home_rank rank = HOME_TARGET + share;
             const uint32_t size = scene->shares[share];
-            const uint32_t kept_free = claim == CLAIM_NONE && size > 0 ? count_expected(scene, rank) : 0;
+            const uint32_t kept_free = claim == CLAIM_NONE && size > 0 ? count_slots_of_waiting_silos(scene, rank) : 0;
             for (uint32_t i = 0; i < HOME_SLOTS && chosen[share] + (chosen[share] < AT_ONCE ? 0 : kept_free) < size;
                  i++) {
                 if (wanted[order[i]] == HOME_CURRENT && claim_of(scene, &slots[order[i]], rank) == claim) {

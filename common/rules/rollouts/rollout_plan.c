@@ -52,7 +52,7 @@ static uint32_t find_carried_share(const struct rollout_plan_question *question)
 }
 
 /* Names the first type that has one of the flags. */
-static bool find_flagged(const struct rollout_plan_question *question, unsigned flags, struct rollout_plan *plan)
+static bool find_flagged_type(const struct rollout_plan_question *question, unsigned flags, struct rollout_plan *plan)
 {
     for (size_t i = 0; i < question->count; i++) {
         if ((question->types[i].flags & flags) != 0) {
@@ -69,7 +69,7 @@ static bool find_fault(const struct rollout_plan_question *question, struct roll
     static const enum rollout_flag faults[] = {ROLLOUT_FINDS_NO_VERSION, ROLLOUT_OUTVOTED, ROLLOUT_WORSE,
                                                ROLLOUT_CRASHES};
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
-        if (find_flagged(question, faults[i], plan)) {
+        if (find_flagged_type(question, faults[i], plan)) {
             plan->next = question->rolls_back ? ROLLOUT_ROLLS_BACK : ROLLOUT_FREEZES;
             plan->objection = faults[i];
             return true;
@@ -81,13 +81,13 @@ static bool find_fault(const struct rollout_plan_question *question, struct roll
 /* An objection to the target version stops the rollout at once, even if the step has time left. */
 static bool find_objection(const struct rollout_plan_question *question, struct rollout_plan *plan)
 {
-    if (find_flagged(question, ROLLOUT_LACKS_STATES, plan)) {
+    if (find_flagged_type(question, ROLLOUT_LACKS_STATES, plan)) {
         plan->next = ROLLOUT_FREEZES;
         plan->objection = ROLLOUT_LACKS_STATES;
-    } else if (!question->one_way && find_flagged(question, ROLLOUT_UNREADABLE, plan)) {
+    } else if (!question->one_way && find_flagged_type(question, ROLLOUT_UNREADABLE, plan)) {
         plan->next = ROLLOUT_FREEZES;
         plan->objection = ROLLOUT_UNREADABLE;
-    } else if (!find_fault(question, plan) && find_flagged(question, ROLLOUT_QUESTIONED, plan)) {
+    } else if (!find_fault(question, plan) && find_flagged_type(question, ROLLOUT_QUESTIONED, plan)) {
         plan->next = ROLLOUT_FREEZES;
         plan->objection = ROLLOUT_QUESTIONED;
     }
@@ -105,16 +105,16 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
         return ROLLOUT_WAITS_FOR_REPORTS;
     }
 
-    if (find_flagged(question, ROLLOUT_UNHEARD, plan)) {
+    if (find_flagged_type(question, ROLLOUT_UNHEARD, plan)) {
         return ROLLOUT_WAITS_FOR_EXPIRY;
     }
     if (question->misses_version) {
         return ROLLOUT_WAITS_FOR_VERSION;
     }
-    if (find_flagged(question, ROLLOUT_HARMED, plan)) {
+    if (find_flagged_type(question, ROLLOUT_HARMED, plan)) {
         return ROLLOUT_WAITS_FOR_RECOVERY;
     }
-    if (find_flagged(question, ROLLOUT_SUSPECTED, plan)) {
+    if (find_flagged_type(question, ROLLOUT_SUSPECTED, plan)) {
         return ROLLOUT_WAITS_FOR_FRESH_CALLS;
     }
 
@@ -135,14 +135,14 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     }
 
     const bool expects_calls = question->step_basis_points > 0;
-    if (expects_calls && find_flagged(question, ROLLOUT_SILENT, plan)) {
+    if (expects_calls && find_flagged_type(question, ROLLOUT_SILENT, plan)) {
         return ROLLOUT_WAITS_FOR_ANSWERS;
     }
     if ((question->lacks_type || question->bars_callers) && question->next_basis_points == 0) {
         return ROLLOUT_WAITS_FOR_CALLERS;
     }
     if (expects_calls && question->require_comparison && !question->has_passed &&
-        find_flagged(question, ROLLOUT_UNCOMPARED, plan)) {
+        find_flagged_type(question, ROLLOUT_UNCOMPARED, plan)) {
         return ROLLOUT_WAITS_FOR_COMPARISON;
     }
     if (question->lacks_votes && !question->has_passed) {

@@ -23,7 +23,7 @@ struct cached_answer {
     uint8_t bytes[]; /* request, answer */
 };
 
-static void report_served(const struct answer_cache *cache, struct cached_answer *cached)
+static void report_cache_hits(const struct answer_cache *cache, struct cached_answer *cached)
 {
     if (cache->on_served != NULL && cached->served > 0) {
         qvt_slice request = qvt_slice_make(cached->bytes, cached->request_len);
@@ -36,7 +36,7 @@ void answer_cache_count(struct answer_cache *cache)
 {
     for (size_t i = 0; cache->slots != NULL && i < SLOTS; i++) {
         if (cache->slots[i] != NULL) {
-            report_served(cache, cache->slots[i]);
+            report_cache_hits(cache, cache->slots[i]);
         }
     }
 }
@@ -45,7 +45,7 @@ static void evict_answer(struct answer_cache *cache, struct cached_answer **slot
 {
     struct cached_answer *cached = *slot;
     if (cached != NULL) {
-        report_served(cache, cached);
+        report_cache_hits(cache, cached);
         cache->bytes -= sizeof *cached + cached->request_len + cached->answer_len;
         free(cached);
         *slot = NULL;
@@ -166,6 +166,6 @@ bool answer_cache_put(struct answer_cache *cache, uint64_t caller, qvt_slice req
     *slot = cached;
     cache->bytes += size;
 
-    report_served(cache, cached); /* the question may be new, and other trackers must learn of it soon */
+    report_cache_hits(cache, cached); /* the question may be new, and other trackers must learn of it soon */
     return true;
 }

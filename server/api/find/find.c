@@ -47,7 +47,7 @@ struct choice {
     bool other_version;
     struct placement_candidate *candidates;
     struct mirror_host *hosts;
-    const struct mirror_host **dropped; /* room for encode_dropped */
+    const struct mirror_host **dropped; /* room for encode_dropped_silos */
     uint32_t *order;
     enum proto_drop_reason *drops;
 };
@@ -123,7 +123,7 @@ static int compare_hosts(const void *a, const void *b)
 }
 
 /* Sorts by silo id, so that the same question has the same answer on every replica. */
-static void encode_dropped(struct encoder *encoder, const struct choice *choice)
+static void encode_dropped_silos(struct encoder *encoder, const struct choice *choice)
 {
     size_t count = 0;
     for (uint32_t i = 0; i < choice->count; i++) {
@@ -147,7 +147,7 @@ static void encode_choice(struct encoder *encoder, const struct choice *choice, 
     }
     encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, choice->empty);
     if (explain) {
-        encode_dropped(encoder, choice);
+        encode_dropped_silos(encoder, choice);
     }
     encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, choice->other_version);
 }

@@ -221,7 +221,7 @@ static qvt_status add_chosen(struct many *many, const struct judged *judged, con
     return QVT_OK;
 }
 
-static qvt_status add_dropped(struct many *many, const struct judged *judged)
+static qvt_status add_dropped_groups(struct many *many, const struct judged *judged)
 {
     for (uint32_t i = 0; many->explain && i < judged->count; i++) {
         if (judged->drops[i] != DROP_REASON_UNSPECIFIED) {
@@ -241,7 +241,7 @@ static qvt_status prepare_groups(struct many *many, const struct judged *judged,
     }
 
     QVT_TRY(add_chosen(many, judged, question));
-    return add_dropped(many, judged);
+    return add_dropped_groups(many, judged);
 }
 
 /* ---- the answer ---- */
@@ -357,7 +357,7 @@ static bool encode_silo(struct many *many, struct encoder *encoder)
     return false;
 }
 
-static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
+static qvt_status encode_next_silos(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
 {
     struct many *many = (struct many *)rest;
     (void)error;
@@ -367,7 +367,7 @@ static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *i
     return QVT_OK;
 }
 
-static void free_many(struct read_rest *rest)
+static void free_large_find(struct read_rest *rest)
 {
     struct many *many = (struct many *)rest;
     arena_deinit(&many->memory);
@@ -397,12 +397,12 @@ qvt_status find_many(struct read *read, const Quark__Version__V1__FindCompatible
     if (many == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
     }
-    many->rest = (struct read_rest){encode_some, free_many};
+    many->rest = (struct read_rest){encode_next_silos, free_large_find};
     many->explain = request->explain;
     arena_init(&many->memory, SIZE_MAX);
 
     if (prepare(many, read, request, question) != QVT_OK) {
-        free_many(&many->rest);
+        free_large_find(&many->rest);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
     }
     return read_in_turns(read, &many->rest, error);

@@ -6,7 +6,7 @@
 #include "server/mirror/many.h"
 
 /* Adds the version as the silo wrote it, if older programs need it in another form. */
-static void encode_typed(struct encoder *encoder, uint32_t number, const struct mirror_version *version)
+static void encode_version_as_typed(struct encoder *encoder, uint32_t number, const struct mirror_version *version)
 {
     if (version->text.data != version->plain.data) {
         encode_bytes(encoder, number, version->text);
@@ -23,7 +23,7 @@ void find_encode_chosen(struct encoder *encoder, const struct mirror_silo *silo,
     encode_uint(encoder, COMPATIBLE_SILO_FIELD_INCARNATION, silo->incarnation);
     encode_uint(encoder, COMPATIBLE_SILO_FIELD_SUSPECT, silo->suspect);
     encode_uint(encoder, COMPATIBLE_SILO_FIELD_UNHEALTHY, silo->unhealthy);
-    encode_typed(encoder, COMPATIBLE_SILO_FIELD_TYPED_VERSION, version);
+    encode_version_as_typed(encoder, COMPATIBLE_SILO_FIELD_TYPED_VERSION, version);
     encode_end(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_SILOS, offset);
 }
 
@@ -34,7 +34,7 @@ void find_encode_dropped(struct encoder *encoder, const struct mirror_silo *silo
     encode_bytes(encoder, DROPPED_SILO_FIELD_SILO_ID, silo->id);
     encode_bytes(encoder, DROPPED_SILO_FIELD_VERSION, version->plain);
     encode_uint(encoder, DROPPED_SILO_FIELD_REASON, drop);
-    encode_typed(encoder, DROPPED_SILO_FIELD_TYPED_VERSION, version);
+    encode_version_as_typed(encoder, DROPPED_SILO_FIELD_TYPED_VERSION, version);
     encode_end(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_DROPPED, offset);
 }
 

@@ -305,7 +305,7 @@ static void look_again(struct routes_call *call)
     }
 }
 
-static void sweep_resting(struct route_waits *waits, int64_t now_us)
+static void sweep_resting_calls(struct route_waits *waits, int64_t now_us)
 {
     waits->sweep_us = waits->count > 0 ? now_us + SWEEP_EVERY_US : INT64_MAX;
     for (struct list *node = waits->resting.next, *next; node != &waits->resting; node = next) {
@@ -348,7 +348,7 @@ void route_waits_turn(struct api *api, int64_t now_us)
 {
     struct route_waits *waits = &api->route_waits;
     if (waits->sweep_us <= now_us) {
-        sweep_resting(waits, now_us);
+        sweep_resting_calls(waits, now_us);
     }
 
     for (int i = 0; i < LOOKS_A_TURN && !list_is_empty(&waits->due); i++) {

@@ -105,7 +105,7 @@ static bool is_loading(const struct api *api)
     return false;
 }
 
-static void settle_one(struct api *api, const struct waiting_list *waiting, const qvt_error *error)
+static void answer_waiting_list(struct api *api, const struct waiting_list *waiting, const qvt_error *error)
 {
     qvt_error silence;
     if (error == NULL && api->list_outage.since_us != 0) {
@@ -128,7 +128,7 @@ void cluster_lists_settle(struct api *api, const qvt_error *error)
             return;
         }
         list_remove(&first->link);
-        settle_one(api, first, error);
+        answer_waiting_list(api, first, error);
     }
 }
 

@@ -83,7 +83,7 @@ static qvt_status describe_rows(const struct stop_check *check, struct buf *out)
 }
 
 /* Writes why the check is BLOCKED, as far as there is room. */
-static void describe_blocked(const struct stop_check *check, char out[OPEN_DRAIN_WHY_MAX])
+static void describe_blocked_check(const struct stop_check *check, char out[OPEN_DRAIN_WHY_MAX])
 {
     struct buf text = BUF_INIT;
     const char *rows = "the stop check says BLOCKED";
@@ -117,7 +117,7 @@ void drain_check_stop(void *data, struct open_drain *open)
 
     open->is_needed = check.is_needed;
     if (check.result == STOP_BLOCKED) {
-        describe_blocked(&check, open->why);
+        describe_blocked_check(&check, open->why);
     } else if (may_have_lost_caller(data, &open->drain, &check)) {
         (void)utf8_format(open->why, sizeof open->why,
                           "callers needed this silo, and the tracker has not counted finds for 10 minutes yet");
@@ -193,7 +193,7 @@ static qvt_slice key_of(const struct listed *listed)
     return qvt_slice_make(listed->key, listed->key_len);
 }
 
-static int compare_listed(const void *a, const void *b)
+static int compare_listed_drains(const void *a, const void *b)
 {
     return qvt_slice_compare(key_of(a), key_of(b));
 }
@@ -237,7 +237,7 @@ static qvt_status list_drains(struct read *read, const void *message, qvt_error 
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");
     }
     (void)collect_drains(read->mirror, page.after, drains);
-    qsort(drains, count, sizeof *drains, compare_listed);
+    qsort(drains, count, sizeof *drains, compare_listed_drains);
 
     for (size_t i = 0; i < count; i++) {
         size_t offset = encode_begin(&read->encoder);
@@ -322,7 +322,7 @@ static qvt_status check_stop(struct api *api, qvt_rpc_unary *unary, struct drain
     command->forced = check.result == STOP_BLOCKED && request->force;
     bool may_refuse = request->careful && !request->force && last.phase != DRAIN_PHASE_QUEUED;
     if (status == QVT_OK && check.result == STOP_BLOCKED && may_refuse) {
-        describe_blocked(&check, why);
+        describe_blocked_check(&check, why);
         status = qvt_error_set(error, QVT_FAILED_PRECONDITION, "BLOCKED", "%s", why);
     }
 

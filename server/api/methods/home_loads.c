@@ -29,7 +29,7 @@ static void add_hot(void *data, qvt_slice actor_id, uint32_t slot, uint32_t load
     }
 }
 
-static void encode_hottest(struct read *read, const struct shown_loads *shown, const struct hottest *actors)
+static void encode_highest_loads(struct read *read, const struct shown_loads *shown, const struct hottest *actors)
 {
     struct encoder *encoder = &read->encoder;
     const struct home_slot *homes = shown->homes->slots;
@@ -93,7 +93,7 @@ void home_loads_encode(struct read *read, qvt_slice actor_type, const struct mir
 
     encode_uint(&read->encoder, GET_HOMES_RESPONSE_FIELD_BALANCE,
                 homes->scene.counts_only ? BALANCE_COUNT : BALANCE_LOAD);
-    encode_hottest(read, shown, &actors);
+    encode_highest_loads(read, shown, &actors);
     encode_last_moves(read, actor_type);
 }
 

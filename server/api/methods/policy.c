@@ -15,8 +15,8 @@ static void encode_ramp(struct encoder *encoder, const struct placement_rules *r
 }
 
 /* Adds the rules in force that the policy does not set itself. */
-static void encode_inherited(struct encoder *encoder, const struct placement_rules *set,
-                             const struct placement_rules *rules)
+static void encode_inherited_rules(struct encoder *encoder, const struct placement_rules *set,
+                                   const struct placement_rules *rules)
 {
     if (set->mode == COMPATIBILITY_MODE_UNSPECIFIED) {
         encode_uint(encoder, POLICY_FIELD_MODE, rules->mode);
@@ -89,7 +89,7 @@ static qvt_status get_policy(struct read *read, const void *message, qvt_error *
         encode_record_status(encoder, encode_policy(encoder->out, own, general));
     }
 
-    encode_inherited(encoder, policy == NULL ? &nothing : &policy->rules, &rules);
+    encode_inherited_rules(encoder, policy == NULL ? &nothing : &policy->rules, &rules);
     if (policy == NULL || policy->other_contents == OTHER_CONTENTS_UNSPECIFIED) {
         encode_uint(encoder, POLICY_FIELD_OTHER_CONTENTS, (uint64_t)inherited_contents(read->mirror));
     }

@@ -67,7 +67,7 @@ static void search_own_type(struct rollback *rollback, const struct demand_type 
 }
 
 /* The earlier build may have no silos now. Its questions count all the same, because it is about to start again. */
-static void find_stranded(struct rollback *rollback, const struct demand_asked *asked)
+static void find_stranded_callers(struct rollback *rollback, const struct demand_asked *asked)
 {
     if (asked->question.is_rest || question_is_served(&asked->question, &rollback->offers)) {
         return;
@@ -104,7 +104,7 @@ static qvt_status search_type(struct rollback *rollback, const struct mirror_ser
 
     QVT_TRY(type_offers_read_serving(&rollback->offers, rollback->mirror, type->name));
     for (size_t i = 0; i < type->count; i++) {
-        find_stranded(rollback, type->list[i]);
+        find_stranded_callers(rollback, type->list[i]);
     }
     return QVT_OK;
 }

@@ -140,7 +140,7 @@ static void encode_progress(struct read *read, const rollout_message *rollout, c
     encode_end(encoder, GET_ROLLOUT_RESPONSE_FIELD_PROGRESS, offset);
 }
 
-static void warn_of_lacked(struct read *read, const rollout_message *rollout, qvt_slice actor_type)
+static void warn_of_missing_version(struct read *read, const rollout_message *rollout, qvt_slice actor_type)
 {
     const struct demand_caller *caller = cut_off_find_caller(finds_demand(read->cluster), actor_type);
     const struct advice versions = {"versions", .arguments = {actor_type}};
@@ -165,7 +165,7 @@ static qvt_status add_progress(struct read *read, const rollout_message *rollout
         encode_progress(read, rollout, &status);
     }
     if (result == QVT_OK && status.view.question.lacks_type) {
-        warn_of_lacked(read, rollout, status.view.evidence->lacked_type);
+        warn_of_missing_version(read, rollout, status.view.evidence->lacked_type);
     }
 
     rollout_view_deinit(&status.view);
@@ -187,7 +187,7 @@ static bool is_asked_for(const rollout_message *rollout, const get_request *requ
                                                              qvt_slice_text(request->version)));
 }
 
-static qvt_status refuse_missing(const get_request *request, struct owner owner, qvt_error *error)
+static qvt_status refuse_missing_rollout(const get_request *request, struct owner owner, qvt_error *error)
 {
     if (request->number != 0) {
         bool is_plain = request->actor_type[0] == '\0' && request->version[0] == '\0';
@@ -225,7 +225,7 @@ static qvt_status find_rollout(const struct mirror *mirror, const get_request *r
         }
     }
     if (*out == NULL) {
-        return refuse_missing(request, owner, error);
+        return refuse_missing_rollout(request, owner, error);
     }
     return QVT_OK;
 }

@@ -13,8 +13,8 @@
 #include "server/mirror/mirror.h"
 
 /* Returns the first type that has the flag, or NULL. */
-static const rollout_type_message *find_flagged(const rollout_message *rollout, const struct rollout_view *view,
-                                                enum rollout_flag flag)
+static const rollout_type_message *find_flagged_type(const rollout_message *rollout, const struct rollout_view *view,
+                                                     enum rollout_flag flag)
 {
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         if ((view->types[i].flags & flag) != 0) {
@@ -31,7 +31,7 @@ static const rollout_type_message *find_unreadable(const rollout_message *rollou
     if (rollout->one_way) {
         return NULL;
     }
-    return find_flagged(rollout, view, ROLLOUT_UNREADABLE);
+    return find_flagged_type(rollout, view, ROLLOUT_UNREADABLE);
 }
 
 /* The words for the type that the freeze is about. */
@@ -49,7 +49,7 @@ static void describe_frozen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messa
 {
     const comparison_message *decision = rollout->decision;
     const rollout_type_message *unreadable = find_unreadable(rollout, view);
-    const rollout_type_message *lacking = find_flagged(rollout, view, ROLLOUT_LACKS_STATES);
+    const rollout_type_message *lacking = find_flagged_type(rollout, view, ROLLOUT_LACKS_STATES);
     const struct rollout_words words = find_frozen_words(rollout, view);
 
     char why[ROLLOUT_WAIT_TEXT_MAX / 2] = "";
@@ -125,8 +125,8 @@ static void describe_suspicion(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_me
     }
 }
 
-static void describe_unseen(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
-                            const struct rollout_view *view)
+static void describe_unseen_endpoints(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
+                                      const struct rollout_view *view)
 {
     const struct rollout_votes *votes = &view->evidence->votes;
     const char *voters = finding_words(rollout).actors, *separator = ":";
@@ -265,7 +265,7 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "%s: the rollout has too few of them in this step for a comparison",
                     calls);
         break;
-    case ROLLOUT_WAITS_FOR_VOTES: describe_unseen(out, rollout, view); break;
+    case ROLLOUT_WAITS_FOR_VOTES: describe_unseen_endpoints(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_EARLIER_USERS: describe_earlier_users(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_APPROVAL:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "approval: step %" PRIu32 " ends when somebody approves it",
@@ -305,7 +305,7 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
         if (rollout_cuts_off_callers(rollout)) {
             const struct advice start = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)}};
             advice_append_within(encoder, ", or ", &start, cluster, " when the cause is gone");
-        } else if (find_flagged(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
+        } else if (find_flagged_type(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
             advice_append_within(encoder, ", or ", find_unreadable(rollout, view) != NULL ? &one_way : &resume, cluster,
                                  view->question.is_asking ? " if the change is meant" : " to go on");
         }

@@ -293,8 +293,8 @@ static bool is_left_out(const struct mirror *mirror, const rollout_message *roll
 }
 
 /* Lists the silo's types that the rollout does not have. Returns how many there are. */
-static size_t list_others(struct encoder *encoder, const struct mirror *mirror, const rollout_message *rollout,
-                          const struct mirror_silo *silo, struct buf *names)
+static size_t list_other_types(struct encoder *encoder, const struct mirror *mirror, const rollout_message *rollout,
+                               const struct mirror_silo *silo, struct buf *names)
 {
     bool is_target = rollout_brings_silo(mirror, rollout, silo);
     qvt_slice versions = silo->versions;
@@ -329,7 +329,7 @@ static bool warn_of_left_out(struct encoder *encoder, uint32_t field, const stru
     while (count == 0 && (silo = mirror_next_build(mirror, qvt_slice_make(NULL, 0), &cursor)) != NULL) {
         if (rollout_brings_silo(mirror, rollout, silo)) {
             has_silos = true;
-            count = list_others(encoder, mirror, rollout, silo, &names);
+            count = list_other_types(encoder, mirror, rollout, silo, &names);
         }
     }
 
@@ -354,7 +354,7 @@ static void warn_of_companions(struct encoder *encoder, uint32_t field, const st
     struct buf names = BUF_INIT;
     size_t cursor = 0, count = 0;
     while (count == 0 && (silo = mirror_next_build(mirror, qvt_slice_text(actor_type), &cursor)) != NULL) {
-        count = list_others(encoder, mirror, rollout, silo, &names);
+        count = list_other_types(encoder, mirror, rollout, silo, &names);
     }
 
     if (count > 0) {

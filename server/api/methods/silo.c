@@ -42,8 +42,8 @@ static void log_refused_incarnation(const struct api *api, const struct command 
 }
 
 /* Encodes the silo's record. A silo of a service also gets its claim: what was decided about the service's builds. */
-static void encode_registered(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
-                              const struct image *record)
+static void encode_registered_silo(struct encoder *encoder, const struct cluster *cluster,
+                                   const struct command *command, const struct image *record)
 {
     if (record == NULL) {
         return;
@@ -60,9 +60,9 @@ static void encode_registered(struct encoder *encoder, const struct cluster *clu
 API_HANDLER(handle_register_silo, RegisterSilo)
 {
     const struct command command = {.kind = COMMAND_REGISTER_SILO, .register_silo = request};
-    write_serve(
-        self, unary,
-        &WRITE_PLAN(request, .command = command, .answer = encode_registered, .on_refused = log_refused_incarnation));
+    write_serve(self, unary,
+                &WRITE_PLAN(request, .command = command, .answer = encode_registered_silo,
+                            .on_refused = log_refused_incarnation));
 }
 
 API_HANDLER(handle_update_silo, UpdateSilo)
@@ -234,7 +234,7 @@ static bool is_turn_over(const struct read *read, uint32_t silos, size_t offset)
     return silos >= read->api->silos_a_turn || read->encoder.out->len - offset >= BYTES_A_TURN;
 }
 
-static qvt_status list_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
+static qvt_status list_next_silos(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
 {
     struct listing *listing = (struct listing *)rest;
     (void)error;
@@ -269,7 +269,7 @@ static qvt_status continue_listing(struct read *read, const struct silo_filter *
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");
     }
 
-    listing->rest = (struct read_rest){list_some, free_listing};
+    listing->rest = (struct read_rest){list_next_silos, free_listing};
     listing->filter = *filter;
     listing->page = *page;
     if (page->after.len > 0) {

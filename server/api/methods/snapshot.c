@@ -229,7 +229,7 @@ static void encode_item(struct encoder *encoder, const struct mirror *mirror, co
 
 /* Encodes the records that are not silos. A pause of expiry, rollouts and drains are left out, because they are true
  * only for the silos that run now. So is a service whose current build is not known yet. */
-static void encode_others(struct encoder *encoder, const struct mirror *mirror)
+static void encode_other_records(struct encoder *encoder, const struct mirror *mirror)
 {
     static const uint32_t KINDS[] = {RECORD_KIND_POLICY, RECORD_KIND_SETTING, RECORD_KIND_ACTOR_TYPE,
                                      RECORD_KIND_SERVICE};
@@ -311,7 +311,7 @@ static qvt_status process_silos(struct snapshot *snapshot, struct read *read)
     return QVT_OK;
 }
 
-static qvt_status encode_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
+static qvt_status encode_next_silos(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
 {
     struct snapshot *snapshot = (struct snapshot *)rest;
     qvt_status status = process_silos(snapshot, read);
@@ -356,13 +356,13 @@ static qvt_status get_snapshot(struct read *read, const void *message, qvt_error
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the snapshot");
     }
 
-    snapshot->rest = (struct read_rest){encode_some, free_snapshot};
+    snapshot->rest = (struct read_rest){encode_next_silos, free_snapshot};
     snapshot->revision = mirror_head(read->mirror)->revision;
     snapshot->offset = encode_begin(&read->encoder);
     encode_head(read);
 
     struct encoder others = {.out = &snapshot->others};
-    encode_others(&others, read->mirror);
+    encode_other_records(&others, read->mirror);
     encode_record_status(&read->encoder, others.status);
 
     return read_in_turns(read, &snapshot->rest, error);

@@ -226,7 +226,7 @@ static void free_plan(struct asked_plan *asked)
     free(asked->shares);
 }
 
-static size_t count_added(const stop_request *request)
+static size_t count_added_versions(const stop_request *request)
 {
     size_t count = 0;
     for (size_t i = 0; i < request->n_added_silos; i++) {
@@ -237,7 +237,7 @@ static size_t count_added(const stop_request *request)
 
 static qvt_status make_plan(struct asked_plan *asked, const stop_request *request, qvt_error *error)
 {
-    size_t added = count_added(request);
+    size_t added = count_added_versions(request);
     asked->silo_ids = calloc(request->n_silo_ids + 1, sizeof(*asked->silo_ids));
     asked->added = calloc(added + 1, sizeof(*asked->added));
     asked->versions = calloc(added + 1, sizeof(*asked->versions));
@@ -353,7 +353,7 @@ static qvt_status read_share(struct asked_plan *asked, const Quark__Version__V1_
     return QVT_OK;
 }
 
-static qvt_status check_assumed(size_t count, const char *field, qvt_error *error)
+static qvt_status check_assumption_count(size_t count, const char *field, qvt_error *error)
 {
     if (count > ASSUMED_MAX) {
         return qvt_error_field(error, field, "%s: %zu entries, at most %d", field, count, ASSUMED_MAX);
@@ -366,9 +366,9 @@ static qvt_status read_plan(struct asked_plan *asked, const stop_request *reques
     if (request->n_silo_ids + request->n_added_silos + request->n_policies + request->n_shares == 0) {
         return qvt_error_field(error, "silo_ids", "silo_ids is missing: name the silos that would stop");
     }
-    QVT_TRY(check_assumed(request->n_added_silos, "added_silos", error));
-    QVT_TRY(check_assumed(request->n_policies, "policies", error));
-    QVT_TRY(check_assumed(request->n_shares, "shares", error));
+    QVT_TRY(check_assumption_count(request->n_added_silos, "added_silos", error));
+    QVT_TRY(check_assumption_count(request->n_policies, "policies", error));
+    QVT_TRY(check_assumption_count(request->n_shares, "shares", error));
 
     QVT_TRY(make_plan(asked, request, error));
     QVT_TRY(read_silo_ids(asked, request, error));

@@ -205,7 +205,7 @@ static void find_refused_writes(struct problems *problems)
     }
 }
 
-static void find_all(struct problems *problems)
+static void find_all_problems(struct problems *problems)
 {
     find_silent_store(problems);
     find_refused_writes(problems);
@@ -244,7 +244,7 @@ void problems_encode_status(struct encoder *encoder, const struct cluster *clust
     struct buf lists[PROBLEM_SEVERITIES][PROBLEM_KINDS] = {{BUF_INIT}};
     struct problems problems = problems_as_warnings(cluster, encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS);
     problems.lists = lists;
-    find_all(&problems);
+    find_all_problems(&problems);
 
     for (unsigned severity = SEVERITY_CRITICAL; severity >= SEVERITY_NOTICE; severity--) {
         encode_lists(&problems, severity, true);
@@ -268,7 +268,7 @@ qvt_status problem_counts_each(const struct api *api, void (*visit)(void *data, 
         const struct cluster *cluster = api->clusters[i];
         struct problems problems = problems_as_warnings(cluster, &failures, 0);
         if (replica_ready(cluster->replica, NULL) == QVT_OK) {
-            find_all(&problems);
+            find_all_problems(&problems);
         }
 
         for (unsigned severity = SEVERITY_CRITICAL; severity >= SEVERITY_NOTICE; severity--) {

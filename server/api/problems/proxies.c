@@ -37,7 +37,7 @@ static bool do_all_checks_fail(const proxy_report *report)
 }
 
 /* The report of the type's first proxy whose checks all fail, or NULL. */
-static const proxy_report *find_first_failing(const struct proxies *proxies, const char *actor_type)
+static const proxy_report *find_failing_proxy(const struct proxies *proxies, const char *actor_type)
 {
     const proxy_report *report;
     for (size_t cursor = 0; (report = proxies_next(proxies, actor_type, &cursor)) != NULL;) {
@@ -52,7 +52,7 @@ static void find_failing_checks(struct problems *problems, const struct proxies 
 {
     for (size_t i = 0; i < proxies->count; i++) {
         const proxy_report *report = proxies->list[i].report;
-        if (report != find_first_failing(proxies, report->actor_type)) {
+        if (report != find_failing_proxy(proxies, report->actor_type)) {
             continue;
         }
 

@@ -183,7 +183,7 @@ static void find_crash(const struct subject *subject)
 
 /* ---- waits ---- */
 
-static void add_paused(const struct subject *subject)
+static void report_paused_rollout(const struct subject *subject)
 {
     struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_PAUSED, SEVERITY_NOTICE);
     problem.command = advise_control(subject, "rollout resume");
@@ -254,7 +254,7 @@ static void search_rollout(struct problems *problems, const rollout_message *rol
     } else if (state == ROLLOUT_STATE_FROZEN) {
         add_frozen(&subject);
     } else if (state == ROLLOUT_STATE_PAUSED) {
-        add_paused(&subject);
+        report_paused_rollout(&subject);
         find_suspicion(&subject);
     } else if (state == ROLLOUT_STATE_RUNNING) {
         find_wait(&subject);

@@ -91,7 +91,7 @@ static void find_shared_address(struct problems *problems, const struct mirror_s
 }
 
 /* While expiry is paused, one problem stands for all suspect silos. They are added to `silent`. */
-static void search_living(struct problems *problems, const struct mirror_silo *silo, struct problem_silos *silent)
+static void examine_living_silo(struct problems *problems, const struct mirror_silo *silo, struct problem_silos *silent)
 {
     if (silo->status == SILO_STATUS_JOINING && problems->wall_us - silo->registered_at_us >= JOINING_MAX_US) {
         add_for_silo(problems, &JOINING, silo);
@@ -215,7 +215,7 @@ void problems_of_silos(struct problems *problems)
             add_for_silo(problems, &CRASHED, silo);
         }
         if (silo_lives(silo)) {
-            search_living(problems, silo, &silent);
+            examine_living_silo(problems, silo, &silent);
         } else if (silo->zone_id.len > 0) {
             encode_record_status(problems->encoder, record_death(&zones, silo));
         }

@@ -26,7 +26,7 @@ struct closed_silos {
     struct problem_silos kept_back; /* cordoned or staged */
 };
 
-static void collect_closed(void *data, const struct mirror_silo *silo)
+static void collect_closed_silo(void *data, const struct mirror_silo *silo)
 {
     struct closed_silos *closed = data;
     problem_silos_add(&closed->all, silo);
@@ -35,11 +35,11 @@ static void collect_closed(void *data, const struct mirror_silo *silo)
     }
 }
 
-static void add_closed(struct problems *problems, qvt_slice actor_type)
+static void report_closed_type(struct problems *problems, qvt_slice actor_type)
 {
     struct problem problem = begin_problem(PROBLEM_KIND_TYPE_CLOSED, SEVERITY_CRITICAL, "versions", actor_type);
     struct closed_silos closed = {.all.count = 0};
-    mirror_visit_type_silos(problems->mirror, actor_type, collect_closed, &closed);
+    mirror_visit_type_silos(problems->mirror, actor_type, collect_closed_silo, &closed);
     problem.silos = closed.all;
     if (closed.kept_back.count > 0) {
         problem.command = (struct advice){"silo uncordon", .arguments = {closed.kept_back.ids[0]}};
@@ -51,7 +51,7 @@ static void add_closed(struct problems *problems, qvt_slice actor_type)
 }
 
 /* If nobody has asked for a type, and its silos ended more than an hour ago, it was probably retired. */
-static void add_lost(struct problems *problems, struct demand *demand, qvt_slice actor_type)
+static void report_lost_type(struct problems *problems, struct demand *demand, qvt_slice actor_type)
 {
     const bool is_missed = cut_off_find_caller(demand, actor_type) != NULL ||
                            problems_is_recent(problems, mirror_version_died_us(problems->mirror, actor_type, NULL));
@@ -70,7 +70,7 @@ struct odd_silos {
     struct problem_silos cordoned;
 };
 
-static void collect_odd(void *data, const struct mirror_silo *silo)
+static void collect_deviating_silo(void *data, const struct mirror_silo *silo)
 {
     struct odd_silos *odd = data;
     problem_silos_add(&odd->all, silo);
@@ -86,7 +86,7 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
         begin_problem(PROBLEM_KIND_CONTRACT_CONFLICT, SEVERITY_NOTICE, "versions", conflict->actor_type);
     struct odd_silos odd = {.all.count = 0};
     const char *advice = "replace that build before you offer the silo again";
-    contract_conflict_visit_odd(conflict, collect_odd, &odd);
+    contract_conflict_visit_odd(conflict, collect_deviating_silo, &odd);
     problem.silos = odd.all;
 
     if (odd.offered.count > 0) {
@@ -109,7 +109,7 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
 
 /* ---- callers ---- */
 
-static void add_unserved(struct problems *problems, const struct caller_troubles *troubles)
+static void report_unserved_callers(struct problems *problems, const struct caller_troubles *troubles)
 {
     const struct demand_question *question = &troubles->last->asked->question;
     const qvt_slice version = question_version(question);
@@ -137,7 +137,7 @@ static void search_callers(struct problems *problems, struct demand *demand)
     encode_record_status(problems->encoder,
                          versions_count_troubles(&troubles, problems->mirror, demand, demand_now_us(demand)));
     if (troubles.last != NULL) {
-        add_unserved(problems, &troubles);
+        report_unserved_callers(problems, &troubles);
     }
 
     if (troubles.rests > 0) {
@@ -268,9 +268,9 @@ void problems_of_types(struct problems *problems)
     for (size_t cursor = 0; mirror_next_type(problems->mirror, &cursor, &actor_type);) {
         const struct build_silos silos = mirror_type_silos(problems->mirror, actor_type);
         if (silos.running == 0) {
-            add_lost(problems, demand, actor_type);
+            report_lost_type(problems, demand, actor_type);
         } else if (silos.offered == 0) {
-            add_closed(problems, actor_type);
+            report_closed_type(problems, actor_type);
         }
         encode_record_status(problems->encoder,
                              mirror_visit_contract_conflicts(problems->mirror, actor_type, add_conflict, problems));

@@ -37,7 +37,7 @@ static void put_record(struct encoder *encoder, const struct image *image)
     encode_end(encoder, WATCH_RESPONSE_FIELD_RECORD, offset);
 }
 
-static void put_removed(struct encoder *encoder, uint32_t kind, qvt_slice key)
+static void put_removed_key(struct encoder *encoder, uint32_t kind, qvt_slice key)
 {
     size_t offset = encode_begin(encoder);
     encode_uint(encoder, RECORD_KEY_FIELD_KIND, kind);
@@ -57,7 +57,7 @@ void watch_message_step(struct encoder *encoder, const struct watch_filter *filt
     switch (watch_filter_report(filter, kind, key, image, may_be_known)) {
     case WATCH_REPORTS_NOTHING: break;
     case WATCH_REPORTS_PUT: put_record(encoder, image); break;
-    case WATCH_REPORTS_DELETE: put_removed(encoder, kind, key); break;
+    case WATCH_REPORTS_DELETE: put_removed_key(encoder, kind, key); break;
     }
 }
 

@@ -249,7 +249,7 @@ static void end_watch(struct watcher *watcher, qvt_status status, const char *me
     end_with(watcher, &error);
 }
 
-static void end_stalled(struct watcher *watcher)
+static void end_stalled_watcher(struct watcher *watcher)
 {
     qvt_error error;
     (void)qvt_error_set(&error, QVT_UNAVAILABLE, "WATCHER_STALLED", "the watcher took nothing for too long");
@@ -532,7 +532,7 @@ static bool is_stalled(struct watcher *watcher, int64_t now)
 static void tick_watcher(struct watcher *watcher, int64_t now)
 {
     if (is_stalled(watcher, now)) {
-        end_stalled(watcher);
+        end_stalled_watcher(watcher);
         return;
     }
 

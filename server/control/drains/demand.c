@@ -667,7 +667,7 @@ static void encode_question(const struct demand_question *question, struct encod
 }
 
 /* Writes a question with its callers, unless only other trackers were asked it. */
-static void encode_asked(const struct demand_asked *asked, int64_t wall_us, struct encoder *encoder)
+static void encode_asked_question(const struct demand_asked *asked, int64_t wall_us, struct encoder *encoder)
 {
     bool has_callers = false;
     size_t offset = encode_begin(encoder);
@@ -700,7 +700,7 @@ static void encode_types(const struct demand *demand, int64_t wall_us, struct en
     size_t cursor = 0;
     while ((type = demand_next(demand, &cursor)) != NULL) {
         for (size_t i = 0; i < type->count; i++) {
-            encode_asked(type->list[i], wall_us, encoder);
+            encode_asked_question(type->list[i], wall_us, encoder);
         }
 
         if (type->name.len == 0) {
@@ -876,7 +876,7 @@ static void decode_value(struct demand_decoder *decoder, qvt_slice value)
 
 /* Prepares to read all messages again. A caller that the others no longer name stays until its 10 minutes are over,
  * because the store may have lost their messages. */
-static void reset_others(struct demand *demand)
+static void reset_counts_of_other_trackers(struct demand *demand)
 {
     struct demand_caller *caller = NULL;
     size_t cursor = 0;
@@ -902,7 +902,7 @@ void demand_apply_others(struct demand *demand, const struct mirror *mirror, con
 
     demand->others_hash = hash;
     demand->generation++;
-    reset_others(demand);
+    reset_counts_of_other_trackers(demand);
     for (size_t i = 0; i < count; i++) {
         decode_value(&decoder, values[i].value);
     }

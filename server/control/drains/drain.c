@@ -44,14 +44,14 @@ static struct open_drain *open_drains_find(const struct open_drains *drains, qvt
     return table_find(&drains->table, table_hash(silo_id, 0), is_drain_of, &silo_id);
 }
 
-static void drop_open(struct open_drains *drains, struct open_drain *open)
+static void drop_open_drain(struct open_drains *drains, struct open_drain *open)
 {
     table_remove(&drains->table, open->hash, open);
     image_unref(open->drain.image);
     free(open);
 }
 
-static void drop_all(struct open_drains *drains)
+static void drop_all_drains(struct open_drains *drains)
 {
     size_t cursor = 0;
     struct open_drain *open;
@@ -81,7 +81,7 @@ static int64_t announced_us(const struct open_drains *drains, const struct mirro
     return store_monotonic_us(drains->store) - shorter_of(ago_us, drain->timeout_us);
 }
 
-static qvt_status add_open(struct open_drains *drains, const struct mirror_drain *drain, bool is_live)
+static qvt_status add_open_drain(struct open_drains *drains, const struct mirror_drain *drain, bool is_live)
 {
     QVT_TRY(table_reserve(&drains->table, 1));
     struct open_drain *open = calloc(1, sizeof *open);
@@ -112,12 +112,12 @@ static qvt_status apply_record(struct open_drains *drains, struct image *image, 
     }
 
     if (open != NULL) {
-        drop_open(drains, open);
+        drop_open_drain(drains, open);
     }
     if (!drain_is_open(drain.phase)) {
         return QVT_OK;
     }
-    return add_open(drains, &drain, is_live);
+    return add_open_drain(drains, &drain, is_live);
 }
 
 /* Updates the open drains after the mirror has applied a change. change NULL: the mirror was reloaded. Returns whether
@@ -145,7 +145,7 @@ static bool open_drains_on_change(struct open_drains *drains, const struct chang
         }
         struct open_drain *open = open_drains_find(drains, change->deletes[i].key);
         if (open != NULL) {
-            drop_open(drains, open);
+            drop_open_drain(drains, open);
         }
     }
     return concerns;
@@ -160,7 +160,7 @@ static void open_drains_refresh(struct open_drains *drains)
         return;
     }
 
-    drop_all(drains);
+    drop_all_drains(drains);
     drains->is_stale = false;
     while (image != NULL) {
         if (apply_record(drains, image, false) != QVT_OK) {
@@ -178,7 +178,7 @@ static void open_drains_init(struct open_drains *drains, struct replica *replica
 
 static void open_drains_deinit(struct open_drains *drains)
 {
-    drop_all(drains);
+    drop_all_drains(drains);
 }
 
 /* ---- which steps are due ---- */
@@ -293,7 +293,7 @@ static uint32_t most_at_once(const struct drains *drains)
 }
 
 /* How many drains run that a careful drain of the silo has to wait for. waiting: as for drain_delays. */
-static uint32_t count_running(const struct drains *drains, const struct mirror_silo *waiting)
+static uint32_t count_running_drains(const struct drains *drains, const struct mirror_silo *waiting)
 {
     size_t cursor = 0;
     uint32_t running = 0;
@@ -322,7 +322,8 @@ static bool run_stop_check(const struct drains *drains, struct open_drain *open,
 
     ++*checks;
     open->checked_us = now_us;
-    open->lacks_room = drains->is_crowded && count_running(drains, silo_of(drains, open)) >= most_at_once(drains);
+    open->lacks_room =
+        drains->is_crowded && count_running_drains(drains, silo_of(drains, open)) >= most_at_once(drains);
     drains->gate.check(drains->gate.data, open);
     return true;
 }
@@ -427,7 +428,7 @@ static void begin_next_drain(struct drains *drains, uint32_t running, bool knows
 {
     unsigned checks = 0;
     bool may_step = replica_may_step(drains->replica);
-    bool has_turn = may_step && count_running(drains, NULL) < most_at_once(drains);
+    bool has_turn = may_step && count_running_drains(drains, NULL) < most_at_once(drains);
     drains->is_crowded = running >= most_at_once(drains);
 
     struct open_drain *begins = NULL;
@@ -579,7 +580,7 @@ static void end_stuck_drain(struct drains *drains, const struct mirror_drain *dr
     const int64_t age_us = longer_of(store_wall_us(drains->store) - drain->announced_at_us, drain->timeout_us);
     const bool is_unreachable = age_us >= (int64_t)drains->acks.source.cache_ttl_ms * 1000;
 
-    if (is_unreachable && add_open(&drains->open, drain, false) == QVT_OK) {
+    if (is_unreachable && add_open_drain(&drains->open, drain, false) == QVT_OK) {
         drains->next_us = INT64_MIN;
     }
 }
@@ -603,7 +604,7 @@ struct drains_answer drains_on_heartbeat(struct drains *drains, const struct mir
     return (struct drains_answer){open->drain.phase, left_us(drains, open)};
 }
 
-static const char *why_held(const struct drains *drains, const struct open_drain *open)
+static const char *why_drain_is_held(const struct drains *drains, const struct open_drain *open)
 {
     if (!replica_may_step(drains->replica)) {
         return "the store, which may have lost a decision";
@@ -628,9 +629,9 @@ struct drains_place drains_place(const struct drains *drains, qvt_slice silo_id)
     }
 
     const struct mirror_silo *silo = silo_of(drains, asked);
-    place.running = count_running(drains, silo);
+    place.running = count_running_drains(drains, silo);
     place.position = 1;
-    place.why = why_held(drains, asked);
+    place.why = why_drain_is_held(drains, asked);
 
     while ((open = table_next(&drains->open.table, &cursor)) != NULL) {
         bool is_ahead = open->drain.phase == DRAIN_PHASE_QUEUED && is_before(open, asked);

@@ -406,7 +406,7 @@ static qvt_status add_asked_row(struct judge *judge, struct stop_row *rows, size
     return add_row(judge, &row);
 }
 
-static qvt_status judge_asked(struct judge *judge)
+static qvt_status judge_asked_questions(struct judge *judge)
 {
     const struct demand_type *asked = judge->asked;
     struct stop_row *rows = malloc((asked->count + 1) * sizeof(*rows));
@@ -429,7 +429,7 @@ static qvt_status judge_asked(struct judge *judge)
 }
 
 /* A question that nobody was seen to ask. It never blocks. */
-static qvt_status judge_assumed(struct judge *judge, const struct demand_question *question)
+static qvt_status judge_assumed_question(struct judge *judge, const struct demand_question *question)
 {
     struct stop_row row = judge_question(judge, question);
     if (row.result == STOP_SAFE) {
@@ -461,7 +461,7 @@ static qvt_status assume_versions(struct judge *judge, qvt_slice actor_type)
         qvt_slice version = silos->groups[i].version;
         const struct demand_question question = {.actor_type = actor_type, .version = version};
         if (silos->candidates[i].status != SILO_STATUS_DEAD && !has_row_for(judge, version)) {
-            QVT_TRY(judge_assumed(judge, &question));
+            QVT_TRY(judge_assumed_question(judge, &question));
         }
     }
     return QVT_OK;
@@ -474,7 +474,7 @@ static qvt_status assume_type(struct judge *judge, qvt_slice actor_type)
     if (type_silos_left(&judge->silos, &question, &judge->then).all > 0) {
         return QVT_OK;
     }
-    return judge_assumed(judge, &question);
+    return judge_assumed_question(judge, &question);
 }
 
 static qvt_status add_rolled_back(struct stop_check *out, qvt_slice actor_type)
@@ -500,7 +500,7 @@ static bool is_type_blocked(const struct judge *judge)
 
 /* Judges the finds for which there was no room. Nobody knows what they asked for, so they may need exactly the version
  * and contract of a silo that stops. */
-static qvt_status judge_rest(struct judge *judge, qvt_slice actor_type)
+static qvt_status judge_unrecorded_finds(struct judge *judge, qvt_slice actor_type)
 {
     for (uint32_t i = 0; i < judge->silos.stopping; i++) {
         const struct placement_candidate *silo = &judge->silos.candidates[i];
@@ -627,10 +627,10 @@ static qvt_status judge_type(struct judge *judge, qvt_slice actor_type)
     read_rules(judge, actor_type);
     QVT_TRY(type_silos_read(&judge->silos, actor_type));
 
-    QVT_TRY(judge_asked(judge));
+    QVT_TRY(judge_asked_questions(judge));
     QVT_TRY(judge_shares(judge, actor_type));
     if (has_rest && !is_type_blocked(judge)) {
-        QVT_TRY(judge_rest(judge, actor_type));
+        QVT_TRY(judge_unrecorded_finds(judge, actor_type));
     }
     if (judge->plan->looks_for_need) {
         look_for_need(judge, actor_type);

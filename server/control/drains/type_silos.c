@@ -32,7 +32,7 @@ static size_t drop_doubles(const struct mirror_silo **silos, size_t count)
     return kept;
 }
 
-static int compare_added(const void *a, const void *b)
+static int compare_added_silos(const void *a, const void *b)
 {
     const struct stop_added *left = *(const struct stop_added *const *)a;
     const struct stop_added *right = *(const struct stop_added *const *)b;
@@ -43,7 +43,7 @@ static int compare_added(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-static qvt_status sort_added(struct type_silos *silos)
+static qvt_status sort_added_silos(struct type_silos *silos)
 {
     const struct stop_plan *plan = silos->plan;
     silos->added_by_type = malloc(plan->added_count * sizeof(*silos->added_by_type));
@@ -54,7 +54,7 @@ static qvt_status sort_added(struct type_silos *silos)
     for (size_t i = 0; i < plan->added_count; i++) {
         silos->added_by_type[i] = &plan->added[i];
     }
-    qsort(silos->added_by_type, plan->added_count, sizeof(*silos->added_by_type), compare_added);
+    qsort(silos->added_by_type, plan->added_count, sizeof(*silos->added_by_type), compare_added_silos);
     return QVT_OK;
 }
 
@@ -62,7 +62,7 @@ qvt_status type_silos_init(struct type_silos *silos, const struct stop_plan *pla
 {
     *silos = (struct type_silos){.plan = plan};
     if (plan->added_count > 0) {
-        QVT_TRY(sort_added(silos));
+        QVT_TRY(sort_added_silos(silos));
     }
     if (plan->silo_count == 0) {
         return QVT_OK;

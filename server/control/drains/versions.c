@@ -213,7 +213,7 @@ static qvt_status add_questions(struct versions *versions, const struct type_sil
 /* ---- the state of a version ---- */
 
 /* The version that most eligible silos offer. The newest comes first. */
-static struct version *most_offered(const struct versions *versions)
+static struct version *most_offered_version(const struct versions *versions)
 {
     struct version *most = NULL;
     for (size_t i = 0; i < versions->count; i++) {
@@ -233,7 +233,7 @@ static void set_states(struct versions *versions, const struct mirror_type_state
     if (has_current) {
         current = find_version(versions, state->placement.current);
     } else if (!has_service) {
-        current = most_offered(versions);
+        current = most_offered_version(versions);
     }
 
     bool has_target = state != NULL && state->placement.target != NULL;
@@ -392,8 +392,8 @@ const char *versions_reason_name(enum proto_empty_reason reason)
            strlen("EMPTY_REASON_");
 }
 
-static void count_unserved(struct caller_troubles *out, const struct demand_caller *caller,
-                           enum proto_empty_reason reason)
+static void count_unserved_caller(struct caller_troubles *out, const struct demand_caller *caller,
+                                  enum proto_empty_reason reason)
 {
     out->unserved[reason]++;
     if (out->last == NULL || caller->last_us > out->last->last_us) {
@@ -417,7 +417,7 @@ static qvt_status count_troubles(struct caller_troubles *out, struct type_silos 
         const struct demand_caller *caller = empty == EMPTY_REASON_UNSPECIFIED ? NULL : type->list[i]->callers;
         for (; caller != NULL; caller = caller->next) {
             if (plan->wall_us - caller->last_us < TROUBLE_US && unserved_reason(plan->mirror, caller, empty) == empty) {
-                count_unserved(out, caller, empty);
+                count_unserved_caller(out, caller, empty);
             }
         }
     }

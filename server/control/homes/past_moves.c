@@ -21,7 +21,7 @@ void past_moves_clear(struct past_moves *past)
     past_moves_init(past);
 }
 
-static void forget_oldest(struct past_moves *past)
+static void forget_oldest_move(struct past_moves *past)
 {
     struct past_move *move = LIST_ENTRY(past->moves.prev, struct past_move, node);
     list_remove(&move->node);
@@ -85,7 +85,7 @@ static void add_move(struct past_moves *past, const struct past_move *draft)
 
     list_insert_before(past->moves.next, &move->node);
     if (++past->count > MOVES_MAX) {
-        forget_oldest(past);
+        forget_oldest_move(past);
     }
 }
 

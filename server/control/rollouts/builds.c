@@ -41,7 +41,7 @@ static struct lineup_clock *find_clock(struct builds *builds, uint64_t key)
 }
 
 /* Frees the clocks that the last tick did not use. */
-static void drop_unticked(struct builds *builds)
+static void drop_unused_clocks(struct builds *builds)
 {
     struct lineup_clock *clock;
     for (size_t cursor = 0; (clock = table_next(&builds->clocks, &cursor)) != NULL;) {
@@ -143,7 +143,7 @@ static int64_t tick_kind(struct tick *tick, uint32_t kind)
 
 /* Ticks all lineups, and sets when to do so again. The clocks restart at zero after a time in which the tracker may
  * have missed silos. They stand still while expiry is paused. */
-static void tick_all(struct builds *builds, int64_t now_us)
+static void tick_all_lineups(struct builds *builds, int64_t now_us)
 {
     struct tick tick = {.builds = builds, .mirror = replica_mirror(builds->replica)};
     const int64_t every_us = cluster_limits(tick.mirror)->gone_after_us / 8;
@@ -160,7 +160,7 @@ static void tick_all(struct builds *builds, int64_t now_us)
                                                               mirror_next_unrecorded(tick.mirror, &cursor) != NULL));
         builds->has_changed = false;
     }
-    drop_unticked(builds);
+    drop_unused_clocks(builds);
 
     builds->ticked_us = now_us;
     builds->may_tick_us = now_us + PAUSE_US + PAUSE_PER_LINEUP_US * lineups;
@@ -186,7 +186,7 @@ void builds_init(struct builds *builds, struct replica *replica, struct store *s
 
 void builds_deinit(struct builds *builds)
 {
-    drop_unticked(builds);
+    drop_unused_clocks(builds);
     table_deinit(&builds->clocks);
 }
 
@@ -277,7 +277,7 @@ void builds_turn(struct builds *builds, int64_t now_us)
     }
 
     if (next_tick_us(builds) <= now_us) {
-        tick_all(builds, now_us);
+        tick_all_lineups(builds, now_us);
     }
     if (next_callers_us(builds) <= now_us) {
         look_at_callers(builds, now_us);

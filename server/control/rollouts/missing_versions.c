@@ -139,8 +139,9 @@ static void add_question(struct sides *sides, const struct missing_versions *mis
 }
 
 /* NULL: the target misses nothing of the type, or some of its questions may be in the rest. */
-static const struct demand_question *find_missed(struct missing_versions *missing, const struct mirror *mirror,
-                                                 const rollout_message *rollout, const struct demand_type *type)
+static const struct demand_question *find_missed_question(struct missing_versions *missing, const struct mirror *mirror,
+                                                          const rollout_message *rollout,
+                                                          const struct demand_type *type)
 {
     struct sides sides = {.missed = NULL};
     if (demand_may_have_rest(type, missing->searched_us) ||
@@ -167,7 +168,7 @@ void missing_versions_find(char out[ROLLOUT_MISSING_MAX], struct missing_version
         }
 
         const struct demand_type *type = demand_about(demand, qvt_slice_make(build->actor_type, build->len));
-        const struct demand_question *missed = find_missed(missing, mirror, rollout, type);
+        const struct demand_question *missed = find_missed_question(missing, mirror, rollout, type);
         if (missed != NULL) {
             (void)utf8_format(out, ROLLOUT_MISSING_MAX, "\"%s\" %s", UTF8_SHORT(missed->actor_type),
                               UTF8_SHORT(question_version(missed)));

@@ -88,7 +88,7 @@ static const struct mirror *mirror_of(const struct measure *measure)
     return replica_mirror(measure->calls->exchange.replica);
 }
 
-static uint32_t count_crashed(const rollout_message *rollout)
+static uint32_t count_crashed_processes(const rollout_message *rollout)
 {
     return rollout->crashes == NULL ? 0 : rollout->crashes->processes;
 }
@@ -220,7 +220,7 @@ static void measure_update(struct measure *measure, struct image *image)
     struct image *old = measure->image;
     const rollout_message *before = image_message(old), *rollout = image_message(image);
     bool is_new_step = rollout->step != before->step;
-    bool has_crashed = count_crashed(rollout) != count_crashed(before);
+    bool has_crashed = count_crashed_processes(rollout) != count_crashed_processes(before);
     bool has_moved = rollout_has_moved_users(rollout) != rollout_has_moved_users(before);
     const struct position *head = mirror_head(mirror_of(measure));
     bool is_new_history = strcmp(head->store_id, measure->head.store_id) != 0;
@@ -539,7 +539,8 @@ static bool is_note_due(const struct measure *measure)
 static const struct rollout_evidence *measure_evidence(struct measure *measure, const rollout_message *rollout,
                                                        bool needs_newest)
 {
-    if (rollout->step != measure->step.step || count_crashed(rollout) != count_crashed(rollout_of(measure)) ||
+    if (rollout->step != measure->step.step ||
+        count_crashed_processes(rollout) != count_crashed_processes(rollout_of(measure)) ||
         rollout_has_moved_users(rollout) != rollout_has_moved_users(rollout_of(measure))) {
         return NULL;
     }
@@ -677,14 +678,14 @@ static struct measure *find_measure(const struct rollouts *rollouts, const rollo
 
 /* ---- changes of the mirror ---- */
 
-static void drop_open(struct rollouts *rollouts, struct open_rollout *open)
+static void drop_open_rollout(struct rollouts *rollouts, struct open_rollout *open)
 {
     table_remove(&rollouts->open, table_hash_number(open->number), open);
     measure_free(open->measure);
     free(open);
 }
 
-static qvt_status add_open(struct rollouts *rollouts, struct image *image, bool was_open)
+static qvt_status add_open_rollout(struct rollouts *rollouts, struct image *image, bool was_open)
 {
     const rollout_message *rollout = image_message(image);
     struct measure *measure = NULL;
@@ -717,36 +718,36 @@ static void apply_record(struct rollouts *rollouts, struct image *image, bool wa
         /* If types have joined, the measure restarts. It only waits for reports if it did so before. */
         bool is_extended = timestamp_us(rollout->started_at) == open->measure->step.started_at_us;
         was_open = was_open && (!is_extended || open->measure->reports_since_us != INT64_MAX);
-        drop_open(rollouts, open);
+        drop_open_rollout(rollouts, open);
     }
 
     if (!is_open) {
         return;
     }
-    if (add_open(rollouts, image, was_open) != QVT_OK) {
+    if (add_open_rollout(rollouts, image, was_open) != QVT_OK) {
         rollouts->is_stale = true;
     }
 }
 
 /* Drops the measures of rollouts that the mirror no longer has, or all if it is NULL. */
-static void drop_gone(struct rollouts *rollouts, const struct mirror *mirror)
+static void drop_vanished_rollouts(struct rollouts *rollouts, const struct mirror *mirror)
 {
     struct open_rollout *open;
     size_t cursor = 0;
     while ((open = table_next(&rollouts->open, &cursor)) != NULL) {
         if (mirror == NULL || mirror_rollout(mirror, open->number) == NULL) {
-            drop_open(rollouts, open);
+            drop_open_rollout(rollouts, open);
             cursor--;
         }
     }
 }
 
-static void read_all(struct rollouts *rollouts)
+static void read_all_rollouts(struct rollouts *rollouts)
 {
     const struct mirror *mirror = replica_mirror(rollouts->replica);
     struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
     rollouts->is_stale = false;
-    drop_gone(rollouts, mirror);
+    drop_vanished_rollouts(rollouts, mirror);
     for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         apply_record(rollouts, image, true);
     }
@@ -756,7 +757,7 @@ void rollouts_on_change(struct rollouts *rollouts, const struct change *change)
 {
     rollouts->has_changed = true;
     if (change == NULL || change->event == CHANGE_EVENT_CLUSTER_DELETED) {
-        read_all(rollouts);
+        read_all_rollouts(rollouts);
         return;
     }
 
@@ -869,7 +870,7 @@ void rollouts_turn(struct rollouts *rollouts, int64_t now_us)
     }
 
     if (rollouts->is_stale) {
-        read_all(rollouts);
+        read_all_rollouts(rollouts);
     }
     rollouts->has_changed = rollouts->calls->has_changed = false;
     rollouts->may_look_us = now_us + PAUSE_US + PAUSE_PER_TYPE_US * (int64_t)rollouts->calls->types.count;
@@ -890,7 +891,7 @@ void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct st
 
 void rollouts_deinit(struct rollouts *rollouts)
 {
-    drop_gone(rollouts, NULL);
+    drop_vanished_rollouts(rollouts, NULL);
     table_deinit(&rollouts->open);
     missing_versions_deinit(&rollouts->missing);
 }

@@ -74,7 +74,7 @@ static void write_ages(struct prometheus *prometheus, const struct api_cluster *
 }
 
 /* Every replica counts the silos of a cluster that expire, whichever replica saw the end of their leases. */
-static void write_expired(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
+static void write_expired_silos(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     prometheus_family(prometheus, "qvt_silos_expired_total", PROMETHEUS_COUNTER,
                       "Silos whose leases ended. Each replica counts all of its cluster.");
@@ -199,11 +199,11 @@ static void write_callers(struct prometheus *prometheus, const struct api *api, 
     free(troubles);
 }
 
-static void write_all(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
+static void write_cluster_metrics(struct prometheus *prometheus, const struct api_cluster *clusters, size_t count)
 {
     prometheus_single(prometheus, "qvt_clusters", PROMETHEUS_GAUGE, "Clusters.", count);
     write_silos(prometheus, clusters, count);
-    write_expired(prometheus, clusters, count);
+    write_expired_silos(prometheus, clusters, count);
     write_ages(prometheus, clusters, count);
     write_expiry_pauses(prometheus, clusters, count);
     write_rollouts(prometheus, clusters, count);
@@ -232,7 +232,7 @@ void metrics_clusters_write(struct prometheus *prometheus, const struct api *api
         api_cluster_at(api, i, &clusters[i]);
     }
 
-    write_all(prometheus, clusters, count);
+    write_cluster_metrics(prometheus, clusters, count);
     write_callers(prometheus, api, clusters, count);
     prometheus_family(prometheus, "qvt_peer_link_blocked", PROMETHEUS_GAUGE,
                       "1 for each silo that cannot send actors to the peer port of another one.");

@@ -13,7 +13,7 @@
 
 /* ---- calls ---- */
 
-static void write_ended(struct prometheus *prometheus, const struct call_metrics *calls)
+static void write_ended_calls(struct prometheus *prometheus, const struct call_metrics *calls)
 {
     prometheus_family(prometheus, "qvt_calls_total", PROMETHEUS_COUNTER, "Calls that have ended, by gRPC code.");
     for (unsigned protocol = 0; protocol < CALL_PROTOCOLS; protocol++) {
@@ -59,7 +59,7 @@ static void write_times(struct prometheus *prometheus, const struct call_metrics
     }
 }
 
-static void write_refused(struct prometheus *prometheus, const struct call_metrics *calls)
+static void write_refused_requests(struct prometheus *prometheus, const struct call_metrics *calls)
 {
     prometheus_family(prometheus, "qvt_requests_refused_total", PROMETHEUS_COUNTER,
                       "Requests that did not reach their method: malformed, too large, unknown.");
@@ -82,9 +82,9 @@ static uint64_t count_finds(const struct call_metrics *calls)
 
 static void write_calls(struct prometheus *prometheus, const struct api_metrics *metrics)
 {
-    write_ended(prometheus, &metrics->calls);
+    write_ended_calls(prometheus, &metrics->calls);
     write_times(prometheus, &metrics->calls);
-    write_refused(prometheus, &metrics->calls);
+    write_refused_requests(prometheus, &metrics->calls);
 
     prometheus_single(prometheus, "qvt_finds_total", PROMETHEUS_COUNTER, "FindCompatibleSilos calls.",
                       count_finds(&metrics->calls));

@@ -25,7 +25,7 @@ static void write_state(struct prometheus *prometheus, const void *row)
     prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"state", state}), 1);
 }
 
-static void write_changed(struct prometheus *prometheus, const void *row)
+static void write_change_time(struct prometheus *prometheus, const void *row)
 {
     const struct rollout_type_metrics *type = row;
     prometheus_time_us(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), (uint64_t)type->changed_us);
@@ -37,7 +37,7 @@ static void write_share(struct prometheus *prometheus, const void *row)
     prometheus_ratio(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->basis_points);
 }
 
-static void write_stalled(struct prometheus *prometheus, const void *row)
+static void write_is_stalled(struct prometheus *prometheus, const void *row)
 {
     const struct rollout_type_metrics *type = row;
     prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->is_stalled ? 1 : 0);
@@ -49,7 +49,7 @@ static void write_approval(struct prometheus *prometheus, const void *row)
     prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->waits_for_approval ? 1 : 0);
 }
 
-static void write_suspected(struct prometheus *prometheus, const void *row)
+static void write_is_suspected(struct prometheus *prometheus, const void *row)
 {
     const struct rollout_type_metrics *type = row;
     prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type)), type->is_suspected ? 1 : 0);
@@ -93,7 +93,7 @@ static void write_calls(struct prometheus *prometheus, const void *row)
     write_sides(prometheus, type, type->sides[ROLLOUT_SIDE_TARGET].calls, type->sides[ROLLOUT_SIDE_CURRENT].calls);
 }
 
-static void write_failed(struct prometheus *prometheus, const void *row)
+static void write_failed_calls(struct prometheus *prometheus, const void *row)
 {
     const struct rollout_type_metrics *type = row;
     write_sides(prometheus, type, type->sides[ROLLOUT_SIDE_TARGET].failed, type->sides[ROLLOUT_SIDE_CURRENT].failed);
@@ -109,20 +109,20 @@ static const struct metrics_family FAMILIES[] = {
     {"qvt_rollout_state", PROMETHEUS_GAUGE, "1; the state of the actor type's last rollout is in the label.",
      write_state},
     {"qvt_rollout_changed_seconds", PROMETHEUS_GAUGE,
-     "When the rollout last changed its state or its step, since the epoch.", write_changed},
+     "When the rollout last changed its state or its step, since the epoch.", write_change_time},
     {"qvt_rollout_share_ratio", PROMETHEUS_GAUGE, "The share of the actors that belong to the target.", write_share},
     {"qvt_rollout_stalled", PROMETHEUS_GAUGE,
-     "1 if the rollout has waited for silos or evidence for longer than --stalled-after.", write_stalled},
+     "1 if the rollout has waited for silos or evidence for longer than --stalled-after.", write_is_stalled},
     {"qvt_rollout_waits_for_approval", PROMETHEUS_GAUGE, "1 if the step lacks nothing but its approval.",
      write_approval},
     {"qvt_rollout_suspected", PROMETHEUS_GAUGE,
-     "1 while calls speak against the target, and the step waits for fresh calls.", write_suspected},
+     "1 while calls speak against the target, and the step waits for fresh calls.", write_is_suspected},
     {"qvt_rollout_findings", PROMETHEUS_GAUGE, "1 for each kind of finding that has stopped the rollout in this step.",
      write_findings},
     {"qvt_rollout_finding_info", PROMETHEUS_GAUGE, "1; the label says which endpoint has stopped the rollout, and how.",
      write_sentence},
     {"qvt_rollout_calls", PROMETHEUS_GAUGE, "Calls that silos reported in all steps of the rollout.", write_calls},
-    {"qvt_rollout_failed_calls", PROMETHEUS_GAUGE, "How many of those calls failed.", write_failed},
+    {"qvt_rollout_failed_calls", PROMETHEUS_GAUGE, "How many of those calls failed.", write_failed_calls},
     {"qvt_rollout_crashes", PROMETHEUS_GAUGE, "Crashes of silos while the rollout was open.", write_crashes},
 };
 

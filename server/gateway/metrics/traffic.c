@@ -23,7 +23,7 @@ static void write_calls(struct prometheus *prometheus, const void *data)
     prometheus_uint(prometheus, TRAFFIC_LABELS(row), comparison_count(&row->calls));
 }
 
-static void write_failed(struct prometheus *prometheus, const void *data)
+static void write_failed_calls(struct prometheus *prometheus, const void *data)
 {
     const struct traffic_row *row = data;
     prometheus_uint(prometheus, TRAFFIC_LABELS(row), row->calls.failed);
@@ -43,7 +43,7 @@ static void write_latency(struct prometheus *prometheus, const void *data)
 
 static const struct metrics_family FAMILIES[] = {
     {"qvt_actor_calls_total", PROMETHEUS_COUNTER, "Calls of actors that silos reported to this tracker.", write_calls},
-    {"qvt_actor_failed_calls_total", PROMETHEUS_COUNTER, "How many of those calls failed.", write_failed},
+    {"qvt_actor_failed_calls_total", PROMETHEUS_COUNTER, "How many of those calls failed.", write_failed_calls},
     {"qvt_actor_call_duration_seconds", PROMETHEUS_HISTOGRAM, "How long those calls took. The sum is an estimate.",
      write_latency},
 };

@@ -246,7 +246,7 @@ static void add_members(struct home_scene *scene, const struct mirror *mirror, c
 
 /* Adds a slot's holder or target to the scene, if it is missing. It may have no record, or a record that asks for no
  * homes. */
-static void add_named(struct home_scene *scene, const struct mirror *mirror, uint64_t incarnation)
+static void add_named_silo(struct home_scene *scene, const struct mirror *mirror, uint64_t incarnation)
 {
     if (incarnation == 0 || home_scene_find(scene, incarnation) != NULL) {
         return;
@@ -310,8 +310,8 @@ static qvt_status read_homes(struct mirror_homes *homes, const struct mirror *mi
     }
     qsort(scene->silos, scene->silo_count, sizeof *scene->silos, compare_silos);
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
-        add_named(scene, mirror, homes->slots[i].holder);
-        add_named(scene, mirror, homes->slots[i].target);
+        add_named_silo(scene, mirror, homes->slots[i].holder);
+        add_named_silo(scene, mirror, homes->slots[i].target);
     }
 
     if (placement.target != NULL) {

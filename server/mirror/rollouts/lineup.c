@@ -120,7 +120,7 @@ void lineup_apply_rollout(struct lineup *lineup, const rollout_message *rollout,
 
 /* ---- services ---- */
 
-static void add_started(struct build *build, int64_t started_us)
+static void note_start_time(struct build *build, int64_t started_us)
 {
     build->started_us = later_of(build->started_us, started_us);
 }
@@ -138,7 +138,7 @@ static void add_family(struct lineup *lineup, const struct version_set *first)
                 build->sample = &set->members[0]->view;
             }
             build_silos_add(&build->silos, &set->silos);
-            add_started(build, set->started_us);
+            note_start_time(build, set->started_us);
         }
     }
 }
@@ -160,7 +160,7 @@ static void add_moves(struct lineup *lineup, qvt_slice service, const struct sil
             if (build->sample == NULL) {
                 build->sample = move->silo;
             }
-            add_started(build, move->silo->started_at_us);
+            note_start_time(build, move->silo->started_at_us);
         }
     }
 }
@@ -438,7 +438,7 @@ uint64_t version_text_key(qvt_slice actor_type, qvt_slice version)
 }
 
 /* Adds a version that the type's record names. NULL: the lineup has it already. */
-static struct build *add_listed(struct lineup *lineup, const type_state_message *state, const char *version)
+static struct build *add_listed_version(struct lineup *lineup, const type_state_message *state, const char *version)
 {
     const uint64_t key = version_text_key(qvt_slice_text(state->actor_type), qvt_slice_text(version));
     if (key == 0 || lineup_find(lineup, key) != NULL) {
@@ -449,7 +449,7 @@ static struct build *add_listed(struct lineup *lineup, const type_state_message 
 
 static void add_proven(struct lineup *lineup, const type_state_message *state, const char *version)
 {
-    struct build *build = add_listed(lineup, state, version);
+    struct build *build = add_listed_version(lineup, state, version);
     if (build != NULL) {
         build->standing = STANDING_PROVEN;
         build->left_us = timestamp_us(state->current_since);
@@ -488,7 +488,7 @@ struct build *type_add_version(struct lineup *lineup, const type_state_message *
         build->left_us = is_higher || is_younger ? 0 : started_us;
     }
 
-    add_started(build, started_us);
+    note_start_time(build, started_us);
     return build;
 }
 
@@ -522,7 +522,7 @@ static void add_sets(struct lineup *lineup, const struct mirror *mirror, const t
 }
 
 /* Marks the versions in `rolled_back_versions` as rejected, and no others. Trackers of all releases keep that list. */
-static void mark_rejected(struct lineup *lineup, const type_state_message *state)
+static void mark_rejected_versions(struct lineup *lineup, const type_state_message *state)
 {
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
         if (build->standing == STANDING_REJECTED) {
@@ -594,18 +594,18 @@ void type_read_lineup(struct lineup *out, const struct mirror *mirror, const typ
     add_proven(out, state, type_state_current(state));
     for (size_t i = 0; i < state->n_versions; i++) {
         if (lineup_current(out) != NULL || (int)state->versions[i]->standing != STANDING_PROVEN) {
-            read_record(add_listed(out, state, state->versions[i]->build_id), state->versions[i]);
+            read_record(add_listed_version(out, state, state->versions[i]->build_id), state->versions[i]);
         }
     }
     if (state->current_since == NULL && lineup_current(out) != NULL) {
         add_version_before(out, mirror, state);
     }
     if (open != NULL) {
-        (void)add_listed(out, state, state->target_version);
+        (void)add_listed_version(out, state, state->target_version);
     }
 
     add_sets(out, mirror, state, open);
-    mark_rejected(out, state);
+    mark_rejected_versions(out, state);
     judge_versions(out, mirror, state);
     recall_versions(out, state);
 

@@ -8,7 +8,7 @@
 
 /* ---- who belongs to a rollout of types ---- */
 
-static bool offers_required(const rollout_message *rollout, const struct mirror_silo *silo)
+static bool offers_required_types(const rollout_message *rollout, const struct mirror_silo *silo)
 {
     size_t missing = 0;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -34,7 +34,7 @@ static bool set_matches_rollout(const rollout_message *rollout, struct version_s
     const uint64_t which = table_hash_number(rollout->number) ^ (uint64_t)timestamp_us(rollout->started_at);
     if (set->judged_for != which && set->member_count > 0) {
         set->judged_for = which;
-        set->has_required_types = offers_required(rollout, &set->members[0]->view);
+        set->has_required_types = offers_required_types(rollout, &set->members[0]->view);
     }
     return set->has_required_types;
 }
@@ -43,7 +43,7 @@ bool rollout_matches_silo(const struct mirror *mirror, const rollout_message *ro
 {
     struct version_set *set = silo_find_set(mirror, silo);
     if (set == NULL) {
-        return offers_required(rollout, silo);
+        return offers_required_types(rollout, silo);
     }
     return set_matches_rollout(rollout, set);
 }
@@ -99,7 +99,7 @@ struct compared {
     bool has_from;
 };
 
-static struct compared read_compared(const struct mirror_type_state *state, qvt_slice target, const char *from)
+static struct compared read_compared_versions(const struct mirror_type_state *state, qvt_slice target, const char *from)
 {
     struct compared compared = {.state = state};
     compared.has_target = semver_read(&compared.target, target);
@@ -151,7 +151,7 @@ struct rollout_place mirror_rollout_place(const struct mirror *mirror, const str
             return nowhere;
         }
         const struct compared compared =
-            read_compared(state, state->target_version, type_state_current(image_message(state->image)));
+            read_compared_versions(state, state->target_version, type_state_current(image_message(state->image)));
         place.side = side_of_version(mirror, place.rollout, &compared, set, &version->semver);
     }
 
@@ -187,8 +187,8 @@ struct version_facts rollout_side_facts(const struct mirror *mirror, const rollo
     struct compared compared = {.state = NULL};
     if (!rollout_has_service(rollout)) {
         const bool is_in_rollout = state != NULL && state->placement.rollout == rollout->number;
-        compared = read_compared(is_in_rollout ? state : NULL, qvt_slice_text(rollout_target(rollout, type)),
-                                 type->from_version);
+        compared = read_compared_versions(is_in_rollout ? state : NULL, qvt_slice_text(rollout_target(rollout, type)),
+                                          type->from_version);
     }
 
     const struct actor_type *hosted = version_index_type(&mirror->index, actor_type);

@@ -247,8 +247,8 @@ bool mirror_service_has_other_builds(const struct mirror *mirror, const struct m
            runs_other_build(first_unnamed_set(mirror, service), current);
 }
 
-static const struct mirror_silo *find_running(const struct version_set *first,
-                                              bool (*accepts)(const struct mirror_silo *))
+static const struct mirror_silo *find_running_silo(const struct version_set *first,
+                                                   bool (*accepts)(const struct mirror_silo *))
 {
     for (const struct version_set *set = first; set != NULL; set = version_family_next(first, set)) {
         for (uint32_t i = 0; set->silos.running > 0 && i < set->member_count; i++) {
@@ -263,7 +263,7 @@ static const struct mirror_silo *find_running(const struct version_set *first,
 const struct mirror_silo *mirror_family_silo(const struct mirror *mirror, qvt_slice service, uint64_t key,
                                              bool (*accepts)(const struct mirror_silo *))
 {
-    return find_running(version_family_first(&mirror->index, service, key), accepts);
+    return find_running_silo(version_family_first(&mirror->index, service, key), accepts);
 }
 
 /* Whether the silo runs an Orleans package that does not know services. That package places actors by the states of
@@ -285,7 +285,7 @@ const struct mirror_silo *mirror_next_unrecorded(const struct mirror *mirror, si
     while (silo == NULL && mirror->index.named_sets > 0 &&
            (set = table_next(&mirror->index.families, cursor)) != NULL) {
         if (set->build.service.len > 0 && set_uses_type_state(mirror, set)) {
-            silo = find_running(set, NULL);
+            silo = find_running_silo(set, NULL);
         }
     }
     return silo;

@@ -310,8 +310,8 @@ static int64_t lease_left_us(const struct draft *draft, const struct mirror_silo
 
 /* Refuses if the other silo runs the type in the other way, with or without homes. A DEAD silo with homes passes,
  * because end_homes checks its slots. `other` may be NULL. */
-static qvt_status check_other(const struct draft *draft, const struct mirror_silo *other, qvt_slice actor_type,
-                              bool wants_homes)
+static qvt_status check_other_silo(const struct draft *draft, const struct mirror_silo *other, qvt_slice actor_type,
+                                   bool wants_homes)
 {
     bool is_homed = false;
     if (other == NULL || !read_homed(other, actor_type, &is_homed) || is_homed == wants_homes) {
@@ -337,20 +337,20 @@ static qvt_status check_other(const struct draft *draft, const struct mirror_sil
     return QVT_FAILED_PRECONDITION;
 }
 
-static qvt_status check_others(const struct draft *draft, qvt_slice actor_type, bool wants_homes)
+static qvt_status check_other_silos(const struct draft *draft, qvt_slice actor_type, bool wants_homes)
 {
     const struct batch *batch = draft->batch;
     const struct actor_type *type = version_index_type(&batch->mirror->index, actor_type);
     for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
         const struct type_set *in = &type->sets[i];
         for (uint32_t k = 0; (in->version->homed != HOMED_NOT) != wants_homes && k < in->set->member_count; k++) {
-            QVT_TRY(check_other(draft, batch_silo(batch, in->set->members[k]->view.id), actor_type, wants_homes));
+            QVT_TRY(check_other_silo(draft, batch_silo(batch, in->set->members[k]->view.id), actor_type, wants_homes));
         }
     }
 
     for (const struct overlay *overlay = batch->all; overlay != NULL; overlay = overlay->next) {
         if (overlay->name.kind == RECORD_KIND_SILO) {
-            QVT_TRY(check_other(draft, batch_silo(batch, overlay->name.key), actor_type, wants_homes));
+            QVT_TRY(check_other_silo(draft, batch_silo(batch, overlay->name.key), actor_type, wants_homes));
         }
     }
     return QVT_OK;
@@ -382,7 +382,7 @@ static qvt_status update_type(struct draft *draft, const struct silo_view_versio
     QVT_TRY(batch_home_key(draft->batch, version->actor_type, 0, &key));
     bool switches = wants_homes != (batch_image(draft->batch, RECORD_KIND_HOMES, key) != NULL);
     if (switches) {
-        QVT_TRY(check_others(draft, version->actor_type, wants_homes));
+        QVT_TRY(check_other_silos(draft, version->actor_type, wants_homes));
     } else if (!wants_homes || claims == NULL) {
         return QVT_OK;
     }
@@ -415,7 +415,8 @@ static qvt_status check_no_slots(struct draft *draft, const struct mirror_silo *
     return QVT_OK;
 }
 
-static qvt_status check_dropped(struct draft *draft, const struct mirror_silo *before, const struct mirror_silo *now)
+static qvt_status check_dropped_types(struct draft *draft, const struct mirror_silo *before,
+                                      const struct mirror_silo *now)
 {
     qvt_slice versions = before->versions;
     struct silo_view_version version;
@@ -436,7 +437,7 @@ static qvt_status update_types(struct draft *draft, const struct mirror_silo *be
     const struct mirror_silo *now = image_silo(draft->change.puts[0]);
     if (before != NULL && before->incarnation == now->incarnation &&
         !qvt_slice_equal(before->versions, now->versions)) {
-        QVT_TRY(check_dropped(draft, before, now));
+        QVT_TRY(check_dropped_types(draft, before, now));
     }
 
     qvt_slice versions = now->versions;

@@ -101,7 +101,7 @@ void lineup_edit_type(struct lineup_edit *edit, struct draft *draft, const type_
 
 /* Marks the builds that still wait for their first rollout as left behind, so that they do not replace the one that
  * begins. A higher version of a type may still replace it. */
-static void pass_over_waiting(struct lineup_edit *edit)
+static void skip_waiting_builds(struct lineup_edit *edit)
 {
     struct lineup *lineup = &edit->lineup;
     const struct build *target = lineup_target(lineup);
@@ -128,7 +128,7 @@ void lineup_edit_apply_rollout(struct lineup_edit *edit, const rollout_message *
         edit->open = NULL;
     }
     if (is_open && is_another) {
-        pass_over_waiting(edit);
+        skip_waiting_builds(edit);
     }
 }
 

@@ -38,7 +38,7 @@ static qvt_status commit_next_step(struct rollout_draft *edit, struct proposal *
 
 /* ---- operators ---- */
 
-static qvt_status refuse_closed(const rollout_message *rollout, qvt_error *error)
+static qvt_status refuse_closed_rollout(const rollout_message *rollout, qvt_error *error)
 {
     bool was_completed = rollout->state == QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_COMPLETED;
     if (rollout->replaced_by != 0) {
@@ -114,7 +114,7 @@ static qvt_status check_way_back(const struct rollout_draft *edit)
 
 /* Refuses the rollback of a completed rollout if one of its types has had a later one, or if the version before cannot
  * read the saved states. */
-static qvt_status check_completed(const struct rollout_draft *edit, qvt_error *error)
+static qvt_status check_rollback_of_completed(const struct rollout_draft *edit, qvt_error *error)
 {
     const rollout_message *rollout = edit->rollout;
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -201,7 +201,7 @@ static qvt_status roll_back_by_hand(struct rollout_draft *edit, const control_re
                          (request->gradually ? !rollout->absolute : !is_absolute || !outlook.has_actors);
 
     if (!is_done && !rollout_is_open(state)) {
-        QVT_TRY(check_completed(edit, edit->draft->error));
+        QVT_TRY(check_rollback_of_completed(edit, edit->draft->error));
     }
     if (!is_done) {
         QVT_TRY(check_way_back(edit));
@@ -300,7 +300,7 @@ static qvt_status apply_action(struct rollout_draft *edit, const control_request
 
     QVT_TRY(rollout_record_step(edit, rollout_draft_evidence(edit)));
     if (!rollout_is_open((enum proto_rollout_state)rollout->state)) {
-        return refuse_closed(rollout, edit->draft->error);
+        return refuse_closed_rollout(rollout, edit->draft->error);
     }
     if (action == ACTION(ADVANCE) || action == ACTION(RESUME)) {
         QVT_TRY(check_readable(edit));

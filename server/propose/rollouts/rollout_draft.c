@@ -133,7 +133,7 @@ const struct rollout_evidence *rollout_draft_evidence(const struct rollout_draft
     return witness->evidence(witness->data, edit->rollout, true);
 }
 
-/* The highest number is always in some record, because purge_closed keeps that rollout. */
+/* The highest number is always in some record, because purge_closed_rollouts keeps that rollout. */
 uint64_t rollout_draft_next_number(const struct rollout_draft *edit)
 {
     const struct batch *batch = edit->draft->batch;
@@ -340,7 +340,7 @@ static void require_types(const struct mirror *mirror, rollout_message *rollout)
 }
 
 /* The oldest closed rollout after this key, other than the one that changes; NULL: none. */
-static const struct image *next_closed(const struct rollout_draft *edit, qvt_slice after)
+static const struct image *next_closed_rollout(const struct rollout_draft *edit, qvt_slice after)
 {
     const struct batch *batch = edit->draft->batch;
     const struct image *image = mirror_record_after(batch->mirror, RECORD_KIND_ROLLOUT, after);
@@ -370,7 +370,7 @@ static bool may_be_rolled_back(const struct mirror *mirror, const struct image *
 
 /* Deletes the oldest closed rollouts while they are too many or too large. The last one of each service and type stays,
  * because somebody may want to roll it back. If bytes are short, it stays only while it has silos. */
-static qvt_status purge_closed(struct rollout_draft *edit)
+static qvt_status purge_closed_rollouts(struct rollout_draft *edit)
 {
     const struct mirror *mirror = edit->draft->batch->mirror;
     const uint64_t most_bytes = limits_closed_rollout_bytes(&mirror->limits);
@@ -379,14 +379,15 @@ static qvt_status purge_closed(struct rollout_draft *edit)
     uint32_t closed = rollout_is_open((enum proto_rollout_state)edit->rollout->state) ? 0 : 1;
     uint64_t bytes = 0;
     qvt_slice start = qvt_slice_make(NULL, 0);
-    for (const struct image *old = next_closed(edit, start); old != NULL; old = next_closed(edit, image_key(old))) {
+    for (const struct image *old = next_closed_rollout(edit, start); old != NULL;
+         old = next_closed_rollout(edit, image_key(old))) {
         closed++;
         bytes += image_memory_bytes(old);
     }
 
-    for (const struct image *old = next_closed(edit, start);
+    for (const struct image *old = next_closed_rollout(edit, start);
          old != NULL && (closed > mirror->limits.closed_rollouts || bytes > most_bytes);
-         old = next_closed(edit, image_key(old))) {
+         old = next_closed_rollout(edit, image_key(old))) {
         if (rollout_last_number(old) != newest && !may_be_rolled_back(mirror, old, bytes > most_bytes)) {
             QVT_TRY(draft_delete(edit->draft, RECORD_KIND_ROLLOUT, image_key(old)));
         }
@@ -404,7 +405,8 @@ static struct image *find_put(const struct rollout_draft *edit)
 }
 
 /* Closes a rollout that `next` replaces. The types that `next` took over stay as the draft has put them. */
-static qvt_status put_replaced(struct rollout_draft *edit, const rollout_message *old, const rollout_message *next)
+static qvt_status close_replaced_rollout(struct rollout_draft *edit, const rollout_message *old,
+                                         const rollout_message *next)
 {
     struct draft *draft = edit->draft;
     char why[512];
@@ -433,7 +435,7 @@ qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event
     for (size_t i = 0; i < edit->replaced_count; i++) {
         struct rollout_draft old;
         rollout_draft_init(&old, edit->draft);
-        qvt_status status = put_replaced(&old, edit->replaced[i], edit->rollout);
+        qvt_status status = close_replaced_rollout(&old, edit->replaced[i], edit->rollout);
         rollout_draft_deinit(&old);
         QVT_TRY(status);
     }
@@ -441,7 +443,7 @@ qvt_status rollout_draft_put(struct rollout_draft *edit, enum proto_change_event
     if (event == CHANGE_EVENT_ROLLOUT_NOTED) {
         return QVT_OK;
     }
-    return purge_closed(edit);
+    return purge_closed_rollouts(edit);
 }
 
 qvt_status rollout_draft_put_by_tracker(struct rollout_draft *edit, enum proto_change_event event, const char *why)

@@ -332,9 +332,9 @@ static struct version_schema schema_of(const struct rollout_draft *edit, const r
 }
 
 /* Refuses if the new target cannot read the states that the target of the replaced rollout has saved. */
-static qvt_status check_replaced(const struct rollout_draft *edit, const rollout_type_message *type,
-                                 const struct silo_view_version *offer, const rollout_message *replaced,
-                                 qvt_error *error)
+static qvt_status check_schema_of_replaced_target(const struct rollout_draft *edit, const rollout_type_message *type,
+                                                  const struct silo_view_version *offer,
+                                                  const rollout_message *replaced, qvt_error *error)
 {
     const struct version_schema schema = schema_of(edit, type, offer);
     const struct rollout_words words = rollout_words(edit->rollout, type);
@@ -361,7 +361,7 @@ static qvt_status check_states(const struct rollout_draft *edit, size_t i, const
     }
 
     for (size_t k = 0; k < edit->replaced_count; k++) {
-        QVT_TRY(check_replaced(edit, type, offer, edit->replaced[k], error));
+        QVT_TRY(check_schema_of_replaced_target(edit, type, offer, edit->replaced[k], error));
     }
     return QVT_OK;
 }
@@ -498,7 +498,7 @@ qvt_status rollout_check_first_silo(struct rollout_draft *edit, const struct mir
 
             const rollout_type_message *type = rollout_find_type(edit->rollout, offer.actor_type);
             if (type != NULL && !facts_of(edit, edit->rollout, type, ROLLOUT_SIDE_TARGET).schema.is_known &&
-                check_replaced(edit, type, &offer, replaced, &error) != QVT_OK) {
+                check_schema_of_replaced_target(edit, type, &offer, replaced, &error) != QVT_OK) {
                 return freeze_at_zero(edit, error.message);
             }
         }

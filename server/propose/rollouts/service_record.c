@@ -165,7 +165,7 @@ static bool is_as_asked(const struct mirror *mirror, const service_message *know
 }
 
 /* Puts the service of the snapshot. A rejected build that the snapshot lacks stays rejected. `known` may be NULL. */
-static qvt_status put_restored(struct draft *draft, const record_message *record, const service_message *known)
+static qvt_status put_restored_service(struct draft *draft, const record_message *record, const service_message *known)
 {
     const service_message *asked = record->service;
     struct build_list list;
@@ -202,7 +202,7 @@ static qvt_status service_restore(struct draft *draft, const record_message *rec
         return QVT_FAILED_PRECONDITION;
     }
 
-    return put_restored(draft, record, known);
+    return put_restored_service(draft, record, known);
 }
 
 const struct owner_writer SERVICE_WRITER = {

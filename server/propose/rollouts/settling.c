@@ -59,7 +59,8 @@ static bool may_adopt(const struct mirror *mirror, const struct mirror_silo *sil
 
 /* Whether silos without a service become the current build of the new service. They do if they have the same types and
  * the same team. Fills in that build. */
-static bool adopts_unnamed(const struct mirror *mirror, const struct mirror_silo *silo, build_message *unnamed)
+static bool adopts_silos_without_service(const struct mirror *mirror, const struct mirror_silo *silo,
+                                         build_message *unnamed)
 {
     quark__version__v1__build__init(unnamed);
     unnamed->key = silo_view_unnamed_key(silo);
@@ -111,7 +112,7 @@ qvt_status service_create(struct draft *draft, const struct mirror_silo *silo)
     service.team = draft_text(draft, silo_view_team_name(silo));
     service.created_at = &now;
     service.builds = builds;
-    service.n_builds = adopts_unnamed(mirror, silo, &unnamed) ? 1 : 0;
+    service.n_builds = adopts_silos_without_service(mirror, silo, &unnamed) ? 1 : 0;
     service.settling = read_claim(&claim, silo) || (service.n_builds == 0 && has_just_returned(draft, silo));
     if (service.name == NULL || service.team == NULL) {
         return QVT_NO_MEMORY;
@@ -168,8 +169,8 @@ struct claim_merge {
 };
 
 /* Adds a build that has no silo yet. NULL: the service cannot have it, or there is no memory. */
-static struct build *add_claimed(struct claim_merge *merge, const struct claimed_build *claimed,
-                                 const struct mirror_silo *silo)
+static struct build *add_claimed_build(struct claim_merge *merge, const struct claimed_build *claimed,
+                                       const struct mirror_silo *silo)
 {
     struct draft *draft = merge->edit->draft;
     if (claimed->is_unnamed &&
@@ -211,7 +212,7 @@ static void merge_claim_of_silo(void *data, const struct mirror_silo *silo)
     for (uint32_t i = 0; lineup->is_settling && i < claim.count; i++) {
         struct build *build = lineup_find(lineup, claim.builds[i].key);
         if (build == NULL) {
-            build = add_claimed(merge, &claim.builds[i], silo);
+            build = add_claimed_build(merge, &claim.builds[i], silo);
         }
         if (build != NULL) {
             lineup_claim(lineup, build, claim.builds[i].standing, claim.builds[i].decided_us);
@@ -254,7 +255,7 @@ static bool shows_lost_record(struct lineup_edit *edit, const struct mirror_silo
 
 /* Begins to settle after new processes registered first, and the tracker mistook the service for a new one. Only the
  * rejections since then stay. */
-static qvt_status begin_late(struct lineup_edit *edit)
+static qvt_status begin_late_settling(struct lineup_edit *edit)
 {
     struct lineup *lineup = &edit->lineup;
     if (edit->open != NULL) {
@@ -300,7 +301,7 @@ qvt_status service_settle(struct lineup_edit *edit, const struct mirror_silo *si
     }
 
     if (begins) {
-        QVT_TRY(begin_late(edit));
+        QVT_TRY(begin_late_settling(edit));
     }
     /* A tracker of 0.3.0 keeps the time of the first build when it begins late. That time is no claim. */
     if (lineup_current(lineup) != NULL && lineup->builds[0].left_us == timestamp_us(edit->service.created_at)) {

@@ -30,8 +30,8 @@ static bool has_target(const type_state_message *state, qvt_slice target)
     return version_order(target, type_state_is_open(state) ? state->target_version : type_state_current(state)) == 0;
 }
 
-static qvt_status replace_open(struct rollout_draft *edit, const start_request *request,
-                               const type_state_message *state, qvt_slice target)
+static qvt_status replace_open_rollout(struct rollout_draft *edit, const start_request *request,
+                                       const type_state_message *state, qvt_slice target)
 {
     const rollout_message *open = image_message(batch_rollout(edit->draft->batch, state->rollout));
     QVT_TRY(rollout_check_replacement(edit->draft, request, open, owner_type(qvt_slice_text(state->actor_type)),
@@ -158,13 +158,13 @@ static bool is_repeated(const struct rollout_draft *edit, const rollout_message 
 }
 
 /* Adds a type that the request names, unless it has the target already or is the same in the build before. */
-static qvt_status add_named(struct rollout_draft *edit, const start_request *request, size_t i)
+static qvt_status add_named_type(struct rollout_draft *edit, const start_request *request, size_t i)
 {
     const rollout_message *asked = request->rollout;
     const struct silo_view_version offer = offer_of(asked, asked->actor_types[i]);
     const type_state_message *state = state_of(edit, asked->actor_types[i]);
     if (type_state_is_open(state)) {
-        QVT_TRY(replace_open(edit, request, state, offer.text));
+        QVT_TRY(replace_open_rollout(edit, request, state, offer.text));
     } else if (has_target(state, offer.text)) {
         return QVT_OK;
     }
@@ -250,7 +250,7 @@ qvt_status type_start_asked(struct rollout_draft *edit, qvt_slice name, const st
     QVT_TRY(rollout_start_empty(edit, asked, owner_type(policy)));
 
     for (size_t i = 0; i < asked->n_actor_types; i++) {
-        QVT_TRY(add_named(edit, request, i));
+        QVT_TRY(add_named_type(edit, request, i));
     }
     if (asked->whole_build) {
         QVT_TRY(add_builds(edit, asked));

@@ -295,8 +295,8 @@ static qvt_status check_state(const type_state_message *state, qvt_error *error)
 
 /* Puts the restored state. An open rollout goes on, from the version that it began with. Size and overflow stay if the
  * current version does. */
-static qvt_status put_restored(struct draft *draft, const type_state_message *asked, char *actor_type,
-                               const type_state_message *known)
+static qvt_status put_restored_state(struct draft *draft, const type_state_message *asked, char *actor_type,
+                                     const type_state_message *known)
 {
     type_state_message state;
     quark__version__v1__actor_type_state__init(&state);
@@ -329,7 +329,7 @@ static qvt_status type_restore(struct draft *draft, const record_message *record
     QVT_TRY(validate_actor_type(qvt_slice_text(record->key), "snapshot.records.record.key", draft->error));
     QVT_TRY(check_state(record->actor_type, draft->error));
     const struct image *image = batch_image(draft->batch, RECORD_KIND_ACTOR_TYPE, qvt_slice_text(record->key));
-    return put_restored(draft, record->actor_type, record->key, image == NULL ? NULL : image_message(image));
+    return put_restored_state(draft, record->actor_type, record->key, image == NULL ? NULL : image_message(image));
 }
 
 const struct owner_writer TYPE_WRITER = {

@@ -344,7 +344,7 @@ static qvt_status list_types(struct replica *replica)
     return QVT_OK;
 }
 
-static void outdate_all(struct replica *replica)
+static void outdate_all_plans(struct replica *replica)
 {
     size_t cursor = 0;
     const struct planned_type *type;
@@ -356,7 +356,7 @@ static void outdate_all(struct replica *replica)
 void planner_begin(struct replica *replica)
 {
     struct planner *planner = &replica->planner;
-    outdate_all(replica);
+    outdate_all_plans(replica);
     last_leases_begin(replica);
     planner->must_list = mirror_has_homes(replica->mirror);
     planner->is_hold_new = true;
@@ -400,7 +400,7 @@ static void outdate_by_record(struct replica *replica, uint32_t kind, qvt_slice 
     qvt_slice name;
     uint32_t block;
     if ((kind == RECORD_KIND_POLICY && key.len == 0) || kind == RECORD_KIND_SERVICE) {
-        outdate_all(replica);
+        outdate_all_plans(replica);
     } else if (kind == RECORD_KIND_ACTOR_TYPE || kind == RECORD_KIND_POLICY) {
         (void)outdate_plan(replica, key);
     } else if (kind == RECORD_KIND_HOMES && home_key_read(key, &name, &block)) {
@@ -450,7 +450,7 @@ static void on_planned(void *data, const struct replica_outcome *outcome)
 }
 
 /* Marks the ended silos whose last lease is over as gone, and sets when the next one will be. */
-static void find_gone(struct planned_type *type, struct home_scene *scene)
+static void mark_gone_silos(struct planned_type *type, struct home_scene *scene)
 {
     for (uint32_t i = 0; i < scene->silo_count; i++) {
         struct home_silo *silo = &scene->silos[i];
@@ -477,7 +477,7 @@ static qvt_status submit_plan(struct planned_type *type, struct mirror_homes **h
     struct home_slot before[HOME_SLOTS];
     memcpy(before, slots, sizeof before);
 
-    find_gone(type, &(*homes)->scene);
+    mark_gone_silos(type, &(*homes)->scene);
     QVT_TRY(move_times_update(&type->times, *homes, replica->limits.move_overdue_us, replica_now_us(replica),
                               &type->due_us));
     QVT_TRY(home_joins_update(&type->joins, &(*homes)->scene, replica->limits.replace_wait_us, replica_now_us(replica),

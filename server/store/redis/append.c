@@ -166,7 +166,7 @@ static void encode_append(struct redis_command *command, const struct redis_log 
 }
 
 static void send_append(struct redis_log *log);
-static void read_missed(struct redis_log *log);
+static void read_missed_changes(struct redis_log *log);
 
 /* ---- the end ---- */
 
@@ -264,7 +264,7 @@ void redis_append_again(struct redis_log *log)
         return;
     }
     if (log->append->late) {
-        read_missed(log);
+        read_missed_changes(log);
     } else {
         send_append(log);
     }
@@ -411,7 +411,7 @@ static void on_missed(void *data, const redisReply *reply)
 }
 
 /* Asks Redis for what was missed. */
-static void read_missed(struct redis_log *log)
+static void read_missed_changes(struct redis_log *log)
 {
     log->append->in_flight = true;
     if (redis_conn_ask(log->conn, 0, on_missed, log, "XRANGE {qvt:%s}:changes %" PRIu64 "-0 + COUNT %d", log->name,
@@ -450,7 +450,7 @@ static void on_conflict(struct redis_log *log, const redisReply *reply)
     append->late = true;
     record_turn(log, reply);
     if (append->uncertain || !log->reading || !log->follows) {
-        read_missed(log);
+        read_missed_changes(log);
     } else if (move_received_to_missed(log)) {
         finish_with_conflict(log);
     } else {

@@ -285,7 +285,7 @@ const char *redis_conn_refusal(const struct redis_conn *conn)
 
 /* ---- requests ---- */
 
-static void watch_oldest(struct redis_conn *conn)
+static void time_oldest_request(struct redis_conn *conn)
 {
     if (list_is_empty(&conn->requests)) {
         return;
@@ -305,7 +305,7 @@ static void conn_on_timer(uv_timer_t *timer)
 {
     struct redis_conn *conn = timer->data;
     if (conn->state == CONN_UP) {
-        watch_oldest(conn);
+        time_oldest_request(conn);
     } else if (conn->state == CONN_GREETING && conn->is_replica && list_is_empty(&conn->requests)) {
         conn_greet_again(conn);
     } else if (conn->state == CONN_RESOLVING) {
@@ -428,7 +428,7 @@ static qvt_status expect_reply(struct redis_conn *conn, size_t start, qvt_status
 
     redis_stream_flush(conn->stream);
     if (first && conn->state == CONN_UP) {
-        watch_oldest(conn);
+        time_oldest_request(conn);
     }
     return QVT_OK;
 }

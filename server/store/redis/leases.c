@@ -218,7 +218,7 @@ static void on_lapsed(struct redis_call *call, enum redis_result result, const r
     free(incarnations);
 }
 
-static void ask_lapsed(struct store_log *base, size_t max, store_on_lapsed callback, void *data)
+static void ask_for_lapsed_leases(struct store_log *base, size_t max, store_on_lapsed callback, void *data)
 {
     struct redis_log *log = redis_log_of(base);
     struct lapsed *lapsed = redis_call_new(sizeof *lapsed, log, "lapsed", on_lapsed);
@@ -282,7 +282,7 @@ static void drop(struct store_log *base, const uint64_t *incarnations, size_t co
 const struct store_lease_ops redis_lease_ops = {
     .renew = renew,
     .drop = drop,
-    .lapsed = ask_lapsed,
+    .lapsed = ask_for_lapsed_leases,
     .next_lapse_us = next_lapse_us,
     .remaining_ms = remaining_ms,
     .count = count_leases,

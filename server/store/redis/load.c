@@ -233,7 +233,7 @@ static void rebuild_lease_views(const struct redis_load *load)
     }
 }
 
-static void read_closed(struct redis_load *load);
+static void read_closed_history(struct redis_load *load);
 
 static void on_closed_page(void *data, const redisReply *reply)
 {
@@ -244,12 +244,12 @@ static void on_closed_page(void *data, const redisReply *reply)
     if (reply->elements == PAGE_COUNT) {
         read_page(load, &load->closed, on_closed_page);
     } else {
-        read_closed(load);
+        read_closed_history(load);
     }
 }
 
 /* Reads the oldest closed history that is left, or ends the load. */
-static void read_closed(struct redis_load *load)
+static void read_closed_history(struct redis_load *load)
 {
     char *space = strrchr(load->closed_ids, ' ');
     char *id = space == NULL ? load->closed_ids : space + 1;
@@ -324,7 +324,7 @@ static void on_page(void *data, const redisReply *reply)
         read_page(load, &load->history, on_page);
     } else if (is_whole(load)) {
         if (is_ok(load, apply_history(load))) {
-            read_closed(load);
+            read_closed_history(load);
         }
     } else {
         forget(load);

@@ -16,7 +16,7 @@
 
 /* ---- end ---- */
 
-static void closed_one(void *data)
+static void on_part_closed(void *data)
 {
     struct redis_store *store = data;
     if (--store->open == 0) {
@@ -33,7 +33,7 @@ static void closed_one(void *data)
 
 static void on_flush_closed(uv_handle_t *handle)
 {
-    closed_one(handle->data);
+    on_part_closed(handle->data);
 }
 
 static void close_store(struct store *base, void (*on_closed)(void *data), void *data)
@@ -44,10 +44,10 @@ static void close_store(struct store *base, void (*on_closed)(void *data), void 
     store->on_closed_data = data;
 
     if (store->conn != NULL) {
-        redis_conn_close(store->conn, closed_one, store);
+        redis_conn_close(store->conn, on_part_closed, store);
     }
     if (store->sentinels != NULL) {
-        redis_sentinels_close(store->sentinels, closed_one, store);
+        redis_sentinels_close(store->sentinels, on_part_closed, store);
     }
     uv_close((uv_handle_t *)&store->flush, on_flush_closed);
 }
@@ -127,7 +127,7 @@ static void free_log(struct redis_log *log)
     redis_drop_copies(log, INT64_MAX);
     redis_command_deinit(&log->keys);
     free(log);
-    closed_one(store);
+    on_part_closed(store);
 }
 
 static void log_closed_one(void *data)
@@ -216,7 +216,7 @@ static qvt_status add_keys(struct redis_log *log)
     return log->keys.status;
 }
 
-static qvt_status connect_all(struct redis_log *log)
+static qvt_status open_connections(struct redis_log *log)
 {
     qvt_slice script = qvt_slice_make(redis_script, redis_script_len);
     QVT_TRY(add_keys(log));
@@ -253,7 +253,7 @@ static qvt_status open_log(struct store *base, const char *name, struct store_lo
     list_init(&log->replication.waits);
     list_init(&log->copies);
 
-    qvt_status status = connect_all(log);
+    qvt_status status = open_connections(log);
     if (status != QVT_OK) {
         close_log(&log->base);
         return status;

@@ -54,7 +54,7 @@ static uint32_t count_replicas(const redisReply *role, int64_t offset)
     return count;
 }
 
-static uint32_t count_wanted(const struct redis_log *log)
+static uint32_t count_wanted_replicas(const struct redis_log *log)
 {
     const bool expects_one = store_monotonic_us(log->base.store) < log->replication.expected_until_us;
     if (log->replication.is_refused) {
@@ -88,14 +88,14 @@ static bool judge_wait(const struct redis_log *log, struct replication_wait *wai
         return true;
     }
     if (!is_master(role)) {
-        wait->is_replicated = count_wanted(log) == 0;
+        wait->is_replicated = count_wanted_replicas(log) == 0;
         return true;
     }
 
     if (wait->offset < 0) {
         wait->offset = redis_reply_int(role->element[ROLE_OFFSET]);
     }
-    wait->is_replicated = count_replicas(role, wait->offset) >= count_wanted(log);
+    wait->is_replicated = count_replicas(role, wait->offset) >= count_wanted_replicas(log);
     return wait->is_replicated || uv_now(log->store->options.loop) >= wait->until_ms;
 }
 
@@ -151,8 +151,8 @@ static void on_role(void *data, const redisReply *role)
         }
     }
 
-    if (has_new_wait && count_wanted(log) > 0) {
-        (void)!redis_conn_try(log->leases, WAIT_PATIENCE_MS, on_waited, NULL, "WAIT %u %d", count_wanted(log),
+    if (has_new_wait && count_wanted_replicas(log) > 0) {
+        (void)!redis_conn_try(log->leases, WAIT_PATIENCE_MS, on_waited, NULL, "WAIT %u %d", count_wanted_replicas(log),
                               PAUSE_MS);
     }
     if (!list_is_empty(waits)) {

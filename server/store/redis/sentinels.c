@@ -111,7 +111,7 @@ static void on_up(void *data)
     }
 }
 
-static void closed_one(void *data)
+static void on_sentinel_closed(void *data)
 {
     struct redis_sentinels *all = data;
     if (--all->open == 0) {
@@ -127,7 +127,7 @@ void redis_sentinels_close(struct redis_sentinels *all, void (*on_closed)(void *
     all->on_closed = on_closed;
     all->on_closed_data = data;
     for (uint32_t i = 0; i < all->count; i++) {
-        redis_conn_close(all->items[i].conn, closed_one, all);
+        redis_conn_close(all->items[i].conn, on_sentinel_closed, all);
     }
 }
 
@@ -141,7 +141,8 @@ static void make_url(struct redis_url *out, const struct redis_url *url, uint32_
     out->password_file = url->sentinel_password_file;
 }
 
-static qvt_status connect_one(struct redis_sentinels *all, const struct redis_conn_options *options, uint32_t index)
+static qvt_status connect_sentinel(struct redis_sentinels *all, const struct redis_conn_options *options,
+                                   uint32_t index)
 {
     struct sentinel *sentinel = &all->items[index];
     sentinel->all = all;
@@ -186,7 +187,7 @@ qvt_status redis_sentinels_new(struct redis_sentinels **out, const struct redis_
     all->data = data;
 
     for (uint32_t i = 0; i < url->count; i++) {
-        if (connect_one(all, options, i) != QVT_OK) {
+        if (connect_sentinel(all, options, i) != QVT_OK) {
             if (all->count == 0) {
                 free(all);
             } else {

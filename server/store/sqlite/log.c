@@ -429,7 +429,7 @@ static void update_history(const struct append_job *job)
 }
 
 /* Leases that the append is about to end must not be renewed while it is under way. */
-static void hold_lapsed(const struct append_job *job, bool held)
+static void hold_lapsed_leases(const struct append_job *job, bool held)
 {
     for (size_t i = 0; i < job->append->lapsed_count; i++) {
         leases_hold(job->log->leases, job->append->lapsed[i], held);
@@ -439,7 +439,7 @@ static void hold_lapsed(const struct append_job *job, bool held)
 static void finish_append(struct sqlite_job *base, qvt_status status, const qvt_error *error)
 {
     struct append_job *job = (struct append_job *)(void *)base;
-    hold_lapsed(job, false);
+    hold_lapsed_leases(job, false);
 
     if (status != QVT_OK) {
         job->on_append(job->data, STORE_FAILED, NULL, 0, error);
@@ -478,7 +478,7 @@ void sqlite_append(struct store_log *log, const struct store_append *append, sto
                                .append = append,
                                .on_append = on_append,
                                .data = data};
-    hold_lapsed(job, true);
+    hold_lapsed_leases(job, true);
     sqlite_submit(sqlite_store_of(log), &job->base);
 }
 

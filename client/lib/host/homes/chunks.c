@@ -301,7 +301,7 @@ static qvt_status open_channel(struct homes *homes, struct peer *peer, qvt_error
 }
 
 /* Finds the peer with this incarnation, and opens its channel if it has none. */
-static qvt_status find_connected(struct peer **out, struct homes *homes, uint64_t target, qvt_error *error)
+static qvt_status find_and_connect_peer(struct peer **out, struct homes *homes, uint64_t target, qvt_error *error)
 {
     *out = peers_find(homes, target);
     if (*out == NULL) {
@@ -341,7 +341,7 @@ static qvt_status start_call(struct homes *homes, uint64_t target, const struct 
     qvt_rpc_client_call *call;
     struct buf request = BUF_INIT;
     struct peer *peer;
-    QVT_TRY(find_connected(&peer, homes, target, error));
+    QVT_TRY(find_and_connect_peer(&peer, homes, target, error));
 
     struct sending *sending = malloc(sizeof *sending);
     if (sending == NULL) {
@@ -374,7 +374,7 @@ void chunks_send(void *homes, uint64_t target, const struct chunk *chunk)
 
 /* --- pings --- */
 
-static void log_silent(struct homes *homes, const struct peer *peer, const qvt_error *error)
+static void log_unreachable_peer(struct homes *homes, const struct peer *peer, const qvt_error *error)
 {
     const struct log log = log_of(homes->client);
     log_write(&log, LOG_WARN, "peer not reached", log_text("silo_id", peer->cached->silo_id),
@@ -400,7 +400,7 @@ static void on_pinged(qvt_rpc_client_call *call, const qvt_rpc_result *result, v
 
     if (peer != NULL) {
         if (!is_answered && !peer->is_silent) {
-            log_silent(sending->homes, peer, result->error);
+            log_unreachable_peer(sending->homes, peer, result->error);
         }
         peer->is_silent = !is_answered;
     }
@@ -414,7 +414,7 @@ static qvt_status start_ping(struct homes *homes, uint64_t target)
     static const qvt_rpc_client_callbacks callbacks = {.on_message = on_ping_answer, .on_end = on_pinged};
     struct peer *peer;
     qvt_error error;
-    QVT_TRY(find_connected(&peer, homes, target, &error));
+    QVT_TRY(find_and_connect_peer(&peer, homes, target, &error));
 
     struct sending *sending = malloc(sizeof *sending);
     if (sending == NULL) {

@@ -219,7 +219,7 @@ static struct homes *homes_of(struct hooks *hooks)
 }
 
 /* Logs one line for all actors that have ended without a save since the last such line. */
-static void log_unsaved(struct homes *homes)
+static void log_unsaved_actors(struct homes *homes)
 {
     const uint64_t unsaved = host_count(homes->host).report.actors_unsaved;
     if (unsaved > homes->logged_unsaved) {
@@ -240,7 +240,7 @@ static void add_to_report(struct hooks *hooks, struct call_counts *counts, int64
 static void add_to_heartbeat(struct hooks *hooks, struct silo_load *load)
 {
     const struct host_counts homed = host_count(homes_of(hooks)->host);
-    log_unsaved(homes_of(hooks));
+    log_unsaved_actors(homes_of(hooks));
     load->totals.actors += homed.report.actors;
     load->totals.queue_depth += homed.waiting;
     load->totals.calls_in_flight += homed.busy;
@@ -286,7 +286,7 @@ static qvt_status add_to_registration(struct hooks *hooks, struct silo_homes *ou
     }
 
     out->has_lapsed = host_registers(host);
-    log_unsaved(homes_of(hooks));
+    log_unsaved_actors(homes_of(hooks));
     return host_write_claims(host, quark_version_v1_RegisterSiloRequest_homes_tag, request);
 }
 
@@ -661,7 +661,7 @@ static void on_stop(struct job *job)
 {
     struct homes *homes = LIST_ENTRY(job, struct homes, stopping);
     job->run = on_all_closed;
-    log_unsaved(homes);
+    log_unsaved_actors(homes);
 
     qvt_watch_close(homes->watch);
     homes->watch = NULL;

@@ -393,7 +393,7 @@ static int64_t first_due_us(const struct deadlines *heap)
 }
 
 /* NULL: nothing is due. */
-static struct deadline *first_due(const struct deadlines *heap, int64_t now_us)
+static struct deadline *first_due_deadline(const struct deadlines *heap, int64_t now_us)
 {
     return first_due_us(heap) <= now_us ? deadlines_first(heap) : NULL;
 }
@@ -401,14 +401,14 @@ static struct deadline *first_due(const struct deadlines *heap, int64_t now_us)
 /* False: no step of a move or a target is due. */
 static bool run_due_step(struct host *host, int64_t now_us)
 {
-    struct deadline *due = first_due(&host->moves, now_us);
+    struct deadline *due = first_due_deadline(&host->moves, now_us);
     if (due != NULL) {
         deadlines_remove(&host->moves, due);
         move_step(LIST_ENTRY(due, struct slot, due));
         return true;
     }
 
-    due = first_due(&host->pings, now_us);
+    due = first_due_deadline(&host->pings, now_us);
     if (due != NULL) {
         deadlines_remove(&host->pings, due);
         target_step(host, LIST_ENTRY(due, struct target, due));
@@ -423,7 +423,7 @@ int64_t host_advance(struct host *host)
     const int64_t now_us = host_now_us(host);
     host->advance_us = 0;
 
-    for (struct deadline *due; (due = first_due(&host->timers, now_us)) != NULL;) {
+    for (struct deadline *due; (due = first_due_deadline(&host->timers, now_us)) != NULL;) {
         struct letter *timer = LIST_ENTRY(due, struct letter, due);
         timer_fire(timer, &timer->actor->mailbox);
         actor_settle(timer->actor);

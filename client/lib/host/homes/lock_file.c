@@ -64,7 +64,7 @@ static bool is_lock_file(const char *text, size_t len)
 
 /* If the file names too many instances, the oldest ones stay. They had slots, and the later ones never got an answer
  * from the tracker. */
-static void read_ended(struct lock_file *file, const char *lines, size_t len)
+static void read_ended_instances(struct lock_file *file, const char *lines, size_t len)
 {
     const size_t count = len / LINE_BYTES;
     for (size_t i = count > LOCK_FILE_ENDED_MAX ? count - LOCK_FILE_ENDED_MAX : 0; i < count; i++) {
@@ -100,7 +100,7 @@ static qvt_status renew(struct lock_file *file, const struct stat *status, const
     }
 
     if ((size_t)before_len >= len && memcmp(before, text, len) == 0) {
-        read_ended(file, before + len, (size_t)before_len - len);
+        read_ended_instances(file, before + len, (size_t)before_len - len);
     } else if (before_len > 0) {
         file->why_not = "the file is a copy, or from before a reboot";
         /* The old ids must never follow a valid first line. */

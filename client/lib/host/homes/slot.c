@@ -78,7 +78,7 @@ static void keep_messages(struct actor *actor)
     }
 }
 
-static void mark_travelled(struct actor *actor)
+static void mark_mail_as_travelled(struct actor *actor)
 {
     for (struct list *node = actor->mailbox.next; node != &actor->mailbox; node = node->next) {
         struct letter *letter = LIST_ENTRY(node, struct letter, node);
@@ -346,7 +346,7 @@ static void send_chunk(struct slot *slot)
     if (move->has_messages && left > 1) {
         left--;
     } else if (move->has_messages) {
-        slot_each_actor(slot, mark_travelled);
+        slot_each_actor(slot, mark_mail_as_travelled);
     }
 
     const qvt_slice data = qvt_slice_make(move->packets.data + move->taken, min_size(left, move->chunk_bytes));
@@ -507,7 +507,7 @@ static qvt_status make_room(struct slot *slot, uint64_t total, qvt_error *error)
     return QVT_OK;
 }
 
-static qvt_status put_aside(struct slot *slot, const struct chunk *chunk, qvt_error *error)
+static qvt_status buffer_chunk(struct slot *slot, const struct chunk *chunk, qvt_error *error)
 {
     struct move *move = &slot->move;
     if (chunk->data.len == 0 || chunk->offset > chunk->total || chunk->data.len > chunk->total - chunk->offset ||
@@ -570,7 +570,7 @@ qvt_status host_receive(struct host *host, const struct chunk *chunk, uint64_t *
     } else if (!host_has_lease(host)) {
         status = qvt_error_set(error, QVT_UNAVAILABLE, NULL, "the target has no lease");
     } else {
-        status = put_aside(slot, chunk, error);
+        status = buffer_chunk(slot, chunk, error);
         if (status == QVT_OK) {
             status = hand_state_over(slot, error);
         }

@@ -1,7 +1,7 @@
 /* What only the host knows of calls: which actors were called, and which calls hang. */
 #include "client/lib/host/homes/state.h"
 
-static void count_hanging(struct host *host, struct call_counts *counts)
+static void count_hanging_actors(struct host *host, struct call_counts *counts)
 {
     const int64_t now_us = host_now_us(host);
     for (struct list *node = host->busy.next; node != &host->busy; node = node->next) {
@@ -23,6 +23,6 @@ void host_survey(struct host *host, struct call_counts *counts)
     }
 
     pthread_mutex_lock(&host->lock);
-    count_hanging(host, counts);
+    count_hanging_actors(host, counts);
     pthread_mutex_unlock(&host->lock);
 }

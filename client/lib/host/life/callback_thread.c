@@ -172,7 +172,7 @@ static bool ask(struct qvt_silo *silo, const qvt_actor_activity *actor)
 }
 
 /* Deactivates the actors that were not asked before, and waits for them. False: as for ask. */
-static bool ask_all(struct qvt_silo *silo, const qvt_activity_list *list)
+static bool deactivate_remaining_actors(struct qvt_silo *silo, const qvt_activity_list *list)
 {
     for (size_t i = 0; i < qvt_activity_list_count(list); i++) {
         if (!ask(silo, qvt_activity_list_actor(list, i))) {
@@ -196,7 +196,7 @@ static void empty_silo(struct qvt_silo *silo)
             break;
         }
         size_t asked = silo->asked.count;
-        goes_on = ask_all(silo, list) && silo->asked.count > asked;
+        goes_on = deactivate_remaining_actors(silo, list) && silo->asked.count > asked;
         qvt_activity_list_free(list);
     }
 }
