@@ -11,14 +11,14 @@
 enum { AWAKE_LOOK_MS = 250, AWAKE_GAP_MS = 1000 };
 
 /* Start from {0}. All members have the unit of the clock that is passed. */
-struct awake {
+struct awake_clock {
     int64_t seen; /* the last reading; 0: none yet */
     int64_t lost; /* for how long the program did not run */
 };
 
 /* Returns `now` minus the time in which the program did not run. gap: AWAKE_GAP_MS in the clock's unit. If the last
  * reading is longer ago than the gap, all time since then is lost. */
-static inline int64_t awake_time(struct awake *awake, int64_t now, int64_t gap)
+static inline int64_t awake_time(struct awake_clock *awake, int64_t now, int64_t gap)
 {
     if (awake->seen != 0 && now - awake->seen > gap) {
         awake->lost += now - awake->seen;

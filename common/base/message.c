@@ -19,13 +19,13 @@ ProtobufCAllocator message_allocator(struct arena *arena)
 }
 
 /* The same walk measures and copies. To measure, memory is NULL, and the walk reads the original and writes nothing. */
-struct room {
+struct copy_space {
     uint8_t *memory;
     size_t used;
 };
 
 /* Copies the bytes that *pointer points to, and sets *pointer to the copy. Returns *pointer. */
-static void *move(struct room *room, void *pointer, size_t size)
+static void *move(struct copy_space *room, void *pointer, size_t size)
 {
     void *bytes;
     memcpy(&bytes, pointer, sizeof bytes);
@@ -42,9 +42,9 @@ static void *move(struct room *room, void *pointer, size_t size)
     return bytes;
 }
 
-static void move_message(struct room *room, void *pointer);
+static void move_message(struct copy_space *room, void *pointer);
 
-static void move_value(struct room *room, const ProtobufCFieldDescriptor *field, void *value)
+static void move_value(struct copy_space *room, const ProtobufCFieldDescriptor *field, void *value)
 {
     if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
         move_message(room, value);
@@ -59,7 +59,7 @@ static void move_value(struct room *room, const ProtobufCFieldDescriptor *field,
     }
 }
 
-static void move_field(struct room *room, const ProtobufCFieldDescriptor *field, uint8_t *message)
+static void move_field(struct copy_space *room, const ProtobufCFieldDescriptor *field, uint8_t *message)
 {
     const void *quantifier = message + field->quantifier_offset;
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
@@ -73,7 +73,7 @@ static void move_field(struct room *room, const ProtobufCFieldDescriptor *field,
     }
 }
 
-static void move_message(struct room *room, void *pointer)
+static void move_message(struct copy_space *room, void *pointer)
 {
     ProtobufCMessage *message;
     memcpy(&message, pointer, sizeof(void *));
@@ -96,14 +96,14 @@ static void move_message(struct room *room, void *pointer)
 
 size_t message_copy_size(const ProtobufCMessage *message)
 {
-    struct room room = {NULL, 0};
+    struct copy_space room = {NULL, 0};
     move_message(&room, &message);
     return room.used;
 }
 
 ProtobufCMessage *message_copy(void *memory, const ProtobufCMessage *message)
 {
-    struct room room = {memory, 0};
+    struct copy_space room = {memory, 0};
     move_message(&room, &message);
     return memory;
 }

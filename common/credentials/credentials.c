@@ -156,7 +156,7 @@ const char *role_name(enum role role)
 /* Errors show no more of a word than the public part of a token, because somebody may have pasted a token there. */
 enum { SILO_PATTERN_MAX = 128, TYPE_PATTERN_MAX = 4096, CERTIFICATE_MAX = 256, SHOWN_MAX = 20 };
 
-struct parsing {
+struct credentials_parser {
     const char *file;
     unsigned line;
     struct buf list;    /* struct credential; its grants are not set yet */
@@ -167,17 +167,17 @@ struct parsing {
 };
 
 /* "FILE:LINE: rule". */
-#define FAIL(parsing, format, ...)                                                                                     \
-    qvt_error_set((parsing)->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: " format, (parsing)->file, (parsing)->line,    \
+#define FAIL(parser, format, ...)                                                                                      \
+    qvt_error_set((parser)->error, QVT_INVALID_ARGUMENT, NULL, "%s:%u: " format, (parser)->file, (parser)->line,       \
                   __VA_ARGS__)
 
 /* ---- one line ---- */
 
 /* The credential of the current line. */
-static struct credential *current_credential(const struct parsing *parsing)
+static struct credential *current_credential(const struct credentials_parser *parser)
 {
-    QVT_ASSERT(parsing->list.len > 0);
-    return (struct credential *)(void *)(parsing->list.data + parsing->list.len) - 1;
+    QVT_ASSERT(parser->list.len > 0);
+    return (struct credential *)(void *)(parser->list.data + parser->list.len) - 1;
 }
 
 static bool is_name(const char *text)
@@ -187,26 +187,25 @@ static bool is_name(const char *text)
 }
 
 /* A line adds to the credential of the line before when it has the same name. */
-static qvt_status begin_line(struct parsing *parsing, const char *name)
+static qvt_status begin_line(struct credentials_parser *parser, const char *name)
 {
     if (!is_name(name)) {
-        return FAIL(parsing, "\"%.*s\": a name is 1 to %d of A-Z a-z 0-9 . _ @ -", SHOWN_MAX, name,
-                    CREDENTIAL_NAME_MAX);
+        return FAIL(parser, "\"%.*s\": a name is 1 to %d of A-Z a-z 0-9 . _ @ -", SHOWN_MAX, name, CREDENTIAL_NAME_MAX);
     }
 
-    parsing->grant = (struct grant){.role = ROLE_NONE};
-    if (parsing->list.len > 0 && strcmp(current_credential(parsing)->name, name) == 0) {
+    parser->grant = (struct grant){.role = ROLE_NONE};
+    if (parser->list.len > 0 && strcmp(current_credential(parser)->name, name) == 0) {
         return QVT_OK;
     }
-    const struct credential credential = {.name = name, .line = parsing->line};
-    return buf_append(&parsing->list, &credential, sizeof(credential));
+    const struct credential credential = {.name = name, .line = parser->line};
+    return buf_append(&parser->list, &credential, sizeof(credential));
 }
 
-static qvt_status read_role(struct parsing *parsing, const char *word)
+static qvt_status read_role(struct credentials_parser *parser, const char *word)
 {
-    parsing->grant.role = role_parse(qvt_slice_text(word));
-    if (parsing->grant.role == ROLE_NONE) {
-        return FAIL(parsing, "\"%.*s\": a role is proxy, reader, silo, deployer or admin", SHOWN_MAX, word);
+    parser->grant.role = role_parse(qvt_slice_text(word));
+    if (parser->grant.role == ROLE_NONE) {
+        return FAIL(parser, "\"%.*s\": a role is proxy, reader, silo, deployer or admin", SHOWN_MAX, word);
     }
     return QVT_OK;
 }
@@ -216,19 +215,19 @@ static int shown_len(qvt_slice word)
     return (int)min_size(word.len, SHOWN_MAX);
 }
 
-static qvt_status read_clusters(struct parsing *parsing, const char *list)
+static qvt_status read_clusters(struct credentials_parser *parser, const char *list)
 {
     qvt_slice word;
-    if (parsing->grant.clusters != NULL) {
-        return FAIL(parsing, "%s", "clusters= stands twice");
+    if (parser->grant.clusters != NULL) {
+        return FAIL(parser, "%s", "clusters= stands twice");
     }
 
-    parsing->grant.clusters = list;
+    parser->grant.clusters = list;
     while (credentials_next_word(&list, &word)) {
         if (qvt_slice_equal(word, qvt_slice_text("*"))) {
-            parsing->grant.all_clusters = true;
+            parser->grant.all_clusters = true;
         } else if (validate_cluster(word, "clusters", NULL) != QVT_OK) {
-            return FAIL(parsing,
+            return FAIL(parser,
                         "clusters: \"%.*s\": a cluster's name is 1 to %d of A-Z a-z 0-9 . _ -, or * for every cluster",
                         shown_len(word), (const char *)word.data, CLUSTER_NAME_MAX);
         }
@@ -237,104 +236,104 @@ static qvt_status read_clusters(struct parsing *parsing, const char *list)
 }
 
 /* rule and example are for the error: what the patterns match, and one valid pattern. */
-static qvt_status read_patterns(struct parsing *parsing, const char **out, const char *key, const char *list,
+static qvt_status read_patterns(struct credentials_parser *parser, const char **out, const char *key, const char *list,
                                 size_t max, const char *rule, const char *example)
 {
     qvt_slice word;
     if (*out != NULL) {
-        return FAIL(parsing, "%s= stands twice", key);
+        return FAIL(parser, "%s= stands twice", key);
     }
 
     *out = list;
     while (credentials_next_word(&list, &word)) {
         if (word.len < 1 || word.len > max) {
-            return FAIL(parsing, "%s: \"%.*s\": a pattern of %s is 1 to %zu bytes such as %s", key, shown_len(word),
+            return FAIL(parser, "%s: \"%.*s\": a pattern of %s is 1 to %zu bytes such as %s", key, shown_len(word),
                         (const char *)word.data, rule, max, example);
         }
     }
     return QVT_OK;
 }
 
-static qvt_status read_silos(struct parsing *parsing, const char *list)
+static qvt_status read_silos(struct credentials_parser *parser, const char *list)
 {
-    return read_patterns(parsing, &parsing->grant.silos, "silos", list, SILO_PATTERN_MAX, "silo ids", "orders-*");
+    return read_patterns(parser, &parser->grant.silos, "silos", list, SILO_PATTERN_MAX, "silo ids", "orders-*");
 }
 
-static qvt_status read_types(struct parsing *parsing, const char *list)
+static qvt_status read_types(struct credentials_parser *parser, const char *list)
 {
-    return read_patterns(parsing, &parsing->grant.types, "types", list, TYPE_PATTERN_MAX, "actor types", "Order*");
+    return read_patterns(parser, &parser->grant.types, "types", list, TYPE_PATTERN_MAX, "actor types", "Order*");
 }
 
-static qvt_status read_services(struct parsing *parsing, const char *list)
+static qvt_status read_services(struct credentials_parser *parser, const char *list)
 {
-    return read_patterns(parsing, &parsing->grant.services, "services", list, SILO_PATTERN_MAX, "services", "orders*");
+    return read_patterns(parser, &parser->grant.services, "services", list, SILO_PATTERN_MAX, "services", "orders*");
 }
 
-static qvt_status add_proof(struct parsing *parsing, struct proof *proof)
+static qvt_status add_proof(struct credentials_parser *parser, struct proof *proof)
 {
-    proof->line = parsing->line;
-    proof->number = parsing->list.len / sizeof(struct credential) - 1;
-    current_credential(parsing)->is_proven = true;
-    return buf_append(&parsing->proofs, proof, sizeof(*proof));
+    proof->line = parser->line;
+    proof->number = parser->list.len / sizeof(struct credential) - 1;
+    current_credential(parser)->is_proven = true;
+    return buf_append(&parser->proofs, proof, sizeof(*proof));
 }
 
-static qvt_status read_token(struct parsing *parsing, const char *text)
+static qvt_status read_token(struct credentials_parser *parser, const char *text)
 {
     struct proof proof = {.certificate = NULL};
     if (token_record_parse(&proof.token, qvt_slice_text(text)) != QVT_OK) {
-        return FAIL(parsing, "%s", "token= is not sha256:ID:SALT:DIGEST as `qvtctl token new` prints it");
+        return FAIL(parser, "%s", "token= is not sha256:ID:SALT:DIGEST as `qvtctl token new` prints it");
     }
-    return add_proof(parsing, &proof);
+    return add_proof(parser, &proof);
 }
 
-static qvt_status read_certificate(struct parsing *parsing, const char *name)
+static qvt_status read_certificate(struct credentials_parser *parser, const char *name)
 {
     struct proof proof = {.certificate = name};
     size_t len = strlen(name);
     if (len < 1 || len > CERTIFICATE_MAX) {
-        return FAIL(parsing, "certificate= is 1 to %d bytes: a name of the certificate's subject", CERTIFICATE_MAX);
+        return FAIL(parser, "certificate= is 1 to %d bytes: a name of the certificate's subject", CERTIFICATE_MAX);
     }
-    return add_proof(parsing, &proof);
+    return add_proof(parser, &proof);
 }
 
-static qvt_status read_word(struct parsing *parsing, const char *word)
+static qvt_status read_word(struct credentials_parser *parser, const char *word)
 {
     static const struct {
         const char *key;
-        qvt_status (*read)(struct parsing *parsing, const char *value);
+        qvt_status (*read)(struct credentials_parser *parser, const char *value);
     } KEYS[] = {{"clusters=", read_clusters}, {"silos=", read_silos}, {"types=", read_types},
                 {"services=", read_services}, {"token=", read_token}, {"certificate=", read_certificate}};
 
     for (size_t i = 0; i < sizeof(KEYS) / sizeof(KEYS[0]); i++) {
         size_t len = strlen(KEYS[i].key);
         if (strncmp(word, KEYS[i].key, len) == 0) {
-            return KEYS[i].read(parsing, word + len);
+            return KEYS[i].read(parser, word + len);
         }
     }
 
     int key = (int)strcspn(word, "=");
-    return FAIL(parsing,
+    return FAIL(parser,
                 "unknown word \"%.*s\": clusters=, silos=, types=, services=, token= and certificate= are known",
                 min_int(key, SHOWN_MAX), word);
 }
 
-static qvt_status end_line(struct parsing *parsing)
+static qvt_status end_line(struct credentials_parser *parser)
 {
-    struct grant *grant = &parsing->grant;
+    struct grant *grant = &parser->grant;
     if (grant->role == ROLE_NONE) {
-        return FAIL(parsing, "%s", "a line is NAME ROLE clusters=LIST …: the role is missing");
+        return FAIL(parser, "%s", "a line is NAME ROLE clusters=LIST …: the role is missing");
     }
     if (grant->clusters == NULL) {
-        return FAIL(parsing, "%s", "clusters= is missing: a list of names, or * for every cluster");
+        return FAIL(parser, "%s", "clusters= is missing: a list of names, or * for every cluster");
     }
     if (grant->role == ROLE_SILO && grant->silos == NULL) {
-        return FAIL(parsing, "%s", "silos= is missing: the role silo needs patterns of silo ids such as orders-*");
+        return FAIL(parser, "%s", "silos= is missing: the role silo needs patterns of silo ids such as orders-*");
     }
     if (grant->silos != NULL && grant->role != ROLE_SILO && grant->role != ROLE_DEPLOYER) {
-        return FAIL(parsing, "silos= is for the roles silo and deployer only, not %s", role_name(grant->role));
+        return FAIL(parser, "silos= is for the roles silo and deployer only, not %s", role_name(grant->role));
     }
     if (!role_has_patterns(grant->role) && (grant->types != NULL || grant->services != NULL)) {
-        return FAIL(parsing, "%s= is for the roles proxy, silo and deployer only, not %s",
+        return FAIL(parser, "%s= is for the roles proxy, silo and deployer only, not %s",
                     grant->types != NULL ? "types" : "services", role_name(grant->role));
     }
 
@@ -346,8 +345,8 @@ static qvt_status end_line(struct parsing *parsing)
         grant->services = "*";
     }
 
-    current_credential(parsing)->grant_count++;
-    return buf_append(&parsing->grants, grant, sizeof(*grant));
+    current_credential(parser)->grant_count++;
+    return buf_append(&parser->grants, grant, sizeof(*grant));
 }
 
 static void cut_comment(char *line)
@@ -360,7 +359,7 @@ static void cut_comment(char *line)
     }
 }
 
-static qvt_status read_line(struct parsing *parsing, char *line)
+static qvt_status read_line(struct credentials_parser *parser, char *line)
 {
     char *rest = NULL;
     cut_comment(line);
@@ -369,26 +368,26 @@ static qvt_status read_line(struct parsing *parsing, char *line)
         return QVT_OK;
     }
 
-    QVT_TRY(begin_line(parsing, word));
+    QVT_TRY(begin_line(parser, word));
     word = strtok_r(NULL, " \t\r", &rest);
     if (word != NULL) {
-        QVT_TRY(read_role(parsing, word));
+        QVT_TRY(read_role(parser, word));
         for (word = strtok_r(NULL, " \t\r", &rest); word != NULL; word = strtok_r(NULL, " \t\r", &rest)) {
-            QVT_TRY(read_word(parsing, word));
+            QVT_TRY(read_word(parser, word));
         }
     }
-    return end_line(parsing);
+    return end_line(parser);
 }
 
-static qvt_status read_lines(struct parsing *parsing, char *text)
+static qvt_status read_lines(struct credentials_parser *parser, char *text)
 {
     for (char *line = text; line != NULL;) {
         char *end = strchr(line, '\n');
         if (end != NULL) {
             *end++ = '\0';
         }
-        parsing->line++;
-        QVT_TRY(read_line(parsing, line));
+        parser->line++;
+        QVT_TRY(read_line(parser, line));
         line = end;
     }
     return QVT_OK;
@@ -407,13 +406,13 @@ static int compare_proofs(const void *a, const void *b)
     return left->line < right->line ? -1 : 1;
 }
 
-static qvt_status sort_proofs(struct parsing *parsing, struct proof *proofs, size_t count)
+static qvt_status sort_proofs(struct credentials_parser *parser, struct proof *proofs, size_t count)
 {
     qsort(proofs, count, sizeof(*proofs), compare_proofs);
     for (size_t i = 1; i < count; i++) {
         if (credentials_compare(&proofs[i - 1], &proofs[i]) == 0) {
-            parsing->line = proofs[i].line;
-            return FAIL(parsing, "the %s stands twice, first on line %u",
+            parser->line = proofs[i].line;
+            return FAIL(parser, "the %s stands twice, first on line %u",
                         proofs[i].certificate == NULL ? "token" : "certificate", proofs[i - 1].line);
         }
     }
@@ -431,7 +430,7 @@ static int compare_names(const void *a, const void *b)
     return (*left)->line < (*right)->line ? -1 : 1;
 }
 
-static qvt_status check_names(struct parsing *parsing, const struct credential *list, size_t count)
+static qvt_status check_names(struct credentials_parser *parser, const struct credential *list, size_t count)
 {
     const struct credential **sorted = malloc(count * sizeof(const struct credential *));
     if (sorted == NULL) {
@@ -445,9 +444,9 @@ static qvt_status check_names(struct parsing *parsing, const struct credential *
     qvt_status status = QVT_OK;
     for (size_t i = 1; status == QVT_OK && i < count; i++) {
         if (strcmp(sorted[i - 1]->name, sorted[i]->name) == 0) {
-            parsing->line = sorted[i]->line;
-            status = FAIL(parsing, "lines of \"%s\" do not stand together; the others begin on line %u",
-                          sorted[i]->name, sorted[i - 1]->line);
+            parser->line = sorted[i]->line;
+            status = FAIL(parser, "lines of \"%s\" do not stand together; the others begin on line %u", sorted[i]->name,
+                          sorted[i - 1]->line);
         }
     }
 
@@ -462,26 +461,26 @@ static void *take_data(struct buf *buf)
     return data;
 }
 
-static qvt_status finish(struct credentials *out, struct parsing *parsing)
+static qvt_status finish(struct credentials *out, struct credentials_parser *parser)
 {
-    out->count = parsing->list.len / sizeof(*out->list);
-    out->grant_count = parsing->grants.len / sizeof(*out->grants);
-    out->proof_count = parsing->proofs.len / sizeof(*out->proofs);
-    out->list = take_data(&parsing->list);
-    out->grants = take_data(&parsing->grants);
-    out->proofs = take_data(&parsing->proofs);
+    out->count = parser->list.len / sizeof(*out->list);
+    out->grant_count = parser->grants.len / sizeof(*out->grants);
+    out->proof_count = parser->proofs.len / sizeof(*out->proofs);
+    out->list = take_data(&parser->list);
+    out->grants = take_data(&parser->grants);
+    out->proofs = take_data(&parser->proofs);
 
     if (out->count == 0) {
-        parsing->line = 1;
-        return FAIL(parsing, "%s", "there is no credential in it");
+        parser->line = 1;
+        return FAIL(parser, "%s", "there is no credential in it");
     }
-    QVT_TRY(check_names(parsing, out->list, out->count));
+    QVT_TRY(check_names(parser, out->list, out->count));
 
     const struct grant *next = out->grants;
     for (size_t i = 0; i < out->count; i++) {
         if (!out->list[i].is_proven) {
-            parsing->line = out->list[i].line;
-            return FAIL(parsing, "\"%s\" has neither token= nor certificate=", out->list[i].name);
+            parser->line = out->list[i].line;
+            return FAIL(parser, "\"%s\" has neither token= nor certificate=", out->list[i].name);
         }
         out->list[i].grants = next;
         next += out->list[i].grant_count;
@@ -492,12 +491,12 @@ static qvt_status finish(struct credentials *out, struct parsing *parsing)
         out->proofs[i].number = 0;
     }
 
-    return sort_proofs(parsing, out->proofs, out->proof_count);
+    return sort_proofs(parser, out->proofs, out->proof_count);
 }
 
 qvt_status credentials_parse(struct credentials **out, const char *name, char *text, qvt_error *error)
 {
-    struct parsing parsing = {.file = name, .error = error};
+    struct credentials_parser parser = {.file = name, .error = error};
     struct credentials *credentials = calloc(1, sizeof(*credentials));
     if (credentials == NULL) {
         free(text);
@@ -505,13 +504,13 @@ qvt_status credentials_parse(struct credentials **out, const char *name, char *t
     }
 
     credentials->text = text;
-    qvt_status status = read_lines(&parsing, text);
+    qvt_status status = read_lines(&parser, text);
     if (status == QVT_OK) {
-        status = finish(credentials, &parsing);
+        status = finish(credentials, &parser);
     }
-    buf_deinit(&parsing.list);
-    buf_deinit(&parsing.grants);
-    buf_deinit(&parsing.proofs);
+    buf_deinit(&parser.list);
+    buf_deinit(&parser.grants);
+    buf_deinit(&parser.proofs);
 
     if (status == QVT_OK) {
         *out = credentials;

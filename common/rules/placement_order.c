@@ -41,14 +41,14 @@ bool placement_was_rolled_back(const struct placement_state *state, const struct
 }
 
 /* The rank that rollouts give a version. Lower ranks come first. */
-enum turn { TURN_CURRENT, TURN_ANY, TURN_TARGET, TURN_THIRD, TURN_ROLLED_BACK };
+enum version_rank { TURN_CURRENT, TURN_ANY, TURN_TARGET, TURN_THIRD, TURN_ROLLED_BACK };
 
-static enum turn first_turn(const struct placement_order *order)
+static enum version_rank first_turn(const struct placement_order *order)
 {
     return order->prefers_current ? TURN_CURRENT : TURN_ANY;
 }
 
-static enum turn turn_of_version(const struct placement_order *order, const struct semver *version)
+static enum version_rank turn_of_version(const struct placement_order *order, const struct semver *version)
 {
     const struct placement_state *state = order->state;
     if (state == NULL || placement_is(state->current, version)) {
@@ -65,7 +65,7 @@ static enum turn turn_of_version(const struct placement_order *order, const stru
     return has_rollout ? TURN_THIRD : TURN_ANY;
 }
 
-static enum turn turn_of_build(const struct placement_order *order, const struct placement_build *build)
+static enum version_rank turn_of_build(const struct placement_order *order, const struct placement_build *build)
 {
     if (build == NULL || order->has_actor || build->trust == 0) {
         return first_turn(order);
@@ -76,15 +76,15 @@ static enum turn turn_of_build(const struct placement_order *order, const struct
     return build->standing == STANDING_REJECTED ? TURN_ROLLED_BACK : TURN_THIRD;
 }
 
-static enum turn find_turn(const struct placement_order *order, const struct placement_candidate *silo)
+static enum version_rank find_turn(const struct placement_order *order, const struct placement_candidate *silo)
 {
-    enum turn of_build = turn_of_build(order, silo->build);
+    enum version_rank of_build = turn_of_build(order, silo->build);
     if (!placement_uses_type_state(silo)) {
         return of_build;
     }
 
-    enum turn of_version = turn_of_version(order, silo->version);
-    return (enum turn)max_u32(of_build, of_version);
+    enum version_rank of_version = turn_of_version(order, silo->version);
+    return (enum version_rank)max_u32(of_build, of_version);
 }
 
 int placement_order_turns(const struct placement_order *order, const struct placement_candidate *x,

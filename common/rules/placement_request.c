@@ -5,7 +5,7 @@
 #include "rules/rollouts/rollout.h"
 #include "rules/validate.h"
 
-static qvt_status read_version(struct placement_asked *out, qvt_slice text, qvt_error *error)
+static qvt_status read_version(struct parsed_question *out, qvt_slice text, qvt_error *error)
 {
     const char *why = NULL;
     if (text.len == 0) {
@@ -22,7 +22,7 @@ static qvt_status read_version(struct placement_asked *out, qvt_slice text, qvt_
     return QVT_OK;
 }
 
-static qvt_status read_range(struct placement_asked *out, qvt_slice text, qvt_error *error)
+static qvt_status read_range(struct parsed_question *out, qvt_slice text, qvt_error *error)
 {
     const char *why = NULL;
     if (text.len == 0) {
@@ -37,7 +37,7 @@ static qvt_status read_range(struct placement_asked *out, qvt_slice text, qvt_er
 }
 
 /* The policy's range and ramp were checked when it was set. A ramp of 0 % opens its pre-release to nobody. */
-static void read_policy(struct placement_asked *out, struct placement_policy *policy,
+static void read_policy(struct parsed_question *out, struct placement_policy *policy,
                         const struct placement_rules *rules)
 {
     const char *why = NULL;
@@ -132,7 +132,7 @@ static qvt_status check_choices(const struct placement_request *request, qvt_err
     return QVT_OK;
 }
 
-qvt_status placement_request_read(struct placement_asked *out, const struct placement_request *request,
+qvt_status placement_request_read(struct parsed_question *out, const struct placement_request *request,
                                   const struct placement_rules *rules, const struct placement_state *state,
                                   qvt_error *error)
 {

@@ -24,7 +24,7 @@ struct placement_request {
 };
 
 /* `question` points into the other members, so do not move this struct. They borrow from request, rules and state. */
-struct placement_asked {
+struct parsed_question {
     struct semver version;
     struct range range;
     struct range policy_range;
@@ -34,7 +34,7 @@ struct placement_asked {
 
 /* Reads names, version and range, and lets placement_combine complete and judge them. state: what the tracker remembers
  * of the type; NULL: nothing. INVALID_ARGUMENT names field, text and rule; error may be NULL. Pure. */
-QVT_MUST_CHECK qvt_status placement_request_read(struct placement_asked *out, const struct placement_request *request,
+QVT_MUST_CHECK qvt_status placement_request_read(struct parsed_question *out, const struct placement_request *request,
                                                  const struct placement_rules *rules,
                                                  const struct placement_state *state, qvt_error *error);
 

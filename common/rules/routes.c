@@ -8,7 +8,7 @@
 #include "rules/slot_hash.h"
 
 /* The input and the working memory of routes_new. */
-struct routing {
+struct routes_builder {
     struct routes *routes;
     struct placement_question question;
     const struct placement_candidate *candidates;
@@ -59,7 +59,7 @@ static uint32_t round_of_wish(uint64_t key, uint32_t slot)
 }
 
 /* The silos that a find has chosen, best first. */
-struct ranking {
+struct chosen_silos {
     const struct placement_question *question;
     const struct placement_candidate *candidates;
     const uint32_t *order;
@@ -67,19 +67,20 @@ struct ranking {
     bool has_several_services;
 };
 
-static struct ranking ranking_of(const struct placement_question *question,
-                                 const struct placement_candidate *candidates, const uint32_t *order, uint32_t count)
+static struct chosen_silos ranking_of(const struct placement_question *question,
+                                      const struct placement_candidate *candidates, const uint32_t *order,
+                                      uint32_t count)
 {
     /* A find offers one build of each service for a slot. Silos without a service count as one more service. */
     uint32_t same = 0;
     while (same < count && candidates[order[same]].build == candidates[order[0]].build) {
         same++;
     }
-    return (struct ranking){question, candidates, order, count, same < count};
+    return (struct chosen_silos){question, candidates, order, count, same < count};
 }
 
 /* The place of the first silo that is worse than the one at `from`. */
-static uint32_t end_of_tie(const struct ranking *ranking, uint32_t from)
+static uint32_t end_of_tie(const struct chosen_silos *ranking, uint32_t from)
 {
     /* If versions ranked services, a release of one service would take all actors from the others, or lose all to
      * them. */
@@ -99,7 +100,7 @@ static uint32_t end_of_tie(const struct ranking *ranking, uint32_t from)
 
 /* Of the equally good silos from order[from] to before order[to], moves those to the front that ask first for the slot.
  * Stops at the place `end`. */
-static void order_tie(const struct ranking *ranking, uint32_t *order, uint32_t from, uint32_t to, uint32_t end)
+static void order_tie(const struct chosen_silos *ranking, uint32_t *order, uint32_t from, uint32_t to, uint32_t end)
 {
     uint32_t turns[ROUTE_CHOICE_MAX]; /* by the round, and within a round by the place in the find */
     for (uint32_t i = from; i < to; i++) {
@@ -125,7 +126,7 @@ static void order_tie(const struct ranking *ranking, uint32_t *order, uint32_t f
 uint32_t routes_order(const struct placement_question *question, const struct placement_candidate *candidates,
                       uint32_t *order, uint32_t count)
 {
-    const struct ranking ranking = ranking_of(question, candidates, order, count);
+    const struct chosen_silos ranking = ranking_of(question, candidates, order, count);
     uint32_t length = min_u32(count, ROUTE_SILOS_MAX);
     if (question->limit > 0) {
         length = min_u32(length, question->limit);
@@ -157,21 +158,21 @@ bool routes_pick(const struct placement_question *question, const struct placeme
 
 /* ---- the routes of all slots ---- */
 
-static void add_silo(struct routing *routing, uint32_t slot, uint32_t candidate)
+static void add_silo(struct routes_builder *builder, uint32_t slot, uint32_t candidate)
 {
-    routing->chosen[slot][routing->routes->slots[slot].count++] = candidate;
+    builder->chosen[slot][builder->routes->slots[slot].count++] = candidate;
 }
 
 /* Adds the equally good silos from order[from] to before order[to] to the slots that have room. In each round, each
  * silo asks for one slot. A slot lists the silos in the order in which they ask. Returns how much room is left. */
-static uint32_t share_slots(struct routing *routing, uint32_t from, uint32_t to, uint32_t room)
+static uint32_t share_slots(struct routes_builder *builder, uint32_t from, uint32_t to, uint32_t room)
 {
     for (uint32_t round = 0; round < ROLLOUT_SLOTS && room > 0; round++) {
         for (uint32_t i = from; i < to; i++) {
-            const uint32_t slot = routes_wish(routing->keys[i], round);
-            if (routing->room[slot] > 0) {
-                add_silo(routing, slot, routing->order[i]);
-                routing->room[slot]--;
+            const uint32_t slot = routes_wish(builder->keys[i], round);
+            if (builder->room[slot] > 0) {
+                add_silo(builder, slot, builder->order[i]);
+                builder->room[slot]--;
                 room--;
             }
         }
@@ -180,71 +181,71 @@ static uint32_t share_slots(struct routing *routing, uint32_t from, uint32_t to,
 }
 
 /* Routes the group that begins with this slot. */
-static void route_group(struct routing *routing, uint32_t first)
+static void route_group(struct routes_builder *builder, uint32_t first)
 {
-    const struct placement_candidate *candidates = routing->candidates;
-    const uint32_t *order = routing->order;
+    const struct placement_candidate *candidates = builder->candidates;
+    const uint32_t *order = builder->order;
     uint32_t chosen, room = 0;
     enum proto_empty_reason empty;
-    placement_ask_for_slot(&routing->question, first);
-    routing->question.limit = ROUTE_CHOICE_MAX;
-    placement_answer(&routing->question, candidates, routing->count, routing->order, routing->drops, &chosen, &empty);
-    const bool is_other_version = placement_is_other_version(&routing->question, candidates, order, chosen);
+    placement_ask_for_slot(&builder->question, first);
+    builder->question.limit = ROUTE_CHOICE_MAX;
+    placement_answer(&builder->question, candidates, builder->count, builder->order, builder->drops, &chosen, &empty);
+    const bool is_other_version = placement_is_other_version(&builder->question, candidates, order, chosen);
 
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
-        const bool belongs = routing->groups.of_slot[slot] == routing->groups.of_slot[first];
-        routing->room[slot] = belongs ? ROUTE_SILOS_MAX : 0;
-        room += routing->room[slot];
+        const bool belongs = builder->groups.of_slot[slot] == builder->groups.of_slot[first];
+        builder->room[slot] = belongs ? ROUTE_SILOS_MAX : 0;
+        room += builder->room[slot];
         if (belongs) {
-            routing->routes->slots[slot].empty = empty;
-            routing->routes->slots[slot].is_other_version = is_other_version;
+            builder->routes->slots[slot].empty = empty;
+            builder->routes->slots[slot].is_other_version = is_other_version;
         }
     }
 
-    const struct ranking ranking = ranking_of(&routing->question, candidates, order, chosen);
+    const struct chosen_silos ranking = ranking_of(&builder->question, candidates, order, chosen);
     for (uint32_t from = 0, to; from < chosen && room > 0; from = to) {
         to = end_of_tie(&ranking, from);
         for (uint32_t i = from; i < to; i++) {
-            routing->keys[i] = routes_key(candidates[order[i]].silo_id);
+            builder->keys[i] = routes_key(candidates[order[i]].silo_id);
         }
-        room = share_slots(routing, from, to, room);
+        room = share_slots(builder, from, to, room);
     }
 }
 
-static void route_groups(struct routing *routing)
+static void route_groups(struct routes_builder *builder)
 {
-    placement_group_slots(&routing->groups, routing->question.state, routing->candidates, routing->count);
+    placement_group_slots(&builder->groups, builder->question.state, builder->candidates, builder->count);
     for (uint32_t slot = 0, group = 0; slot < ROLLOUT_SLOTS; slot++) {
-        if (routing->groups.of_slot[slot] == group) {
-            route_group(routing, slot);
+        if (builder->groups.of_slot[slot] == group) {
+            route_group(builder, slot);
             group++;
         }
     }
 }
 
-static void route_homes(struct routing *routing, const struct route_home *homes)
+static void route_homes(struct routes_builder *builder, const struct route_home *homes)
 {
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
-        struct route *route = &routing->routes->slots[slot];
+        struct route *route = &builder->routes->slots[slot];
         const uint32_t holder = homes[slot].holder;
         route->is_moving = homes[slot].is_moving;
-        route->empty = home_judge(&routing->question, holder < routing->count ? &routing->candidates[holder] : NULL);
+        route->empty = home_judge(&builder->question, holder < builder->count ? &builder->candidates[holder] : NULL);
         if (route->empty == EMPTY_REASON_UNSPECIFIED) {
-            add_silo(routing, slot, holder);
+            add_silo(builder, slot, holder);
         }
     }
 }
 
 /* Lists each chosen silo once in routes.silos, and lets the slots refer to that list. */
-static void number_silos(struct routing *routing)
+static void number_silos(struct routes_builder *builder)
 {
-    struct routes *routes = routing->routes;
-    uint32_t *numbers = routing->order; /* each candidate's number, from 1; 0: no slot has named it yet */
-    memset(numbers, 0, routing->count * sizeof *numbers);
+    struct routes *routes = builder->routes;
+    uint32_t *numbers = builder->order; /* each candidate's number, from 1; 0: no slot has named it yet */
+    memset(numbers, 0, builder->count * sizeof *numbers);
 
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         for (uint32_t i = 0; i < routes->slots[slot].count; i++) {
-            const uint32_t candidate = routing->chosen[slot][i];
+            const uint32_t candidate = builder->chosen[slot][i];
             if (numbers[candidate] == 0) {
                 routes->silos[routes->silo_count++] = candidate;
                 numbers[candidate] = routes->silo_count;
@@ -258,28 +259,29 @@ qvt_status routes_new(struct routes **out, const struct placement_question *ques
                       const struct placement_candidate *candidates, uint32_t count, const struct route_home *homes)
 {
     struct routes *routes = calloc(1, sizeof *routes);
-    struct routing *routing = malloc(sizeof *routing + count * (sizeof *routing->order + sizeof *routing->drops));
-    if (routes == NULL || routing == NULL) {
+    struct routes_builder *builder =
+        malloc(sizeof *builder + count * (sizeof *builder->order + sizeof *builder->drops));
+    if (routes == NULL || builder == NULL) {
         free(routes);
-        free(routing);
+        free(builder);
         return QVT_NO_MEMORY;
     }
 
-    routing->routes = routes;
-    routing->question = *question;
-    routing->candidates = candidates;
-    routing->count = count;
-    routing->order = (void *)(routing + 1);
-    routing->drops = (void *)(routing->order + count);
+    builder->routes = routes;
+    builder->question = *question;
+    builder->candidates = candidates;
+    builder->count = count;
+    builder->order = (void *)(builder + 1);
+    builder->drops = (void *)(builder->order + count);
 
     if (homes != NULL) {
-        route_homes(routing, homes);
+        route_homes(builder, homes);
     } else {
-        route_groups(routing);
+        route_groups(builder);
     }
-    number_silos(routing);
+    number_silos(builder);
 
-    free(routing);
+    free(builder);
     *out = routes;
     return QVT_OK;
 }

@@ -51,7 +51,7 @@ qvt_status admit_request(void *self, qvt_rpc_unary *unary, const qvt_rpc_method 
 qvt_status api_on_headers(void *data, qvt_rpc_server_call *call, const qvt_rpc_method *method, qvt_error *error)
 {
     struct api *api = data;
-    const struct authorizer_shown shown = {
+    const struct presented_credentials shown = {
         .authorization = qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(call), "authorization"),
         .names = qvt_rpc_server_call_peer_names(call),
         .peer = qvt_rpc_server_call_peer(call),

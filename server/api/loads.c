@@ -117,7 +117,7 @@ void loads_read_lineup(struct lineup *out, const struct cluster *cluster, const 
 /* ---- the builds of a rollout ---- */
 
 /* One owner of a rollout, with its real shares. */
-struct scene {
+struct owner_shares {
     struct transition transition;
     const struct image *record;
     struct lineup lineup;
@@ -125,7 +125,8 @@ struct scene {
 };
 
 /* False: the owner has no record. */
-static bool read_scene(struct scene *scene, const struct cluster *cluster, const rollout_message *rollout, size_t index)
+static bool read_scene(struct owner_shares *scene, const struct cluster *cluster, const rollout_message *rollout,
+                       size_t index)
 {
     scene->words = finding_words(rollout);
     scene->transition = rollout_transition(rollout, index);
@@ -138,7 +139,7 @@ static bool read_scene(struct scene *scene, const struct cluster *cluster, const
 
 /* Changes the scene as the write of this rollout would. A completion raises the state floor to what the target
  * saves. */
-static void apply_preview(struct scene *scene, const struct cluster *cluster, const rollout_message *after)
+static void apply_preview(struct owner_shares *scene, const struct cluster *cluster, const rollout_message *after)
 {
     struct lineup *lineup = &scene->lineup;
     const rollout_type_message *type = scene->transition.type;
@@ -166,7 +167,7 @@ static uint32_t share_of(struct lineup *lineup, uint64_t key)
 
 /* ---- words ---- */
 
-static void append_build(char out[LOADS_EFFECT_MAX], const struct scene *scene, const struct build *build)
+static void append_build(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, const struct build *build)
 {
     (void)utf8_append(out, LOADS_EFFECT_MAX, "%s%s %s", build->standing == STANDING_REJECTED ? "the rejected " : "",
                       scene->transition.owner.kind->build_noun,
@@ -174,7 +175,7 @@ static void append_build(char out[LOADS_EFFECT_MAX], const struct scene *scene, 
 }
 
 /* Names the first builds that have a share, the least trusted first. False: no build has one. */
-static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene, bool is_preview)
+static bool append_shares(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, bool is_preview)
 {
     enum { NAMED = 2 };
     uint32_t named = 0, left = ALL;
@@ -203,7 +204,7 @@ static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene,
 }
 
 /* Says why the shares are not those that a reader expects: a build that should have actors lacks silos. */
-static void append_cause(char out[LOADS_EFFECT_MAX], const struct scene *scene)
+static void append_cause(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene)
 {
     const struct lineup *lineup = &scene->lineup;
     const struct build *current = lineup_current(lineup), *target = lineup_target(lineup);
@@ -223,7 +224,7 @@ static void append_cause(char out[LOADS_EFFECT_MAX], const struct scene *scene)
     }
 }
 
-static void append_overload(char out[LOADS_EFFECT_MAX], const struct scene *scene, bool is_preview)
+static void append_overload(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, bool is_preview)
 {
     const struct lineup *lineup = &scene->lineup;
     const struct build *busiest = lineup->builds;
@@ -241,7 +242,7 @@ static void append_overload(char out[LOADS_EFFECT_MAX], const struct scene *scen
     }
 }
 
-static void describe_scene(char out[LOADS_EFFECT_MAX], const struct scene *scene, bool is_preview)
+static void describe_scene(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, bool is_preview)
 {
     out[0] = '\0';
     if (append_shares(out, scene, is_preview)) {
@@ -285,7 +286,7 @@ static void append_homes_left(char out[LOADS_EFFECT_MAX], const struct cluster *
 static void describe_rollout(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, const rollout_message *rollout,
                              const rollout_message *after)
 {
-    struct scene scene;
+    struct owner_shares scene;
     uint32_t most = 0;
     out[0] = '\0';
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
@@ -315,7 +316,8 @@ void loads_describe(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, c
 /* ---- numbers ---- */
 
 /* before: NULL if it is no preview. */
-static void encode_scene(struct encoder *encoder, uint32_t field, const struct scene *scene, struct lineup *before)
+static void encode_scene(struct encoder *encoder, uint32_t field, const struct owner_shares *scene,
+                         struct lineup *before)
 {
     const rollout_type_message *type = scene->transition.type;
     const struct lineup *lineup = &scene->lineup;
@@ -341,7 +343,7 @@ void loads_encode(struct encoder *encoder, struct loads_fields fields, const str
                   const rollout_message *rollout, const rollout_message *after)
 {
     char effect[LOADS_EFFECT_MAX];
-    struct scene scene;
+    struct owner_shares scene;
     struct lineup before;
     for (size_t i = 0; i < rollout_owner_count(rollout) && i < TYPES_LISTED; i++) {
         if (!read_scene(&scene, cluster, rollout, i)) {

@@ -53,7 +53,7 @@ struct server {
     struct entropy_pool entropy;
     qvt_rpc_runtime *runtime;
     qvt_rpc_server *grpc;
-    struct standard standard;
+    struct standard_services standard;
     struct health_port health_port;
     struct gateway *gateway;
     qvt_rpc_tls *tls; /* NULL: cleartext */

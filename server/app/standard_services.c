@@ -6,19 +6,19 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "server/app/listening.h"
 
-static qvt_status set_health(const struct standard *standard, const char *service, bool serves)
+static qvt_status set_health(const struct standard_services *standard, const char *service, bool serves)
 {
     return qvt_rpc_health_set(standard->health, service, serves ? QVT_RPC_HEALTH_SERVING : QVT_RPC_HEALTH_NOT_SERVING);
 }
 
-static qvt_status set_health_of_all_services(const struct standard *standard)
+static qvt_status set_health_of_all_services(const struct standard_services *standard)
 {
     QVT_TRY(set_health(standard, "", standard->answers));
     QVT_TRY(set_health(standard, quark_version_v1_version_tracker.name, standard->answers));
     return set_health(standard, "writes", standard->writes);
 }
 
-static qvt_status start_reflection(struct standard *standard, qvt_rpc_server *server)
+static qvt_status start_reflection(struct standard_services *standard, qvt_rpc_server *server)
 {
     QVT_TRY(qvt_rpc_reflection_new(&standard->reflection));
     QVT_TRY(qvt_rpc_reflection_add(standard->reflection, &quark_version_v1_version_tracker_proto));
@@ -27,7 +27,7 @@ static qvt_status start_reflection(struct standard *standard, qvt_rpc_server *se
     return qvt_rpc_reflection_serve(standard->reflection, server);
 }
 
-qvt_status standard_start(struct standard *standard, qvt_rpc_server *server)
+qvt_status standard_start(struct standard_services *standard, qvt_rpc_server *server)
 {
     QVT_TRY(qvt_rpc_health_new(&standard->health));
     QVT_TRY(set_health_of_all_services(standard));
@@ -35,7 +35,7 @@ qvt_status standard_start(struct standard *standard, qvt_rpc_server *server)
     return start_reflection(standard, server);
 }
 
-void standard_set_health(struct standard *standard, bool answers, bool writes)
+void standard_set_health(struct standard_services *standard, bool answers, bool writes)
 {
     if (answers == standard->answers && writes == standard->writes) {
         return;
@@ -47,14 +47,14 @@ void standard_set_health(struct standard *standard, bool answers, bool writes)
     QVT_ASSERT(status == QVT_OK); /* only new services need memory */
 }
 
-void standard_drain(struct standard *standard)
+void standard_drain(struct standard_services *standard)
 {
     if (standard->health != NULL) {
         qvt_rpc_health_shutdown(standard->health);
     }
 }
 
-void standard_free(struct standard *standard)
+void standard_free(struct standard_services *standard)
 {
     qvt_rpc_health_free(standard->health);
     qvt_rpc_reflection_free(standard->reflection);

@@ -7,7 +7,7 @@
 #include "server/app/settings.h"
 
 /* Zeroed before standard_start. */
-struct standard {
+struct standard_services {
     qvt_rpc_health *health;
     qvt_rpc_reflection *reflection;
     bool answers; /* the states that were set last */
@@ -15,17 +15,17 @@ struct standard {
 };
 
 /* Adds both services to the server. Nothing is healthy yet. NO_MEMORY. Call standard_free even after an error. */
-QVT_MUST_CHECK qvt_status standard_start(struct standard *standard, qvt_rpc_server *server);
+QVT_MUST_CHECK qvt_status standard_start(struct standard_services *standard, qvt_rpc_server *server);
 
 /* Says whether the tracker answers (the health services "" and quark.version.v1.VersionTracker) and whether it takes
  * writes ("writes"). Cheap if nothing has changed. */
-void standard_set_health(struct standard *standard, bool answers, bool writes);
+void standard_set_health(struct standard_services *standard, bool answers, bool writes);
 
 /* Says that the server is about to stop. May be called before standard_start. */
-void standard_drain(struct standard *standard);
+void standard_drain(struct standard_services *standard);
 
 /* Call this after the gRPC server is freed. */
-void standard_free(struct standard *standard);
+void standard_free(struct standard_services *standard);
 
 /* ---- --health-listen: a port with the health service alone, without TLS and tokens ---- */
 

@@ -16,7 +16,7 @@ static int64_t monotonic_us(void *data)
 
 const struct clock *standstill_clock(void)
 {
-    static _Thread_local struct awake awake;
+    static _Thread_local struct awake_clock awake;
     static _Thread_local struct clock clock;
     clock = (struct clock){wall_us, monotonic_us, &awake};
     return &clock;

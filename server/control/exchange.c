@@ -69,7 +69,7 @@ static qvt_status deliver_other_values(const struct exchange *exchange, const st
 }
 
 /* One call of exchange_ask. */
-struct asking {
+struct exchange_request {
     struct exchange *exchange;
     exchange_on_done on_done;
     void *data;
@@ -77,14 +77,14 @@ struct asking {
 
 static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
-    const struct asking asking = *(struct asking *)data;
+    const struct exchange_request request = *(struct exchange_request *)data;
     free(data);
 
     if (status == QVT_OK) {
-        status = deliver_other_values(asking.exchange, values, count);
+        status = deliver_other_values(request.exchange, values, count);
     }
-    asking.exchange->is_heard = status == QVT_OK;
-    asking.on_done(asking.data, status);
+    request.exchange->is_heard = status == QVT_OK;
+    request.on_done(request.data, status);
 }
 
 static bool may_have_others(const struct exchange *exchange)
@@ -99,15 +99,15 @@ void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *dat
         return;
     }
 
-    struct asking *asking = malloc(sizeof *asking);
-    if (asking == NULL) {
+    struct exchange_request *request = malloc(sizeof *request);
+    if (request == NULL) {
         on_done(data, QVT_NO_MEMORY);
         return;
     }
-    *asking = (struct asking){exchange, on_done, data};
+    *request = (struct exchange_request){exchange, on_done, data};
 
     publish_own_value(exchange);
-    replica_collect(exchange->replica, exchange->subject->key, on_collect, asking);
+    replica_collect(exchange->replica, exchange->subject->key, on_collect, request);
 }
 
 /* If the store failed, the next turn asks again. */

@@ -121,7 +121,7 @@ static void *alloc_in_arena(void *data, size_t size)
 }
 
 /* The parameters of the functions that read a request. */
-struct reading {
+struct request_reader {
     struct request *request;
     struct json_reader reader;
     ProtobufCMessage *message;
@@ -139,7 +139,7 @@ static qvt_status refuse_body_of_read(const struct request *request, qvt_error *
 }
 
 /* The route of a DELETE has no body. If one comes anyway, it is read, because it may have an if_match. */
-static qvt_status read_body(struct reading *reading, const struct json_route *route)
+static qvt_status read_body(struct request_reader *reading, const struct json_route *route)
 {
     struct request *request = reading->request;
     const struct json_message_type *type = request->binding->request;
@@ -164,7 +164,7 @@ static qvt_status read_body(struct reading *reading, const struct json_route *ro
 
 static qvt_status set_parameter(const char *name, const char *value, void *data)
 {
-    struct reading *reading = data;
+    struct request_reader *reading = data;
     return json_message_set(&reading->reader, reading->request->binding->request, reading->message, name, value);
 }
 
@@ -187,7 +187,7 @@ static bool is_plus(const char *name, const char *value, const char *blank)
 
 static qvt_status set_query_parameter(const char *name, const char *value, void *data)
 {
-    struct reading *reading = data;
+    struct request_reader *reading = data;
     if (strchr(value, ' ') == NULL) {
         return set_parameter(name, value, data);
     }
@@ -220,7 +220,7 @@ static qvt_status check_path(const ProtobufCMessage *message, const char *name, 
                            UTF8_SHORT_TEXT(text));
 }
 
-static qvt_status read_request(struct reading *reading, const struct json_match *match, const char *query,
+static qvt_status read_request(struct request_reader *reading, const struct json_match *match, const char *query,
                                qvt_error *error)
 {
     QVT_TRY(read_body(reading, match->route));
@@ -246,7 +246,7 @@ static void call_method(struct request *request, const struct json_match *match,
 {
     static const qvt_rpc_unary_carrier CARRIER = {reply, fail, alloc, "http"};
     struct api *api = request->gateway->options.api;
-    struct reading reading = {.request = request};
+    struct request_reader reading = {.request = request};
     qvt_error error;
     qvt_error_clear(&error);
     json_reader_init(&reading.reader, alloc_in_arena, &request->memory, &error);

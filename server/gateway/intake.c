@@ -52,7 +52,7 @@ static void identify_caller(struct request *request)
     }
 
     request_peer(request, peer);
-    const struct authorizer_shown shown = {
+    const struct presented_credentials shown = {
         .authorization = qvt_slice_text(request_header(request, MHD_HTTP_HEADER_AUTHORIZATION)),
         .names = request_peer_names(request),
         .peer = peer,

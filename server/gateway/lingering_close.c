@@ -12,7 +12,7 @@
 /* While the gateway closes, the first check comes early, because the process waits for it. */
 enum { CHECK_EVERY_MS = 1000, EARLY_CHECK_MS = 50, CHECKS_MAX = 5 };
 
-struct lingering {
+struct lingering_socket {
     struct gateway *gateway;
     uv_poll_t poll;
     uv_timer_t timer;
@@ -24,7 +24,7 @@ struct lingering {
 
 static void on_handle_closed(uv_handle_t *handle)
 {
-    struct lingering *lingering = handle->data;
+    struct lingering_socket *lingering = handle->data;
     struct gateway *gateway = lingering->gateway;
     if (--lingering->open_handles == 0) {
         free(lingering);
@@ -33,7 +33,7 @@ static void on_handle_closed(uv_handle_t *handle)
     }
 }
 
-static void close_socket(struct lingering *lingering)
+static void close_socket(struct lingering_socket *lingering)
 {
     uv_close((uv_handle_t *)&lingering->poll, on_handle_closed);
     uv_close((uv_handle_t *)&lingering->timer, on_handle_closed);
@@ -55,7 +55,7 @@ static bool is_last_answer(const struct gateway *gateway, int fd)
 
 static void on_bytes(uv_poll_t *poll, int status, int events)
 {
-    struct lingering *lingering = poll->data;
+    struct lingering_socket *lingering = poll->data;
     char unwanted[16 * 1024];
     (void)events;
 
@@ -77,7 +77,7 @@ static void on_bytes(uv_poll_t *poll, int status, int events)
 
 static void on_check_timer(uv_timer_t *timer)
 {
-    struct lingering *lingering = timer->data;
+    struct lingering_socket *lingering = timer->data;
     lingering->checks++;
     if ((!lingering->has_sent && is_delivered(lingering->fd)) || lingering->checks == CHECKS_MAX) {
         close_socket(lingering);
@@ -111,7 +111,7 @@ void lingering_close_begin(struct gateway *gateway, int fd)
         return;
     }
 
-    struct lingering *lingering = calloc(1, sizeof(*lingering));
+    struct lingering_socket *lingering = calloc(1, sizeof(*lingering));
     int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (lingering == NULL || own < 0 || uv_poll_init(gateway->options.loop, &lingering->poll, own) != 0) {
         free(lingering);

@@ -168,14 +168,14 @@ static void measure(struct level *level, unsigned index, size_t bytes)
 
 /* Finds fields by their numbers. A list may have 100,000 elements, all with the same number. Start with the type
  * only. */
-struct finder {
+struct field_finder {
     const ProtobufCMessageDescriptor *type;
     uint32_t number; /* the field number that was looked up last; 0: none */
     unsigned index;
 };
 
 /* The index of the field in the descriptor; n_fields: the type does not have it. */
-static unsigned find_index(struct finder *finder, uint32_t number)
+static unsigned find_index(struct field_finder *finder, uint32_t number)
 {
     if (number != finder->number) {
         const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(finder->type, number);
@@ -194,7 +194,7 @@ static bool is_long(const struct level *level, const struct long_field *field)
 
 static void find_long_fields(struct level *level)
 {
-    struct finder finder = {.type = level->type->descriptor};
+    struct field_finder finder = {.type = level->type->descriptor};
     struct wire_field field;
     for (qvt_slice rest = level->wire; wire_next(&rest, &field);) {
         unsigned index = find_index(&finder, field.number);
@@ -216,7 +216,7 @@ static void find_long_fields(struct level *level)
 
 static qvt_status decode_other_fields(struct level *level)
 {
-    struct finder finder = {.type = level->type->descriptor};
+    struct field_finder finder = {.type = level->type->descriptor};
     struct buf others = BUF_INIT;
     struct wire_field field;
     qvt_status status = QVT_OK;

@@ -19,7 +19,7 @@ static const char NONE_MATCH[] = MHD_HTTP_HEADER_IF_NONE_MATCH;
 
 /* ---- the headers as conditions of rules/etag.h ---- */
 
-struct joining {
+struct header_joiner {
     const char *header;
     struct buf condition;
     size_t count;
@@ -27,7 +27,7 @@ struct joining {
 };
 
 /* Reads `"etag"`, `W/"etag"`, or an etag without quotes. A weak one never matches If-Match, which compares strongly. */
-static qvt_status add_etag(struct joining *joining, const char **at)
+static qvt_status add_etag(struct header_joiner *joiner, const char **at)
 {
     bool is_weak = strncmp(*at, "W/\"", 3) == 0;
     if (is_weak) {
@@ -43,18 +43,18 @@ static qvt_status add_etag(struct joining *joining, const char **at)
         return QVT_INVALID_ARGUMENT;
     }
 
-    if (joining->count++ != 0) {
-        QVT_TRY(buf_append_byte(&joining->condition, ','));
+    if (joiner->count++ != 0) {
+        QVT_TRY(buf_append_byte(&joiner->condition, ','));
     }
-    if (is_weak && joining->header == MATCH) {
-        QVT_TRY(buf_append_text(&joining->condition, "W/"));
+    if (is_weak && joiner->header == MATCH) {
+        QVT_TRY(buf_append_text(&joiner->condition, "W/"));
     }
 
     bool is_any = !is_quoted && len == 1 && **at == '*';
     for (size_t i = 0; i < len; i++) {
         /* No etag of the tracker has these characters, and a condition would take them for its own syntax. */
         bool has_meaning = !is_any && strchr(", !*", (*at)[i]) != NULL;
-        QVT_TRY(buf_append_byte(&joining->condition, (uint8_t)(has_meaning ? '?' : (*at)[i])));
+        QVT_TRY(buf_append_byte(&joiner->condition, (uint8_t)(has_meaning ? '?' : (*at)[i])));
     }
 
     *at += len;
@@ -67,21 +67,21 @@ static qvt_status add_etag(struct joining *joining, const char **at)
 static enum MHD_Result add_line(void *data, enum MHD_ValueKind kind, const char *name, const char *value)
 {
     static const char BETWEEN[] = ", \t";
-    struct joining *joining = data;
+    struct header_joiner *joiner = data;
     (void)kind;
-    if (strcasecmp(name, joining->header) != 0) {
+    if (strcasecmp(name, joiner->header) != 0) {
         return MHD_YES;
     }
 
     for (const char *at = value + strspn(value, BETWEEN); *at != '\0'; at += strspn(at, BETWEEN)) {
-        joining->status = add_etag(joining, &at);
-        if (joining->status != QVT_OK) {
+        joiner->status = add_etag(joiner, &at);
+        if (joiner->status != QVT_OK) {
             return MHD_NO;
         }
     }
 
-    if (joining->count == 0) {
-        joining->status = QVT_INVALID_ARGUMENT;
+    if (joiner->count == 0) {
+        joiner->status = QVT_INVALID_ARGUMENT;
         return MHD_NO;
     }
     return MHD_YES;
@@ -91,32 +91,32 @@ static enum MHD_Result add_line(void *data, enum MHD_ValueKind kind, const char 
 static qvt_status read_header(struct request *request, const char *header, const char *prefix, char **out,
                               qvt_error *error)
 {
-    struct joining joining = {.header = header, .condition = BUF_INIT};
+    struct header_joiner joiner = {.header = header, .condition = BUF_INIT};
     *out = NULL;
-    joining.status = buf_append_text(&joining.condition, prefix);
-    if (joining.status == QVT_OK) {
-        (void)MHD_get_connection_values(request->connection, MHD_HEADER_KIND, add_line, &joining);
+    joiner.status = buf_append_text(&joiner.condition, prefix);
+    if (joiner.status == QVT_OK) {
+        (void)MHD_get_connection_values(request->connection, MHD_HEADER_KIND, add_line, &joiner);
     }
 
-    if (joining.status == QVT_OK && joining.count > 0) {
-        joining.status = buf_append_byte(&joining.condition, '\0');
-        if (joining.status == QVT_OK) {
-            *out = arena_alloc(&request->memory, joining.condition.len);
+    if (joiner.status == QVT_OK && joiner.count > 0) {
+        joiner.status = buf_append_byte(&joiner.condition, '\0');
+        if (joiner.status == QVT_OK) {
+            *out = arena_alloc(&request->memory, joiner.condition.len);
         }
         if (*out != NULL) {
-            memcpy(*out, joining.condition.data, joining.condition.len);
+            memcpy(*out, joiner.condition.data, joiner.condition.len);
         } else {
-            joining.status = QVT_NO_MEMORY;
+            joiner.status = QVT_NO_MEMORY;
         }
     }
-    buf_deinit(&joining.condition);
+    buf_deinit(&joiner.condition);
 
-    if (joining.status == QVT_INVALID_ARGUMENT) {
+    if (joiner.status == QVT_INVALID_ARGUMENT) {
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL, "%s must be * or etags, such as \"7.672d5148f21e0960\"",
                              header);
     }
-    if (joining.status != QVT_OK) {
-        return qvt_error_set(error, joining.status, NULL, "out of memory");
+    if (joiner.status != QVT_OK) {
+        return qvt_error_set(error, joiner.status, NULL, "out of memory");
     }
     return QVT_OK;
 }

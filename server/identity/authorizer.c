@@ -337,7 +337,7 @@ static const struct proof *find_by_names(const struct authorizer *authorizer, co
 }
 
 /* NULL: the fault says why. */
-static const struct proof *find_proof(const struct authorizer *authorizer, const struct authorizer_shown *shown,
+static const struct proof *find_proof(const struct authorizer *authorizer, const struct presented_credentials *shown,
                                       struct authorizer_fault *fault)
 {
     if (shown->authorization.data != NULL) {
@@ -347,7 +347,7 @@ static const struct proof *find_proof(const struct authorizer *authorizer, const
 }
 
 qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_method *method,
-                               const struct authorizer_shown *shown, uint64_t *caller, qvt_error *error)
+                               const struct presented_credentials *shown, uint64_t *caller, qvt_error *error)
 {
     struct authorizer_fault fault = {.peer = shown->peer, .method = method == NULL ? NULL : method->name};
     *caller = 0;
@@ -363,7 +363,7 @@ qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_meth
     return QVT_OK;
 }
 
-uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct authorizer_shown *shown)
+uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct presented_credentials *shown)
 {
     struct authorizer_fault fault = {.peer = shown->peer};
     const struct proof *proof = find_proof(authorizer, shown, &fault);

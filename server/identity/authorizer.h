@@ -32,7 +32,7 @@ QVT_MUST_CHECK qvt_status authorizer_use(struct authorizer *authorizer, struct c
 size_t authorizer_credential_count(const struct authorizer *authorizer);
 
 /* What a caller shows, borrowed. */
-struct authorizer_shown {
+struct presented_credentials {
     qvt_slice authorization;         /* the header's value; data NULL: none */
     const qvt_rpc_peer_names *names; /* in the verified certificate; all empty: there is none */
     const char *peer;                /* "ADDR:PORT" */
@@ -44,11 +44,12 @@ struct authorizer_shown {
  *   RESOURCE_EXHAUSTED  TOO_MANY_FAILURES: the address has failed too often; the fact "cause" is one of the reasons
  *                       above. A valid credential is never slowed down. */
 QVT_MUST_CHECK qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_method *method,
-                                              const struct authorizer_shown *shown, uint64_t *caller, qvt_error *error);
+                                              const struct presented_credentials *shown, uint64_t *caller,
+                                              qvt_error *error);
 
 /* The same for pages that are open to everybody and tell more to some. 0: no valid credential, which does not count as
  * a failure. */
-uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct authorizer_shown *shown);
+uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct presented_credentials *shown);
 
 /* Whether the caller may do what the request asks for.
  *   UNAUTHENTICATED    CREDENTIAL_REVOKED: the token or certificate is no longer in force

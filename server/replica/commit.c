@@ -38,7 +38,7 @@
 #define BATCH_BYTES_MAX (1u << 20)
 
 /* A command that has no answer yet. */
-struct pending {
+struct pending_command {
     struct list link; /* in replica->queue or replica->proposed */
     struct command command;
     replica_on_outcome on_outcome;
@@ -68,7 +68,7 @@ size_t list_count(const struct list *list, size_t most)
 }
 
 /* Answers the command and frees it. If error is NULL, the answer is OK, with the proposal's record. */
-static void answer_command(struct replica *replica, struct pending *pending, const qvt_error *error)
+static void answer_command(struct replica *replica, struct pending_command *pending, const qvt_error *error)
 {
     struct replica_outcome outcome = {
         .status = error == NULL ? QVT_OK : error->status,
@@ -91,15 +91,15 @@ static void answer_command(struct replica *replica, struct pending *pending, con
     free(pending);
 }
 
-static struct pending *take_first_command(struct list *list)
+static struct pending_command *take_first_command(struct list *list)
 {
-    struct pending *pending = LIST_ENTRY(list->next, struct pending, link);
+    struct pending_command *pending = LIST_ENTRY(list->next, struct pending_command, link);
     list_remove(&pending->link);
     return pending;
 }
 
 /* A registration that changes nothing still renews the lease. */
-static void renew_unchanged_silo(struct replica *replica, const struct pending *pending)
+static void renew_unchanged_silo(struct replica *replica, const struct pending_command *pending)
 {
     bool unchanged = pending->refusal == NULL && pending->proposal.change == NULL && pending->proposal.image != NULL;
     if (pending->command.kind != COMMAND_REGISTER_SILO || !unchanged) {
@@ -121,7 +121,7 @@ static void renew_unchanged_silo(struct replica *replica, const struct pending *
 static void requeue_commands(struct replica *replica, struct list *commands)
 {
     while (!list_is_empty(commands)) {
-        struct pending *pending = LIST_ENTRY(commands->prev, struct pending, link);
+        struct pending_command *pending = LIST_ENTRY(commands->prev, struct pending_command, link);
         list_remove(&pending->link);
         proposal_deinit(&pending->proposal);
         free(pending->refusal);
@@ -135,7 +135,7 @@ static void requeue_proposed_commands(struct replica *replica)
     requeue_commands(replica, &replica->proposed);
 }
 
-static bool depends_on_append(const struct pending *pending)
+static bool depends_on_append(const struct pending_command *pending)
 {
     return pending->depends || pending->proposal.change != NULL;
 }
@@ -152,14 +152,14 @@ static void answer_proposed_commands(struct replica *replica, const qvt_error *e
     list_init(&again);
 
     while (!list_is_empty(&replica->proposed)) {
-        struct pending *pending = take_first_command(&replica->proposed);
+        struct pending_command *pending = take_first_command(&replica->proposed);
         bool failed = error != NULL && depends_on_append(pending);
         list_push_back(unchecked && !failed ? &again : &done, &pending->link);
     }
     requeue_commands(replica, &again);
 
     while (!list_is_empty(&done)) {
-        struct pending *pending = take_first_command(&done);
+        struct pending_command *pending = take_first_command(&done);
         if (error != NULL && depends_on_append(pending)) {
             answer_command(replica, pending, error);
         } else {
@@ -335,7 +335,7 @@ bool replica_apply_change(struct replica *replica, struct change *change)
 /* ---- proposing ---- */
 
 /* Refuses a command that its caller no longer wants, or that must wait for the recovery from a loss of data. */
-static qvt_status check_command(const struct replica *replica, const struct pending *pending, qvt_error *error)
+static qvt_status check_command(const struct replica *replica, const struct pending_command *pending, qvt_error *error)
 {
     if (pending->command.check_wanted != NULL) {
         QVT_TRY(pending->command.check_wanted(pending->data, error));
@@ -345,7 +345,7 @@ static qvt_status check_command(const struct replica *replica, const struct pend
 
 /* Proposes the command, and keeps its proposal or its refusal until the batch ends. If there is no memory to keep a
  * refusal, the command is answered at once. */
-static void propose_command(struct replica *replica, struct pending *pending)
+static void propose_command(struct replica *replica, struct pending_command *pending)
 {
     size_t before;
     (void)batch_changes(replica->batch, &before);
@@ -378,7 +378,7 @@ static bool has_room(const struct replica *replica)
 
 static enum command_kind kind_of(struct list *pending)
 {
-    return LIST_ENTRY(pending, struct pending, link)->command.kind;
+    return LIST_ENTRY(pending, struct pending_command, link)->command.kind;
 }
 
 static bool has_registration(const struct replica *replica)
@@ -460,7 +460,7 @@ static void on_unmet(struct replica *replica)
     end_batch(replica);
 
     for (struct list *node = replica->proposed.next; node != &replica->proposed;) {
-        struct pending *pending = LIST_ENTRY(node, struct pending, link);
+        struct pending_command *pending = LIST_ENTRY(node, struct pending_command, link);
         node = node->next;
         if (pending->command.kind == COMMAND_EXPIRE) {
             list_remove(&pending->link);
@@ -470,7 +470,7 @@ static void on_unmet(struct replica *replica)
     requeue_proposed_commands(replica);
 
     while (!list_is_empty(&expiries)) {
-        struct pending *pending = take_first_command(&expiries);
+        struct pending_command *pending = take_first_command(&expiries);
         proposal_deinit(&pending->proposal);
         pending->proposal.position = *mirror_head(replica->mirror);
         answer_command(replica, pending, NULL);
@@ -616,7 +616,7 @@ static bool must_wait(struct replica *replica)
 static bool prepares_deletion(struct replica *replica)
 {
     enum { KEYS_A_TURN = 4000 };
-    const struct command *next = &LIST_ENTRY(replica->queue.next, struct pending, link)->command;
+    const struct command *next = &LIST_ENTRY(replica->queue.next, struct pending_command, link)->command;
     if (next->kind != COMMAND_DELETE_CLUSTER || !next->delete_cluster->force) {
         return false;
     }
@@ -728,12 +728,12 @@ void replica_submit(struct replica *replica, const struct command *command, repl
         return;
     }
 
-    struct pending *pending = malloc(sizeof *pending);
+    struct pending_command *pending = malloc(sizeof *pending);
     if (pending == NULL) {
         refuse_at_once(replica, &replica_no_memory, on_outcome, data);
         return;
     }
-    *pending = (struct pending){.command = *command, .on_outcome = on_outcome, .data = data};
+    *pending = (struct pending_command){.command = *command, .on_outcome = on_outcome, .data = data};
     pending->command.witness = replica->witness;
 
     /* Two kinds go first: a plan of homes, which was made from the present mirror, and decisions that were lost. */

@@ -19,7 +19,7 @@
 #define STRAYS_PAUSE_US INT64_C(10000)
 
 /* Leases that seem to belong to no living silo. */
-struct strays {
+struct stray_leases {
     struct replica *replica;
     size_t count;
     uint64_t incarnations[];
@@ -35,7 +35,7 @@ static bool is_stray(const struct replica *replica, uint64_t incarnation)
  * its old incarnation. */
 static void on_strays_checked(void *data, qvt_status status, const qvt_error *error)
 {
-    struct strays *strays = data;
+    struct stray_leases *strays = data;
     struct replica *replica = strays->replica;
     size_t count = 0;
     (void)error;
@@ -59,7 +59,7 @@ static void on_strays_checked(void *data, qvt_status status, const qvt_error *er
  * strays. That count leaves out leases that are newer than the mirror, because the mirror may only lack their silos. */
 static size_t drop_strays(struct replica *replica, const uint64_t *incarnations, size_t count)
 {
-    struct strays *strays = malloc(sizeof *strays + count * sizeof *incarnations);
+    struct stray_leases *strays = malloc(sizeof *strays + count * sizeof *incarnations);
     if (strays == NULL) {
         return 0;
     }

@@ -24,7 +24,7 @@
 /* ---- a heartbeat ---- */
 
 /* A heartbeat that has no answer yet. */
-struct beat {
+struct pending_heartbeat {
     struct replica *replica;
     uint64_t asked_incarnation; /* 0: any incarnation */
     uint64_t incarnation;
@@ -39,8 +39,8 @@ struct beat {
 };
 
 /* silo is NULL if there is an error. */
-static void answer_beat(struct replica *replica, const struct beat *beat, const qvt_error *error, uint32_t remaining_ms,
-                        const struct mirror_silo *silo)
+static void answer_beat(struct replica *replica, const struct pending_heartbeat *beat, const qvt_error *error,
+                        uint32_t remaining_ms, const struct mirror_silo *silo)
 {
     struct replica_heartbeat answer = {
         .status = error == NULL ? QVT_OK : error->status,
@@ -54,8 +54,8 @@ static void answer_beat(struct replica *replica, const struct beat *beat, const 
 }
 
 /* Checks the silo again after the renewal, because it may have left or been superseded meanwhile. */
-static qvt_status check_silo_after_renewal(const struct beat *beat, const struct mirror_silo *silo, qvt_status status,
-                                           uint32_t remaining_ms, qvt_error *error)
+static qvt_status check_silo_after_renewal(const struct pending_heartbeat *beat, const struct mirror_silo *silo,
+                                           qvt_status status, uint32_t remaining_ms, qvt_error *error)
 {
     if (status != QVT_OK) {
         const char *refusal = store_refusal(beat->replica->log);
@@ -75,7 +75,8 @@ static qvt_status check_silo_after_renewal(const struct beat *beat, const struct
     return hold_check_renewal(beat->replica, silo, error);
 }
 
-static void end_beat(struct beat *beat, const qvt_error *error, uint32_t remaining_ms, const struct mirror_silo *silo)
+static void end_beat(struct pending_heartbeat *beat, const qvt_error *error, uint32_t remaining_ms,
+                     const struct mirror_silo *silo)
 {
     answer_beat(beat->replica, beat, error, remaining_ms, silo);
     beat->replica->asked--;
@@ -85,7 +86,7 @@ static void end_beat(struct beat *beat, const qvt_error *error, uint32_t remaini
 /* Answers the heartbeat as renewed, even if the command failed. The next heartbeat then submits the command again. */
 static void on_offered(void *data, const struct replica_outcome *outcome)
 {
-    struct beat *beat = data;
+    struct pending_heartbeat *beat = data;
     (void)outcome;
     qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
     end_beat(beat, NULL, beat->remaining_ms, mirror_silo(beat->replica->mirror, silo_id));
@@ -93,7 +94,7 @@ static void on_offered(void *data, const struct replica_outcome *outcome)
 
 /* A displaced silo is offered to callers again before its heartbeat is answered. That is skipped while the replica
  * loads or closes, because the command would have to wait. */
-static void finish_after_renewal(struct beat *beat, const struct mirror_silo *silo, uint32_t remaining_ms)
+static void finish_after_renewal(struct pending_heartbeat *beat, const struct mirror_silo *silo, uint32_t remaining_ms)
 {
     if (beat->replica->phase != REPLICA_READY || !address_is_displaced(silo->scheduling, silo->displaced_by)) {
         end_beat(beat, NULL, remaining_ms, silo);
@@ -106,11 +107,11 @@ static void finish_after_renewal(struct beat *beat, const struct mirror_silo *si
     replica_submit(beat->replica, &command, on_offered, beat);
 }
 
-static void renew_lease(struct beat *beat);
+static void renew_lease(struct pending_heartbeat *beat);
 static void on_checked(void *data, qvt_status status, const qvt_error *error);
 
 /* Refuses the heartbeat. With a shared store it first lets the mirror catch up, and tries again. */
-static void refuse_or_retry(struct beat *beat, const qvt_error *error)
+static void refuse_or_retry(struct pending_heartbeat *beat, const qvt_error *error)
 {
     bool doubtful = store_is_shared(beat->replica->store) && !beat->checked && error->status != QVT_UNAVAILABLE &&
                     error->status != QVT_NO_MEMORY;
@@ -124,7 +125,7 @@ static void refuse_or_retry(struct beat *beat, const qvt_error *error)
 
 static void on_checked(void *data, qvt_status status, const qvt_error *error)
 {
-    struct beat *beat = data;
+    struct pending_heartbeat *beat = data;
     struct replica *replica = beat->replica;
     replica_enter(replica);
     if (status != QVT_OK) {
@@ -137,7 +138,7 @@ static void on_checked(void *data, qvt_status status, const qvt_error *error)
 
 static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
 {
-    struct beat *beat = data;
+    struct pending_heartbeat *beat = data;
     struct replica *replica = beat->replica;
     const struct mirror_silo *silo = mirror_silo(replica->mirror, qvt_slice_make(beat->silo_id, beat->id_len));
     qvt_error error;
@@ -156,7 +157,7 @@ static void on_renew(void *data, qvt_status status, uint32_t remaining_ms)
     replica_leave(replica);
 }
 
-static void renew_lease(struct beat *beat)
+static void renew_lease(struct pending_heartbeat *beat)
 {
     struct replica *replica = beat->replica;
     qvt_slice silo_id = qvt_slice_make(beat->silo_id, beat->id_len);
@@ -172,10 +173,10 @@ static void renew_lease(struct beat *beat)
     store_renew(replica->log, &lease, on_renew, beat);
 }
 
-static struct beat *make_beat(struct replica *replica, const Quark__Version__V1__HeartbeatRequest *request)
+static struct pending_heartbeat *make_beat(struct replica *replica, const Quark__Version__V1__HeartbeatRequest *request)
 {
     size_t len = strlen(request->silo_id);
-    struct beat *beat = calloc(1, sizeof *beat + len);
+    struct pending_heartbeat *beat = calloc(1, sizeof *beat + len);
     if (beat == NULL) {
         return NULL;
     }
@@ -202,14 +203,15 @@ void replica_heartbeat(struct replica *replica, const Quark__Version__V1__Heartb
                        replica_on_heartbeat on_heartbeat, void *data)
 {
     qvt_error error;
-    struct beat refused = {.on_heartbeat = on_heartbeat, .data = data, .incarnation = request->incarnation};
+    struct pending_heartbeat refused = {
+        .on_heartbeat = on_heartbeat, .data = data, .incarnation = request->incarnation};
     bool loaded = replica_ready(replica, &error) == QVT_OK;
     if (!loaded && !store_is_shared(replica->store)) {
         answer_beat(replica, &refused, &error, 0, NULL);
         return;
     }
 
-    struct beat *beat = make_beat(replica, request);
+    struct pending_heartbeat *beat = make_beat(replica, request);
     if (beat == NULL) {
         answer_beat(replica, &refused, &replica_no_memory, 0, NULL);
         return;

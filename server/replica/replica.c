@@ -439,7 +439,7 @@ int64_t replica_deadline_us(const struct replica *replica)
 
 /* ---- values that trackers publish ---- */
 
-struct collection {
+struct collect_request {
     struct replica *replica;
     store_on_collect on_collect;
     void *data;
@@ -447,7 +447,7 @@ struct collection {
 
 static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
-    struct collection *collection = data;
+    struct collect_request *collection = data;
     struct replica *replica = collection->replica;
     replica_enter(replica);
     replica->asked--;
@@ -459,13 +459,13 @@ static void on_collect(void *data, qvt_status status, const struct store_value *
 
 void replica_collect(struct replica *replica, const char *key, store_on_collect callback, void *data)
 {
-    struct collection *collection = malloc(sizeof *collection);
+    struct collect_request *collection = malloc(sizeof *collection);
     if (collection == NULL) {
         callback(data, QVT_NO_MEMORY, NULL, 0);
         return;
     }
 
-    *collection = (struct collection){replica, callback, data};
+    *collection = (struct collect_request){replica, callback, data};
     replica->asked++;
     store_collect(replica->log, key, on_collect, collection);
 }

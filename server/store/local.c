@@ -224,7 +224,7 @@ const struct store_lease_ops local_lease_ops = {
 
 qvt_status local_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
 {
-    struct published *published = &local_log_of(log)->cluster->published;
+    struct published_values *published = &local_log_of(log)->cluster->published;
     return published_publish(published, replica, key, value, ttl_ms, store_monotonic_us(log->store));
 }
 

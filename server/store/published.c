@@ -12,7 +12,7 @@ struct published_entry {
     char bytes[];
 };
 
-void published_init(struct published *published)
+void published_init(struct published_values *published)
 {
     list_init(&published->entries);
 }
@@ -23,7 +23,7 @@ static void drop(struct published_entry *entry)
     free(entry);
 }
 
-void published_deinit(struct published *published)
+void published_deinit(struct published_values *published)
 {
     while (!list_is_empty(&published->entries)) {
         drop(LIST_ENTRY(published->entries.next, struct published_entry, link));
@@ -50,7 +50,7 @@ static struct published_entry *new_entry(const char *replica, const char *key, q
 }
 
 /* Forgets what has expired and, when `replica` is given, its value under the key. */
-static void sweep(struct published *published, const char *replica, const char *key, int64_t now_us)
+static void sweep(struct published_values *published, const char *replica, const char *key, int64_t now_us)
 {
     for (struct list *node = published->entries.next; node != &published->entries;) {
         struct published_entry *entry = LIST_ENTRY(node, struct published_entry, link);
@@ -62,7 +62,7 @@ static void sweep(struct published *published, const char *replica, const char *
     }
 }
 
-qvt_status published_publish(struct published *published, const char *replica, const char *key, qvt_slice value,
+qvt_status published_publish(struct published_values *published, const char *replica, const char *key, qvt_slice value,
                              uint32_t ttl_ms, int64_t now_us)
 {
     struct published_entry *entry = new_entry(replica, key, value);
@@ -76,7 +76,7 @@ qvt_status published_publish(struct published *published, const char *replica, c
     return QVT_OK;
 }
 
-void published_collect(struct published *published, const char *key, int64_t now_us, store_on_collect on_collect,
+void published_collect(struct published_values *published, const char *key, int64_t now_us, store_on_collect on_collect,
                        void *data)
 {
     size_t count = 0;

@@ -43,12 +43,12 @@ struct server {
     struct truth standby;
     struct list behind; /* writes that the standby has not made yet */
     struct server_turn turn;
-    struct published published; /* by the timeline */
-    int64_t clock_us;           /* its clock is the timeline plus this */
-    int64_t hurried_us;         /* all steps of that clock forward */
-    int64_t lag_us;             /* of the standby */
-    int64_t lost_us;            /* when it last failed over or was emptied, by the timeline */
-    bool stepped;               /* its clock was set and nobody has ticked since */
+    struct published_values published; /* by the timeline */
+    int64_t clock_us;                  /* its clock is the timeline plus this */
+    int64_t hurried_us;                /* all steps of that clock forward */
+    int64_t lag_us;                    /* of the standby */
+    int64_t lost_us;                   /* when it last failed over or was emptied, by the timeline */
+    bool stepped;                      /* its clock was set and nobody has ticked since */
     bool up;
     void (*on_changed)(void *data);                       /* something was appended, or the data is another one */
     bool (*on_append)(void *data, struct change *change); /* before it is made; false: it must not be */

@@ -38,41 +38,41 @@
 
 /* ---- snapshots ---- */
 
-static void free_snapshot(struct retired *retired)
+static void free_snapshot(struct retired_object *retired)
 {
     free(LIST_ENTRY(retired, struct snapshot, retired));
 }
 
-static void free_found(struct retired *retired)
+static void free_found(struct retired_object *retired)
 {
-    found_unref(LIST_ENTRY(retired, struct found, retired));
+    found_unref(LIST_ENTRY(retired, struct found_silos, retired));
 }
 
-static void free_retired_query(struct retired *retired)
+static void free_retired_query(struct retired_object *retired)
 {
     struct cached_query *query = LIST_ENTRY(retired, struct cached_query, retired);
     reader_counter_give(query->counter);
     free(query);
 }
 
-static void free_choice(struct retired *retired)
+static void free_choice(struct retired_object *retired)
 {
-    free(LIST_ENTRY(retired, struct choice, retired));
+    free(LIST_ENTRY(retired, struct group_answers, retired));
 }
 
-static void free_table(struct retired *retired)
+static void free_table(struct retired_object *retired)
 {
     type_table_unref(LIST_ENTRY(retired, struct type_table, retired));
 }
 
-static void retire_found(struct cache *cache, struct found *found)
+static void retire_found(struct cache *cache, struct found_silos *found)
 {
     retire_push(&cache->replaced, &found->retired, found, free_found);
 }
 
 static void drop_answer(struct cache *cache, struct cached_query *query)
 {
-    struct choice *choice = query->choice;
+    struct group_answers *choice = query->choice;
     if (choice != NULL) {
         for (uint32_t i = 0; i < choice->count; i++) {
             retire_found(cache, choice->of_group[i]);
@@ -108,7 +108,7 @@ static void drop_cached_cluster(struct cache *cache)
 static void prepare_choice(struct cache *cache, struct cached_query *query, struct type_table *table)
 {
     const struct placement_groups *groups = table->groups;
-    struct choice *choice = calloc(1, sizeof *choice + groups->count * sizeof(struct found *));
+    struct group_answers *choice = calloc(1, sizeof *choice + groups->count * sizeof(struct found_silos *));
     if (choice == NULL) {
         return;
     }
@@ -128,8 +128,8 @@ static void prepare_choice(struct cache *cache, struct cached_query *query, stru
 }
 
 /* The routes that another pick has from this table for the same question, or NULL. */
-static struct found *find_same_routes(const struct cache *cache, const struct cached_query *query,
-                                      const struct type_table *table)
+static struct found_silos *find_same_routes(const struct cache *cache, const struct cached_query *query,
+                                            const struct type_table *table)
 {
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         const struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
@@ -145,7 +145,7 @@ static struct found *find_same_routes(const struct cache *cache, const struct ca
 /* Routes cost much more than the answer to a find. So picks that differ only in caller or limit share them. */
 static void prepare_picks(struct cache *cache, struct cached_query *query, struct type_table *table)
 {
-    struct found *same = find_same_routes(cache, query, table);
+    struct found_silos *same = find_same_routes(cache, query, table);
     if (same != NULL) {
         (void)!found_share(&query->found, same);
     } else if (table->groups == NULL || table->groups->count <= GROUPS_MAX) {
@@ -284,7 +284,7 @@ static qvt_status build_snapshot(struct cache *cache, struct snapshot **out)
 /* Call this when the snapshot that showed the replaced objects has been swapped out. */
 static void retire_replaced_objects(struct cache *cache)
 {
-    struct retired *retired;
+    struct retired_object *retired;
     while ((retired = cache->replaced.first) != NULL) {
         cache->replaced.first = retired->next;
         retire_push(&cache->retired, retired, retired->held_as, retired->free);

@@ -34,9 +34,9 @@
  * replaces those in the query. */
 struct snapshot_query {
     uint64_t hash;
-    struct cached_query *query; /* NULL: the slot is empty */
-    struct found *found;        /* the prepared answer */
-    struct choice *choice;      /* an answer for each group of actors; NULL: all actors get `found` */
+    struct cached_query *query;   /* NULL: the slot is empty */
+    struct found_silos *found;    /* the prepared answer */
+    struct group_answers *choice; /* an answer for each group of actors; NULL: all actors get `found` */
 };
 
 struct snapshot_type {
@@ -49,7 +49,7 @@ struct snapshot_type {
  * power of two of slots, and at least one empty slot. */
 struct snapshot {
     qvt_answer answer;
-    struct retired retired;
+    struct retired_object retired;
     struct snapshot_query *queries;
     struct snapshot_type *types;
     size_t query_slots;

@@ -16,13 +16,13 @@
 #include "client/lib/cache/readers.h"
 #include "rules/slot_hash.h"
 
-struct found;
+struct found_silos;
 
 /* The prepared answers of a query whose actors get different ones. It owns the founds while the query points to it. */
-struct choice {
-    struct retired retired;
+struct group_answers {
+    struct retired_object retired;
     uint32_t count;
-    struct found *of_group[]; /* one for each group of slots in the type's table */
+    struct found_silos *of_group[]; /* one for each group of slots in the type's table */
 };
 
 /* What a query asks for. */
@@ -41,17 +41,17 @@ struct cached_query {
     struct list node;   /* in cache.queries */
     struct job posting; /* carries the query to the loop thread */
     struct cache *cache;
-    struct retired retired;
+    struct retired_object retired;
     qvt_find_request request; /* its texts are in the same block; only actor_id may be NULL */
     _Atomic(bool) is_asked;   /* a find has asked it since the loop thread last looked */
     uint32_t counter;         /* its counter from reader_counter_take, once the cache keeps the query */
     /* Only the loop thread uses the members below. */
-    uint32_t counted;      /* the counter's sum when it was last read */
-    uint32_t extra;        /* finds beside the new ones in the counter that are not reported yet */
-    uint32_t idle_ticks;   /* reports in a row without a find */
-    bool is_noted;         /* the demand has heard of it */
-    struct found *found;   /* the prepared answer; NULL if none could be made, as for an invalid find */
-    struct choice *choice; /* NULL: all actors get `found`. Otherwise `found` is borrowed from its first group */
+    uint32_t counted;             /* the counter's sum when it was last read */
+    uint32_t extra;               /* finds beside the new ones in the counter that are not reported yet */
+    uint32_t idle_ticks;          /* reports in a row without a find */
+    bool is_noted;                /* the demand has heard of it */
+    struct found_silos *found;    /* the prepared answer; NULL if none could be made, as for an invalid find */
+    struct group_answers *choice; /* NULL: all actors get `found`. Otherwise `found` is borrowed from its first group */
 };
 
 /* A copy of the find in one block, which the caller frees. NULL: out of memory. */

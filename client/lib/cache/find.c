@@ -36,7 +36,7 @@
 /* A find that was sent to the tracker. */
 struct remote_find {
     struct query query;
-    struct found *found; /* filled from the tracker's answer */
+    struct found_silos *found; /* filled from the tracker's answer */
     qvt_answer answer;
     bool has_home;
     bool is_picked; /* the tracker has answered with a route */
@@ -64,7 +64,7 @@ static bool read_dropped_silo(pb_istream_t *stream, const pb_field_t *field, voi
 static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error)
 {
     struct remote_find *remote_find = LIST_ENTRY(query, struct remote_find, query);
-    struct found *found = remote_find->found;
+    struct found_silos *found = remote_find->found;
     struct decode_list silos = {.count = 0}, dropped = {.count = 0};
     const char *store_id = "";
     void *array;
@@ -187,7 +187,7 @@ static void on_answered(struct query *query, const qvt_error *error)
 static struct remote_find *new_remote_find(const qvt_find_request *request, enum query_kind kind)
 {
     struct remote_find *remote_find = calloc(1, sizeof *remote_find);
-    struct found *found = calloc(1, sizeof *found);
+    struct found_silos *found = calloc(1, sizeof *found);
     struct cached_query *asked = cached_query_new(request, kind);
     if (remote_find == NULL || found == NULL || asked == NULL) {
         free(asked);
@@ -231,7 +231,7 @@ static qvt_status ask_tracker(struct call *call, const qvt_find_request *request
 #define PAUSE_MAX_MS 64u
 
 /* A pursuit is a find that asks again while its actor is moving, or a pick that waits for the snapshot. */
-struct pursuit {
+struct repeated_find {
     struct list node; /* in client.pursuits while it pauses */
     qvt_client *client;
     struct arena arena;
@@ -252,45 +252,45 @@ static qvt_find_done on_pursuit_result;
 static qvt_status find_async(qvt_client *client, const qvt_find_request *given, bool is_pick,
                              const qvt_call_options *options, qvt_find_done *on_done, void *data);
 
-static void free_pursuit(struct pursuit *pursuit)
+static void free_pursuit(struct repeated_find *repeated)
 {
-    if (pursuit != NULL) {
-        arena_deinit(&pursuit->arena);
-        free(pursuit);
+    if (repeated != NULL) {
+        arena_deinit(&repeated->arena);
+        free(repeated);
     }
 }
 
 /* Copies the request. on_done gets the first result that is not moving, or the last one at the call's deadline. NULL:
  * out of memory. Any thread. */
-static struct pursuit *new_pursuit(const struct call *call, const qvt_find_request *request, enum query_kind kind,
-                                   qvt_find_done *on_done, void *data)
+static struct repeated_find *new_pursuit(const struct call *call, const qvt_find_request *request, enum query_kind kind,
+                                         qvt_find_done *on_done, void *data)
 {
-    struct pursuit *pursuit = malloc(sizeof *pursuit);
-    if (pursuit == NULL) {
+    struct repeated_find *repeated = malloc(sizeof *repeated);
+    if (repeated == NULL) {
         return NULL;
     }
 
-    *pursuit =
-        (struct pursuit){.client = call->client, .request = *request, .pause_ms = 1, .on_done = on_done, .data = data};
-    pursuit->kind = kind;
-    pursuit->waits_for_move = !call->fail_fast;
-    pursuit->end_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
-    pursuit->trace = trace_read(qvt_slice_text(call->traceparent));
-    list_init(&pursuit->node);
-    arena_init(&pursuit->arena, SIZE_MAX / 2);
+    *repeated = (struct repeated_find){
+        .client = call->client, .request = *request, .pause_ms = 1, .on_done = on_done, .data = data};
+    repeated->kind = kind;
+    repeated->waits_for_move = !call->fail_fast;
+    repeated->end_us = monotonic_us() + (int64_t)call->timeout_ms * 1000;
+    repeated->trace = trace_read(qvt_slice_text(call->traceparent));
+    list_init(&repeated->node);
+    arena_init(&repeated->arena, SIZE_MAX / 2);
 
-    qvt_find_request *copy = &pursuit->request;
+    qvt_find_request *copy = &repeated->request;
     const char **const texts[] = {&copy->actor_type, &copy->version, &copy->range, &copy->actor_id, &copy->caller};
     copy->size = sizeof *copy;
     if (copy->min_position != NULL) {
-        pursuit->min_position = *copy->min_position;
-        copy->min_position = &pursuit->min_position;
+        repeated->min_position = *copy->min_position;
+        copy->min_position = &repeated->min_position;
     }
-    if (copy_texts(&pursuit->arena, texts, sizeof texts / sizeof texts[0]) != QVT_OK) {
-        free_pursuit(pursuit);
+    if (copy_texts(&repeated->arena, texts, sizeof texts / sizeof texts[0]) != QVT_OK) {
+        free_pursuit(repeated);
         return NULL;
     }
-    return pursuit;
+    return repeated;
 }
 
 static void on_timer_closed(uv_handle_t *timer)
@@ -299,118 +299,118 @@ static void on_timer_closed(uv_handle_t *timer)
 }
 
 /* Fails unless the last result may go to the caller. The silos of an undecided pick have the order of a find. */
-static qvt_status check_last(const struct pursuit *pursuit, qvt_error *error)
+static qvt_status check_last(const struct repeated_find *repeated, qvt_error *error)
 {
-    if (pursuit->client->is_leaving) {
+    if (repeated->client->is_leaving) {
         return qvt_error_set(error, QVT_CANCELLED, NULL, "the client is being freed");
     }
-    if (!pursuit->last->is_undecided || qvt_find_result_count(pursuit->last) == 0) {
+    if (!repeated->last->is_undecided || qvt_find_result_count(repeated->last) == 0) {
         return QVT_OK;
     }
 
-    if (pursuit->client->cache.is_refused) {
+    if (repeated->client->cache.is_refused) {
         return qvt_error_set(error, QVT_UNIMPLEMENTED, NULL, "the tracker is too old for picks, and refuses the watch");
     }
     return qvt_error_set(error, QVT_DEADLINE_EXCEEDED, NULL,
                          "the tracker is too old for picks, and its watch did not deliver the silos in time");
 }
 
-static void end_with_last(struct pursuit *pursuit)
+static void end_with_last(struct repeated_find *repeated)
 {
     qvt_error error;
     qvt_error_clear(&error);
-    if (check_last(pursuit, &error) != QVT_OK) {
-        qvt_find_result_free(pursuit->last);
-        pursuit->last = NULL;
+    if (check_last(repeated, &error) != QVT_OK) {
+        qvt_find_result_free(repeated->last);
+        repeated->last = NULL;
     }
 
-    list_remove(&pursuit->node);
-    uv_close((uv_handle_t *)&pursuit->timer, on_timer_closed);
-    pursuit->on_done(pursuit->data, pursuit->last, &error);
+    list_remove(&repeated->node);
+    uv_close((uv_handle_t *)&repeated->timer, on_timer_closed);
+    repeated->on_done(repeated->data, repeated->last, &error);
 }
 
-static uint32_t left_ms(const struct pursuit *pursuit)
+static uint32_t left_ms(const struct repeated_find *repeated)
 {
-    const int64_t left_us = pursuit->end_us - monotonic_us();
+    const int64_t left_us = repeated->end_us - monotonic_us();
     return left_us > 0 ? (uint32_t)((left_us + 999) / 1000) : 0;
 }
 
-static void look_at_snapshot(struct pursuit *pursuit)
+static void look_at_snapshot(struct repeated_find *repeated)
 {
     qvt_error error;
     qvt_error_clear(&error);
-    const qvt_position *seen = &qvt_find_result_answer(pursuit->last)->position;
-    qvt_find_result *result = pick_in_place_of_tracker(pursuit->client, &pursuit->request, seen);
+    const qvt_position *seen = &qvt_find_result_answer(repeated->last)->position;
+    qvt_find_result *result = pick_in_place_of_tracker(repeated->client, &repeated->request, seen);
 
-    if (result == NULL && (left_ms(pursuit) == 0 || pursuit->client->cache.is_refused)) {
-        end_with_last(pursuit);
+    if (result == NULL && (left_ms(repeated) == 0 || repeated->client->cache.is_refused)) {
+        end_with_last(repeated);
     } else {
-        on_pursuit_result(pursuit, result, &error);
+        on_pursuit_result(repeated, result, &error);
     }
 }
 
 static void on_pause_over(uv_timer_t *timer)
 {
-    struct pursuit *pursuit = timer->data;
+    struct repeated_find *repeated = timer->data;
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
-    call.timeout_ms = left_ms(pursuit);
+    call.timeout_ms = left_ms(repeated);
     call.fail_fast = true;
-    call.traceparent = pursuit->trace.parent;
+    call.traceparent = repeated->trace.parent;
 
-    list_remove(&pursuit->node);
-    if (pursuit->last->is_undecided) {
-        look_at_snapshot(pursuit);
-    } else if (call.timeout_ms == 0 || find_async(pursuit->client, &pursuit->request, pursuit->kind == QUERY_PICK,
-                                                  &call, on_pursuit_result, pursuit) != QVT_OK) {
-        end_with_last(pursuit);
+    list_remove(&repeated->node);
+    if (repeated->last->is_undecided) {
+        look_at_snapshot(repeated);
+    } else if (call.timeout_ms == 0 || find_async(repeated->client, &repeated->request, repeated->kind == QUERY_PICK,
+                                                  &call, on_pursuit_result, repeated) != QVT_OK) {
+        end_with_last(repeated);
     }
 }
 
-static void begin_pause(struct pursuit *pursuit)
+static void begin_pause(struct repeated_find *repeated)
 {
-    const uint32_t most_ms = left_ms(pursuit);
-    list_push_back(&pursuit->client->pursuits, &pursuit->node);
-    uv_timer_start(&pursuit->timer, on_pause_over, min_u32(pursuit->pause_ms, most_ms), 0);
-    pursuit->pause_ms = backoff_next_ms(pursuit->pause_ms, 1, PAUSE_MAX_MS);
+    const uint32_t most_ms = left_ms(repeated);
+    list_push_back(&repeated->client->pursuits, &repeated->node);
+    uv_timer_start(&repeated->timer, on_pause_over, min_u32(repeated->pause_ms, most_ms), 0);
+    repeated->pause_ms = backoff_next_ms(repeated->pause_ms, 1, PAUSE_MAX_MS);
 }
 
-static bool must_go_on(const struct pursuit *pursuit, const qvt_find_result *result)
+static bool must_go_on(const struct repeated_find *repeated, const qvt_find_result *result)
 {
-    return !pursuit->client->is_leaving &&
-           (result->is_undecided || (pursuit->waits_for_move && result_is_moving(result)));
+    return !repeated->client->is_leaving &&
+           (result->is_undecided || (repeated->waits_for_move && result_is_moving(result)));
 }
 
 /* The callback of each attempt. The pursuit frees itself when it ends. */
 static void on_pursuit_result(void *data, qvt_find_result *result, const qvt_error *error)
 {
-    struct pursuit *pursuit = data;
-    if (pursuit->last == NULL) {
-        if (result == NULL || (!result->is_undecided && !must_go_on(pursuit, result))) {
-            pursuit->on_done(pursuit->data, result, error);
-            free_pursuit(pursuit);
+    struct repeated_find *repeated = data;
+    if (repeated->last == NULL) {
+        if (result == NULL || (!result->is_undecided && !must_go_on(repeated, result))) {
+            repeated->on_done(repeated->data, result, error);
+            free_pursuit(repeated);
             return;
         }
-        uv_timer_init(&pursuit->client->loop.uv, &pursuit->timer);
-        pursuit->timer.data = pursuit;
+        uv_timer_init(&repeated->client->loop.uv, &repeated->timer);
+        repeated->timer.data = repeated;
     }
 
     /* If an attempt fails, the result of the previous one stays. */
     if (result != NULL) {
-        qvt_find_result_free(pursuit->last);
-        pursuit->last = result;
+        qvt_find_result_free(repeated->last);
+        repeated->last = result;
     }
 
-    if (must_go_on(pursuit, pursuit->last)) {
-        begin_pause(pursuit);
+    if (must_go_on(repeated, repeated->last)) {
+        begin_pause(repeated);
     } else {
-        end_with_last(pursuit);
+        end_with_last(repeated);
     }
 }
 
 void pursuit_end_all(qvt_client *client)
 {
     while (!list_is_empty(&client->pursuits)) {
-        end_with_last(LIST_ENTRY(client->pursuits.next, struct pursuit, node));
+        end_with_last(LIST_ENTRY(client->pursuits.next, struct repeated_find, node));
     }
 }
 
@@ -446,7 +446,7 @@ static bool find_in_cache(qvt_client *client, const qvt_find_request *request, e
 }
 
 /* A result from the snapshot on its way to the loop thread, where callbacks run. */
-struct delivery {
+struct result_job {
     struct job job;
     qvt_find_result *result;
     qvt_find_done *on_done;
@@ -455,7 +455,7 @@ struct delivery {
 
 static void on_deliver(struct job *job)
 {
-    struct delivery *delivery = LIST_ENTRY(job, struct delivery, job);
+    struct result_job *delivery = LIST_ENTRY(job, struct result_job, job);
     qvt_error error;
     qvt_error_clear(&error);
     delivery->on_done(delivery->data, delivery->result, &error);
@@ -464,13 +464,13 @@ static void on_deliver(struct job *job)
 
 static qvt_status deliver(struct call *call, qvt_find_result *result, qvt_find_done *on_done, void *data)
 {
-    struct delivery *delivery = malloc(sizeof *delivery);
+    struct result_job *delivery = malloc(sizeof *delivery);
     if (delivery == NULL) {
         qvt_find_result_free(result);
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the result");
     }
 
-    *delivery = (struct delivery){{.run = on_deliver}, result, on_done, data};
+    *delivery = (struct result_job){{.run = on_deliver}, result, on_done, data};
     loop_post(&call->client->loop, &delivery->job);
     return QVT_OK;
 }
@@ -488,15 +488,15 @@ static bool may_be_moving(const qvt_find_request *request, const qvt_find_result
 static qvt_status begin_find(struct call *call, const qvt_find_request *request, enum query_kind kind,
                              qvt_find_result *result, qvt_find_done *on_done, void *data)
 {
-    struct pursuit *pursuit = NULL;
+    struct repeated_find *repeated = NULL;
     if ((kind == QUERY_PICK && result == NULL) || (!call->fail_fast && may_be_moving(request, result))) {
-        pursuit = new_pursuit(call, request, kind, on_done, data);
-        if (pursuit == NULL) {
+        repeated = new_pursuit(call, request, kind, on_done, data);
+        if (repeated == NULL) {
             qvt_find_result_free(result);
             return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the request");
         }
         on_done = on_pursuit_result;
-        data = pursuit;
+        data = repeated;
     }
 
     qvt_status status;
@@ -506,7 +506,7 @@ static qvt_status begin_find(struct call *call, const qvt_find_request *request,
         status = deliver(call, result, on_done, data);
     }
     if (status != QVT_OK) {
-        free_pursuit(pursuit);
+        free_pursuit(repeated);
     }
     return status;
 }

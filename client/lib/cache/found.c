@@ -6,7 +6,7 @@
 #include "base/check.h"
 
 /* Working memory of one answer. */
-struct sorting {
+struct placement_scratch {
     uint32_t *order;
     enum proto_drop_reason *drops;
     uint32_t chosen;
@@ -14,13 +14,13 @@ struct sorting {
     bool is_other_version;
 };
 
-struct found *found_ref(struct found *found)
+struct found_silos *found_ref(struct found_silos *found)
 {
     atomic_fetch_add_explicit(&found->refs, 1, memory_order_relaxed);
     return found;
 }
 
-void found_unref(struct found *found)
+void found_unref(struct found_silos *found)
 {
     if (found != NULL && atomic_fetch_sub_explicit(&found->refs, 1, memory_order_acq_rel) == 1) {
         found_unref(found->base);
@@ -30,7 +30,7 @@ void found_unref(struct found *found)
     }
 }
 
-qvt_status found_read_question(struct placement_asked *out, const struct type_table *table,
+qvt_status found_read_question(struct parsed_question *out, const struct type_table *table,
                                const qvt_find_request *request, qvt_error *error)
 {
     const struct placement_request wanted = {
@@ -50,46 +50,48 @@ qvt_status found_read_question(struct placement_asked *out, const struct type_ta
 }
 
 /* The table is sorted by silo id, so the dropped silos have the same order as in a tracker's answer. */
-static void fill_dropped_silos(qvt_dropped_silo *dropped, const struct type_table *table, const struct sorting *sorting)
+static void fill_dropped_silos(qvt_dropped_silo *dropped, const struct type_table *table,
+                               const struct placement_scratch *scratch)
 {
     for (uint32_t i = 0; i < table->count; i++) {
-        if (sorting->drops[i] != DROP_REASON_UNSPECIFIED) {
+        if (scratch->drops[i] != DROP_REASON_UNSPECIFIED) {
             const struct type_host *host = &table->hosts[i];
             *dropped++ = (qvt_dropped_silo){
                 .silo_id = host->silo->silo_id,
                 .version = host->version->version,
-                .reason = (qvt_drop_reason)sorting->drops[i],
+                .reason = (qvt_drop_reason)scratch->drops[i],
             };
         }
     }
 }
 
 /* Allocates one block for the found, its silos and the dropped silos. */
-static qvt_status build(struct found **out, struct type_table *table, const struct sorting *sorting, bool explain)
+static qvt_status build(struct found_silos **out, struct type_table *table, const struct placement_scratch *scratch,
+                        bool explain)
 {
-    size_t dropped = explain ? table->count - sorting->chosen : 0;
-    struct found *found =
-        malloc(sizeof *found + sorting->chosen * sizeof(qvt_found_silo) + dropped * sizeof(qvt_dropped_silo));
+    size_t dropped = explain ? table->count - scratch->chosen : 0;
+    struct found_silos *found =
+        malloc(sizeof *found + scratch->chosen * sizeof(qvt_found_silo) + dropped * sizeof(qvt_dropped_silo));
     if (found == NULL) {
         return QVT_NO_MEMORY;
     }
 
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
-    qvt_dropped_silo *dropped_silos = (qvt_dropped_silo *)(void *)(silos + sorting->chosen);
-    for (uint32_t i = 0; i < sorting->chosen; i++) {
-        silos[i] = type_host_show(&table->hosts[sorting->order[i]]);
+    qvt_dropped_silo *dropped_silos = (qvt_dropped_silo *)(void *)(silos + scratch->chosen);
+    for (uint32_t i = 0; i < scratch->chosen; i++) {
+        silos[i] = type_host_show(&table->hosts[scratch->order[i]]);
     }
     if (explain) {
-        fill_dropped_silos(dropped_silos, table, sorting);
+        fill_dropped_silos(dropped_silos, table, scratch);
     }
 
-    *found = (struct found){
+    *found = (struct found_silos){
         .silos = silos,
-        .count = sorting->chosen,
+        .count = scratch->chosen,
         .dropped = dropped_silos,
         .dropped_count = dropped,
-        .empty_reason = (qvt_empty_reason)sorting->empty,
-        .is_other_version = sorting->is_other_version,
+        .empty_reason = (qvt_empty_reason)scratch->empty,
+        .is_other_version = scratch->is_other_version,
         .table = type_table_ref(table),
     };
     atomic_init(&found->refs, 1);
@@ -100,9 +102,10 @@ static qvt_status build(struct found **out, struct type_table *table, const stru
 }
 
 /* Allocates one block for the found, all silos of the table, and their verdicts. */
-static qvt_status judge_holders(struct found **out, struct type_table *table, const struct placement_question *question)
+static qvt_status judge_holders(struct found_silos **out, struct type_table *table,
+                                const struct placement_question *question)
 {
-    struct found *found =
+    struct found_silos *found =
         malloc(sizeof *found + (table->count + (size_t)1) * (sizeof(qvt_found_silo) + sizeof(qvt_empty_reason)));
     if (found == NULL) {
         return QVT_NO_MEMORY;
@@ -121,7 +124,7 @@ static qvt_status judge_holders(struct found **out, struct type_table *table, co
     silos[table->count] = (qvt_found_silo){.incarnation = 0};
     verdicts[table->count] = (qvt_empty_reason)home_judge(question, NULL);
 
-    *found = (struct found){.silos = silos, .verdicts = verdicts, .table = type_table_ref(table)};
+    *found = (struct found_silos){.silos = silos, .verdicts = verdicts, .table = type_table_ref(table)};
     atomic_init(&found->refs, 1);
     arena_init(&found->arena, 0);
     *out = found;
@@ -129,38 +132,39 @@ static qvt_status judge_holders(struct found **out, struct type_table *table, co
 }
 
 /* The caller frees sorting->order. */
-static qvt_status begin_sorting(struct sorting *sorting, const struct type_table *table)
+static qvt_status begin_sorting(struct placement_scratch *scratch, const struct type_table *table)
 {
-    *sorting = (struct sorting){.chosen = 0};
-    sorting->order = malloc((table->count + (size_t)1) * (sizeof *sorting->order + sizeof *sorting->drops));
-    if (sorting->order == NULL) {
+    *scratch = (struct placement_scratch){.chosen = 0};
+    scratch->order = malloc((table->count + (size_t)1) * (sizeof *scratch->order + sizeof *scratch->drops));
+    if (scratch->order == NULL) {
         return QVT_NO_MEMORY;
     }
-    sorting->drops = (enum proto_drop_reason *)(void *)(sorting->order + table->count + 1);
+    scratch->drops = (enum proto_drop_reason *)(void *)(scratch->order + table->count + 1);
     return QVT_OK;
 }
 
-static qvt_status place(struct found **out, struct type_table *table, const struct placement_question *question,
+static qvt_status place(struct found_silos **out, struct type_table *table, const struct placement_question *question,
                         const qvt_find_request *request)
 {
     if (table->slots != NULL && request->actor_id != NULL && request->actor_id[0] != '\0') {
         return judge_holders(out, table, question);
     }
 
-    struct sorting sorting;
-    QVT_TRY(begin_sorting(&sorting, table));
-    placement_answer(question, table->candidates, table->count, sorting.order, sorting.drops, &sorting.chosen,
-                     &sorting.empty);
-    sorting.is_other_version = placement_is_other_version(question, table->candidates, sorting.order, sorting.chosen);
+    struct placement_scratch scratch;
+    QVT_TRY(begin_sorting(&scratch, table));
+    placement_answer(question, table->candidates, table->count, scratch.order, scratch.drops, &scratch.chosen,
+                     &scratch.empty);
+    scratch.is_other_version = placement_is_other_version(question, table->candidates, scratch.order, scratch.chosen);
 
-    qvt_status status = build(out, table, &sorting, request->explain);
-    free(sorting.order);
+    qvt_status status = build(out, table, &scratch, request->explain);
+    free(scratch.order);
     return status;
 }
 
-qvt_status found_answer(struct found **out, struct type_table *table, const qvt_find_request *request, qvt_error *error)
+qvt_status found_answer(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                        qvt_error *error)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     QVT_TRY(found_read_question(&asked, table, request, error));
     qvt_status status = place(out, table, &asked.question, request);
     if (status != QVT_OK) {
@@ -169,10 +173,10 @@ qvt_status found_answer(struct found **out, struct type_table *table, const qvt_
     return QVT_OK;
 }
 
-qvt_status found_answer_for(struct found **out, struct type_table *table, const qvt_find_request *request,
+qvt_status found_answer_for(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
                             uint32_t slot)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     QVT_TRY(found_read_question(&asked, table, request, NULL));
     if (asked.question.has_slot) {
         placement_ask_for_slot(&asked.question, slot);
@@ -201,25 +205,25 @@ static uint32_t find_draining_self(const struct type_table *table, const struct 
     return chosen == 1 ? host : table->count;
 }
 
-static qvt_status place_route(struct found **out, struct type_table *table, const struct placement_question *question,
-                              uint64_t own, bool explain)
+static qvt_status place_route(struct found_silos **out, struct type_table *table,
+                              const struct placement_question *question, uint64_t own, bool explain)
 {
-    struct sorting sorting;
-    QVT_TRY(begin_sorting(&sorting, table));
-    sorting.is_other_version = routes_pick(question, table->candidates, table->count, sorting.order, sorting.drops,
-                                           &sorting.chosen, &sorting.empty);
+    struct placement_scratch scratch;
+    QVT_TRY(begin_sorting(&scratch, table));
+    scratch.is_other_version = routes_pick(question, table->candidates, table->count, scratch.order, scratch.drops,
+                                           &scratch.chosen, &scratch.empty);
 
-    if (sorting.chosen == 0) {
+    if (scratch.chosen == 0) {
         const uint32_t self = find_draining_self(table, question, own);
         if (self < table->count) {
-            sorting.order[sorting.chosen++] = self;
-            sorting.drops[self] = DROP_REASON_UNSPECIFIED;
-            sorting.empty = EMPTY_REASON_UNSPECIFIED;
+            scratch.order[scratch.chosen++] = self;
+            scratch.drops[self] = DROP_REASON_UNSPECIFIED;
+            scratch.empty = EMPTY_REASON_UNSPECIFIED;
         }
     }
 
-    const qvt_status status = build(out, table, &sorting, explain);
-    free(sorting.order);
+    const qvt_status status = build(out, table, &scratch, explain);
+    free(scratch.order);
     return status;
 }
 
@@ -232,10 +236,10 @@ uint32_t found_slot(const qvt_find_request *request, uint32_t random)
     return rollout_slot(qvt_slice_text(request->actor_type), actor_id);
 }
 
-qvt_status found_pick(struct found **out, struct type_table *table, const qvt_find_request *request, uint32_t slot,
-                      uint64_t own, qvt_error *error)
+qvt_status found_pick(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                      uint32_t slot, uint64_t own, qvt_error *error)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     QVT_TRY(found_read_question(&asked, table, request, error));
     placement_ask_for_slot(&asked.question, slot);
 
@@ -253,10 +257,11 @@ qvt_status found_pick(struct found **out, struct type_table *table, const qvt_fi
 
 /* Allocates one block for the found, the silos that the routes name, and the routes. self: as from
  * find_draining_self. */
-static qvt_status keep_routes(struct found **out, struct type_table *table, const struct routes *routes, uint32_t self)
+static qvt_status keep_routes(struct found_silos **out, struct type_table *table, const struct routes *routes,
+                              uint32_t self)
 {
     const size_t count = routes->silo_count + (size_t)1;
-    struct found *found = malloc(sizeof *found + count * sizeof(qvt_found_silo) + sizeof routes->slots);
+    struct found_silos *found = malloc(sizeof *found + count * sizeof(qvt_found_silo) + sizeof routes->slots);
     if (found == NULL) {
         return QVT_NO_MEMORY;
     }
@@ -269,7 +274,7 @@ static qvt_status keep_routes(struct found **out, struct type_table *table, cons
         silos[0] = type_host_show(&table->hosts[self]);
     }
 
-    *found = (struct found){
+    *found = (struct found_silos){
         .silos = silos,
         .routes = memcpy(silos + count, routes->slots, sizeof routes->slots),
         .has_own_silo = self < table->count,
@@ -281,9 +286,10 @@ static qvt_status keep_routes(struct found **out, struct type_table *table, cons
     return QVT_OK;
 }
 
-qvt_status found_pick_all(struct found **out, struct type_table *table, const qvt_find_request *request, uint64_t own)
+qvt_status found_pick_all(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                          uint64_t own)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     QVT_TRY(found_read_question(&asked, table, request, NULL));
     if (table->slots != NULL) {
         return judge_holders(out, table, &asked.question);
@@ -301,14 +307,14 @@ qvt_status found_pick_all(struct found **out, struct type_table *table, const qv
     return status;
 }
 
-qvt_status found_share(struct found **out, struct found *found)
+qvt_status found_share(struct found_silos **out, struct found_silos *found)
 {
-    struct found *shared = malloc(sizeof *shared);
+    struct found_silos *shared = malloc(sizeof *shared);
     if (shared == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    *shared = (struct found){
+    *shared = (struct found_silos){
         .silos = found->silos,
         .verdicts = found->verdicts,
         .routes = found->routes,

@@ -12,9 +12,9 @@
 #include "rules/placement_request.h"
 #include "rules/routes.h"
 
-struct found {
+struct found_silos {
     _Atomic(uint32_t) refs;
-    struct retired retired;
+    struct retired_object retired;
     const qvt_found_silo *silos;
     size_t count;
     const qvt_dropped_silo *dropped;
@@ -31,42 +31,42 @@ struct found {
     bool has_own_silo;        /* the routes are empty, and silos[0] is the client's silo, which may pick itself */
     struct type_table *table; /* texts are borrowed from it; NULL: from the arena */
     struct arena arena;       /* unused with a table */
-    struct found *base;       /* the found that this one borrows from; may be NULL */
+    struct found_silos *base; /* the found that this one borrows from; may be NULL */
 };
 
 /* Makes the placement_question from the request, and from the table's rules and state. INVALID_ARGUMENT; error may be
  * NULL. */
-QVT_MUST_CHECK qvt_status found_read_question(struct placement_asked *out, const struct type_table *table,
+QVT_MUST_CHECK qvt_status found_read_question(struct parsed_question *out, const struct type_table *table,
                                               const qvt_find_request *request, qvt_error *error);
 
 /* Answers the request from the table by the rules of docs/reference/versions.md, as the tracker would. The found keeps
  * its own reference to the table. INVALID_ARGUMENT or NO_MEMORY, which *error gets too; error may be NULL. */
-QVT_MUST_CHECK qvt_status found_answer(struct found **out, struct type_table *table, const qvt_find_request *request,
-                                       qvt_error *error);
+QVT_MUST_CHECK qvt_status found_answer(struct found_silos **out, struct type_table *table,
+                                       const qvt_find_request *request, qvt_error *error);
 
 /* As found_answer. If the request has an actor id, the answer is for any actor of this slot. */
-QVT_MUST_CHECK qvt_status found_answer_for(struct found **out, struct type_table *table,
+QVT_MUST_CHECK qvt_status found_answer_for(struct found_silos **out, struct type_table *table,
                                            const qvt_find_request *request, uint32_t slot);
 
 /* The slot of the request's actor, or else the one that the number chooses. */
 uint32_t found_slot(const qvt_find_request *request, uint32_t random);
 
 /* As found_answer, for a pick of this slot. own: the incarnation of a silo that may pick itself, or 0. */
-QVT_MUST_CHECK qvt_status found_pick(struct found **out, struct type_table *table, const qvt_find_request *request,
-                                     uint32_t slot, uint64_t own, qvt_error *error);
+QVT_MUST_CHECK qvt_status found_pick(struct found_silos **out, struct type_table *table,
+                                     const qvt_find_request *request, uint32_t slot, uint64_t own, qvt_error *error);
 
 /* Prepares the picks of all slots, and ignores the request's limit. The found has routes or verdicts. own: the
  * incarnation of this client's silo, or 0. INVALID_ARGUMENT, NO_MEMORY. */
-QVT_MUST_CHECK qvt_status found_pick_all(struct found **out, struct type_table *table, const qvt_find_request *request,
-                                         uint64_t own);
+QVT_MUST_CHECK qvt_status found_pick_all(struct found_silos **out, struct type_table *table,
+                                         const qvt_find_request *request, uint64_t own);
 
 /* Another found with the answer of one from found_pick_all. It borrows that answer, and can be retired apart from it.
  * NO_MEMORY. */
-QVT_MUST_CHECK qvt_status found_share(struct found **out, struct found *found);
+QVT_MUST_CHECK qvt_status found_share(struct found_silos **out, struct found_silos *found);
 
 /* Narrows a result of this found, which has verdicts, to the home of the slot with this index. own: the incarnation of
  * this client's silo, or 0. */
-static inline void found_locate(const struct found *found, uint32_t index, uint64_t own, qvt_find_result *result)
+static inline void found_locate(const struct found_silos *found, uint32_t index, uint64_t own, qvt_find_result *result)
 {
     const struct type_slot *slot = &found->table->slots[index];
     result->has_home = true;
@@ -75,7 +75,7 @@ static inline void found_locate(const struct found *found, uint32_t index, uint6
     result->home.is_here = own != 0 && found->silos[slot->host].incarnation == own;
 }
 
-struct found *found_ref(struct found *found);
-void found_unref(struct found *found); /* any thread; NULL is fine */
+struct found_silos *found_ref(struct found_silos *found);
+void found_unref(struct found_silos *found); /* any thread; NULL is fine */
 
 #endif

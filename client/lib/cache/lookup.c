@@ -34,13 +34,13 @@ const struct snapshot_query *prepared_search(struct reader *reader, const struct
     return NULL;
 }
 
-struct found *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id)
+struct found_silos *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id)
 {
     const uint32_t index = slot_hash(&slot->query->key, actor_id) % ROLLOUT_SLOTS;
     return slot->choice->of_group[slot->found->table->groups->of_slot[index]];
 }
 
-qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found *found)
+qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found_silos *found)
 {
     qvt_find_result *result;
     if (result_new(&result, found_ref(found), &snapshot->answer) != QVT_OK) {
@@ -126,7 +126,7 @@ struct type_table *cache_table_for(struct cache *cache, const qvt_find_request *
 
 bool cache_find(struct cache *cache, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
 {
-    struct found *found;
+    struct found_silos *found;
     qvt_answer answer;
     struct type_table *table = cache_table_for(cache, request, find_kind(request), &answer);
     if (table == NULL) {

@@ -28,10 +28,10 @@ const struct snapshot_query *prepared_search(struct reader *reader, const struct
                                              const qvt_find_request *request, enum query_kind kind);
 
 /* The answer for this actor of a type without homes, if the query has a choice. */
-struct found *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id);
+struct found_silos *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id);
 
 /* A result with memory of its own, for a thread that has no free hold. NULL: out of memory. */
-__attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found *found);
+__attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found_silos *found);
 
 /* ---- the usual case ---- */
 
@@ -51,7 +51,7 @@ static inline const struct snapshot_query *prepared_query(struct reader *reader,
 }
 
 static inline qvt_find_result *prepared_hold(struct reader *reader, const struct snapshot *snapshot,
-                                             struct found *found)
+                                             struct found_silos *found)
 {
     qvt_find_result *result = reader_free_hold(reader);
     if (result == NULL) {
@@ -71,7 +71,7 @@ static inline qvt_find_result *prepared_for_actor(struct cache *cache, struct re
         return NULL;
     }
 
-    struct found *found = slot->found;
+    struct found_silos *found = slot->found;
     if (found->verdicts == NULL) {
         if (slot->choice != NULL) {
             found = prepared_choose(slot, actor_id);

@@ -19,7 +19,7 @@ static bool may_activate(const qvt_client *client)
 
 /* ---- prepared picks ---- */
 
-static void take_route(qvt_client *client, const struct found *found, uint32_t slot, uint32_t limit,
+static void take_route(qvt_client *client, const struct found_silos *found, uint32_t slot, uint32_t limit,
                        qvt_find_result *result)
 {
     struct route *route = &result->route;
@@ -36,7 +36,7 @@ static void take_route(qvt_client *client, const struct found *found, uint32_t s
     }
 }
 
-static void take_holder(const qvt_client *client, const struct found *found, uint32_t slot, bool has_actor,
+static void take_holder(const qvt_client *client, const struct found_silos *found, uint32_t slot, bool has_actor,
                         qvt_find_result *result)
 {
     found_locate(found, slot, atomic_load(&client->cache.incarnation), result);
@@ -99,7 +99,7 @@ __attribute__((flatten)) qvt_find_result *pick_prepared(qvt_client *client, cons
 static qvt_status pick_from_table(qvt_find_result **out, qvt_client *client, struct type_table *table,
                                   const qvt_find_request *request, const qvt_answer *answer, qvt_error *error)
 {
-    struct found *found;
+    struct found_silos *found;
     qvt_find_request wider = *request;
     wider.limit = silence_limit(&client->silences, request);
     const uint32_t slot = found_slot(request, reader_random(reader_of_thread()));

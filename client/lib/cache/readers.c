@@ -162,8 +162,8 @@ uint32_t reader_counter_sum(uint32_t counter)
 
 /* Begins a new era. The object is unlinked already, so a thread that enters in this era or a later one cannot find
  * it. */
-void retire_push(struct retire_list *list, struct retired *retired, const void *held_as,
-                 void (*free)(struct retired *retired))
+void retire_push(struct retire_list *list, struct retired_object *retired, const void *held_as,
+                 void (*free)(struct retired_object *retired))
 {
     retired->era = atomic_fetch_add(&reader_era, 1) + 1;
     retired->held_as = held_as;
@@ -199,17 +199,17 @@ static bool is_held(const void *object)
 }
 
 /* Unlinks and returns the objects that nobody uses any more. */
-static struct retired *take_unused_objects(struct retire_list *list)
+static struct retired_object *take_unused_objects(struct retire_list *list)
 {
     if (list->first == NULL) {
         return NULL;
     }
 
-    struct retired *unused = NULL;
-    struct retired **link = &list->first;
+    struct retired_object *unused = NULL;
+    struct retired_object **link = &list->first;
     uint64_t oldest = oldest_era();
     while (*link != NULL) {
-        struct retired *retired = *link;
+        struct retired_object *retired = *link;
         if (retired->era <= oldest && (retired->held_as == NULL || !is_held(retired->held_as))) {
             *link = retired->next;
             retired->next = unused;
@@ -222,10 +222,10 @@ static struct retired *take_unused_objects(struct retire_list *list)
 }
 
 /* Call this without the lock, because freeing a query gives back its counter, and that takes the lock. */
-static void free_unused_objects(struct retired *unused)
+static void free_unused_objects(struct retired_object *unused)
 {
     while (unused != NULL) {
-        struct retired *next = unused->next;
+        struct retired_object *next = unused->next;
         unused->free(unused);
         unused = next;
     }
@@ -237,9 +237,9 @@ void retire_sweep(struct retire_list *list)
 }
 
 /* The caller holds the lock. */
-static struct retired *take_unused_abandoned(void)
+static struct retired_object *take_unused_abandoned(void)
 {
-    struct retired *unused = take_unused_objects(&abandoned);
+    struct retired_object *unused = take_unused_objects(&abandoned);
     atomic_store(&retire_has_abandoned, abandoned.first != NULL);
     return unused;
 }
@@ -251,7 +251,7 @@ void retire_abandon(struct retire_list *list)
         return;
     }
 
-    struct retired **end = &list->first;
+    struct retired_object **end = &list->first;
     while (*end != NULL) {
         end = &(*end)->next;
     }
@@ -262,7 +262,7 @@ void retire_abandon(struct retire_list *list)
     list->first = NULL;
     /* A thread may have given back the last hold after the sweep above, before these objects were listed. */
     atomic_store(&retire_has_abandoned, true);
-    struct retired *unused = take_unused_abandoned();
+    struct retired_object *unused = take_unused_abandoned();
     pthread_mutex_unlock(&lock);
 
     free_unused_objects(unused);
@@ -271,7 +271,7 @@ void retire_abandon(struct retire_list *list)
 void retire_sweep_abandoned(void)
 {
     pthread_mutex_lock(&lock);
-    struct retired *unused = take_unused_abandoned();
+    struct retired_object *unused = take_unused_abandoned();
     pthread_mutex_unlock(&lock);
     free_unused_objects(unused);
 }

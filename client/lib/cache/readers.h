@@ -101,21 +101,21 @@ void reader_counter_give(uint32_t counter);
 uint32_t reader_counter_sum(uint32_t counter);
 
 /* Embedded in each object that can be retired. */
-struct retired {
-    struct retired *next;
+struct retired_object {
+    struct retired_object *next;
     uint64_t era;
     const void *held_as; /* the found or the answer that holds refer to */
-    void (*free)(struct retired *retired);
+    void (*free)(struct retired_object *retired);
 };
 
 /* Unlinked objects of one owner. Starts zeroed; one thread at a time. */
 struct retire_list {
-    struct retired *first;
+    struct retired_object *first;
 };
 
 /* Lists an object to be freed. The caller has unlinked it, so threads that enter from now on cannot load it. */
-void retire_push(struct retire_list *list, struct retired *retired, const void *held_as,
-                 void (*free)(struct retired *retired));
+void retire_push(struct retire_list *list, struct retired_object *retired, const void *held_as,
+                 void (*free)(struct retired_object *retired));
 
 /* Frees what nobody uses any more. */
 void retire_sweep(struct retire_list *list);

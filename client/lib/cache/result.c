@@ -11,7 +11,7 @@ struct own_result {
     qvt_answer answer;
 };
 
-qvt_status result_new(qvt_find_result **out, struct found *found, const qvt_answer *answer)
+qvt_status result_new(qvt_find_result **out, struct found_silos *found, const qvt_answer *answer)
 {
     struct own_result *own = malloc(sizeof *own);
     if (own == NULL) {
@@ -29,7 +29,7 @@ qvt_status result_new(qvt_find_result **out, struct found *found, const qvt_answ
     return QVT_OK;
 }
 
-static const struct found *found_of(const qvt_find_result *result)
+static const struct found_silos *found_of(const qvt_find_result *result)
 {
     return atomic_load_explicit(&result->found, memory_order_relaxed);
 }
@@ -41,7 +41,7 @@ const qvt_home *qvt_find_result_home(const qvt_find_result *result)
 
 static size_t count_of(const qvt_find_result *result)
 {
-    const struct found *found = found_of(result);
+    const struct found_silos *found = found_of(result);
     if (found->routes != NULL) {
         return result->route.count;
     }
@@ -56,7 +56,7 @@ size_t qvt_find_result_count(const qvt_find_result *result)
 const qvt_found_silo *qvt_find_result_silo(const qvt_find_result *result, size_t index)
 {
     QVT_ASSERT(index < count_of(result));
-    const struct found *found = found_of(result);
+    const struct found_silos *found = found_of(result);
     if (found->routes != NULL) {
         return &found->silos[result->route.silos[index]];
     }
@@ -76,7 +76,7 @@ const qvt_dropped_silo *qvt_find_result_dropped(const qvt_find_result *result, s
 
 qvt_empty_reason qvt_find_result_empty_reason(const qvt_find_result *result)
 {
-    const struct found *found = found_of(result);
+    const struct found_silos *found = found_of(result);
     if (found->routes != NULL) {
         return (qvt_empty_reason)result->route.empty;
     }
@@ -100,7 +100,7 @@ const char *qvt_drop_reason_name(qvt_drop_reason reason)
 
 bool qvt_find_result_is_other_version(const qvt_find_result *result)
 {
-    const struct found *found = found_of(result);
+    const struct found_silos *found = found_of(result);
     return found->routes != NULL ? result->route.is_other_version : found->is_other_version;
 }
 

@@ -10,11 +10,11 @@
 #include "qvt/slice.h"
 #include "rules/routes.h"
 
-struct found;
+struct found_silos;
 
 /* Invariant: a hold is free exactly while found is NULL. */
 struct qvt_find_result {
-    _Atomic(struct found *) found;
+    _Atomic(struct found_silos *) found;
     _Atomic(const qvt_answer *) answer;
     bool is_hold; /* it is part of a reader; constant */
     bool has_home;
@@ -25,10 +25,10 @@ struct qvt_find_result {
 };
 
 /* Makes a result with memory of its own. Takes over one reference to the found, even if it fails. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status result_new(qvt_find_result **out, struct found *found, const qvt_answer *answer);
+QVT_MUST_CHECK qvt_status result_new(qvt_find_result **out, struct found_silos *found, const qvt_answer *answer);
 
 /* Points the hold to the found and the answer, which keeps them from being freed. Call it inside reader_enter. */
-static inline void result_hold(qvt_find_result *hold, struct found *found, const qvt_answer *answer)
+static inline void result_hold(qvt_find_result *hold, struct found_silos *found, const qvt_answer *answer)
 {
     hold->has_home = false;
     atomic_store_explicit(&hold->answer, answer, memory_order_relaxed);

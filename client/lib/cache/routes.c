@@ -25,7 +25,7 @@ static qvt_status route_table(struct routes **out, const struct type_table *tabl
 static qvt_status make_routes(qvt_routes **out, struct type_table *table, const qvt_find_request *request,
                               const qvt_answer *answer, qvt_error *error)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     struct routes *routes = NULL;
     qvt_routes *made = NULL;
     QVT_TRY(found_read_question(&asked, table, request, error));
@@ -117,7 +117,7 @@ void qvt_routes_free(qvt_routes *routes)
 }
 
 /* An acknowledgement on its way to the loop. */
-struct applied {
+struct ack_job {
     struct job job;
     struct cache *cache;
     qvt_position position;
@@ -125,11 +125,11 @@ struct applied {
 
 static void on_applied(struct job *job)
 {
-    struct applied *applied = LIST_ENTRY(job, struct applied, job);
-    if (!applied->cache->client->is_leaving) {
-        cache_acknowledge(applied->cache, &applied->position);
+    struct ack_job *ack = LIST_ENTRY(job, struct ack_job, job);
+    if (!ack->cache->client->is_leaving) {
+        cache_acknowledge(ack->cache, &ack->position);
     }
-    free(applied);
+    free(ack);
 }
 
 qvt_status qvt_client_acknowledge(qvt_client *client, const qvt_answer *answer)
@@ -137,11 +137,11 @@ qvt_status qvt_client_acknowledge(qvt_client *client, const qvt_answer *answer)
     if (client_is_foreign(client)) {
         return QVT_FAILED_PRECONDITION;
     }
-    struct applied *applied = malloc(sizeof *applied);
-    if (applied == NULL) {
+    struct ack_job *ack = malloc(sizeof *ack);
+    if (ack == NULL) {
         return QVT_NO_MEMORY;
     }
-    *applied = (struct applied){{.run = on_applied}, &client->cache, answer->position};
-    loop_post(&client->loop, &applied->job);
+    *ack = (struct ack_job){{.run = on_applied}, &client->cache, answer->position};
+    loop_post(&client->loop, &ack->job);
     return QVT_OK;
 }

@@ -51,14 +51,14 @@ void qvt_client_note_silence(qvt_client *client, uint64_t incarnation)
 /* ---- reading ---- */
 
 /* The incarnations that are silent now. */
-struct silent {
+struct silent_silos {
     uint64_t incarnations[SILENCES_MAX];
     uint32_t count;
 };
 
-static struct silent read_silent_silos(struct silences *silences)
+static struct silent_silos read_silent_silos(struct silences *silences)
 {
-    struct silent silent = {.count = 0};
+    struct silent_silos silent = {.count = 0};
     int64_t last_us = atomic_load(&silences->until_us);
     if (last_us == 0) {
         return silent;
@@ -79,7 +79,7 @@ static struct silent read_silent_silos(struct silences *silences)
     return silent;
 }
 
-static bool is_silent(const struct silent *silent, const qvt_found_silo *silo)
+static bool is_silent(const struct silent_silos *silent, const qvt_found_silo *silo)
 {
     for (uint32_t i = 0; i < silent->count; i++) {
         if (silent->incarnations[i] == silo->incarnation) {
@@ -101,10 +101,10 @@ uint32_t silence_limit(struct silences *silences, const qvt_find_request *reques
 
 /* The same answer with the silent silos last. It borrows everything else from `base`, and keeps a reference to it.
  * NULL: out of memory. */
-static struct found *reorder(struct found *base, const struct silent *silent, size_t limit)
+static struct found_silos *reorder(struct found_silos *base, const struct silent_silos *silent, size_t limit)
 {
     size_t count = 0;
-    struct found *found = malloc(sizeof *found + base->count * sizeof(qvt_found_silo));
+    struct found_silos *found = malloc(sizeof *found + base->count * sizeof(qvt_found_silo));
     if (found == NULL) {
         return NULL;
     }
@@ -119,7 +119,7 @@ static struct found *reorder(struct found *base, const struct silent *silent, si
         }
     }
 
-    *found = (struct found){
+    *found = (struct found_silos){
         .silos = silos,
         .count = limit > 0 && limit < count ? limit : count,
         .dropped = base->dropped,
@@ -133,7 +133,7 @@ static struct found *reorder(struct found *base, const struct silent *silent, si
     return found;
 }
 
-static bool has_order(const struct found *found, const struct silent *silent, size_t limit)
+static bool has_order(const struct found_silos *found, const struct silent_silos *silent, size_t limit)
 {
     size_t i = 0;
     while (i < found->count && !is_silent(silent, &found->silos[i])) {
@@ -148,8 +148,8 @@ static bool has_order(const struct found *found, const struct silent *silent, si
 qvt_status silence_order(struct silences *silences, uint32_t limit, qvt_find_result **result)
 {
     qvt_find_result *before = *result;
-    struct found *found = atomic_load_explicit(&before->found, memory_order_relaxed);
-    const struct silent silent = read_silent_silos(silences);
+    struct found_silos *found = atomic_load_explicit(&before->found, memory_order_relaxed);
+    const struct silent_silos silent = read_silent_silos(silences);
     if (before->has_home || has_order(found, &silent, limit)) {
         return QVT_OK;
     }
@@ -169,7 +169,7 @@ qvt_status silence_order(struct silences *silences, uint32_t limit, qvt_find_res
 
 void silence_order_route(struct silences *silences, const qvt_found_silo *silos, struct route *route)
 {
-    const struct silent silent = read_silent_silos(silences);
+    const struct silent_silos silent = read_silent_silos(silences);
     const struct route before = *route;
     size_t count = 0;
 

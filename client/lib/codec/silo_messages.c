@@ -82,7 +82,7 @@ qvt_status silo_encode_phase(struct buf *out, const struct silo_name *name, qvt_
     return binder_append(out, quark_version_v1_UpdateSiloRequest_silo_tag, &silo_fields, &info, NULL);
 }
 
-qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, const struct silo_pulse *pulse)
+qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name, const struct silo_heartbeat *pulse)
 {
     const qvt_health *health = pulse->health;
     const qvt_activity_totals *activity = pulse->activity;
@@ -162,14 +162,14 @@ static bool read_store_id(pb_istream_t *stream, const pb_field_t *field, void **
     return pb_read(stream, stream->bytes_left <= QVT_STORE_ID_MAX ? *arg : NULL, stream->bytes_left);
 }
 
-qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out)
+qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_heartbeat_answer *out)
 {
     quark_version_v1_HeartbeatResponse response = quark_version_v1_HeartbeatResponse_init_zero;
     char store_id[sizeof out->store_id] = "";
     response.position.store_id = decode_each(read_store_id, store_id);
     QVT_TRY(decode_message(answer, NULL, quark_version_v1_HeartbeatResponse_fields, &response, NULL));
 
-    *out = (struct silo_pulse_answer){
+    *out = (struct silo_heartbeat_answer){
         .lease_remaining_ms = response.lease_remaining_ms,
         .drain_phase = (qvt_drain_phase)decode_enum((int)response.drain_phase, QVT_DRAIN_CANCELLED),
         .drain_left_ms = decode_duration_ms(&response.drain_left),

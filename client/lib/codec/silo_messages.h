@@ -60,21 +60,21 @@ QVT_MUST_CHECK qvt_status silo_encode_versions(struct buf *out, const struct sil
 QVT_MUST_CHECK qvt_status silo_encode_phase(struct buf *out, const struct silo_name *name, qvt_phase phase);
 
 /* What a heartbeat says of the silo. */
-struct silo_pulse {
+struct silo_heartbeat {
     const qvt_health *health;            /* NULL: nothing */
     const qvt_activity_totals *activity; /* NULL: nothing */
     bool is_empty;
     uint64_t report; /* the number of the report of calls */
 };
 QVT_MUST_CHECK qvt_status silo_encode_heartbeat(struct buf *out, const struct silo_name *name,
-                                                const struct silo_pulse *pulse);
+                                                const struct silo_heartbeat *pulse);
 QVT_MUST_CHECK qvt_status silo_encode_unregister(struct buf *out, const struct silo_name *name);
 QVT_MUST_CHECK qvt_status silo_encode_get(struct buf *out, const char *cluster, const char *silo_id);
 
 /* INTERNAL: the answer is malformed, or has no incarnation or no lease. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_decode_register(qvt_slice answer, struct silo_grant *out, qvt_error *error);
 
-struct silo_pulse_answer {
+struct silo_heartbeat_answer {
     uint32_t lease_remaining_ms;
     qvt_drain_phase drain_phase;
     uint32_t drain_left_ms;
@@ -82,7 +82,7 @@ struct silo_pulse_answer {
     bool wants_votes;
     char store_id[QVT_STORE_ID_MAX + 1];
 };
-QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_pulse_answer *out);
+QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_heartbeat_answer *out);
 
 /* INTERNAL: the answer is malformed. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status silo_decode_get(qvt_slice answer, struct id_owner *out, qvt_error *error);

@@ -28,7 +28,7 @@ struct qvt_capabilities {
 };
 
 /* A question under way. */
-struct question {
+struct capabilities_call {
     struct query query;
     qvt_capabilities *result;
     const char *silo_id; /* valid until the request is encoded; NULL: all silos */
@@ -60,7 +60,7 @@ static bool read_silo(pb_istream_t *stream, const pb_field_t *field, void **arg)
 /* Decodes one page. The answer about a single silo has the same fields. */
 static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error)
 {
-    qvt_capabilities *result = LIST_ENTRY(query, struct question, query)->result;
+    qvt_capabilities *result = LIST_ENTRY(query, struct capabilities_call, query)->result;
     const char *store_id = "";
     quark_version_v1_ListSiloCapabilitiesResponse response = quark_version_v1_ListSiloCapabilitiesResponse_init_zero;
 
@@ -80,7 +80,7 @@ static qvt_status decode(struct query *query, qvt_slice answer, qvt_error *error
 
 static qvt_status encode(struct query *query, struct buf *out)
 {
-    const struct question *question = LIST_ENTRY(query, struct question, query);
+    const struct capabilities_call *question = LIST_ENTRY(query, struct capabilities_call, query);
     if (question->query.method == METHOD(GET_SILO_CAPABILITIES)) {
         quark_version_v1_GetSiloCapabilitiesRequest request = quark_version_v1_GetSiloCapabilitiesRequest_init_zero;
         request.cluster = pack_text(query->client->cluster);
@@ -94,14 +94,14 @@ static qvt_status encode(struct query *query, struct buf *out)
     return pack_message(out, quark_version_v1_ListSiloCapabilitiesRequest_fields, &request);
 }
 
-static void free_question(struct question *question)
+static void free_question(struct capabilities_call *question)
 {
     query_deinit(&question->query);
     free(question);
 }
 
 /* Makes the list an array. */
-static void complete(struct question *question, qvt_error *error)
+static void complete(struct capabilities_call *question, qvt_error *error)
 {
     void *array;
     qvt_capabilities *result = question->result;
@@ -115,7 +115,7 @@ static void complete(struct question *question, qvt_error *error)
 
 static void on_answered(struct query *query, const qvt_error *error)
 {
-    struct question *question = LIST_ENTRY(query, struct question, query);
+    struct capabilities_call *question = LIST_ENTRY(query, struct capabilities_call, query);
     qvt_error end = *error;
     if (end.status == QVT_OK) {
         complete(question, &end);
@@ -130,9 +130,9 @@ static void on_answered(struct query *query, const qvt_error *error)
 }
 
 /* Asks for all silos if silo_id is NULL. Returns NULL if memory is out. */
-static struct question *new_question(const char *silo_id)
+static struct capabilities_call *new_question(const char *silo_id)
 {
-    struct question *question = calloc(1, sizeof *question);
+    struct capabilities_call *question = calloc(1, sizeof *question);
     qvt_capabilities *result = calloc(1, sizeof *result);
     if (question == NULL || result == NULL) {
         free(question);
@@ -153,7 +153,7 @@ static struct question *new_question(const char *silo_id)
 
 static qvt_status ask(struct call *call, const char *silo_id, qvt_capabilities_done *on_done, void *data)
 {
-    struct question *question = new_question(silo_id);
+    struct capabilities_call *question = new_question(silo_id);
     if (question == NULL) {
         return qvt_error_set(call->error, QVT_NO_MEMORY, NULL, "no memory for the capabilities");
     }

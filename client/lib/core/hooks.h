@@ -35,7 +35,7 @@ struct hooks {
     /* The tracker answered a registration or a heartbeat that was sent at sent_us. An error counts as if the tracker
      * had answered with it, so NOT_FOUND makes the silo register again. */
     qvt_status (*registered)(struct hooks *hooks, const struct silo_grant *grant, int64_t sent_us, qvt_error *error);
-    qvt_status (*renewed)(struct hooks *hooks, const struct silo_pulse_answer *answer, int64_t sent_us,
+    qvt_status (*renewed)(struct hooks *hooks, const struct silo_heartbeat_answer *answer, int64_t sent_us,
                           qvt_error *error);
 };
 

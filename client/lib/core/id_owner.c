@@ -24,7 +24,7 @@ static void ask(struct unary *unary, qvt_client *client, const char *silo_id, ui
 
 /* --- for a thread that waits --- */
 
-struct inquiry {
+struct id_owner_call {
     struct job job;
     struct unary unary;
     qvt_client *client;
@@ -37,26 +37,26 @@ struct inquiry {
 
 static qvt_status on_answer(struct unary *unary, qvt_slice answer, qvt_error *error)
 {
-    return silo_decode_get(answer, LIST_ENTRY(unary, struct inquiry, unary)->out, error);
+    return silo_decode_get(answer, LIST_ENTRY(unary, struct id_owner_call, unary)->out, error);
 }
 
 static void on_end(struct unary *unary, const qvt_error *error)
 {
-    struct inquiry *inquiry = LIST_ENTRY(unary, struct inquiry, unary);
+    struct id_owner_call *inquiry = LIST_ENTRY(unary, struct id_owner_call, unary);
     *inquiry->error = *error;
     uv_sem_post(&inquiry->is_answered);
 }
 
 static void on_start(struct job *job)
 {
-    struct inquiry *inquiry = LIST_ENTRY(job, struct inquiry, job);
+    struct id_owner_call *inquiry = LIST_ENTRY(job, struct id_owner_call, job);
     ask(&inquiry->unary, inquiry->client, inquiry->silo_id, inquiry->timeout_ms, false);
 }
 
 qvt_status id_owner_find(struct id_owner *out, qvt_client *client, const char *silo_id, uint32_t timeout_ms,
                          qvt_error *error)
 {
-    struct inquiry inquiry = {
+    struct id_owner_call inquiry = {
         .job.run = on_start,
         .unary = {.decode = on_answer, .on_done = on_end},
         .client = client,

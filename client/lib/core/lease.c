@@ -188,8 +188,8 @@ qvt_status lease_encode_heartbeat(qvt_client *client, struct buf *out)
         has_load = true;
     }
 
-    const struct silo_pulse pulse = {has_health ? &health : NULL, has_load ? &load.totals : NULL, load.is_empty,
-                                     registration->shares_instance ? 0 : report->number};
+    const struct silo_heartbeat pulse = {has_health ? &health : NULL, has_load ? &load.totals : NULL, load.is_empty,
+                                         registration->shares_instance ? 0 : report->number};
     QVT_TRY(silo_encode_heartbeat(out, &name, &pulse));
     if (client->homes != NULL) {
         QVT_TRY(client->homes->append_to_heartbeat(client->homes, out));
@@ -268,7 +268,7 @@ static void rest_until_due(struct lease *lease)
     tick_in(lease, (uint64_t)longer_of(left_us, 0) / 1000);
 }
 
-static void update_drain_phase(struct lease *lease, const struct silo_pulse_answer *answer)
+static void update_drain_phase(struct lease *lease, const struct silo_heartbeat_answer *answer)
 {
     const qvt_client_options *options = &client_of(lease)->options;
     if (lease->drain_phase != answer->drain_phase) {
@@ -280,7 +280,7 @@ static void update_drain_phase(struct lease *lease, const struct silo_pulse_answ
 }
 
 /* A tracker that confirms less than half of the lease cannot reach its store, even if its answer has no age. */
-static void plan_next_heartbeat(struct lease *lease, const struct silo_pulse_answer *answer)
+static void plan_next_heartbeat(struct lease *lease, const struct silo_heartbeat_answer *answer)
 {
     const bool is_running_out = answer->lease_remaining_ms < ttl_ms(lease) / 2;
     if (is_running_out) {
@@ -299,7 +299,7 @@ static void on_answer(struct stream *stream, qvt_slice wire)
     struct lease *lease = LIST_ENTRY(stream, struct lease, stream);
     struct registration *registration = lease->registration;
     struct hooks *homes = client_of(lease)->homes;
-    struct silo_pulse_answer answer;
+    struct silo_heartbeat_answer answer;
     qvt_error error;
 
     /* The tracker also sends new claims on this stream. Such a message answers no heartbeat. */

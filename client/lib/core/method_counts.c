@@ -38,7 +38,7 @@ struct method {
     struct answer votes[METHOD_VOTES_MAX];
 };
 
-struct places {
+struct method_table {
     size_t count;
     uint64_t hashes[METHOD_PLACES]; /* the hash of each method's name */
     struct method *methods[METHOD_PLACES];
@@ -46,9 +46,9 @@ struct places {
 
 struct method_counts {
     struct method_hooks hooks;
-    struct places taken;  /* for the newest report; loop thread */
-    pthread_mutex_t lock; /* guards what follows */
-    struct places open;
+    struct method_table taken; /* for the newest report; loop thread */
+    pthread_mutex_t lock;      /* guards what follows */
+    struct method_table open;
     size_t misses; /* how many calls found all places in use */
 };
 
@@ -65,7 +65,7 @@ static void add_to_type(const struct method *method)
     }
 }
 
-static void clear_places(struct places *places)
+static void clear_places(struct method_table *places)
 {
     while (places->count > 0) {
         free(places->methods[--places->count]);
@@ -118,7 +118,8 @@ static bool write_method(pb_ostream_t *stream, const pb_field_t *field, const st
 static bool write_methods(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
 {
     const struct call_type *type = *arg;
-    const struct places *taken = &LIST_ENTRY(atomic_load(&type->owner->methods), struct method_counts, hooks)->taken;
+    const struct method_table *taken =
+        &LIST_ENTRY(atomic_load(&type->owner->methods), struct method_counts, hooks)->taken;
     for (size_t i = 0; i < taken->count; i++) {
         if (taken->methods[i]->type == type && !write_method(stream, field, taken->methods[i])) {
             return false;
@@ -161,7 +162,7 @@ static struct method_counts *methods_of(struct call_counts *counts)
 /* If all places are in use, their methods lose weight in turn. A method whose weight reaches 0 loses its place. */
 static struct method *allocate_place(struct method_counts *all, uint64_t hash)
 {
-    struct places *open = &all->open;
+    struct method_table *open = &all->open;
     size_t place = open->count;
 
     if (open->count == METHOD_PLACES) {

@@ -465,7 +465,7 @@ void qvt_watch_close(qvt_watch *watch)
 }
 
 /* An acknowledgement on its way to the loop. */
-struct applied {
+struct ack_job {
     struct job job;
     struct qvt_watch *watch;
     qvt_position position;
@@ -473,9 +473,9 @@ struct applied {
 
 static void on_applied(struct job *job)
 {
-    struct applied *applied = LIST_ENTRY(job, struct applied, job);
-    watch_stream_acknowledge(applied->watch, &applied->position);
-    free(applied);
+    struct ack_job *ack = LIST_ENTRY(job, struct ack_job, job);
+    watch_stream_acknowledge(ack->watch, &ack->position);
+    free(ack);
 }
 
 qvt_status qvt_watch_acknowledge(qvt_watch *watch, const qvt_position *position)
@@ -484,12 +484,12 @@ qvt_status qvt_watch_acknowledge(qvt_watch *watch, const qvt_position *position)
         return QVT_FAILED_PRECONDITION;
     }
 
-    struct applied *applied = malloc(sizeof *applied);
-    if (applied == NULL) {
+    struct ack_job *ack = malloc(sizeof *ack);
+    if (ack == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    *applied = (struct applied){{.run = on_applied}, watch, *position};
-    loop_post(&watch->client->loop, &applied->job);
+    *ack = (struct ack_job){{.run = on_applied}, watch, *position};
+    loop_post(&watch->client->loop, &ack->job);
     return QVT_OK;
 }

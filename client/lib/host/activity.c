@@ -34,7 +34,7 @@ static inline uint64_t since_ms(const _Atomic(uint32_t) *moment_ms, int64_t now_
 /* A sweep looks at all threads, so it waits for that many actors. */
 #define SWEEP_LEAST 64u
 
-static void free_actor(struct retired *retired)
+static void free_actor(struct retired_object *retired)
 {
     free(LIST_ENTRY(retired, struct qvt_actor, retired));
 }
@@ -109,9 +109,9 @@ static bool begin_cleaning(qvt_activity *activity)
 static void remove_ended_actors(qvt_activity *activity)
 {
     while (atomic_load(&activity->ended) != NULL && begin_cleaning(activity)) {
-        struct retired *ended = atomic_exchange(&activity->ended, NULL);
+        struct retired_object *ended = atomic_exchange(&activity->ended, NULL);
         while (ended != NULL) {
-            struct retired *next = ended->next;
+            struct retired_object *next = ended->next;
             retire(activity, LIST_ENTRY(ended, struct qvt_actor, retired));
             ended = next;
         }
@@ -129,7 +129,7 @@ static void remove_actor(qvt_actor *actor)
     /* Sees what every other thread did before it released its handle. */
     QVT_ASSERT((atomic_load(&actor->handles) & ACTOR_OUT) == 0);
     qvt_activity *activity = actor->activity;
-    struct retired *first = atomic_load(&activity->ended);
+    struct retired_object *first = atomic_load(&activity->ended);
     do {
         actor->retired.next = first;
     } while (!atomic_compare_exchange_weak(&activity->ended, &first, &actor->retired));

@@ -34,7 +34,7 @@ struct qvt_actor {
     _Atomic(void *) data; /* the application's */
     union {
         struct qvt_activity *activity; /* while somebody may have a handle */
-        struct retired retired;        /* afterwards */
+        struct retired_object retired; /* afterwards */
     };
     char type[]; /* then the id */
 };
@@ -47,11 +47,12 @@ static inline const char *actor_id(const struct qvt_actor *actor)
 struct qvt_activity {
     struct call_counts counts;
     struct hooks hooks;
-    size_t bucket_count;             /* a power of two */
-    _Atomic(uint32_t) cleaner;       /* 0: nobody cleans; else 1 + fork_count of the process where somebody does */
-    struct retire_list retired;      /* only the cleaner uses this and unswept */
-    uint32_t unswept;                /* how many were retired since the last sweep */
-    _Atomic(struct retired *) ended; /* actors that have ended and have no handle, but are still in their chains */
+    size_t bucket_count;        /* a power of two */
+    _Atomic(uint32_t) cleaner;  /* 0: nobody cleans; else 1 + fork_count of the process where somebody does */
+    struct retire_list retired; /* only the cleaner uses this and unswept */
+    uint32_t unswept;           /* how many were retired since the last sweep */
+    _Atomic(struct retired_object *)
+        ended; /* actors that have ended and have no handle, but are still in their chains */
     _Atomic(struct qvt_actor *) buckets[];
 };
 

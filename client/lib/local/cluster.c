@@ -294,7 +294,7 @@ static struct local_silo *replace_silo(struct local_cluster *cluster, struct loc
 }
 
 /* Makes the records that the change will put. After NO_MEMORY none of them is left. */
-static qvt_status make_silos(struct local_change *change, const struct local_next *next, size_t count)
+static qvt_status make_silos(struct local_change *change, const struct local_new_record *next, size_t count)
 {
     char etag[POSITION_TEXT_MAX];
     (void)position_format(etag, change->position.revision, change->position.token);
@@ -317,7 +317,7 @@ static qvt_status make_silos(struct local_change *change, const struct local_nex
     return QVT_OK;
 }
 
-qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event, const struct local_next *next,
+qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event, const struct local_new_record *next,
                              size_t count, const struct local_silo **out)
 {
     struct local_change change = {

@@ -119,7 +119,7 @@ const struct local_change *local_cluster_change(const struct local_cluster *clus
 enum resume local_cluster_resume(const struct local_cluster *cluster, const qvt_position *seen);
 
 /* The new record of a silo. */
-struct local_next {
+struct local_new_record {
     const qvt_silo_info *info;
     const uint8_t *instance_id; /* INSTANCE_ID_BYTES */
 };
@@ -128,7 +128,8 @@ struct local_next {
  * and etag. Only the first silo may be new. *out is the first record, borrowed until the next change. NO_MEMORY changes
  * nothing. */
 QVT_MUST_CHECK qvt_status local_cluster_put(struct local_cluster *cluster, qvt_change_event event,
-                                            const struct local_next *next, size_t count, const struct local_silo **out);
+                                            const struct local_new_record *next, size_t count,
+                                            const struct local_silo **out);
 
 /* Sets *out to the cluster's record of homes with this index, and writes its slots to the room. False: there are fewer
  * records. */

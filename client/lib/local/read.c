@@ -20,13 +20,13 @@
 /* ---- find ---- */
 
 /* How a pick differs from a find. */
-struct picking {
+struct pick_options {
     bool is_on;
     uint32_t slot;
 };
 
 static qvt_status read_find(struct local_request *request, qvt_find_request *out, qvt_position *min_position,
-                            struct picking *picking)
+                            struct pick_options *pick)
 {
     const char *store_id = "";
     quark_version_v1_FindCompatibleSilosRequest message = quark_version_v1_FindCompatibleSilosRequest_init_zero;
@@ -48,9 +48,9 @@ static qvt_status read_find(struct local_request *request, qvt_find_request *out
     out->has_no_older = message.has_no_older;
     out->no_older = message.no_older;
 
-    *picking = (struct picking){.is_on = message.pick};
+    *pick = (struct pick_options){.is_on = message.pick};
     if (message.pick) {
-        picking->slot = found_slot(out, (uint32_t)entropy_u64(entropy_system()));
+        pick->slot = found_slot(out, (uint32_t)entropy_u64(entropy_system()));
     }
     return QVT_OK;
 }
@@ -88,8 +88,8 @@ static qvt_status fill_cached_cluster(struct cached_cluster *cached, const struc
 }
 
 /* Answers from the same kind of table as the snapshot. */
-static qvt_status place(struct found **out, const struct local_cluster *cluster, const qvt_find_request *find,
-                        const struct picking *picking, qvt_error *error)
+static qvt_status place(struct found_silos **out, const struct local_cluster *cluster, const qvt_find_request *find,
+                        const struct pick_options *pick, qvt_error *error)
 {
     struct cached_cluster cached;
     struct type_table *none;
@@ -101,8 +101,8 @@ static qvt_status place(struct found **out, const struct local_cluster *cluster,
     if (status == QVT_OK) {
         status = cached_cluster_refresh(&cached, type, &none);
     }
-    if (status == QVT_OK && picking->is_on) {
-        status = found_pick(out, type->table, find, picking->slot, 0, error);
+    if (status == QVT_OK && pick->is_on) {
+        status = found_pick(out, type->table, find, pick->slot, 0, error);
     } else if (status == QVT_OK) {
         status = found_answer(out, type->table, find, error);
     }
@@ -111,7 +111,7 @@ static qvt_status place(struct found **out, const struct local_cluster *cluster,
     return status;
 }
 
-static qvt_status encode_result(struct buf *answer, const qvt_find_result *result, const struct picking *picking)
+static qvt_status encode_result(struct buf *answer, const qvt_find_result *result, const struct pick_options *pick)
 {
     quark_version_v1_FindCompatibleSilosResponse response = quark_version_v1_FindCompatibleSilosResponse_init_zero;
     for (size_t i = 0; i < qvt_find_result_count(result); i++) {
@@ -127,8 +127,8 @@ static qvt_status encode_result(struct buf *answer, const qvt_find_result *resul
     response.has_home = result->has_home;
     response.home.slot = result->home.slot;
     response.home.term = result->home.term;
-    response.has_picked_slot = picking->is_on;
-    response.picked_slot = picking->slot;
+    response.has_picked_slot = pick->is_on;
+    response.picked_slot = pick->slot;
     return pack_message(answer, quark_version_v1_FindCompatibleSilosResponse_fields, &response);
 }
 
@@ -136,19 +136,19 @@ qvt_status local_find(struct local_request *request)
 {
     qvt_find_request find;
     qvt_position min_position;
-    struct picking picking;
-    struct found *found;
-    QVT_TRY(read_find(request, &find, &min_position, &picking));
+    struct pick_options pick;
+    struct found_silos *found;
+    QVT_TRY(read_find(request, &find, &min_position, &pick));
     QVT_TRY(check_min_position(request->cluster, &min_position, request->error));
-    QVT_TRY(place(&found, request->cluster, &find, &picking, request->error));
+    QVT_TRY(place(&found, request->cluster, &find, &pick, request->error));
 
     qvt_find_result result = {.found = found};
     if (found->verdicts != NULL) {
-        found_locate(found, found_slot(&find, picking.slot), 0, &result);
+        found_locate(found, found_slot(&find, pick.slot), 0, &result);
         result.has_home = qvt_slice_text(find.actor_id).len > 0;
     }
 
-    qvt_status status = encode_result(request->answer, &result, &picking);
+    qvt_status status = encode_result(request->answer, &result, &pick);
     found_unref(found);
     return status;
 }

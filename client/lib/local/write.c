@@ -72,9 +72,9 @@ static bool is_unchanged(const qvt_silo_info *before, const qvt_silo_info *after
 /* Stores the info as the silo's record, unless that changes nothing, and answers with the record. displaced: the new
  * record of another silo, for the same change; may be NULL. */
 static qvt_status commit(struct local_request *request, qvt_change_event event, const qvt_silo_info *info,
-                         const uint8_t *instance_id, const struct local_next *displaced)
+                         const uint8_t *instance_id, const struct local_new_record *displaced)
 {
-    struct local_next next[LOCAL_PUTS_MAX] = {{info, instance_id}};
+    struct local_new_record next[LOCAL_PUTS_MAX] = {{info, instance_id}};
     size_t count = 1;
     if (displaced != NULL) {
         next[count++] = *displaced;
@@ -204,7 +204,7 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
         qvt_silo_info other = silo->info;
         other.scheduling = QVT_SCHEDULING_DRAINING;
         other.suspect = true;
-        const struct local_next next = {&other, silo->instance_id};
+        const struct local_new_record next = {&other, silo->instance_id};
         displaced->operator_scheduling = incarnation_of(displaced).operator_scheduling;
         snprintf(displaced->displaced_by, sizeof displaced->displaced_by, "%s", info->silo_id);
         QVT_TRY(commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, &next));
@@ -217,7 +217,7 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
 static qvt_status offer_again(struct local_request *request, struct local_entry *entry, const struct local_silo **silo)
 {
     qvt_silo_info info = entry->silo->info;
-    const struct local_next next = {&info, entry->silo->instance_id};
+    const struct local_new_record next = {&info, entry->silo->instance_id};
     info.scheduling = (qvt_scheduling)address_scheduling_after(entry->operator_scheduling);
     info.suspect = false;
     QVT_TRY(local_cluster_put(request->cluster, QVT_CHANGE_SILO_UPDATED, &next, 1, silo));
@@ -369,7 +369,7 @@ qvt_status local_heartbeat(struct local_request *request)
     if (verdict != HEALTH_UNCHANGED && silo->info.unhealthy != (verdict == HEALTH_UNHEALTHY)) {
         qvt_silo_info info = silo->info;
         info.unhealthy = verdict == HEALTH_UNHEALTHY;
-        const struct local_next next = {&info, silo->instance_id};
+        const struct local_new_record next = {&info, silo->instance_id};
         QVT_TRY(local_cluster_put(request->cluster, QVT_CHANGE_SILO_HEALTH, &next, 1, &silo));
     }
 

@@ -73,14 +73,14 @@ static void check_cluster(struct session *session, const struct rpc *rpc, const 
 /* ---- calls ---- */
 
 /* The items of one repeated field, from all pages so far. */
-struct gathered {
+struct page_items {
     const ProtobufCFieldDescriptor *field; /* NULL: the answer has no such field */
     void *items;
     size_t count;
 };
 
 /* Adds the items of the page, and gives all items to the page. */
-static void gather(struct arena *memory, struct gathered *all, ProtobufCMessage *page)
+static void gather(struct arena *memory, struct page_items *all, ProtobufCMessage *page)
 {
     if (all->field == NULL) {
         return;
@@ -112,8 +112,8 @@ static void *ask_once(struct session *session, const struct rpc *rpc, const Prot
 static void *ask_pages(struct session *session, const struct rpc *rpc, ProtobufCMessage *request)
 {
     const ProtobufCMessageDescriptor *type = rpc->answer->descriptor;
-    struct gathered list = {.field = protobuf_c_message_descriptor_get_field_by_name(type, rpc->list)};
-    struct gathered warnings = {.field = protobuf_c_message_descriptor_get_field_by_name(type, "warnings")};
+    struct page_items list = {.field = protobuf_c_message_descriptor_get_field_by_name(type, rpc->list)};
+    struct page_items warnings = {.field = protobuf_c_message_descriptor_get_field_by_name(type, "warnings")};
     char **page_token = request_field(&session->memory, request, "page_token").member;
     ProtobufCMessage *page;
 

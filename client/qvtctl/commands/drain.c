@@ -123,7 +123,7 @@ static enum exit_code drain_at_once(struct session *session, const struct invoca
 /* ---- silo drain --wait ---- */
 
 /* The drain of one silo, as it was last shown. */
-struct awaited {
+struct awaited_drain {
     char *silo_id;
     const char *prefix; /* begins each line about this drain: the id, if the command has several silos */
     bool was_gone;      /* the silo was DEAD before the command */
@@ -139,7 +139,7 @@ static bool has_ended(drain_phase phase)
     return phase >= QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY;
 }
 
-static void show_drain_changes(const struct session *session, struct awaited *awaited, const drain_message *drain)
+static void show_drain_changes(const struct session *session, struct awaited_drain *awaited, const drain_message *drain)
 {
     struct table line = TABLE_INIT(1);
     char room[12];
@@ -172,7 +172,7 @@ static void show_drain_changes(const struct session *session, struct awaited *aw
 }
 
 /* Returns the exit code for a drain that has ended, and reports why if the silo is not empty. */
-static enum exit_code end_of(const struct awaited *awaited, const drain_message *drain)
+static enum exit_code end_of(const struct awaited_drain *awaited, const drain_message *drain)
 {
     drain_phase phase = drain != NULL ? drain->phase : QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED;
     if (awaited->was_gone) {
@@ -198,7 +198,7 @@ static enum exit_code end_of(const struct awaited *awaited, const drain_message 
 }
 
 /* Returns EXIT_DONE even if the drain goes on. */
-static enum exit_code poll_drain(struct session *session, struct awaited *awaited)
+static enum exit_code poll_drain(struct session *session, struct awaited_drain *awaited)
 {
     const struct rpc *rpc = &command_drain_status.rpc;
     arena_reset(&session->memory);
@@ -226,7 +226,7 @@ static enum exit_code poll_drain(struct session *session, struct awaited *awaite
 }
 
 /* A drain that fails does not end the wait for the others, but a tracker that stays unreachable does. */
-static enum exit_code wait_for_ends(struct session *session, struct awaited *all, size_t count)
+static enum exit_code wait_for_ends(struct session *session, struct awaited_drain *all, size_t count)
 {
     const struct timespec pause = {.tv_nsec = LOOK_EVERY_NS};
     enum exit_code result = EXIT_DONE;
@@ -254,7 +254,7 @@ static enum exit_code wait_for_ends(struct session *session, struct awaited *all
 }
 
 /* Reports why the tracker has refused the drain. If it is BLOCKED, this also shows who would miss the silo. */
-static enum exit_code report_refusal(struct session *session, struct awaited *awaited)
+static enum exit_code report_refusal(struct session *session, struct awaited_drain *awaited)
 {
     const struct selection one = {.silo_ids = &awaited->silo_id, .count = 1};
     bool is_blocked = session->error.reason != NULL && strcmp(session->error.reason, "BLOCKED") == 0;
@@ -269,7 +269,7 @@ static enum exit_code report_refusal(struct session *session, struct awaited *aw
     return is_blocked ? EXIT_BLOCKED : code;
 }
 
-static enum exit_code begin_drain(struct session *session, const struct options *options, struct awaited *awaited)
+static enum exit_code begin_drain(struct session *session, const struct options *options, struct awaited_drain *awaited)
 {
     Quark__Version__V1__DrainSiloRequest *request = ask_new_request(session, &rpc_drain_silo);
     request->silo_id = awaited->silo_id;
@@ -320,7 +320,7 @@ static enum exit_code drain_and_wait(struct session *session, const struct invoc
                                      const struct selection *selection)
 {
     const struct options *options = invocation->options;
-    struct awaited *all = command_alloc(invocation->memory, selection->count * sizeof *all);
+    struct awaited_drain *all = command_alloc(invocation->memory, selection->count * sizeof *all);
     if (selection->count > 1 && !options->force && !options->end_pins) {
         EXIT_TRY(check_together(session, selection));
     }
@@ -329,7 +329,7 @@ static enum exit_code drain_and_wait(struct session *session, const struct invoc
         size_t size = strlen(selection->silo_ids[i]) + sizeof ": ";
         char *prefix = command_alloc(invocation->memory, size);
         (void)snprintf(prefix, size, "%s: ", selection->silo_ids[i]);
-        all[i] = (struct awaited){.silo_id = selection->silo_ids[i], .prefix = selection->is_one ? "" : prefix};
+        all[i] = (struct awaited_drain){.silo_id = selection->silo_ids[i], .prefix = selection->is_one ? "" : prefix};
         EXIT_TRY(begin_drain(session, options, &all[i]));
     }
 

@@ -212,7 +212,7 @@ struct known *known_read(const qvt_routes *routes, const qvt_find_request *reque
     const struct type_table *table = routes->table;
     const qvt_position *position = &routes->answer.position;
     struct known *known = known_new((size_t)table->count + earlier->count);
-    struct placement_asked asked;
+    struct parsed_question asked;
     QVT_ASSERT(found_read_question(&asked, table, request, NULL) == QVT_OK);
 
     known->revision = position->revision;

@@ -285,14 +285,14 @@ qvt_status precheck_run(struct precheck *out, const ProtobufCMessageDescriptor *
 /* ---- rewriting an irregular message ---- */
 
 /* The occurrences of one singular message. */
-struct gathered {
+struct merged_message {
     struct buf bytes;
     bool present;
 };
 
 struct task {
     const ProtobufCMessageDescriptor *type;
-    struct gathered *fields; /* by index in the descriptor */
+    struct merged_message *fields; /* by index in the descriptor */
     struct buf *out;
 };
 
@@ -340,7 +340,7 @@ static qvt_status rewrite_member(struct task *task, const struct wire_field *mem
         return append_message(task->out, field, member->bytes);
     }
 
-    struct gathered *gathered = &task->fields[field - task->type->fields];
+    struct merged_message *gathered = &task->fields[field - task->type->fields];
     gathered->present = true;
     return buf_append_slice(&gathered->bytes, member->bytes);
 }

@@ -6,7 +6,7 @@
 #include "base/minmax.h"
 
 /* Each thread that runs loops has a clock of its own. */
-static _Thread_local struct awake awake;
+static _Thread_local struct awake_clock awake;
 static _Thread_local bool stands_still;
 static _Thread_local uint64_t resumed_ms; /* when the process last ran again, by the clock of net_timer_now_ms */
 

@@ -17,7 +17,7 @@ struct block {
 };
 
 /* Names as text, each with its NUL: the common name, then the DNS names, then the URIs. */
-struct collected {
+struct name_list {
     struct buf text;
     size_t dns_count;
     size_t uri_count;
@@ -81,14 +81,14 @@ static qvt_status add_alternatives(struct buf *text, size_t *count, gnutls_x509_
     return QVT_OK;
 }
 
-static qvt_status collect(struct collected *out, gnutls_x509_crt_t certificate)
+static qvt_status collect(struct name_list *out, gnutls_x509_crt_t certificate)
 {
     QVT_TRY(add_common_name(&out->text, certificate));
     QVT_TRY(add_alternatives(&out->text, &out->dns_count, certificate, GNUTLS_SAN_DNSNAME));
     return add_alternatives(&out->text, &out->uri_count, certificate, GNUTLS_SAN_URI);
 }
 
-static qvt_status pack(qvt_rpc_peer_names **out, const struct collected *collected)
+static qvt_status pack(qvt_rpc_peer_names **out, const struct name_list *collected)
 {
     size_t count = collected->dns_count + collected->uri_count;
     struct block *block = malloc(sizeof(*block) + count * sizeof(block->pointers[0]) + collected->text.len);
@@ -111,7 +111,7 @@ static qvt_status pack(qvt_rpc_peer_names **out, const struct collected *collect
 
 qvt_status tls_names_of_peer(qvt_rpc_peer_names **out, gnutls_session_t session)
 {
-    struct collected collected = {BUF_INIT, 0, 0};
+    struct name_list collected = {BUF_INIT, 0, 0};
     gnutls_x509_crt_t certificate = tls_names_certificate(session);
     *out = NULL;
     if (certificate == NULL) {

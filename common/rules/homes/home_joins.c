@@ -22,7 +22,7 @@ void home_joins_deinit(struct home_joins *joins)
     *joins = (struct home_joins){.members = NULL};
 }
 
-static void detect_leavers(struct home_joins *joins, const struct home_scene *scene, int64_t now_us)
+static void detect_leavers(struct home_joins *joins, const struct home_plan_input *scene, int64_t now_us)
 {
     joins->is_replacing = joins->is_replacing && now_us - joins->left_us < REPLACING_US;
     for (uint32_t i = 0; i < joins->count; i++) {
@@ -34,7 +34,7 @@ static void detect_leavers(struct home_joins *joins, const struct home_scene *sc
     }
 }
 
-static bool awaits_lease(const struct home_scene *scene)
+static bool awaits_lease(const struct home_plan_input *scene)
 {
     for (uint32_t i = 0; i < scene->silo_count; i++) {
         if (scene->silos[i].role == HOME_ENDED) {
@@ -44,7 +44,7 @@ static bool awaits_lease(const struct home_scene *scene)
     return false;
 }
 
-qvt_status home_joins_update(struct home_joins *joins, struct home_scene *scene, int64_t wait_us, int64_t now_us,
+qvt_status home_joins_update(struct home_joins *joins, struct home_plan_input *scene, int64_t wait_us, int64_t now_us,
                              int64_t *due_us)
 {
     struct home_member *members = malloc((scene->silo_count + 1) * sizeof *members);

@@ -41,7 +41,7 @@ struct load_tally {
 
 /* Silos are named by their index in the scene. */
 struct load_plan {
-    const struct home_scene *scene;
+    const struct home_plan_input *scene;
     const struct home_loads *loads;
     struct home_slot *slots;
     uint32_t givers[HOME_SLOTS]; /* the holder of each slot that may move; else NOBODY */
@@ -104,7 +104,7 @@ static bool is_compared(const struct load_plan *plan, uint32_t silo)
 
 static bool may_move(const struct load_plan *plan, uint32_t giver, uint32_t taker)
 {
-    const struct home_scene *scene = plan->scene;
+    const struct home_plan_input *scene = plan->scene;
     return taker != giver && is_compared(plan, taker) && !scene->silos[taker].is_unhealthy &&
            plan->tallies[giver].leaving < scene->moves_from && plan->tallies[taker].arriving < scene->moves_to &&
            home_plan_may_give(scene, &scene->silos[giver], &scene->silos[taker]);
@@ -373,7 +373,7 @@ static void even_out_load(struct load_plan *plan)
     }
 }
 
-qvt_status home_load_plan(const struct home_scene *scene, const struct home_loads *loads,
+qvt_status home_load_plan(const struct home_plan_input *scene, const struct home_loads *loads,
                           struct home_slot slots[HOME_SLOTS])
 {
     if (scene->counts_only) {

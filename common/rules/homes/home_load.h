@@ -47,7 +47,7 @@ struct home_loads {
 };
 
 /* Begins moves. NO_MEMORY leaves the slots as they were. */
-QVT_MUST_CHECK qvt_status home_load_plan(const struct home_scene *scene, const struct home_loads *loads,
+QVT_MUST_CHECK qvt_status home_load_plan(const struct home_plan_input *scene, const struct home_loads *loads,
                                          struct home_slot slots[HOME_SLOTS]);
 
 #endif

@@ -23,7 +23,7 @@ struct home_timed_move {
 };
 
 /* A summary of the moves of one silo. */
-struct giver {
+struct source_silo {
     bool has_moves;
     int64_t first_began_us;
     uint32_t first_count;      /* how many of the moves that began then are finished */
@@ -65,7 +65,7 @@ static bool record_moves(struct home_pace *pace, const struct home_slot slots[HO
     return has_moves;
 }
 
-static void add_to_giver(struct giver *giver, const struct home_timed_move *move)
+static void add_to_giver(struct source_silo *giver, const struct home_timed_move *move)
 {
     if (!giver->has_moves || move->began_us < giver->first_began_us) {
         giver->has_moves = true;
@@ -83,7 +83,7 @@ static void add_to_giver(struct giver *giver, const struct home_timed_move *move
     }
 }
 
-static int64_t period_us(const struct giver *giver)
+static int64_t period_us(const struct source_silo *giver)
 {
     const int64_t mean_us = giver->first_count == 0 ? 0 : giver->first_took_us / giver->first_count;
     return longer_of(mean_us * 3 / 2, PERIOD_LEAST_US);
@@ -91,8 +91,8 @@ static int64_t period_us(const struct giver *giver)
 
 /* Whether the giver may have one more move because of this one. A move that a younger one has overtaken probably waits
  * for a long call. One that has failed before may well fail again. Neither must hold up the other slots. */
-static bool makes_room(const struct home_timed_move *move, const struct home_slot *slot, const struct giver *giver,
-                       int64_t now_us)
+static bool makes_room(const struct home_timed_move *move, const struct home_slot *slot,
+                       const struct source_silo *giver, int64_t now_us)
 {
     if (move->is_finished) {
         return now_us - move->finished_us <= period_us(giver);
@@ -100,11 +100,11 @@ static bool makes_room(const struct home_timed_move *move, const struct home_slo
     return move->began_us < giver->finished_began_us || slot->failure != MOVE_FAILURE_UNSPECIFIED;
 }
 
-static qvt_status set_paces(const struct home_pace *pace, struct home_scene *scene,
+static qvt_status set_paces(const struct home_pace *pace, struct home_plan_input *scene,
                             const struct home_slot slots[HOME_SLOTS], int64_t now_us)
 {
     /* The extra giver stands for all silos that the scene does not have. */
-    struct giver *givers = calloc(scene->silo_count + 1, sizeof *givers);
+    struct source_silo *givers = calloc(scene->silo_count + 1, sizeof *givers);
     uint32_t indexes[HOME_SLOTS];
     if (givers == NULL) {
         return QVT_NO_MEMORY;
@@ -129,7 +129,7 @@ static qvt_status set_paces(const struct home_pace *pace, struct home_scene *sce
     return QVT_OK;
 }
 
-qvt_status home_pace_plan(struct home_pace *pace, struct home_scene *scene, struct home_slot slots[HOME_SLOTS],
+qvt_status home_pace_plan(struct home_pace *pace, struct home_plan_input *scene, struct home_slot slots[HOME_SLOTS],
                           int64_t now_us)
 {
     if (!scene->is_paced) {

@@ -66,7 +66,7 @@ struct home_silo home_silo_make(uint64_t incarnation, const struct placement_can
     };
 }
 
-const struct home_silo *home_scene_find(const struct home_scene *scene, uint64_t incarnation)
+const struct home_silo *home_scene_find(const struct home_plan_input *scene, uint64_t incarnation)
 {
     uint32_t low = 0, high = scene->silo_count;
     while (low < high) {
@@ -112,7 +112,7 @@ struct slot_tally {
 
 /* Silos are named by their index in the scene. */
 struct slot_plan {
-    const struct home_scene *scene;
+    const struct home_plan_input *scene;
     struct home_slot *slots;
     uint32_t holders[HOME_SLOTS];
     uint32_t goals[HOME_SLOTS];
@@ -143,7 +143,7 @@ static bool can_take(const struct home_silo *taker, const struct home_silo *hold
     return is_wanted || state_schema_reads(&taker->schema, holder->schema.writes);
 }
 
-bool home_plan_allows(const struct home_scene *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
+bool home_plan_allows(const struct home_plan_input *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
                       const struct home_silo *holder, const struct home_silo *taker)
 {
     enum home_rank of_slots[HOME_SLOTS];
@@ -160,7 +160,8 @@ bool home_plan_allows(const struct home_scene *scene, const struct home_slot slo
     return taker->role == HOME_TAKES && can_take(taker, holder, wanted);
 }
 
-bool home_plan_may_give(const struct home_scene *scene, const struct home_silo *giver, const struct home_silo *taker)
+bool home_plan_may_give(const struct home_plan_input *scene, const struct home_silo *giver,
+                        const struct home_silo *taker)
 {
     return can_take(taker, giver, HOME_CURRENT) &&
            !home_links_bar(&scene->links, giver->incarnation, taker->incarnation);
@@ -186,7 +187,7 @@ static enum home_role role_of(const struct slot_plan *plan, uint32_t silo)
 /* A holder that is gone sends no packets, so it needs no link. */
 static bool can_reach(const struct slot_plan *plan, uint32_t holder, uint32_t taker)
 {
-    const struct home_scene *scene = plan->scene;
+    const struct home_plan_input *scene = plan->scene;
     return role_of(plan, holder) == HOME_GONE ||
            !home_links_bar(&scene->links, scene->silos[holder].incarnation, scene->silos[taker].incarnation);
 }
@@ -210,7 +211,7 @@ static void end_broken_move(const struct slot_plan *plan, struct home_slot *slot
 /* Clears counts_for if the silo that it names has left, or if the policy ignores load. */
 static uint32_t find_counted_silo(const struct slot_plan *plan, struct home_slot *slot, uint32_t goal)
 {
-    const struct home_scene *scene = plan->scene;
+    const struct home_plan_input *scene = plan->scene;
     const uint32_t giver = index_of(plan, slot->counts_for);
     if (scene->counts_only || goal == NOBODY || role_of(plan, giver) >= HOME_LEAVES ||
         scene->silos[giver].rank != scene->silos[goal].rank) {
@@ -507,7 +508,7 @@ static void balance(struct slot_plan *plan)
 
 static bool has_room_for_move(const struct slot_plan *plan, uint32_t holder, uint32_t goal)
 {
-    const struct home_scene *scene = plan->scene;
+    const struct home_plan_input *scene = plan->scene;
     const uint32_t leaving = plan->tallies[holder].leaving;
     return leaving < scene->moves_from && (!scene->is_paced || leaving < scene->silos[holder].pace) &&
            plan->tallies[goal].arriving < scene->moves_to;
@@ -516,7 +517,7 @@ static bool has_room_for_move(const struct slot_plan *plan, uint32_t holder, uin
 /* was_moving: a move of the slot runs, or this plan has ended it. Silos see that end before the next move begins. */
 static void step_slot(struct slot_plan *plan, uint32_t index, bool was_moving)
 {
-    const struct home_scene *scene = plan->scene;
+    const struct home_plan_input *scene = plan->scene;
     struct home_slot *slot = &plan->slots[index];
     uint32_t holder = plan->holders[index], goal = plan->goals[index];
 
@@ -539,7 +540,7 @@ static void step_slot(struct slot_plan *plan, uint32_t index, bool was_moving)
     }
 }
 
-qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME_SLOTS])
+qvt_status home_plan(const struct home_plan_input *scene, struct home_slot slots[HOME_SLOTS])
 {
     bool was_moving[HOME_SLOTS];
     struct slot_plan *plan = calloc(1, sizeof *plan + scene->silo_count * sizeof plan->tallies[0]);

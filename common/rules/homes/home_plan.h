@@ -44,7 +44,7 @@ struct home_silo {
     uint32_t pace; /* if the scene is paced: how many of its slots may move away at a time (rules/homes/home_pace.h) */
 };
 
-struct home_scene {
+struct home_plan_input {
     struct home_silo *silos; /* in ascending order of incarnations; all that the slots name are among them */
     uint32_t silo_count;
     uint64_t rollout;             /* orders the slots of the shares, as for rollout_rank */
@@ -64,18 +64,19 @@ struct home_silo home_silo_make(uint64_t incarnation, const struct placement_can
                                 const struct placement_state *state);
 
 /* The silo with this incarnation, or NULL. */
-const struct home_silo *home_scene_find(const struct home_scene *scene, uint64_t incarnation);
+const struct home_silo *home_scene_find(const struct home_plan_input *scene, uint64_t incarnation);
 
 /* Whether the slot may move from its holder to the taker, and the plan would leave it there if it is pinned. If holder
  * is NULL, the schema of its states does not count. */
-bool home_plan_allows(const struct home_scene *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
+bool home_plan_allows(const struct home_plan_input *scene, const struct home_slot slots[HOME_SLOTS], uint32_t slot,
                       const struct home_silo *holder, const struct home_silo *taker);
 
 /* Whether the taker can read the giver's states, and no failed link is between them. Both have the same rank. */
-bool home_plan_may_give(const struct home_scene *scene, const struct home_silo *giver, const struct home_silo *taker);
+bool home_plan_may_give(const struct home_plan_input *scene, const struct home_silo *giver,
+                        const struct home_silo *taker);
 
 /* Gives away the slots of silos that are gone, and begins moves. NO_MEMORY leaves the slots as they were. */
-QVT_MUST_CHECK qvt_status home_plan(const struct home_scene *scene, struct home_slot slots[HOME_SLOTS]);
+QVT_MUST_CHECK qvt_status home_plan(const struct home_plan_input *scene, struct home_slot slots[HOME_SLOTS]);
 
 /* Ends a move: the target becomes the holder. */
 void home_slot_hand_over(struct home_slot *slot);

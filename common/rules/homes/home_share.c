@@ -8,7 +8,7 @@ enum claim { CLAIM_IS_THERE, CLAIM_MUST_MOVE, CLAIM_NONE, CLAIMS };
 
 /* A slot in the share of another build is beyond that share, because the slots within it were chosen first. A slot of a
  * build without a share moves too. If it went to the current build, that one would get more than its share. */
-static enum claim claim_of(const struct home_scene *scene, const struct home_slot *slot, enum home_rank rank)
+static enum claim claim_of(const struct home_plan_input *scene, const struct home_slot *slot, enum home_rank rank)
 {
     const struct home_silo *silo = home_scene_find(scene, slot->target != 0 ? slot->target : slot->holder);
     if (silo != NULL && silo->rank == rank) {
@@ -20,7 +20,7 @@ static enum claim claim_of(const struct home_scene *scene, const struct home_slo
 
 /* How many slots the silos of this rank that are waiting (rules/homes/home_joins.h) can expect from the next silos that
  * leave. */
-static uint32_t count_slots_of_waiting_silos(const struct home_scene *scene, enum home_rank rank)
+static uint32_t count_slots_of_waiting_silos(const struct home_plan_input *scene, enum home_rank rank)
 {
     uint32_t waiting = 0, serving = 0;
     for (const struct home_silo *silo = scene->silos; silo < scene->silos + scene->silo_count; silo++) {
@@ -30,7 +30,7 @@ static uint32_t count_slots_of_waiting_silos(const struct home_scene *scene, enu
     return serving == 0 ? 0 : waiting * (HOME_SLOTS / serving + 1);
 }
 
-void home_share_choose(const struct home_scene *scene, const struct home_slot slots[HOME_SLOTS],
+void home_share_choose(const struct home_plan_input *scene, const struct home_slot slots[HOME_SLOTS],
                        enum home_rank wanted[HOME_SLOTS])
 {
     uint16_t order[HOME_SLOTS];

@@ -7,7 +7,7 @@
  * build that nobody has seen. */
 #define FIX_SHOWS_WITHIN_US INT64_C(15000000)
 
-static enum proto_earlier_users find_next_state(const struct earlier_question *question)
+static enum proto_earlier_users find_next_state(const struct earlier_wait_input *question)
 {
     const bool is_awaited = question->recorded == EARLIER_USERS_AWAITED;
     const bool is_fix = question->is_fix && (!is_awaited || question->waited_us < FIX_SHOWS_WITHIN_US);
@@ -22,7 +22,7 @@ static enum proto_earlier_users find_next_state(const struct earlier_question *q
     return EARLIER_USERS_AWAITED;
 }
 
-struct earlier_wait earlier_wait_decide(const struct earlier_question *question)
+struct earlier_wait earlier_wait_decide(const struct earlier_wait_input *question)
 {
     if (question->recorded == EARLIER_USERS_MOVED) {
         return (struct earlier_wait){.state = EARLIER_USERS_MOVED};

@@ -12,7 +12,7 @@
  * the calls of the users who have moved. */
 #define EARLIER_STEP_MIN_US INT64_C(10000000)
 
-struct earlier_question {
+struct earlier_wait_input {
     enum proto_earlier_users recorded;
     int64_t voted_us;  /* for how long users have been able to vote in this rollout */
     int64_t waited_us; /* since the step's time was over; negative: it is not over */
@@ -31,6 +31,6 @@ struct earlier_wait {
     int64_t left_us;  /* until the limit */
 };
 
-struct earlier_wait earlier_wait_decide(const struct earlier_question *question);
+struct earlier_wait earlier_wait_decide(const struct earlier_wait_input *question);
 
 #endif

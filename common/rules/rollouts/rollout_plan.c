@@ -21,7 +21,7 @@ uint32_t rollout_silos_counted(const struct rollout_plan_type *type)
 
 /* Names the type that lacks the most silos for this share; if none lacks any, the one that has the fewest. Returns how
  * many it lacks. */
-static uint32_t find_scarcest(const struct rollout_plan_question *question, uint32_t basis_points,
+static uint32_t find_scarcest(const struct rollout_plan_input *question, uint32_t basis_points,
                               struct rollout_plan *plan)
 {
     uint32_t most = 0;
@@ -41,7 +41,7 @@ static uint32_t find_scarcest(const struct rollout_plan_question *question, uint
 }
 
 /* The share that the target's silos of all types can carry, up to that of the next step. It never shrinks. */
-static uint32_t find_carried_share(const struct rollout_plan_question *question)
+static uint32_t find_carried_share(const struct rollout_plan_input *question)
 {
     uint32_t share = question->next_basis_points;
     for (size_t i = 0; i < question->count; i++) {
@@ -52,7 +52,7 @@ static uint32_t find_carried_share(const struct rollout_plan_question *question)
 }
 
 /* Names the first type that has one of the flags. */
-static bool find_flagged_type(const struct rollout_plan_question *question, unsigned flags, struct rollout_plan *plan)
+static bool find_flagged_type(const struct rollout_plan_input *question, unsigned flags, struct rollout_plan *plan)
 {
     for (size_t i = 0; i < question->count; i++) {
         if ((question->types[i].flags & flags) != 0) {
@@ -64,7 +64,7 @@ static bool find_flagged_type(const struct rollout_plan_question *question, unsi
 }
 
 /* A missing version comes first, because it causes failed calls. Votes are next, because they name an endpoint. */
-static bool find_fault(const struct rollout_plan_question *question, struct rollout_plan *plan)
+static bool find_fault(const struct rollout_plan_input *question, struct rollout_plan *plan)
 {
     static const enum rollout_flag faults[] = {ROLLOUT_FINDS_NO_VERSION, ROLLOUT_OUTVOTED, ROLLOUT_WORSE,
                                                ROLLOUT_CRASHES};
@@ -79,7 +79,7 @@ static bool find_fault(const struct rollout_plan_question *question, struct roll
 }
 
 /* An objection to the target version stops the rollout at once, even if the step has time left. */
-static bool find_objection(const struct rollout_plan_question *question, struct rollout_plan *plan)
+static bool find_objection(const struct rollout_plan_input *question, struct rollout_plan *plan)
 {
     if (find_flagged_type(question, ROLLOUT_LACKS_STATES, plan)) {
         plan->next = ROLLOUT_FREEZES;
@@ -95,7 +95,7 @@ static bool find_objection(const struct rollout_plan_question *question, struct 
 }
 
 /* Why the step of a running rollout has not passed, or why its share must stay. */
-static enum rollout_wait find_wait(const struct rollout_plan_question *question, bool lacks_silos,
+static enum rollout_wait find_wait(const struct rollout_plan_input *question, bool lacks_silos,
                                    struct rollout_plan *plan)
 {
     if (question->shares_address) {
@@ -153,7 +153,7 @@ static enum rollout_wait find_wait(const struct rollout_plan_question *question,
     return question->lacks_approval ? ROLLOUT_WAITS_FOR_APPROVAL : ROLLOUT_WAITS_FOR_NOTHING;
 }
 
-static void pass_step(const struct rollout_plan_question *question, struct rollout_plan *plan)
+static void pass_step(const struct rollout_plan_input *question, struct rollout_plan *plan)
 {
     if (question->next_basis_points == 0 || find_scarcest(question, question->next_basis_points, plan) == 0) {
         plan->next = ROLLOUT_STEPS;
@@ -165,14 +165,14 @@ static void pass_step(const struct rollout_plan_question *question, struct rollo
     plan->next = !question->has_passed || plan->basis_points > question->basis_points ? ROLLOUT_GROWS : ROLLOUT_STAYS;
 }
 
-uint32_t rollout_share_ahead(const struct rollout_plan_question *question)
+uint32_t rollout_share_ahead(const struct rollout_plan_input *question)
 {
     return question->has_passed ? question->next_basis_points : question->step_basis_points;
 }
 
 /* Each silo of the current version gets its even share. The target keeps some actors, because its calls are needed too.
  * A version that cannot read the target's states gets none. */
-uint32_t rollout_control_share(const struct rollout_plan_question *question)
+uint32_t rollout_control_share(const struct rollout_plan_input *question)
 {
     uint32_t least = 0;
     for (size_t i = 0; question->step_basis_points == ROLLOUT_BASIS_POINTS_ALL && i < question->count; i++) {
@@ -189,7 +189,7 @@ uint32_t rollout_control_share(const struct rollout_plan_question *question)
     return least;
 }
 
-struct rollout_plan rollout_plan_make(const struct rollout_plan_question *question)
+struct rollout_plan rollout_plan_make(const struct rollout_plan_input *question)
 {
     struct rollout_plan plan = {.next = ROLLOUT_STAYS, .basis_points = question->basis_points};
     bool lacks_silos = find_scarcest(question, rollout_share_ahead(question), &plan) > 0;

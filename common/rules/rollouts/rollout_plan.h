@@ -57,7 +57,7 @@ struct rollout_plan_type {
     unsigned flags; /* enum rollout_flag */
 };
 
-struct rollout_plan_question {
+struct rollout_plan_input {
     enum proto_rollout_state state;
     uint32_t step_basis_points; /* the share of this step */
     uint32_t next_basis_points; /* the share of the next step; 0: the last one runs */
@@ -147,12 +147,12 @@ uint32_t rollout_silos_needed(const struct rollout_plan_type *type, uint32_t bas
 uint32_t rollout_silos_counted(const struct rollout_plan_type *type);
 
 /* The share that the target needs silos for: that of the step, or that of the next one if the step has passed. */
-uint32_t rollout_share_ahead(const struct rollout_plan_question *question);
+uint32_t rollout_share_ahead(const struct rollout_plan_input *question);
 
 /* The share that the current version gets back as a control if there is a suspicion. It is 0 except in the step of
  * 100 %. */
-uint32_t rollout_control_share(const struct rollout_plan_question *question);
+uint32_t rollout_control_share(const struct rollout_plan_input *question);
 
-struct rollout_plan rollout_plan_make(const struct rollout_plan_question *question);
+struct rollout_plan rollout_plan_make(const struct rollout_plan_input *question);
 
 #endif

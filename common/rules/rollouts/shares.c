@@ -107,7 +107,7 @@ static bool has_carried_all(const struct build *build, uint32_t silos)
 /* ---- rounds ---- */
 
 /* What a build is in the rounds. These are bits, so that a round can serve several of them. */
-enum part {
+enum build_role {
     CURRENT = 1,
     REVERTED_TO = 2,
     STANDBY = 4,
@@ -120,7 +120,7 @@ enum part {
     PROVEN = CURRENT | REVERTED_TO | STANDBY
 };
 
-struct giving {
+struct share_allocation {
     struct lineup *lineup;
     uint32_t left;
     unsigned parts[LINEUP_BUILDS_MAX]; /* 0: the build gets nothing */
@@ -158,27 +158,27 @@ static unsigned part_of(const struct lineup *lineup, const struct build *build)
 }
 
 /* If all silos are suspect, finds offer them, so they count then. */
-static void begin(struct giving *giving, struct lineup *lineup)
+static void begin(struct share_allocation *allocation, struct lineup *lineup)
 {
     bool has_eligible = false;
-    *giving = (struct giving){.lineup = lineup, .left = ALL};
+    *allocation = (struct share_allocation){.lineup = lineup, .left = ALL};
     for (uint32_t i = 0; i < lineup->count; i++) {
         lineup->builds[i].basis_points = 0;
-        giving->parts[i] = part_of(lineup, &lineup->builds[i]);
-        has_eligible = has_eligible || (giving->parts[i] != 0 && lineup->builds[i].silos.eligible > 0);
+        allocation->parts[i] = part_of(lineup, &lineup->builds[i]);
+        has_eligible = has_eligible || (allocation->parts[i] != 0 && lineup->builds[i].silos.eligible > 0);
     }
 
     for (uint32_t i = 0; i < lineup->count; i++) {
-        giving->silos[i] = has_eligible ? lineup->builds[i].silos.eligible : lineup->builds[i].silos.offered;
+        allocation->silos[i] = has_eligible ? lineup->builds[i].silos.eligible : lineup->builds[i].silos.offered;
     }
 }
 
-static uint32_t count_silos(const struct giving *giving, unsigned parts)
+static uint32_t count_silos(const struct share_allocation *allocation, unsigned parts)
 {
     uint32_t silos = 0;
-    for (uint32_t i = 0; i < giving->lineup->count; i++) {
-        if ((giving->parts[i] & parts) != 0) {
-            silos += giving->silos[i];
+    for (uint32_t i = 0; i < allocation->lineup->count; i++) {
+        if ((allocation->parts[i] & parts) != 0) {
+            silos += allocation->silos[i];
         }
     }
     return silos;
@@ -198,98 +198,99 @@ static uint32_t capacity_of_build(const struct lineup *lineup, const struct buil
 }
 
 /* Divides a share among the builds of these parts, by their silos. */
-static void divide(struct giving *giving, unsigned parts, uint32_t share)
+static void divide(struct share_allocation *allocation, unsigned parts, uint32_t share)
 {
-    uint32_t silos = count_silos(giving, parts);
-    for (uint32_t i = 0; i < giving->lineup->count && silos > 0; i++) {
-        if ((giving->parts[i] & parts) != 0) {
-            uint32_t given = (uint32_t)((uint64_t)share * giving->silos[i] / silos);
-            giving->lineup->builds[i].basis_points += given;
-            giving->left -= given;
+    uint32_t silos = count_silos(allocation, parts);
+    for (uint32_t i = 0; i < allocation->lineup->count && silos > 0; i++) {
+        if ((allocation->parts[i] & parts) != 0) {
+            uint32_t given = (uint32_t)((uint64_t)share * allocation->silos[i] / silos);
+            allocation->lineup->builds[i].basis_points += given;
+            allocation->left -= given;
             share -= given;
-            silos -= giving->silos[i];
+            silos -= allocation->silos[i];
         }
     }
 }
 
 /* Gives the builds of these parts at most this share, within the limit of load. */
-static void give(struct giving *giving, unsigned parts, uint32_t most)
+static void give(struct share_allocation *allocation, unsigned parts, uint32_t most)
 {
-    uint32_t room = capacity_of(giving->lineup, count_silos(giving, parts));
-    for (uint32_t i = 0; i < giving->lineup->count; i++) {
-        if ((giving->parts[i] & parts) != 0 && has_carried_all(&giving->lineup->builds[i], giving->silos[i])) {
+    uint32_t room = capacity_of(allocation->lineup, count_silos(allocation, parts));
+    for (uint32_t i = 0; i < allocation->lineup->count; i++) {
+        if ((allocation->parts[i] & parts) != 0 &&
+            has_carried_all(&allocation->lineup->builds[i], allocation->silos[i])) {
             room = ALL;
         }
     }
 
-    for (uint32_t i = 0; i < giving->lineup->count; i++) {
-        if ((giving->parts[i] & parts) != 0) {
-            room -= min_u32(giving->lineup->builds[i].basis_points, room);
+    for (uint32_t i = 0; i < allocation->lineup->count; i++) {
+        if ((allocation->parts[i] & parts) != 0) {
+            room -= min_u32(allocation->lineup->builds[i].basis_points, room);
         }
     }
 
-    divide(giving, parts, min_u32(min_u32(most, room), giving->left));
+    divide(allocation, parts, min_u32(min_u32(most, room), allocation->left));
 }
 
 /* Actors of a one-way rollout cannot go back, so its target keeps its share whatever the load. */
-static void give_rounds(struct giving *giving)
+static void give_rounds(struct share_allocation *allocation)
 {
-    const struct lineup *lineup = giving->lineup;
+    const struct lineup *lineup = allocation->lineup;
     if (lineup->rollout.is_one_way) {
-        divide(giving, TARGET | FROZEN, lineup->rollout.basis_points);
+        divide(allocation, TARGET | FROZEN, lineup->rollout.basis_points);
     } else {
-        give(giving, TARGET | FROZEN, lineup->rollout.basis_points);
+        give(allocation, TARGET | FROZEN, lineup->rollout.basis_points);
     }
 
-    bool is_short =
-        lineup->is_settling || shares_is_short(load_size_of(lineup), giving->left, count_silos(giving, CURRENT));
-    give(giving, is_short ? CURRENT | REVERTED_TO : CURRENT, ALL);
-    give(giving, STANDBY, ALL);
-    give(giving, UNTRIED, ALL);
-    give(giving, TARGET, ALL);
-    give(giving, FROZEN | REJECTED, ALL);
+    bool is_short = lineup->is_settling ||
+                    shares_is_short(load_size_of(lineup), allocation->left, count_silos(allocation, CURRENT));
+    give(allocation, is_short ? CURRENT | REVERTED_TO : CURRENT, ALL);
+    give(allocation, STANDBY, ALL);
+    give(allocation, UNTRIED, ALL);
+    give(allocation, TARGET, ALL);
+    give(allocation, FROZEN | REJECTED, ALL);
 
     /* If actors are still left, the limit of load cannot be kept. */
-    divide(giving, ~(unsigned)(LAST_RESORT | FOR_TESTERS), giving->left);
-    divide(giving, LAST_RESORT, giving->left);
-    divide(giving, FOR_TESTERS, giving->left);
+    divide(allocation, ~(unsigned)(LAST_RESORT | FOR_TESTERS), allocation->left);
+    divide(allocation, LAST_RESORT, allocation->left);
+    divide(allocation, FOR_TESTERS, allocation->left);
     if (lineup_current(lineup) != NULL) {
-        giving->lineup->builds[0].basis_points += giving->left;
+        allocation->lineup->builds[0].basis_points += allocation->left;
     }
 }
 
 void shares_give(struct lineup *lineup)
 {
-    struct giving giving;
-    begin(&giving, lineup);
-    give_rounds(&giving);
+    struct share_allocation allocation;
+    begin(&allocation, lineup);
+    give_rounds(&allocation);
 }
 
 /* ---- two builds ---- */
 
 /* Returns the index of the most trusted build that can carry the actors outside the target's share. If none can, it is
  * that of the build with the most silos. Returns lineup->count if no other build may get actors. */
-static uint32_t pick_carrier(const struct giving *giving)
+static uint32_t pick_carrier(const struct share_allocation *allocation)
 {
-    const struct lineup *lineup = giving->lineup;
-    uint32_t taken = capacity_of(lineup, count_silos(giving, TARGET | FROZEN));
+    const struct lineup *lineup = allocation->lineup;
+    uint32_t taken = capacity_of(lineup, count_silos(allocation, TARGET | FROZEN));
     uint32_t rest = ALL - min_u32(taken, lineup->rollout.basis_points);
 
     uint32_t largest = lineup->count;
     for (uint32_t i = 0; i < lineup->count; i++) {
-        if ((giving->parts[i] & (PROVEN | UNTRIED | REJECTED)) == 0) {
+        if ((allocation->parts[i] & (PROVEN | UNTRIED | REJECTED)) == 0) {
             continue;
         }
         /* The target's silos come before those of a rejected build. */
-        if (giving->parts[i] == REJECTED && largest < lineup->count && count_silos(giving, TARGET) > 0 &&
-            capacity_of(lineup, giving->silos[largest] + count_silos(giving, TARGET)) == ALL) {
+        if (allocation->parts[i] == REJECTED && largest < lineup->count && count_silos(allocation, TARGET) > 0 &&
+            capacity_of(lineup, allocation->silos[largest] + count_silos(allocation, TARGET)) == ALL) {
             break;
         }
 
-        if (capacity_of_build(lineup, &lineup->builds[i], giving->silos[i]) >= rest) {
+        if (capacity_of_build(lineup, &lineup->builds[i], allocation->silos[i]) >= rest) {
             return i;
         }
-        if (largest == lineup->count || giving->silos[i] > giving->silos[largest]) {
+        if (largest == lineup->count || allocation->silos[i] > allocation->silos[largest]) {
             largest = i;
         }
     }
@@ -299,17 +300,18 @@ static uint32_t pick_carrier(const struct giving *giving)
 /* Looks at the builds that can carry all actors together with the current one, and returns the index of the one with
  * the largest share. If none can, it chooses the build with the most silos. The builds must have their shares. Returns
  * lineup->count if the current build needs no help. */
-static uint32_t pick_helper(const struct giving *giving)
+static uint32_t pick_helper(const struct share_allocation *allocation)
 {
-    const struct lineup *lineup = giving->lineup;
+    const struct lineup *lineup = allocation->lineup;
     const bool has_current = lineup_current(lineup) != NULL;
     uint32_t best = lineup->count;
     uint64_t most = 0;
 
     for (uint32_t i = has_current; i < lineup->count && !(has_current && lineup->builds[0].basis_points == ALL); i++) {
         const uint32_t share = lineup->builds[i].basis_points;
-        const uint32_t silos = share > 0 || (giving->parts[i] & ~(unsigned)LAST_RESORT) != 0 ? giving->silos[i] : 0;
-        const bool carries = silos > 0 && capacity_of(lineup, count_silos(giving, CURRENT) + silos) == ALL;
+        const uint32_t silos =
+            share > 0 || (allocation->parts[i] & ~(unsigned)LAST_RESORT) != 0 ? allocation->silos[i] : 0;
+        const bool carries = silos > 0 && capacity_of(lineup, count_silos(allocation, CURRENT) + silos) == ALL;
         const uint64_t merit = carries ? (uint64_t)UINT32_MAX + 1 + share : silos;
         if (merit > most) {
             best = i;
@@ -321,25 +323,25 @@ static uint32_t pick_helper(const struct giving *giving)
 
 const struct build *shares_give_to_two(struct lineup *lineup)
 {
-    struct giving giving;
+    struct share_allocation allocation;
     const struct build *first = lineup_is_open(lineup) ? lineup_target(lineup) : lineup_current(lineup);
-    begin(&giving, lineup);
-    give_rounds(&giving);
+    begin(&allocation, lineup);
+    give_rounds(&allocation);
     uint32_t second;
     if (lineup_is_open(lineup)) {
-        second = pick_carrier(&giving);
+        second = pick_carrier(&allocation);
     } else {
-        second = pick_helper(&giving);
+        second = pick_helper(&allocation);
     }
 
     /* The second pass gives shares only to these two builds. */
-    begin(&giving, lineup);
+    begin(&allocation, lineup);
     for (uint32_t i = 0; i < lineup->count; i++) {
         if (i != second && &lineup->builds[i] != first) {
-            giving.parts[i] = 0;
+            allocation.parts[i] = 0;
         }
     }
-    give_rounds(&giving);
+    give_rounds(&allocation);
     return second < lineup->count ? &lineup->builds[second] : NULL;
 }
 

@@ -40,7 +40,7 @@ static const qvt_rpc_method *const METHOD =
     &quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_FIND_COMPATIBLE_SILOS];
 
 /* The silos that have the type, and what placement_answer says of them. The arrays lie in api->candidates. */
-struct choice {
+struct placement_result {
     uint32_t count;
     uint32_t chosen;
     enum proto_empty_reason empty;
@@ -54,7 +54,7 @@ struct choice {
 
 /* ---- place ---- */
 
-static qvt_status reserve_choice(struct choice *choice, struct buf *memory)
+static qvt_status reserve_choice(struct placement_result *choice, struct buf *memory)
 {
     const size_t each = sizeof(*choice->candidates) + sizeof(*choice->hosts) + sizeof(*choice->dropped) +
                         sizeof(*choice->order) + sizeof(*choice->drops);
@@ -68,7 +68,7 @@ static qvt_status reserve_choice(struct choice *choice, struct buf *memory)
     return QVT_OK;
 }
 
-qvt_status find_read_question(const struct read *read, const find_request *request, struct placement_asked *out,
+qvt_status find_read_question(const struct read *read, const find_request *request, struct parsed_question *out,
                               qvt_error *error)
 {
     struct placement_rules rules;
@@ -94,7 +94,7 @@ qvt_status find_read_question(const struct read *read, const find_request *reque
 }
 
 static qvt_status choose_silos(const struct read *read, const struct placement_question *question,
-                               const find_request *request, struct choice *out, qvt_error *error)
+                               const find_request *request, struct placement_result *out, qvt_error *error)
 {
     if (reserve_choice(out, &read->api->candidates) != QVT_OK) {
         (void)qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
@@ -123,7 +123,7 @@ static int compare_hosts(const void *a, const void *b)
 }
 
 /* Sorts by silo id, so that the same question has the same answer on every replica. */
-static void encode_dropped_silos(struct encoder *encoder, const struct choice *choice)
+static void encode_dropped_silos(struct encoder *encoder, const struct placement_result *choice)
 {
     size_t count = 0;
     for (uint32_t i = 0; i < choice->count; i++) {
@@ -139,7 +139,7 @@ static void encode_dropped_silos(struct encoder *encoder, const struct choice *c
     }
 }
 
-static void encode_choice(struct encoder *encoder, const struct choice *choice, bool explain)
+static void encode_choice(struct encoder *encoder, const struct placement_result *choice, bool explain)
 {
     for (uint32_t i = 0; i < choice->chosen; i++) {
         const struct mirror_host *host = &choice->hosts[choice->order[i]];
@@ -193,7 +193,7 @@ static qvt_status find_silos(struct read *read, const find_request *request, con
                              qvt_error *error)
 {
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    struct choice choice = {.count = mirror_candidate_count(read->mirror, actor_type)};
+    struct placement_result choice = {.count = mirror_candidate_count(read->mirror, actor_type)};
     if (choice.count > read->api->silos_a_turn) {
         return find_many(read, request, question, error);
     }
@@ -225,7 +225,7 @@ static void cache_and_count(struct read *read, const find_request *request)
 static qvt_status answer_find(struct read *read, const void *message, qvt_error *error)
 {
     const find_request *request = message;
-    struct placement_asked asked;
+    struct parsed_question asked;
     QVT_TRY(find_read_question(read, request, &asked, error));
     if (takes_random_slot(request)) {
         placement_ask_for_slot(&asked.question, (uint32_t)(entropy_u64(read->api->options.entropy) % ROLLOUT_SLOTS));

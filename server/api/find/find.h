@@ -8,6 +8,6 @@
 /* Makes the question from the request, and from the policy and state of its type. INVALID_ARGUMENT. */
 QVT_MUST_CHECK qvt_status find_read_question(const struct read *read,
                                              const Quark__Version__V1__FindCompatibleSilosRequest *request,
-                                             struct placement_asked *out, qvt_error *error);
+                                             struct parsed_question *out, qvt_error *error);
 
 #endif

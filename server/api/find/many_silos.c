@@ -115,7 +115,7 @@ struct grouped_silo {
 };
 
 /* A find among many silos. Its arrays and texts lie in `memory`. */
-struct many {
+struct large_find {
     struct read_rest rest;
     struct arena memory;
     struct group *groups; /* best first; those that were dropped come last */
@@ -134,7 +134,7 @@ struct many {
 };
 
 /* What placement says of the groups. */
-struct judged {
+struct group_placement {
     uint32_t count;
     uint32_t chosen;
     struct placement_candidate *candidates;
@@ -145,170 +145,174 @@ struct judged {
 
 /* ---- judging ---- */
 
-static qvt_status judge_groups(struct many *many, const struct read *read, const struct placement_question *question,
-                               qvt_slice actor_type, struct judged *out)
+static qvt_status judge_groups(struct large_find *find, const struct read *read,
+                               const struct placement_question *question, qvt_slice actor_type,
+                               struct group_placement *out)
 {
     struct placement_question unlimited = *question;
     size_t count = mirror_group_count(read->mirror, actor_type);
     unlimited.limit = 0;
 
     out->count = (uint32_t)count;
-    out->candidates = arena_alloc(&many->memory, count * sizeof(*out->candidates));
-    out->groups = arena_alloc(&many->memory, count * sizeof(*out->groups));
-    out->order = arena_alloc(&many->memory, count * sizeof(*out->order));
-    out->drops = arena_alloc(&many->memory, count * sizeof(*out->drops));
+    out->candidates = arena_alloc(&find->memory, count * sizeof(*out->candidates));
+    out->groups = arena_alloc(&find->memory, count * sizeof(*out->groups));
+    out->order = arena_alloc(&find->memory, count * sizeof(*out->order));
+    out->drops = arena_alloc(&find->memory, count * sizeof(*out->drops));
     if (out->candidates == NULL || out->groups == NULL || out->order == NULL || out->drops == NULL) {
         return QVT_NO_MEMORY;
     }
 
     mirror_groups(read->mirror, actor_type, out->candidates, out->groups);
-    placement_answer(&unlimited, out->candidates, out->count, out->order, out->drops, &out->chosen, &many->empty);
-    many->other_version = placement_is_other_version(&unlimited, out->candidates, out->order, out->chosen);
+    placement_answer(&unlimited, out->candidates, out->count, out->order, out->drops, &out->chosen, &find->empty);
+    find->other_version = placement_is_other_version(&unlimited, out->candidates, out->order, out->chosen);
     return QVT_OK;
 }
 
 /* ---- the groups in order ---- */
 
-static qvt_slice copy_text(struct many *many, qvt_slice text)
+static qvt_slice copy_text(struct large_find *find, qvt_slice text)
 {
-    const char *copied = arena_copy_text(&many->memory, text);
+    const char *copied = arena_copy_text(&find->memory, text);
     return qvt_slice_make(copied, copied == NULL ? 0 : text.len);
 }
 
 /* The mirror may forget the version before the answer is complete. */
-static qvt_status copy_version(struct many *many, const struct mirror_version *version, struct mirror_version *out)
+static qvt_status copy_version(struct large_find *find, const struct mirror_version *version,
+                               struct mirror_version *out)
 {
-    out->plain = copy_text(many, version->plain);
+    out->plain = copy_text(find, version->plain);
     out->text = out->plain;
     if (version->text.data != version->plain.data) {
-        out->text = copy_text(many, version->text);
+        out->text = copy_text(find, version->text);
     }
     return out->plain.data == NULL || out->text.data == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-static qvt_status add_group(struct many *many, const struct judged *judged, uint32_t index, uint32_t most)
+static qvt_status add_group(struct large_find *find, const struct group_placement *placement, uint32_t index,
+                            uint32_t most)
 {
-    const struct mirror_group *from = &judged->groups[index];
-    struct group *group = &many->groups[many->group_count];
+    const struct mirror_group *from = &placement->groups[index];
+    struct group *group = &find->groups[find->group_count];
     uint32_t count = min_u32(from->count, most);
-    const struct mirror_silo **silos = arena_alloc(&many->memory, (count + (size_t)1) * sizeof(*silos));
+    const struct mirror_silo **silos = arena_alloc(&find->memory, (count + (size_t)1) * sizeof(*silos));
     if (silos == NULL) {
         return QVT_NO_MEMORY;
     }
 
     count = mirror_group_silos(from, count, silos);
-    *group = (struct group){.silos = {silos, silos + count, many->group_count}, .drop = judged->drops[index]};
-    many->group_count++;
-    return copy_version(many, from->version, &group->version);
+    *group = (struct group){.silos = {silos, silos + count, find->group_count}, .drop = placement->drops[index]};
+    find->group_count++;
+    return copy_version(find, from->version, &group->version);
 }
 
-static qvt_status add_chosen(struct many *many, const struct judged *judged, const struct placement_question *question)
+static qvt_status add_chosen(struct large_find *find, const struct group_placement *placement,
+                             const struct placement_question *question)
 {
-    uint32_t most = many->explain ? UINT32_MAX : many->left;
-    for (uint32_t i = 0; i < judged->chosen; i++) {
-        const struct placement_candidate *own = &judged->candidates[judged->order[i]];
-        QVT_TRY(add_group(many, judged, judged->order[i], most));
+    uint32_t most = find->explain ? UINT32_MAX : find->left;
+    for (uint32_t i = 0; i < placement->chosen; i++) {
+        const struct placement_candidate *own = &placement->candidates[placement->order[i]];
+        QVT_TRY(add_group(find, placement, placement->order[i], most));
         if (i > 0) {
-            bool is_tie = placement_is_tie(question, &judged->candidates[judged->order[i - 1]], own);
-            many->groups[i].rank = many->groups[i - 1].rank;
+            bool is_tie = placement_is_tie(question, &placement->candidates[placement->order[i - 1]], own);
+            find->groups[i].rank = find->groups[i - 1].rank;
             if (!is_tie) {
-                many->groups[i].rank++;
+                find->groups[i].rank++;
             }
         }
     }
 
-    many->kept = many->group_count;
+    find->kept = find->group_count;
     return QVT_OK;
 }
 
-static qvt_status add_dropped_groups(struct many *many, const struct judged *judged)
+static qvt_status add_dropped_groups(struct large_find *find, const struct group_placement *placement)
 {
-    for (uint32_t i = 0; many->explain && i < judged->count; i++) {
-        if (judged->drops[i] != DROP_REASON_UNSPECIFIED) {
-            QVT_TRY(add_group(many, judged, i, UINT32_MAX));
+    for (uint32_t i = 0; find->explain && i < placement->count; i++) {
+        if (placement->drops[i] != DROP_REASON_UNSPECIFIED) {
+            QVT_TRY(add_group(find, placement, i, UINT32_MAX));
         }
     }
     return QVT_OK;
 }
 
-static qvt_status prepare_groups(struct many *many, const struct judged *judged,
+static qvt_status prepare_groups(struct large_find *find, const struct group_placement *placement,
                                  const struct placement_question *question)
 {
-    many->groups = arena_alloc(&many->memory, judged->count * sizeof(*many->groups));
-    many->merge.lists = arena_alloc(&many->memory, judged->count * sizeof(*many->merge.lists));
-    if (many->groups == NULL || many->merge.lists == NULL) {
+    find->groups = arena_alloc(&find->memory, placement->count * sizeof(*find->groups));
+    find->merge.lists = arena_alloc(&find->memory, placement->count * sizeof(*find->merge.lists));
+    if (find->groups == NULL || find->merge.lists == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    QVT_TRY(add_chosen(many, judged, question));
-    return add_dropped_groups(many, judged);
+    QVT_TRY(add_chosen(find, placement, question));
+    return add_dropped_groups(find, placement);
 }
 
 /* ---- the answer ---- */
 
 /* Adds the groups of the next rank to the merge, if it is empty. */
-static void load_rank(struct many *many)
+static void load_rank(struct large_find *find)
 {
-    size_t first = many->next;
-    while (many->merge.count == 0 && many->next < many->kept &&
-           many->groups[many->next].rank == many->groups[first].rank) {
-        many->next++;
+    size_t first = find->next;
+    while (find->merge.count == 0 && find->next < find->kept &&
+           find->groups[find->next].rank == find->groups[first].rank) {
+        find->next++;
     }
 
-    for (size_t i = first; i < many->next; i++) {
-        silo_merge_add(&many->merge, many->groups[i].silos);
+    for (size_t i = first; i < find->next; i++) {
+        silo_merge_add(&find->merge, find->groups[i].silos);
     }
 }
 
-static const struct mirror_silo *next_chosen(struct many *many, size_t *group_index)
+static const struct mirror_silo *next_chosen(struct large_find *find, size_t *group_index)
 {
-    if (many->route_next < many->route_count) {
-        *group_index = many->route[many->route_next].group_index;
-        return many->route[many->route_next++].silo;
+    if (find->route_next < find->route_count) {
+        *group_index = find->route[find->route_next].group_index;
+        return find->route[find->route_next++].silo;
     }
 
-    if (many->left == 0) {
+    if (find->left == 0) {
         return NULL;
     }
-    load_rank(many);
-    many->left--;
-    return silo_merge_next(&many->merge, group_index);
+    load_rank(find);
+    find->left--;
+    return silo_merge_next(&find->merge, group_index);
 }
 
 /* Chooses the route from the silos that the find offers first. Afterwards, all groups are outside the merge again. */
-static qvt_status choose_route(struct many *many, const struct judged *judged,
+static qvt_status choose_route(struct large_find *find, const struct group_placement *placement,
                                const struct placement_question *question)
 {
-    struct grouped_silo *best = arena_alloc(&many->memory, ROUTE_CHOICE_MAX * sizeof *best);
-    struct placement_candidate *candidates = arena_alloc(&many->memory, ROUTE_CHOICE_MAX * sizeof *candidates);
+    struct grouped_silo *best = arena_alloc(&find->memory, ROUTE_CHOICE_MAX * sizeof *best);
+    struct placement_candidate *candidates = arena_alloc(&find->memory, ROUTE_CHOICE_MAX * sizeof *candidates);
     uint32_t order[ROUTE_CHOICE_MAX];
     if (best == NULL || candidates == NULL) {
         return QVT_NO_MEMORY;
     }
 
     uint32_t count = 0;
-    for (struct grouped_silo next; (next.silo = next_chosen(many, &next.group_index)) != NULL; count++) {
+    for (struct grouped_silo next; (next.silo = next_chosen(find, &next.group_index)) != NULL; count++) {
         best[count] = next;
-        candidates[count] = judged->candidates[judged->order[next.group_index]];
+        candidates[count] = placement->candidates[placement->order[next.group_index]];
         candidates[count].silo_id = next.silo->id;
         order[count] = count;
     }
 
-    many->route_count = routes_order(question, candidates, order, count);
-    for (uint32_t i = 0; i < many->route_count; i++) {
-        many->route[i] = best[order[i]];
+    find->route_count = routes_order(question, candidates, order, count);
+    for (uint32_t i = 0; i < find->route_count; i++) {
+        find->route[i] = best[order[i]];
     }
 
-    many->left = 0;
-    many->next = 0;
-    many->merge.count = 0;
+    find->left = 0;
+    find->next = 0;
+    find->merge.count = 0;
     return QVT_OK;
 }
 
-static bool is_in_route(const struct many *many, const struct mirror_silo *silo)
+static bool is_in_route(const struct large_find *find, const struct mirror_silo *silo)
 {
-    for (uint32_t i = 0; i < many->route_count; i++) {
-        if (many->route[i].silo == silo) {
+    for (uint32_t i = 0; i < find->route_count; i++) {
+        if (find->route[i].silo == silo) {
             return true;
         }
     }
@@ -317,93 +321,93 @@ static bool is_in_route(const struct many *many, const struct mirror_silo *silo)
 
 /* Adds all silos that were not chosen to the merge. They come in order of their ids, so that every replica gives the
  * same answer. Those that the limit cut off are still in the merge. */
-static void begin_to_explain(struct many *many)
+static void begin_to_explain(struct large_find *find)
 {
-    for (size_t i = 0; i < many->kept; i++) {
-        many->groups[i].drop = DROP_REASON_LIMIT;
+    for (size_t i = 0; i < find->kept; i++) {
+        find->groups[i].drop = DROP_REASON_LIMIT;
     }
-    for (size_t i = many->next; many->explain && i < many->group_count; i++) {
-        silo_merge_add(&many->merge, many->groups[i].silos);
+    for (size_t i = find->next; find->explain && i < find->group_count; i++) {
+        silo_merge_add(&find->merge, find->groups[i].silos);
     }
-    many->is_explaining = true;
+    find->is_explaining = true;
 }
 
 /* Encodes the next silo. False: none was left, and the answer is complete. */
-static bool encode_silo(struct many *many, struct encoder *encoder)
+static bool encode_silo(struct large_find *find, struct encoder *encoder)
 {
     size_t group_index = 0;
-    if (!many->is_explaining) {
-        const struct mirror_silo *chosen = next_chosen(many, &group_index);
+    if (!find->is_explaining) {
+        const struct mirror_silo *chosen = next_chosen(find, &group_index);
         if (chosen != NULL) {
-            find_encode_chosen(encoder, chosen, &many->groups[group_index].version);
+            find_encode_chosen(encoder, chosen, &find->groups[group_index].version);
             return true;
         }
-        encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, many->empty);
-        begin_to_explain(many);
+        encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, find->empty);
+        begin_to_explain(find);
     }
 
-    if (many->explain) {
-        const struct mirror_silo *dropped = silo_merge_next(&many->merge, &group_index);
+    if (find->explain) {
+        const struct mirror_silo *dropped = silo_merge_next(&find->merge, &group_index);
         if (dropped != NULL) {
-            const struct group *group = &many->groups[group_index];
-            if (!is_in_route(many, dropped)) {
+            const struct group *group = &find->groups[group_index];
+            if (!is_in_route(find, dropped)) {
                 find_encode_dropped(encoder, dropped, &group->version, group->drop);
             }
             return true;
         }
     }
 
-    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, many->other_version);
+    encode_uint(encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_OTHER_VERSION, find->other_version);
     return false;
 }
 
 static qvt_status encode_next_silos(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
 {
-    struct many *many = (struct many *)rest;
+    struct large_find *find = (struct large_find *)rest;
     (void)error;
     for (uint32_t i = 0; i < read->api->silos_a_turn && !*is_done; i++) {
-        *is_done = !encode_silo(many, &read->encoder);
+        *is_done = !encode_silo(find, &read->encoder);
     }
     return QVT_OK;
 }
 
 static void free_large_find(struct read_rest *rest)
 {
-    struct many *many = (struct many *)rest;
-    arena_deinit(&many->memory);
-    free(many);
+    struct large_find *find = (struct large_find *)rest;
+    arena_deinit(&find->memory);
+    free(find);
 }
 
-static qvt_status prepare(struct many *many, const struct read *read,
+static qvt_status prepare(struct large_find *find, const struct read *read,
                           const Quark__Version__V1__FindCompatibleSilosRequest *request,
                           const struct placement_question *question)
 {
-    struct judged judged;
-    QVT_TRY(judge_groups(many, read, question, qvt_slice_text(request->actor_type), &judged));
+    struct group_placement placement;
+    QVT_TRY(judge_groups(find, read, question, qvt_slice_text(request->actor_type), &placement));
 
     if (request->pick) {
-        many->left = ROUTE_CHOICE_MAX;
-        QVT_TRY(prepare_groups(many, &judged, question));
-        return choose_route(many, &judged, question);
+        find->left = ROUTE_CHOICE_MAX;
+        QVT_TRY(prepare_groups(find, &placement, question));
+        return choose_route(find, &placement, question);
     }
-    many->left = question->limit == 0 ? UINT32_MAX : question->limit;
-    return prepare_groups(many, &judged, question);
+    find->left = question->limit == 0 ? UINT32_MAX : question->limit;
+    return prepare_groups(find, &placement, question);
 }
 
 qvt_status find_many(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
                      const struct placement_question *question, qvt_error *error)
 {
-    struct many *many = calloc(1, sizeof(*many));
-    if (many == NULL) {
+    struct large_find *find = calloc(1, sizeof(*find));
+    if (find == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
     }
-    many->rest = (struct read_rest){encode_next_silos, free_large_find};
-    many->explain = request->explain;
-    arena_init(&many->memory, SIZE_MAX);
+    find->rest = (struct read_rest){encode_next_silos, free_large_find};
+    find->explain = request->explain;
+    arena_init(&find->memory, SIZE_MAX);
 
-    if (prepare(many, read, request, question) != QVT_OK) {
-        free_large_find(&many->rest);
+    if (prepare(find, read, request, question) != QVT_OK) {
+        free_large_find(&find->rest);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
     }
-    return read_in_turns(read, &many->rest, error);
+    return read_in_turns(read, &find->rest, error);
 }

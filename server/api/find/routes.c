@@ -168,7 +168,7 @@ static qvt_status read_routes(struct read *read, const void *request, qvt_error 
     struct routes_call *call = read->plan->data;
     const Quark__Version__V1__FindCompatibleSilosRequest find = as_find(request);
     const qvt_slice actor_type = qvt_slice_text(find.actor_type);
-    struct placement_asked asked;
+    struct parsed_question asked;
     struct hosts hosts = {.count = 0};
     struct routes *routes = NULL;
     QVT_TRY(find_read_question(read, &find, &asked, error));

@@ -17,7 +17,7 @@
 
 /* A list under way. The key of an entry is "TYPE\0VERSION", "TYPE\0?RANGE" without a version, and "TYPE\0!" for a rest.
  * There are two buffers for keys, because the page still points to the last key while the next one is made. */
-struct listing {
+struct version_listing {
     struct page page;
     struct versions versions;
     bool unserved_only;
@@ -76,7 +76,8 @@ static bool read_key(qvt_slice key, qvt_slice actor_type, struct version *out)
     return semver_read(&out->semver, out->text);
 }
 
-static qvt_status make_key(struct listing *listing, qvt_slice actor_type, const struct version *version, qvt_slice *out)
+static qvt_status make_key(struct version_listing *listing, qvt_slice actor_type, const struct version *version,
+                           qvt_slice *out)
 {
     struct buf *key = &listing->keys[listing->turn++ % 2];
     buf_clear(key);
@@ -92,7 +93,7 @@ static qvt_status make_key(struct listing *listing, qvt_slice actor_type, const 
 }
 
 /* Adds the type's versions to the page. Sets *is_full if the page has ended. */
-static qvt_status list_type(struct listing *listing, qvt_slice actor_type, qvt_slice after, bool *is_full)
+static qvt_status list_type(struct version_listing *listing, qvt_slice actor_type, qvt_slice after, bool *is_full)
 {
     struct encoder *encoder = listing->page.encoder;
     struct version last;
@@ -155,7 +156,7 @@ static qvt_status sort_types(const struct versions *versions, qvt_slice first, q
     return QVT_OK;
 }
 
-static qvt_status list_types(struct listing *listing, qvt_slice only)
+static qvt_status list_types(struct version_listing *listing, qvt_slice only)
 {
     qvt_slice *types = NULL;
     size_t count = 0;
@@ -171,7 +172,7 @@ static qvt_status list_types(struct listing *listing, qvt_slice only)
 
 /* ---- ListVersions ---- */
 
-static qvt_status answer_list(struct read *read, struct listing *listing, qvt_slice only, qvt_error *error)
+static qvt_status answer_list(struct read *read, struct version_listing *listing, qvt_slice only, qvt_error *error)
 {
     struct demand *demand = finds_demand(read->cluster);
     listing->versions = (struct versions){.mirror = read->mirror, .demand = demand, .wall_us = demand_now_us(demand)};
@@ -190,7 +191,7 @@ static qvt_status answer_list(struct read *read, struct listing *listing, qvt_sl
 static qvt_status list_versions(struct read *read, const void *message, qvt_error *error)
 {
     const Quark__Version__V1__ListVersionsRequest *request = message;
-    struct listing listing = {.unserved_only = request->unserved_only};
+    struct version_listing listing = {.unserved_only = request->unserved_only};
     qvt_slice only = qvt_slice_text(request->actor_type);
     uint64_t fingerprint =
         page_fingerprint(read, PAGE_VERSIONS) ^ table_hash(only, PAGE_VERSIONS + (listing.unserved_only ? 1 : 0));

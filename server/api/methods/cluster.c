@@ -81,7 +81,7 @@ static void answer_list(struct api *api, qvt_rpc_unary *unary, const list_reques
 /* ---- linearizable lists of clusters ---- */
 
 /* Lives in the call's memory. */
-struct waiting_list {
+struct waiting_list_call {
     struct list link; /* in api->cluster_lists */
     qvt_rpc_unary *unary;
     const list_request *request;
@@ -91,7 +91,7 @@ struct waiting_list {
 bool cluster_lists_want_listing(const struct api *api)
 {
     struct list *last = api->cluster_lists.prev;
-    return last != &api->cluster_lists && LIST_ENTRY(last, struct waiting_list, link)->listing > api->listings;
+    return last != &api->cluster_lists && LIST_ENTRY(last, struct waiting_list_call, link)->listing > api->listings;
 }
 
 static bool is_loading(const struct api *api)
@@ -105,7 +105,7 @@ static bool is_loading(const struct api *api)
     return false;
 }
 
-static void answer_waiting_list(struct api *api, const struct waiting_list *waiting, const qvt_error *error)
+static void answer_waiting_list(struct api *api, const struct waiting_list_call *waiting, const qvt_error *error)
 {
     qvt_error silence;
     if (error == NULL && api->list_outage.since_us != 0) {
@@ -123,7 +123,7 @@ static void answer_waiting_list(struct api *api, const struct waiting_list *wait
 void cluster_lists_settle(struct api *api, const qvt_error *error)
 {
     while (!list_is_empty(&api->cluster_lists)) {
-        struct waiting_list *first = LIST_ENTRY(api->cluster_lists.next, struct waiting_list, link);
+        struct waiting_list_call *first = LIST_ENTRY(api->cluster_lists.next, struct waiting_list_call, link);
         if (error == NULL && (api->listing || first->listing > api->listings || is_loading(api))) {
             return;
         }
@@ -140,12 +140,12 @@ API_HANDLER(handle_list_clusters, ListClusters)
         return;
     }
 
-    struct waiting_list *waiting = qvt_rpc_unary_alloc(unary, sizeof(*waiting));
+    struct waiting_list_call *waiting = qvt_rpc_unary_alloc(unary, sizeof(*waiting));
     if (waiting == NULL) {
         answer_fail_without_memory(unary);
         return;
     }
-    *waiting = (struct waiting_list){.unary = unary, .request = request, .listing = api->listings + 1};
+    *waiting = (struct waiting_list_call){.unary = unary, .request = request, .listing = api->listings + 1};
     list_push_back(&api->cluster_lists, &waiting->link);
     api_wake(api);
 }

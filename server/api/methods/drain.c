@@ -182,13 +182,13 @@ static qvt_status get_drain(struct read *read, const void *message, qvt_error *e
 }
 
 /* A drain of the list. Its key begins with the time, so that byte order is the order of the list. */
-struct listed {
+struct listed_drain {
     const struct image *image;
     size_t key_len;
     char key[24 + SILO_ID_MAX];
 };
 
-static qvt_slice key_of(const struct listed *listed)
+static qvt_slice key_of(const struct listed_drain *listed)
 {
     return qvt_slice_make(listed->key, listed->key_len);
 }
@@ -199,14 +199,14 @@ static int compare_listed_drains(const void *a, const void *b)
 }
 
 /* Fills in the open and stuck drains that follow `after`, unless `out` is NULL. Returns how many there are. */
-static size_t collect_drains(const struct mirror *mirror, qvt_slice after, struct listed *out)
+static size_t collect_drains(const struct mirror *mirror, qvt_slice after, struct listed_drain *out)
 {
     size_t count = 0;
     struct image *image = mirror_record_after(mirror, RECORD_KIND_DRAIN, qvt_slice_text(""));
     for (; image != NULL && image_kind(image) == RECORD_KIND_DRAIN;
          image = mirror_record_after(mirror, RECORD_KIND_DRAIN, image_key(image))) {
         const struct mirror_drain drain = drain_view(image);
-        struct listed listed = {.image = image};
+        struct listed_drain listed = {.image = image};
         if (!drain_is_open(drain.phase) && !drain_is_stuck(&drain, mirror_silo(mirror, drain.silo_id))) {
             continue;
         }
@@ -232,7 +232,7 @@ static qvt_status list_drains(struct read *read, const void *message, qvt_error 
         page_begin(&page, read, request->page_size, request->page_token, page_fingerprint(read, PAGE_DRAINS), error));
 
     size_t count = collect_drains(read->mirror, page.after, NULL);
-    struct listed *drains = calloc(count + 1, sizeof *drains);
+    struct listed_drain *drains = calloc(count + 1, sizeof *drains);
     if (drains == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");
     }

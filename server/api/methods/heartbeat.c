@@ -28,7 +28,7 @@ typedef Quark__Version__V1__HeartbeatRequest heartbeat_request;
 enum { QUEUED_MAX = 64 * 1024 };
 
 /* A heartbeat that waits for the replica. Lives in the call's memory. */
-struct beat {
+struct heartbeat_call {
     struct cluster *cluster;
     qvt_rpc_unary *unary;
     const heartbeat_request *request;
@@ -80,7 +80,7 @@ static qvt_status find_cluster(struct api *api, const heartbeat_request *request
 
 /* Counts the heartbeat, and passes its reports on. Returns whether the guard wants the silo's votes. Call it only for a
  * heartbeat that is answered, because the silo sends the calls of the others again. silo may be NULL. */
-static bool record_heartbeat(const struct beat *beat, const struct mirror_silo *silo)
+static bool record_heartbeat(const struct heartbeat_call *beat, const struct mirror_silo *silo)
 {
     beat->cluster->api->metrics.heartbeats++;
     if (silo == NULL) {
@@ -96,7 +96,7 @@ static bool record_heartbeat(const struct beat *beat, const struct mirror_silo *
 }
 
 /* If the silo drains, reports to its drain whether it is empty, and encodes the drain's phase. silo may be NULL. */
-static void answer_drain(struct encoder *encoder, const struct beat *beat, const struct mirror_silo *silo)
+static void answer_drain(struct encoder *encoder, const struct heartbeat_call *beat, const struct mirror_silo *silo)
 {
     if (silo == NULL || silo->scheduling != SCHEDULING_DRAINING) {
         return;
@@ -113,7 +113,7 @@ static void answer_drain(struct encoder *encoder, const struct beat *beat, const
     }
 }
 
-static struct encoder encode_answer(const struct beat *beat, const struct replica_heartbeat *heartbeat,
+static struct encoder encode_answer(const struct heartbeat_call *beat, const struct replica_heartbeat *heartbeat,
                                     bool wants_votes)
 {
     const uint32_t age_ms = replica_mirror_age_ms(beat->cluster->replica);
@@ -133,7 +133,7 @@ static struct encoder encode_answer(const struct beat *beat, const struct replic
 }
 
 /* A heartbeat of a superseded incarnation may show that two processes use one silo id. */
-static void check_for_conflict(const struct beat *beat, const struct replica_heartbeat *heartbeat)
+static void check_for_conflict(const struct heartbeat_call *beat, const struct replica_heartbeat *heartbeat)
 {
     if (heartbeat->status == QVT_ABORTED) {
         conflicts_on_refused_heartbeat(beat->cluster, qvt_slice_text(beat->request->silo_id),
@@ -143,7 +143,7 @@ static void check_for_conflict(const struct beat *beat, const struct replica_hea
 
 static void on_answer(void *data, const struct replica_heartbeat *heartbeat)
 {
-    struct beat *beat = data;
+    struct heartbeat_call *beat = data;
     if (heartbeat->status != QVT_OK) {
         check_for_conflict(beat, heartbeat);
         answer_fail(beat->unary, heartbeat->error);
@@ -157,7 +157,7 @@ static void on_answer(void *data, const struct replica_heartbeat *heartbeat)
 
 API_HANDLER(handle_heartbeat, Heartbeat)
 {
-    struct beat *beat = qvt_rpc_unary_alloc(unary, sizeof(*beat));
+    struct heartbeat_call *beat = qvt_rpc_unary_alloc(unary, sizeof(*beat));
     if (beat == NULL) {
         answer_fail_without_memory(unary);
         return;
@@ -180,8 +180,8 @@ API_HANDLER(handle_heartbeat, Heartbeat)
 /* Each request gets an answer, in order; the first refusal ends the stream. At most one request is with the replica:
  * the call is held meanwhile. */
 struct stream {
-    struct beat beat;        /* the current heartbeat */
-    heartbeat_request *copy; /* a copy of its request, kept until it is answered */
+    struct heartbeat_call beat; /* the current heartbeat */
+    heartbeat_request *copy;    /* a copy of its request, kept until it is answered */
     qvt_rpc_server_call *call;
     bool asked; /* the replica owes an answer */
     bool held;

@@ -6,7 +6,7 @@
 #define LAST_MOVES_MAX 20u
 
 /* The slots or actors with the highest loads, the highest first. */
-struct hottest {
+struct highest_loads {
     uint32_t count;
     struct hot {
         qvt_slice actor_id;
@@ -18,7 +18,7 @@ struct hottest {
 /* A loads_on_actor. */
 static void add_hot(void *data, qvt_slice actor_id, uint32_t slot, uint32_t load)
 {
-    struct hottest *hottest = data;
+    struct highest_loads *hottest = data;
     uint32_t at = hottest->count;
     for (; at > 0 && hottest->list[at - 1].load < load; at--) {
         hottest->list[at] = hottest->list[at - 1];
@@ -29,11 +29,11 @@ static void add_hot(void *data, qvt_slice actor_id, uint32_t slot, uint32_t load
     }
 }
 
-static void encode_highest_loads(struct read *read, const struct shown_loads *shown, const struct hottest *actors)
+static void encode_highest_loads(struct read *read, const struct shown_loads *shown, const struct highest_loads *actors)
 {
     struct encoder *encoder = &read->encoder;
     const struct home_slot *homes = shown->homes->slots;
-    struct hottest slots = {.count = 0};
+    struct highest_loads slots = {.count = 0};
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         add_hot(&slots, qvt_slice_make(NULL, 0), i, shown->slots[i]);
     }
@@ -77,7 +77,7 @@ void home_loads_encode(struct read *read, qvt_slice actor_type, const struct mir
                        struct shown_loads *shown)
 {
     const struct loads *loads = controller_loads(read->cluster->controller);
-    struct hottest actors = {.count = 0};
+    struct highest_loads actors = {.count = 0};
     double load = 0, weight = 0;
     for (uint32_t i = 0; i < homes->scene.silo_count; i++) {
         const struct reported_load *silo = loads_find(loads, homes->scene.silos[i].incarnation);

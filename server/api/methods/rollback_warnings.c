@@ -33,10 +33,10 @@ static bool build_serves(const struct rollback *rollback, uint64_t key, const st
 
 /* Lists the callers of a version that the rejected build serves, and the earlier one does not. The silos of the rejected
  * build end with it. If no record tells the versions of the earlier build, every caller that names a version counts. */
-static void find_moved_on(const struct rollback *rollback, const struct demand_asked *asked,
+static void find_moved_on(const struct rollback *rollback, const struct asked_question *asked,
                           struct needing_callers *found)
 {
-    struct placement_asked read;
+    struct parsed_question read;
     if (question_version(&asked->question).len == 0 || !question_read(&read, &asked->question, &rollback->offers) ||
         !build_serves(rollback, rollback->rejected->key, &read.question) ||
         build_serves(rollback, rollback->earlier->key, &read.question)) {
@@ -67,7 +67,7 @@ static void search_own_type(struct rollback *rollback, const struct demand_type 
 }
 
 /* The earlier build may have no silos now. Its questions count all the same, because it is about to start again. */
-static void find_stranded_callers(struct rollback *rollback, const struct demand_asked *asked)
+static void find_stranded_callers(struct rollback *rollback, const struct asked_question *asked)
 {
     if (asked->question.is_rest || question_is_served(&asked->question, &rollback->offers)) {
         return;

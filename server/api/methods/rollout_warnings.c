@@ -55,14 +55,14 @@ static void warn_of_each(struct encoder *encoder, uint32_t field, const struct m
 /* ---- callers that cannot get the target ---- */
 
 /* A type's policy, which may keep callers from the target. */
-struct barrier {
+struct type_policy {
     qvt_slice actor_type;
     struct placement_rules rules;
     struct semver target;
 };
 
 /* Whether a caller that asks for the version gets the target by the policy in force. */
-static bool lets_through(const struct barrier *barrier, const struct semver *asked)
+static bool lets_through(const struct type_policy *barrier, const struct semver *asked)
 {
     const struct placement_candidate candidate = {
         .version = &barrier->target, .status = SILO_STATUS_ACTIVE, .scheduling = SCHEDULING_SCHEDULABLE};
@@ -91,20 +91,20 @@ static bool uses_policy(const struct demand_question *question)
     return question->mode == COMPATIBILITY_MODE_UNSPECIFIED && question->range.len == 0;
 }
 
-static bool is_kept_out(const struct barrier *barrier, const struct demand_question *question)
+static bool is_kept_out(const struct type_policy *barrier, const struct demand_question *question)
 {
     struct semver asked;
     return uses_policy(question) && semver_read(&asked, question->version) && !lets_through(barrier, &asked);
 }
 
 /* The questions of the last 10 minutes. */
-struct demanded {
+struct recent_demand {
     const struct demand *demand;
     int64_t now_us;
 };
 
 /* Whether callers asked for the type, and each of them named a mode or a range. */
-static bool is_policy_unused(const struct barrier *barrier, const struct demanded *demanded)
+static bool is_policy_unused(const struct type_policy *barrier, const struct recent_demand *demanded)
 {
     const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
     for (size_t i = 0; i < asked->count; i++) {
@@ -116,7 +116,7 @@ static bool is_policy_unused(const struct barrier *barrier, const struct demande
 }
 
 /* Collects the named callers that the policy keeps from the target, ranked by their finds. */
-static size_t read_callers(const struct barrier *barrier, const struct demanded *demanded,
+static size_t read_callers(const struct type_policy *barrier, const struct recent_demand *demanded,
                            struct question_caller callers[CALLERS_READ])
 {
     const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
@@ -140,8 +140,8 @@ static size_t read_callers(const struct barrier *barrier, const struct demanded 
     return question_callers_rank(callers, question_callers_merge(callers, count));
 }
 
-static void name_callers(struct encoder *encoder, const struct barrier *barrier, const struct demanded *demanded,
-                         struct buf *text)
+static void name_callers(struct encoder *encoder, const struct type_policy *barrier,
+                         const struct recent_demand *demanded, struct buf *text)
 {
     struct question_caller callers[CALLERS_READ];
     size_t count = read_callers(barrier, demanded, callers);
@@ -162,9 +162,10 @@ static const char *mode_name(enum proto_compatibility_mode mode)
 }
 
 static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
-                           const struct demanded *demanded, const rollout_message *rollout, const type_message *type)
+                           const struct recent_demand *demanded, const rollout_message *rollout,
+                           const type_message *type)
 {
-    struct barrier barrier = {.actor_type = qvt_slice_text(type->actor_type)};
+    struct type_policy barrier = {.actor_type = qvt_slice_text(type->actor_type)};
     struct buf text = BUF_INIT;
     struct semver from;
     (void)mirror_policy_for(mirror, barrier.actor_type, &barrier.rules);
@@ -420,7 +421,7 @@ static bool asks_for_more(const rollout_message *asked, const rollout_message *r
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct mirror *mirror, struct demand *demand,
                            const rollout_message *asked, const rollout_message *rollout)
 {
-    const struct demanded demanded = {demand, demand_now_us(demand)};
+    const struct recent_demand demanded = {demand, demand_now_us(demand)};
     const char *first = asked->actor_types[0]->actor_type;
     if (rollout == NULL && mirror_service(mirror, qvt_slice_text(first)) == NULL &&
         mirror_candidate_count(mirror, qvt_slice_text(first)) == 0) {

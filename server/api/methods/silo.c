@@ -204,7 +204,7 @@ static uint64_t fingerprint_filter(const struct read *read, const struct silo_fi
 }
 
 /* A list that has looked at many silos, and continues in later turns. */
-struct listing {
+struct silo_listing {
     struct read_rest rest;
     struct silo_filter filter;
     struct page page;
@@ -236,7 +236,7 @@ static bool is_turn_over(const struct read *read, uint32_t silos, size_t offset)
 
 static qvt_status list_next_silos(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
 {
-    struct listing *listing = (struct listing *)rest;
+    struct silo_listing *listing = (struct silo_listing *)rest;
     (void)error;
     listing->page.encoder = &read->encoder;
 
@@ -253,7 +253,7 @@ static qvt_status list_next_silos(struct read_rest *rest, struct read *read, boo
 
 static void free_listing(struct read_rest *rest)
 {
-    struct listing *listing = (struct listing *)rest;
+    struct silo_listing *listing = (struct silo_listing *)rest;
     free(listing->silos);
     free(listing);
 }
@@ -263,7 +263,7 @@ static void free_listing(struct read_rest *rest)
 static qvt_status continue_listing(struct read *read, const struct silo_filter *filter, const struct page *page,
                                    qvt_slice after, qvt_error *error)
 {
-    struct listing *listing = calloc(1, sizeof(*listing) + page->after.len);
+    struct silo_listing *listing = calloc(1, sizeof(*listing) + page->after.len);
     if (listing == NULL || mirror_all_silos(read->mirror, after, &listing->silos, &listing->count) != QVT_OK) {
         free(listing);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");

@@ -208,7 +208,7 @@ typedef Quark__Version__V1__CheckStopRequest stop_request;
 enum { ASSUMED_MAX = 1000 };
 
 /* The arrays of a plan. */
-struct asked_plan {
+struct plan_arrays {
     struct stop_plan plan;
     qvt_slice *silo_ids;
     struct stop_added *added;
@@ -217,7 +217,7 @@ struct asked_plan {
     struct stop_share *shares;
 };
 
-static void free_plan(struct asked_plan *asked)
+static void free_plan(struct plan_arrays *asked)
 {
     free(asked->silo_ids);
     free(asked->added);
@@ -235,7 +235,7 @@ static size_t count_added_versions(const stop_request *request)
     return count;
 }
 
-static qvt_status make_plan(struct asked_plan *asked, const stop_request *request, qvt_error *error)
+static qvt_status make_plan(struct plan_arrays *asked, const stop_request *request, qvt_error *error)
 {
     size_t added = count_added_versions(request);
     asked->silo_ids = calloc(request->n_silo_ids + 1, sizeof(*asked->silo_ids));
@@ -257,7 +257,7 @@ static qvt_status make_plan(struct asked_plan *asked, const stop_request *reques
     return QVT_OK;
 }
 
-static qvt_status read_silo_ids(struct asked_plan *asked, const stop_request *request, qvt_error *error)
+static qvt_status read_silo_ids(struct plan_arrays *asked, const stop_request *request, qvt_error *error)
 {
     for (size_t i = 0; i < request->n_silo_ids; i++) {
         qvt_slice silo_id = qvt_slice_text(request->silo_ids[i]);
@@ -294,7 +294,7 @@ static struct placement_candidate make_candidate(const Quark__Version__V1__SiloI
     return candidate;
 }
 
-static qvt_status read_added_silo(struct asked_plan *asked, const Quark__Version__V1__SiloInfo *silo, qvt_error *error)
+static qvt_status read_added_silo(struct plan_arrays *asked, const Quark__Version__V1__SiloInfo *silo, qvt_error *error)
 {
     QVT_TRY(validate_status((int)silo->status, true, "added_silos.status", error));
     QVT_TRY(validate_scheduling((int)silo->scheduling, true, "added_silos.scheduling", error));
@@ -312,7 +312,7 @@ static qvt_status read_added_silo(struct asked_plan *asked, const Quark__Version
     return QVT_OK;
 }
 
-static qvt_status read_policy(struct asked_plan *asked, const Quark__Version__V1__Policy *policy, qvt_error *error)
+static qvt_status read_policy(struct plan_arrays *asked, const Quark__Version__V1__Policy *policy, qvt_error *error)
 {
     QVT_TRY(policy_check(policy, error));
 
@@ -336,7 +336,7 @@ static qvt_status read_policy(struct asked_plan *asked, const Quark__Version__V1
     return validate_actor_type(out->actor_type, "policies.actor_type", error);
 }
 
-static qvt_status read_share(struct asked_plan *asked, const Quark__Version__V1__AssumedShare *share, qvt_error *error)
+static qvt_status read_share(struct plan_arrays *asked, const Quark__Version__V1__AssumedShare *share, qvt_error *error)
 {
     qvt_slice actor_type = qvt_slice_text(share->actor_type);
     const struct mirror_type_state *state = mirror_type_state(asked->plan.mirror, actor_type);
@@ -361,7 +361,7 @@ static qvt_status check_assumption_count(size_t count, const char *field, qvt_er
     return QVT_OK;
 }
 
-static qvt_status read_plan(struct asked_plan *asked, const stop_request *request, qvt_error *error)
+static qvt_status read_plan(struct plan_arrays *asked, const stop_request *request, qvt_error *error)
 {
     if (request->n_silo_ids + request->n_added_silos + request->n_policies + request->n_shares == 0) {
         return qvt_error_field(error, "silo_ids", "silo_ids is missing: name the silos that would stop");
@@ -412,7 +412,7 @@ static qvt_status answer_check(struct read *read, struct stop_plan *plan, bool k
 
 static qvt_status check_stop(struct read *read, const stop_request *request, bool knows_all_callers, qvt_error *error)
 {
-    struct asked_plan asked = {.plan = {.mirror = read->mirror}};
+    struct plan_arrays asked = {.plan = {.mirror = read->mirror}};
     qvt_status status = read_plan(&asked, request, error);
     if (status == QVT_OK) {
         status = answer_check(read, &asked.plan, knows_all_callers, error);

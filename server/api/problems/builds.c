@@ -13,7 +13,7 @@
 #define LEFT_OVER_US INT64_C(600000000)
 
 /* A service or an actor type, with its real shares. */
-struct subject {
+struct examined_owner {
     struct problems *problems;
     const struct image *record;
     qvt_slice name;
@@ -22,7 +22,7 @@ struct subject {
     bool is_needed[LINEUP_BUILDS_MAX]; /* for each build of the lineup */
 };
 
-static struct problem begin_problem(const struct subject *subject, enum proto_problem_kind kind,
+static struct problem begin_problem(const struct examined_owner *subject, enum proto_problem_kind kind,
                                     enum proto_severity severity)
 {
     return (struct problem){.kind = kind,
@@ -45,7 +45,7 @@ static struct build_need ask_callers(const struct problems *problems, struct own
 
 /* The silos of a build, and the actors that they have reported to this tracker. */
 struct census {
-    const struct subject *subject;
+    const struct examined_owner *subject;
     struct problem_silos silos;
     uint64_t actors;
 };
@@ -74,7 +74,7 @@ static bool has_earlier_rollback(const struct mirror *mirror, const struct mirro
 /* A silo with many types counts only for the first one that was rolled back. */
 static void count_silo_to_drain(void *data, const struct mirror_silo *silo)
 {
-    const struct subject *subject = ((const struct census *)data)->subject;
+    const struct examined_owner *subject = ((const struct census *)data)->subject;
     if (silo->scheduling != SCHEDULING_DRAINING &&
         (subject->kind == &OWNER_SERVICE || !has_earlier_rollback(subject->problems->mirror, silo, subject->name))) {
         count_silo(data, silo);
@@ -107,7 +107,7 @@ static const struct build *find_worst(const struct lineup *lineup)
 }
 
 /* A type without steps may give actors to an untried version. find_short_version names that. */
-static void find_unproven(const struct subject *subject)
+static void find_unproven(const struct examined_owner *subject)
 {
     const struct lineup *lineup = &subject->lineup;
     const struct mirror *mirror = subject->problems->mirror;
@@ -139,7 +139,7 @@ static void find_unproven(const struct subject *subject)
 }
 
 /* Nobody should drain a rejected build while it has a share, or while callers need it. */
-static void find_rejected_silos(const struct subject *subject, const struct build *build)
+static void find_rejected_silos(const struct examined_owner *subject, const struct build *build)
 {
     struct census census = {.subject = subject};
     char actors[96];
@@ -228,7 +228,7 @@ void problems_of_held(struct problems *problems, const rollout_message *rollout,
 
 /* ---- services ---- */
 
-static void find_overload(const struct subject *subject, const struct build *build)
+static void find_overload(const struct examined_owner *subject, const struct build *build)
 {
     const double load = shares_load(&subject->lineup, build);
     if (build->standing == STANDING_PROVEN && load > subject->lineup.max_load * 1.01) {
@@ -240,7 +240,7 @@ static void find_overload(const struct subject *subject, const struct build *bui
 }
 
 /* The command names the build that started last. */
-static void find_damping(const struct subject *subject)
+static void find_damping(const struct examined_owner *subject)
 {
     const struct lineup *lineup = &subject->lineup;
     const int64_t left_us =
@@ -268,7 +268,7 @@ static void find_damping(const struct subject *subject)
                  UTF8_SHORT(subject->name), left_us / 1000000 + 1);
 }
 
-static void find_skips(const struct subject *subject)
+static void find_skips(const struct examined_owner *subject)
 {
     struct problems *problems = subject->problems;
     const skip_message *skip = service_skip(image_message(subject->record), problems->wall_us);
@@ -292,7 +292,7 @@ static void find_skips(const struct subject *subject)
 }
 
 /* Returns whether the build is needed. A need that is only suspected for a moment is no problem. */
-static bool find_need(const struct subject *subject, const struct build *build)
+static bool find_need(const struct examined_owner *subject, const struct build *build)
 {
     struct problems *problems = subject->problems;
     const struct build_need need = ask_callers(problems, (struct owner){subject->kind, subject->name}, build);
@@ -314,7 +314,7 @@ static bool find_need(const struct subject *subject, const struct build *build)
 }
 
 /* Two deployments may have one name by mistake. */
-static void find_left_over(const struct subject *subject)
+static void find_left_over(const struct examined_owner *subject)
 {
     const struct lineup *lineup = &subject->lineup;
     const struct build *current = lineup_current(lineup);
@@ -375,7 +375,7 @@ static void find_held_back_services(struct problems *problems)
 
 /* ---- actor types ---- */
 
-static void find_short_version(const struct subject *subject)
+static void find_short_version(const struct examined_owner *subject)
 {
     struct problems *problems = subject->problems;
     const struct mirror_type_state *state = mirror_type_state(problems->mirror, subject->name);
@@ -411,7 +411,7 @@ static void find_short_version(const struct subject *subject)
 /* skips_unused: a type without offered silos is no problem here. types.c names it, unless it is retired. */
 static void search_lineup(struct problems *problems, const struct image *record, bool skips_unused)
 {
-    struct subject subject;
+    struct examined_owner subject;
     subject.problems = problems;
     subject.record = record;
     subject.name = image_key(record);

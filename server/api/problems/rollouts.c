@@ -11,14 +11,14 @@
 #define PART_MAX 1024u
 
 /* A rollout, and what its problems call it. */
-struct subject {
+struct examined_rollout {
     struct problems *problems;
     const rollout_message *rollout;
     struct rollout_words words;
     char title[PART_MAX];
 };
 
-static struct problem begin_problem(const struct subject *subject, enum proto_problem_kind kind,
+static struct problem begin_problem(const struct examined_rollout *subject, enum proto_problem_kind kind,
                                     enum proto_severity severity)
 {
     const qvt_slice owner = qvt_slice_text(subject->words.owner);
@@ -30,7 +30,7 @@ static struct problem begin_problem(const struct subject *subject, enum proto_pr
 }
 
 /* The command names the target, so it does not hit a later rollout if somebody runs it late. */
-static struct advice advise_control(const struct subject *subject, const char *words)
+static struct advice advise_control(const struct examined_rollout *subject, const char *words)
 {
     return (struct advice){words, .arguments = {qvt_slice_text(subject->words.owner)}, .flag = "--version",
                            .value = qvt_slice_text(subject->words.target)};
@@ -93,7 +93,7 @@ static const char *describe_decision(char out[PART_MAX], const rollout_message *
     return out;
 }
 
-static void add_rolled_back(const struct subject *subject)
+static void add_rolled_back(const struct examined_rollout *subject)
 {
     const rollout_message *rollout = subject->rollout;
     const bool has_finding = rollout->decision != NULL && !rollout->undone;
@@ -106,7 +106,7 @@ static void add_rolled_back(const struct subject *subject)
 }
 
 /* A question has two answers, but a problem has one command. So the text has the other one. */
-static void add_question(const struct subject *subject, const struct problem *problem, const char *why,
+static void add_question(const struct examined_rollout *subject, const struct problem *problem, const char *why,
                          const char *effect)
 {
     const struct advice resume = advise_control(subject, "rollout resume");
@@ -125,7 +125,7 @@ static void add_question(const struct subject *subject, const struct problem *pr
 }
 
 /* Nobody is advised to roll a one-way rollout back. */
-static void add_frozen(const struct subject *subject)
+static void add_frozen(const struct examined_rollout *subject)
 {
     struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_FROZEN, SEVERITY_CRITICAL);
     char why[PART_MAX], effect[LOADS_EFFECT_MAX];
@@ -150,7 +150,7 @@ static void add_frozen(const struct subject *subject)
                  subject->words.noun);
 }
 
-static void find_suspicion(const struct subject *subject)
+static void find_suspicion(const struct examined_rollout *subject)
 {
     for (size_t i = 0; i < subject->rollout->n_actor_types; i++) {
         const rollout_type_message *type = subject->rollout->actor_types[i];
@@ -167,7 +167,7 @@ static void find_suspicion(const struct subject *subject)
     }
 }
 
-static void find_crash(const struct subject *subject)
+static void find_crash(const struct examined_rollout *subject)
 {
     const Quark__Version__V1__Crashes *crashes = subject->rollout->crashes;
     if (crashes != NULL && crashes->count > crashes->accepted) {
@@ -183,14 +183,14 @@ static void find_crash(const struct subject *subject)
 
 /* ---- waits ---- */
 
-static void report_paused_rollout(const struct subject *subject)
+static void report_paused_rollout(const struct examined_rollout *subject)
 {
     struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_PAUSED, SEVERITY_NOTICE);
     problem.command = advise_control(subject, "rollout resume");
     problems_add(subject->problems, &problem, "%s is paused until you resume it", subject->title);
 }
 
-static void add_wait(const struct subject *subject, const struct rollout_status *status)
+static void add_wait(const struct examined_rollout *subject, const struct rollout_status *status)
 {
     const struct rollout_plan *plan = &status->view.plan;
     char wait[ROLLOUT_WAIT_TEXT_MAX];
@@ -226,7 +226,7 @@ static void add_wait(const struct subject *subject, const struct rollout_status 
     }
 }
 
-static void find_wait(const struct subject *subject)
+static void find_wait(const struct examined_rollout *subject)
 {
     struct rollout_status status;
     qvt_status result =
@@ -245,7 +245,7 @@ static void find_wait(const struct subject *subject)
 static void search_rollout(struct problems *problems, const rollout_message *rollout)
 {
     const enum proto_rollout_state state = (enum proto_rollout_state)rollout->state;
-    struct subject subject = {problems, rollout, rollout_words(rollout, rollout->actor_types[0]), ""};
+    struct examined_rollout subject = {problems, rollout, rollout_words(rollout, rollout->actor_types[0]), ""};
     (void)utf8_format(subject.title, PART_MAX, "rollout %" PRIu64 " of \"%s\" to %s %s", rollout->number,
                       UTF8_SHORT_TEXT(subject.words.owner), subject.words.noun, UTF8_SHORT_TEXT(subject.words.target));
 

@@ -64,7 +64,7 @@ static void report_lost_type(struct problems *problems, struct demand *demand, q
 /* ---- contracts ---- */
 
 /* The silos whose contract differs from the usual one. */
-struct odd_silos {
+struct deviating_silos {
     struct problem_silos all;
     struct problem_silos offered;
     struct problem_silos cordoned;
@@ -72,7 +72,7 @@ struct odd_silos {
 
 static void collect_deviating_silo(void *data, const struct mirror_silo *silo)
 {
-    struct odd_silos *odd = data;
+    struct deviating_silos *odd = data;
     problem_silos_add(&odd->all, silo);
     if (silo->scheduling != SCHEDULING_DRAINING) {
         problem_silos_add(silo->scheduling == SCHEDULING_CORDONED ? &odd->cordoned : &odd->offered, silo);
@@ -84,7 +84,7 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
 {
     struct problem problem =
         begin_problem(PROBLEM_KIND_CONTRACT_CONFLICT, SEVERITY_NOTICE, "versions", conflict->actor_type);
-    struct odd_silos odd = {.all.count = 0};
+    struct deviating_silos odd = {.all.count = 0};
     const char *advice = "replace that build before you offer the silo again";
     contract_conflict_visit_odd(conflict, collect_deviating_silo, &odd);
     problem.silos = odd.all;

@@ -73,8 +73,8 @@ const char *callers_doubt(struct callers *callers)
 
 struct needs *callers_needs(struct callers *callers)
 {
-    const struct needs_scene *before = &callers->needs.scene;
-    const struct needs_scene scene = {.mirror = replica_mirror(callers->replica),
+    const struct needs_input *before = &callers->needs.scene;
+    const struct needs_input scene = {.mirror = replica_mirror(callers->replica),
                                       .demand = callers->demand,
                                       .wall_us = demand_now_us(callers->demand),
                                       .doubt = callers_doubt(callers)};

@@ -50,8 +50,8 @@ static int compare_questions(const struct demand_question *a, const struct deman
 }
 
 /* Returns the question, or NULL. *index is where it is or would be. */
-static struct demand_asked *search_question(const struct demand_type *type, const struct demand_question *question,
-                                            size_t *index)
+static struct asked_question *search_question(const struct demand_type *type, const struct demand_question *question,
+                                              size_t *index)
 {
     size_t end = type->count;
     *index = 0;
@@ -72,7 +72,7 @@ static struct demand_asked *search_question(const struct demand_type *type, cons
     return NULL;
 }
 
-static const struct demand_asked *find_rest(const struct demand_type *type)
+static const struct asked_question *find_rest(const struct demand_type *type)
 {
     size_t index;
     return search_question(type, &(struct demand_question){.is_rest = true}, &index);
@@ -96,7 +96,7 @@ const struct demand_type *demand_about(const struct demand *demand, qvt_slice ac
 }
 
 struct caller_key {
-    const struct demand_asked *asked;
+    const struct asked_question *asked;
     const struct demand_asker *who;
 };
 
@@ -111,7 +111,7 @@ static bool matches_caller(const void *item, const void *key)
            one->is_verified == other->is_verified;
 }
 
-static uint64_t hash_caller(const struct demand_asked *asked, const struct demand_asker *who)
+static uint64_t hash_caller(const struct asked_question *asked, const struct demand_asker *who)
 {
     const uint64_t hash = table_hash(who->name, (uintptr_t)asked + who->build);
     if (who->silo_id.len == 0) {
@@ -120,7 +120,7 @@ static uint64_t hash_caller(const struct demand_asked *asked, const struct deman
     return table_hash(who->silo_id, hash);
 }
 
-static struct demand_caller *find_caller(const struct demand *demand, const struct demand_asked *asked,
+static struct demand_caller *find_caller(const struct demand *demand, const struct asked_question *asked,
                                          const struct demand_asker *who)
 {
     return table_find(&demand->callers, hash_caller(asked, who), matches_caller, &(struct caller_key){asked, who});
@@ -161,21 +161,21 @@ static struct demand_type *keep_type(struct demand *demand, qvt_slice name)
 }
 
 /* NULL: out of memory. */
-static struct demand_asked *insert_question(struct demand_type *type, size_t index,
-                                            const struct demand_question *question, struct room_ticket ticket)
+static struct asked_question *insert_question(struct demand_type *type, size_t index,
+                                              const struct demand_question *question, struct room_ticket ticket)
 {
-    struct demand_asked **list = array_grow(type->list, type->count, sizeof(*list));
+    struct asked_question **list = array_grow(type->list, type->count, sizeof(*list));
     if (list == NULL) {
         return NULL;
     }
     type->list = list;
 
-    struct demand_asked *asked = malloc(sizeof *asked + question->version.len + question->range.len);
+    struct asked_question *asked = malloc(sizeof *asked + question->version.len + question->range.len);
     if (asked == NULL) {
         return NULL;
     }
     uint8_t *text = (uint8_t *)(asked + 1);
-    *asked = (struct demand_asked){.question = *question, .ticket = ticket};
+    *asked = (struct asked_question){.question = *question, .ticket = ticket};
     asked->question.actor_type = type->name;
     asked->question.version = keep_text(&text, question->version);
     asked->question.range = keep_text(&text, question->range);
@@ -190,13 +190,13 @@ static struct demand_asked *insert_question(struct demand_type *type, size_t ind
 }
 
 /* Finds the question, or adds it. NULL: no room, or out of memory. If it gets no caller, the next sweep removes it. */
-static struct demand_asked *keep_question(struct demand *demand, const struct mirror *mirror,
-                                          const struct demand_question *question, qvt_slice caller)
+static struct asked_question *keep_question(struct demand *demand, const struct mirror *mirror,
+                                            const struct demand_question *question, qvt_slice caller)
 {
     const struct demand_type *known = demand_about(demand, question->actor_type);
     struct room_ticket ticket;
     size_t index;
-    struct demand_asked *asked = search_question(known, question, &index);
+    struct asked_question *asked = search_question(known, question, &index);
     if (asked != NULL) {
         return asked;
     }
@@ -216,10 +216,10 @@ static struct demand_asked *keep_question(struct demand *demand, const struct mi
 }
 
 /* As keep_question, but a question without room becomes the rest. All types that no silo has share one rest. */
-static struct demand_asked *keep_question_or_rest(struct demand *demand, const struct mirror *mirror,
-                                                  const struct demand_question *question, qvt_slice caller)
+static struct asked_question *keep_question_or_rest(struct demand *demand, const struct mirror *mirror,
+                                                    const struct demand_question *question, qvt_slice caller)
 {
-    struct demand_asked *asked = keep_question(demand, mirror, question, caller);
+    struct asked_question *asked = keep_question(demand, mirror, question, caller);
     if (asked != NULL) {
         return asked;
     }
@@ -237,7 +237,7 @@ static size_t name_bytes(const struct demand_asker *who)
 }
 
 /* NULL: out of memory. */
-static struct demand_caller *add_caller(struct demand *demand, struct demand_asked *asked,
+static struct demand_caller *add_caller(struct demand *demand, struct asked_question *asked,
                                         const struct demand_asker *who)
 {
     if (table_reserve(&demand->callers, 1) != QVT_OK) {
@@ -265,7 +265,7 @@ static struct demand_caller *add_caller(struct demand *demand, struct demand_ask
 
 /* Finds the caller, or adds it. If there is no room for its name, it keeps only its build. Without that, the old silos
  * of a large cluster would look like outside callers, and keep their own build alive. NULL: out of memory. */
-static struct demand_caller *keep_caller(struct demand *demand, struct demand_asked *asked, struct demand_asker who)
+static struct demand_caller *keep_caller(struct demand *demand, struct asked_question *asked, struct demand_asker who)
 {
     struct demand_caller *caller = find_caller(demand, asked, &who);
     if (caller == NULL && !room_fits_name(&demand->room, &asked->ticket, asked->caller_count)) {
@@ -315,7 +315,7 @@ static void keep_recent_questions(struct demand *demand, struct demand_type *typ
 {
     size_t kept = 0;
     for (size_t i = 0; i < type->count; i++) {
-        struct demand_asked *asked = type->list[i];
+        struct asked_question *asked = type->list[i];
         asked->callers = keep_recent(demand, asked->callers, last);
         if (asked->callers != NULL) {
             type->list[kept++] = asked;
@@ -493,7 +493,7 @@ void demand_record(struct demand *demand, const struct mirror *mirror, const str
     }
 
     demand_begin_window(demand, window);
-    struct demand_asked *asked = keep_question_or_rest(demand, mirror, question, report->who.name);
+    struct asked_question *asked = keep_question_or_rest(demand, mirror, question, report->who.name);
     struct demand_caller *caller = NULL;
     if (asked != NULL) {
         caller = keep_caller(demand, asked, identify(mirror, report->who, wall_us));
@@ -560,7 +560,7 @@ int64_t demand_heard_us(const struct demand_caller *caller)
     return later_of(caller->last_us, caller->idle_window * DEMAND_WINDOW_US);
 }
 
-bool demand_was_asked(const struct demand_asked *asked, int64_t wall_us)
+bool demand_was_asked(const struct asked_question *asked, int64_t wall_us)
 {
     const struct demand_caller *caller = asked->callers;
     while (caller != NULL && demand_finds(caller, wall_us) == 0) {
@@ -571,13 +571,13 @@ bool demand_was_asked(const struct demand_asked *asked, int64_t wall_us)
 
 bool demand_has_rest(const struct demand_type *type, int64_t wall_us)
 {
-    const struct demand_asked *rest = find_rest(type);
+    const struct asked_question *rest = find_rest(type);
     return rest != NULL && demand_was_asked(rest, wall_us);
 }
 
 bool demand_may_have_rest(const struct demand_type *type, int64_t wall_us)
 {
-    const struct demand_asked *rest = find_rest(type);
+    const struct asked_question *rest = find_rest(type);
     const struct demand_caller *caller = rest == NULL ? NULL : rest->callers;
     while (caller != NULL && !demand_may_ask(caller, wall_us)) {
         caller = caller->next;
@@ -667,7 +667,7 @@ static void encode_question(const struct demand_question *question, struct encod
 }
 
 /* Writes a question with its callers, unless only other trackers were asked it. */
-static void encode_asked_question(const struct demand_asked *asked, int64_t wall_us, struct encoder *encoder)
+static void encode_asked_question(const struct asked_question *asked, int64_t wall_us, struct encoder *encoder)
 {
     bool has_callers = false;
     size_t offset = encode_begin(encoder);
@@ -706,7 +706,7 @@ static void encode_types(const struct demand *demand, int64_t wall_us, struct en
         if (type->name.len == 0) {
             continue;
         }
-        const struct demand_asked *rest = find_rest(type);
+        const struct asked_question *rest = find_rest(type);
         if (rest == NULL) {
             continue;
         }
@@ -745,7 +745,7 @@ struct demand_decoder {
     const struct mirror *mirror;
     int64_t wall_us;
     struct demand_question question;
-    struct demand_asked *asked; /* where the callers of the question are counted; NULL: not looked up yet */
+    struct asked_question *asked; /* where the callers of the question are counted; NULL: not looked up yet */
 };
 
 /* One QuestionCaller. */

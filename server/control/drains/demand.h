@@ -67,7 +67,7 @@ struct demand_caller {
     int64_t idle_window;   /* the newest one in which it told some tracker that it may ask again */
     struct demand_asker who;
     int64_t last_us; /* when some tracker last counted a find of it; wall clock */
-    struct demand_asked *asked;
+    struct asked_question *asked;
     bool lacks_actor;  /* as in its last report with finds */
     bool is_in_others; /* the newest values of the others name it */
     uint64_t hash;
@@ -78,7 +78,7 @@ struct demand_caller {
 };
 
 /* A question and everybody who asked it. */
-struct demand_asked {
+struct asked_question {
     struct demand_question question;
     struct demand_caller *callers;
     size_t caller_count;
@@ -88,7 +88,7 @@ struct demand_asked {
 /* The questions about one actor type. */
 struct demand_type {
     qvt_slice name;
-    struct demand_asked **list; /* those with the same version and range stand together */
+    struct asked_question **list; /* those with the same version and range stand together */
     size_t count;
     size_t in_own_room; /* so many have a ticket for ROOM_OF_TYPE */
 };
@@ -138,7 +138,7 @@ const struct demand_type *demand_about(const struct demand *demand, qvt_slice ac
 const struct demand_type *demand_next(const struct demand *demand, size_t *cursor);
 
 /* Whether somebody asked the question in the last 10 minutes. */
-bool demand_was_asked(const struct demand_asked *asked, int64_t wall_us);
+bool demand_was_asked(const struct asked_question *asked, int64_t wall_us);
 
 /* Whether some finds of the last 10 minutes are only counted in the type's rest. Nobody knows then which versions they
  * need. */

@@ -37,7 +37,7 @@ struct running_build {
 
 struct group_member {
     const struct group_member *next;
-    const struct demand_asked *asked;
+    const struct asked_question *asked;
 };
 
 struct group_caller {
@@ -72,7 +72,7 @@ void needs_deinit(struct needs *needs)
     table_deinit(&needs->groups);
 }
 
-void needs_begin(struct needs *needs, const struct needs_scene *scene)
+void needs_begin(struct needs *needs, const struct needs_input *scene)
 {
     needs_deinit(needs);
     needs_init(needs);
@@ -221,7 +221,7 @@ static bool list_servers(const struct needs *needs, const struct demand_question
                          struct question_group *draft)
 {
     const struct type_offers *offers = &needs->offers;
-    struct placement_asked asked;
+    struct parsed_question asked;
     draft->server_count = 0;
     if (!question_read(&asked, question, offers)) {
         return false;
@@ -240,7 +240,7 @@ static bool list_servers(const struct needs *needs, const struct demand_question
     return draft->server_count > 0;
 }
 
-static qvt_status add_question(struct needs *needs, const struct demand_asked *asked, struct question_group *draft)
+static qvt_status add_question(struct needs *needs, const struct asked_question *asked, struct question_group *draft)
 {
     *draft = (struct question_group){.cause = NEED_CALLERS};
     if (!list_servers(needs, &asked->question, draft)) {
@@ -310,31 +310,31 @@ static qvt_status read_type(struct needs *needs, qvt_slice actor_type, struct qu
 /* ---- the callers of each group ---- */
 
 /* Who a caller is. */
-struct origin {
+struct caller_origin {
     bool may_ask;                /* false: it has ended, or only looked */
     struct running_build *build; /* NULL: it belongs to no build of a service */
 };
 
-static struct origin find_origin(const struct needs *needs, const struct demand_caller *caller)
+static struct caller_origin find_origin(const struct needs *needs, const struct demand_caller *caller)
 {
     const struct mirror *mirror = needs->scene.mirror;
     if (!demand_may_ask(caller, needs->scene.wall_us)) {
-        return (struct origin){.may_ask = false};
+        return (struct caller_origin){.may_ask = false};
     }
 
     struct running_build *build = find_build(needs, question_caller_build(mirror, caller));
     if (build != NULL) {
-        return (struct origin){.may_ask = true, .build = build};
+        return (struct caller_origin){.may_ask = true, .build = build};
     }
 
     /* A caller that has kept only its build has ended if that build has no silo. */
     const bool has_only_build = caller->who.build != 0 && demand_silo_id(&caller->who).len == 0;
-    return (struct origin){.may_ask = !has_only_build && !question_caller_has_died(mirror, caller)};
+    return (struct caller_origin){.may_ask = !has_only_build && !question_caller_has_died(mirror, caller)};
 }
 
 static qvt_status add_caller(struct needs *needs, struct question_group *group, const struct demand_caller *caller)
 {
-    const struct origin origin = find_origin(needs, caller);
+    const struct caller_origin origin = find_origin(needs, caller);
     if (origin.build == NULL) {
         group->has_outside_caller |= origin.may_ask;
         return QVT_OK;
@@ -509,7 +509,7 @@ static void list_group_callers(const struct needs *needs, const struct question_
 {
     for (const struct group_member *member = group->members; member != NULL; member = member->next) {
         for (const struct demand_caller *caller = member->asked->callers; caller != NULL; caller = caller->next) {
-            const struct origin origin = find_origin(needs, caller);
+            const struct caller_origin origin = find_origin(needs, caller);
             if (origin.may_ask && origin.build != build &&
                 (origin.build == NULL || still_calls(needs, origin.build, build->cause))) {
                 needing_callers_add(&build->callers, caller);
@@ -632,6 +632,6 @@ bool needs_caller_remains(struct needs *needs, const struct mirror_service *serv
         return true;
     }
 
-    const struct origin origin = find_origin(needs, caller);
+    const struct caller_origin origin = find_origin(needs, caller);
     return origin.may_ask && (origin.build == NULL || still_calls(needs, origin.build, NEED_DRAINING_CALLERS));
 }

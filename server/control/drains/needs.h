@@ -9,7 +9,7 @@
 #include "server/control/drains/questions.h"
 
 /* What the needs are computed from. Everything is borrowed. */
-struct needs_scene {
+struct needs_input {
     const struct mirror *mirror;
     const struct demand *demand;
     int64_t wall_us;
@@ -18,7 +18,7 @@ struct needs_scene {
 
 /* Private. */
 struct needs {
-    struct needs_scene scene;
+    struct needs_input scene;
     struct arena memory;
     struct type_offers offers;
     struct table builds; /* struct running_build, by key */
@@ -38,7 +38,7 @@ void needs_deinit(struct needs *needs);
 
 /* Sets the scene. Call it again when the mirror or the generation of the demand has changed. The work is left to the
  * first question. */
-void needs_begin(struct needs *needs, const struct needs_scene *scene);
+void needs_begin(struct needs *needs, const struct needs_input *scene);
 
 /* Whether a build of the service may be needed, because it has an open rollout or silos without a share. This is
  * cheap. */

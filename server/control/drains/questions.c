@@ -145,7 +145,7 @@ uint64_t question_caller_build(const struct mirror *mirror, const struct demand_
     return mirror_silo_build_key(silo);
 }
 
-bool question_read(struct placement_asked *out, const struct demand_question *question,
+bool question_read(struct parsed_question *out, const struct demand_question *question,
                    const struct type_offers *offers)
 {
     const struct placement_request request = demand_request(question);
@@ -154,7 +154,7 @@ bool question_read(struct placement_asked *out, const struct demand_question *qu
 
 bool question_is_served(const struct demand_question *question, const struct type_offers *offers)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     if (!question_read(&asked, question, offers)) {
         return false;
     }

@@ -42,7 +42,7 @@ static inline qvt_slice question_version(const struct demand_question *question)
 }
 
 /* Turns the question into one for the offers of its type. False: the rules refuse it, so nobody serves it. */
-bool question_read(struct placement_asked *out, const struct demand_question *question,
+bool question_read(struct parsed_question *out, const struct demand_question *question,
                    const struct type_offers *offers);
 
 /* Whether the version of one of these offers can serve the question. */

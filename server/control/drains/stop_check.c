@@ -68,7 +68,7 @@ static enum role role_of_build(const struct placement_build *build)
 }
 
 /* An actor type on the silos of one service, or on those that follow its state. It has a current build. */
-struct judged {
+struct judged_type {
     const struct type_silos *silos;
     qvt_slice actor_type;
     const struct mirror_service *service; /* NULL: the silos that follow the state */
@@ -82,11 +82,11 @@ struct judged {
 
 /* Silos that can take actors, before the stop and after it. */
 struct stop_tally {
-    struct type_served before;
-    struct type_served left;
+    struct serving_silos before;
+    struct serving_silos left;
 };
 
-static void add_group(struct type_served *sum, const struct type_silos *silos, uint32_t group)
+static void add_group(struct serving_silos *sum, const struct type_silos *silos, uint32_t group)
 {
     sum->all += silos->groups[group].silos;
     if (!silos->candidates[group].suspect) {
@@ -94,7 +94,7 @@ static void add_group(struct type_served *sum, const struct type_silos *silos, u
     }
 }
 
-static unsigned role_in(const struct judged *type, const struct placement_candidate *silo)
+static unsigned role_in(const struct judged_type *type, const struct placement_candidate *silo)
 {
     if (type->service == NULL && placement_uses_type_state(silo)) {
         return role_of(type->silos->state, silo->version);
@@ -107,7 +107,7 @@ static unsigned role_in(const struct judged *type, const struct placement_candid
 
 /* Counts the silos with one of these roles. type_silos_ask_all must have run. With only_helpers, a later version counts
  * only if it may take an overflow. */
-static struct stop_tally count_with(struct judged *type, unsigned roles, bool only_helpers)
+static struct stop_tally count_with(struct judged_type *type, unsigned roles, bool only_helpers)
 {
     const struct type_silos *silos = type->silos;
     struct stop_tally tally = {.before = {.all = 0}};
@@ -131,7 +131,7 @@ static struct stop_tally count_with(struct judged *type, unsigned roles, bool on
     return tally;
 }
 
-static struct stop_tally count_roles(struct judged *type, unsigned roles)
+static struct stop_tally count_roles(struct judged_type *type, unsigned roles)
 {
     return count_with(type, roles, false);
 }
@@ -143,7 +143,7 @@ static bool loses_last(struct stop_tally tally)
 
 /* ---- shares: the rules ---- */
 
-static struct stop_row make_row(const struct judged *type, qvt_slice version, struct stop_tally tally,
+static struct stop_row make_row(const struct judged_type *type, qvt_slice version, struct stop_tally tally,
                                 enum stop_result result, enum stop_cause cause)
 {
     return (struct stop_row){.result = result,
@@ -156,7 +156,7 @@ static struct stop_row make_row(const struct judged *type, qvt_slice version, st
 
 /* Gives DEGRADED if the plan leaves fewer than half of the silos that the share needs. An assumed share means nothing
  * for a version without silos, because its actors stay where they are. */
-static struct stop_row judge_half(const struct judged *type, qvt_slice version, struct stop_tally tally,
+static struct stop_row judge_half(const struct judged_type *type, qvt_slice version, struct stop_tally tally,
                                   uint32_t basis_points)
 {
     uint32_t needed = shares_needed(type->lineup.size, basis_points);
@@ -169,7 +169,7 @@ static struct stop_row judge_half(const struct judged *type, qvt_slice version, 
 
 /* Whether the rollout only lacks one more silo to give all actors to its target. If silos are replaced in place, that
  * silo comes only after the last old one has stopped. */
-static bool waits_for_last_silo(const struct judged *type, struct stop_tally current, struct stop_tally target)
+static bool waits_for_last_silo(const struct judged_type *type, struct stop_tally current, struct stop_tally target)
 {
     const rollout_message *rollout = type->rollout;
     if (type->lineup.rollout.state != ROLLOUT_STATE_RUNNING || rollout->step_state == NULL) {
@@ -184,7 +184,7 @@ static bool waits_for_last_silo(const struct judged *type, struct stop_tally cur
            target.left.ready > 0 && target.left.ready + 1 >= type->lineup.size;
 }
 
-static struct stop_row judge_current_in_rollout(struct judged *type)
+static struct stop_row judge_current_in_rollout(struct judged_type *type)
 {
     qvt_slice version = type->current;
     struct stop_tally current = count_roles(type, ROLE_CURRENT);
@@ -201,7 +201,7 @@ static struct stop_row judge_current_in_rollout(struct judged *type)
 
 /* Judges the current build outside a rollout. Other builds count too, because they take the overflow. If a type is not
  * guarded, only later versions do, as long as the current one has a silo. */
-static struct stop_row judge_current_alone(struct judged *type)
+static struct stop_row judge_current_alone(struct judged_type *type)
 {
     bool only_later =
         type->service == NULL && !type_is_guarded(type->silos->plan->mirror, type->actor_type, &type->lineup);
@@ -212,14 +212,14 @@ static struct stop_row judge_current_alone(struct judged *type)
 
 /* Judges a stop that leaves the type without silos. It is allowed if it is known who calls the type and no rollout is
  * open, so that people can retire a type. If somebody still calls it, the row of that caller blocks. */
-static struct stop_row judge_nowhere(const struct judged *type, struct stop_tally all)
+static struct stop_row judge_nowhere(const struct judged_type *type, struct stop_tally all)
 {
     const struct stop_plan *plan = type->silos->plan;
     bool may_retire = type->rollout == NULL && demand_is_known(plan->demand, plan->wall_us);
     return make_row(type, type->current, all, may_retire ? STOP_SAFE : STOP_BLOCKED, STOP_CAUSE_NOWHERE);
 }
 
-static struct stop_row judge_target(struct judged *type)
+static struct stop_row judge_target(struct judged_type *type)
 {
     struct stop_tally target = count_roles(type, ROLE_TARGET);
     if (loses_last(target)) {
@@ -238,7 +238,7 @@ static struct stop_shares judge_lineup(const struct type_silos *silos, qvt_slice
     const struct image *record = service != NULL ? service->image : state->image;
     struct stop_shares out = {.current = {.result = STOP_SAFE}, .target = {.result = STOP_SAFE}};
 
-    struct judged type = {
+    struct judged_type type = {
         .silos = silos, .actor_type = actor_type, .service = service, .rollout = mirror_open_rollout(mirror, record)};
     mirror_read_lineup(&type.lineup, mirror, record);
     const struct build *target = lineup_target(&type.lineup);
@@ -317,7 +317,7 @@ static bool caller_counts(const struct judge *judge, const struct demand_caller 
 }
 
 /* Appends the callers of the question who count. */
-static qvt_status add_callers(struct judge *judge, const struct demand_asked *asked)
+static qvt_status add_callers(struct judge *judge, const struct asked_question *asked)
 {
     struct stop_check *out = judge->out;
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
@@ -361,12 +361,12 @@ static struct stop_row judge_question(struct judge *judge, const struct demand_q
         .version = question->version,
         .range = question->range,
     };
-    struct type_served left = type_silos_left(&judge->silos, question, &judge->then);
+    struct serving_silos left = type_silos_left(&judge->silos, question, &judge->then);
     if (left.ready >= judge->then.min_ready && left.all > 0) {
         return row;
     }
 
-    struct type_served before = type_silos_before(&judge->silos, question, &judge->rules);
+    struct serving_silos before = type_silos_before(&judge->silos, question, &judge->rules);
     row.mode = before.mode;
     row.silos_before = before.all;
     row.silos_left = left.all;
@@ -568,7 +568,7 @@ static qvt_status judge_shares(struct judge *judge, qvt_slice actor_type)
     return QVT_OK;
 }
 
-static bool has_callers(const struct judge *judge, const struct demand_asked *asked)
+static bool has_callers(const struct judge *judge, const struct asked_question *asked)
 {
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         if (demand_finds(caller, judge->plan->wall_us) > 0 && caller_counts(judge, caller)) {

@@ -294,7 +294,7 @@ bool type_silos_serves(const struct type_silos *silos, uint32_t index)
 }
 
 /* The conditions under which a question is judged. */
-struct asked_under {
+struct question_conditions {
     const struct placement_rules *rules;
     const struct placement_state *state;
     const struct semver
@@ -303,15 +303,15 @@ struct asked_under {
 
 /* Counts the silos of these groups that serve the question. Without an actor, every silo counts that can serve it, even
  * if a find would prefer others. */
-static struct type_served ask_groups(const struct type_silos *silos, const struct demand_question *question,
-                                     const struct asked_under *under, uint32_t first, uint32_t count)
+static struct serving_silos ask_groups(const struct type_silos *silos, const struct demand_question *question,
+                                       const struct question_conditions *under, uint32_t first, uint32_t count)
 {
     const struct placement_candidate *candidates = &silos->candidates[first];
     const struct type_group *groups = &silos->groups[first];
     struct placement_request request = demand_request(question);
     request.limit = under->actor_version == NULL ? 1 : 0;
-    struct type_served served = {.all = 0};
-    struct placement_asked asked;
+    struct serving_silos served = {.all = 0};
+    struct parsed_question asked;
     uint32_t chosen = 0;
     if (placement_request_read(&asked, &request, under->rules, under->state, NULL) != QVT_OK) {
         for (uint32_t i = 0; i < count; i++) {
@@ -339,33 +339,33 @@ static struct type_served ask_groups(const struct type_silos *silos, const struc
     return served;
 }
 
-struct type_served type_silos_before(const struct type_silos *silos, const struct demand_question *question,
-                                     const struct placement_rules *rules)
+struct serving_silos type_silos_before(const struct type_silos *silos, const struct demand_question *question,
+                                       const struct placement_rules *rules)
 {
-    const struct asked_under under = {.rules = rules, .state = silos->state};
+    const struct question_conditions under = {.rules = rules, .state = silos->state};
     return ask_groups(silos, question, &under, 0, silos->stopping + silos->staying);
 }
 
 void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules)
 {
     const struct demand_question question = {.actor_type = actor_type};
-    const struct asked_under under = {.rules = rules, .state = silos->state};
+    const struct question_conditions under = {.rules = rules, .state = silos->state};
     (void)ask_groups(silos, &question, &under, 0, silos->stopping + silos->staying + silos->added);
 }
 
 /* Asks for an actor of the rollout's target, and for one of the current version. The answer with fewer eligible silos
  * counts. */
-static struct type_served ask_for_actors(const struct type_silos *silos, const struct demand_question *question,
-                                         const struct placement_rules *rules, uint32_t basis_points)
+static struct serving_silos ask_for_actors(const struct type_silos *silos, const struct demand_question *question,
+                                           const struct placement_rules *rules, uint32_t basis_points)
 {
     struct placement_state state = *silos->state;
-    struct asked_under under = {.rules = rules, .state = &state, .actor_version = state.target};
+    struct question_conditions under = {.rules = rules, .state = &state, .actor_version = state.target};
     uint32_t count = silos->staying + silos->added;
     state.basis_points = basis_points;
 
-    struct type_served taken = ask_groups(silos, question, &under, silos->stopping, count);
+    struct serving_silos taken = ask_groups(silos, question, &under, silos->stopping, count);
     under.actor_version = state.current;
-    struct type_served others = ask_groups(silos, question, &under, silos->stopping, count);
+    struct serving_silos others = ask_groups(silos, question, &under, silos->stopping, count);
 
     if (basis_points == 0) {
         return others;
@@ -373,11 +373,11 @@ static struct type_served ask_for_actors(const struct type_silos *silos, const s
     return basis_points == ROLLOUT_BASIS_POINTS_ALL || taken.ready < others.ready ? taken : others;
 }
 
-struct type_served type_silos_left(const struct type_silos *silos, const struct demand_question *question,
-                                   const struct placement_rules *rules)
+struct serving_silos type_silos_left(const struct type_silos *silos, const struct demand_question *question,
+                                     const struct placement_rules *rules)
 {
     const struct stop_share *share = silos->share;
-    const struct asked_under under = {.rules = rules, .state = silos->state};
+    const struct question_conditions under = {.rules = rules, .state = silos->state};
     if (share != NULL) {
         return ask_for_actors(silos, question, rules, share->basis_points);
     }

@@ -34,7 +34,7 @@ struct type_silos {
 };
 
 /* How many silos can serve a question. */
-struct type_served {
+struct serving_silos {
     uint32_t all;
     uint32_t ready;                     /* those that are not suspect */
     enum proto_compatibility_mode mode; /* the mode that applies to the question */
@@ -42,7 +42,7 @@ struct type_served {
 };
 
 /* Suspect silos may be dead, so it is not enough that only they are left. */
-static inline bool type_served_loses_last(struct type_served before, struct type_served left)
+static inline bool type_served_loses_last(struct serving_silos before, struct serving_silos left)
 {
     return before.ready > 0 ? left.ready == 0 : before.all > 0 && left.all == 0;
 }
@@ -58,10 +58,10 @@ bool type_silos_stops(const struct type_silos *silos, const struct mirror_silo *
 QVT_MUST_CHECK qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type);
 
 /* Asks the question by these rules, now and after the stop. A question that the rules refuse is served by nobody. */
-struct type_served type_silos_before(const struct type_silos *silos, const struct demand_question *question,
+struct serving_silos type_silos_before(const struct type_silos *silos, const struct demand_question *question,
+                                       const struct placement_rules *rules);
+struct serving_silos type_silos_left(const struct type_silos *silos, const struct demand_question *question,
                                      const struct placement_rules *rules);
-struct type_served type_silos_left(const struct type_silos *silos, const struct demand_question *question,
-                                   const struct placement_rules *rules);
 
 /* Asks for any version of the type, of all groups: those that stop, stay and are added. type_silos_serves has the
  * result. */

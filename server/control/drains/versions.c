@@ -139,7 +139,7 @@ static struct version entry_of(const struct demand_question *question)
 static enum proto_empty_reason judge_question(const struct type_silos *silos, const struct type_offers *holders,
                                               const struct demand_question *question)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     if (holders->count == 0 || !question_read(&asked, question, holders)) {
         return type_silos_left(silos, question, &holders->rules).empty;
     }
@@ -162,7 +162,7 @@ static enum proto_empty_reason unserved_reason(const struct mirror *mirror, cons
     return is_unserved ? empty : EMPTY_REASON_UNSPECIFIED;
 }
 
-static qvt_status add_callers(const struct versions *versions, const struct demand_asked *asked,
+static qvt_status add_callers(const struct versions *versions, const struct asked_question *asked,
                               enum proto_empty_reason empty)
 {
     const struct version key = entry_of(&asked->question);
@@ -196,7 +196,7 @@ static qvt_status add_questions(struct versions *versions, const struct type_sil
                                 const struct demand_type *questions, const struct type_offers *holders)
 {
     for (size_t i = 0; i < questions->count; i++) {
-        const struct demand_asked *asked = questions->list[i];
+        const struct asked_question *asked = questions->list[i];
         if (demand_was_asked(asked, versions->wall_us)) {
             QVT_TRY(add_callers(versions, asked, judge_question(silos, holders, &asked->question)));
         }
@@ -302,7 +302,7 @@ static void keep_last_resorts(struct versions *versions, const struct type_silos
                               const struct demand_type *questions, const struct placement_rules *rules)
 {
     for (size_t i = 0; i < questions->count; i++) {
-        const struct demand_asked *asked = questions->list[i];
+        const struct asked_question *asked = questions->list[i];
         if (demand_was_asked(asked, versions->wall_us) && type_silos_left(silos, &asked->question, rules).all > 0) {
             struct version *version = last_resort(versions, silos);
             if (version != NULL) {

@@ -143,7 +143,7 @@ static qvt_status move_slots(void *data, qvt_slice actor_type, struct mirror_hom
 {
     struct round *round = data;
     const struct loads *loads = &round->balancer->loads;
-    const struct home_scene *scene = &homes->scene;
+    const struct home_plan_input *scene = &homes->scene;
     struct home_load **silos = calloc(scene->silo_count + 1, sizeof(struct home_load *));
     if (silos == NULL) {
         return QVT_NO_MEMORY;

@@ -17,7 +17,7 @@
 #define OWN_RULES_FINDS_MIN 10u
 
 /* The first program with finds in the last 10 minutes, or NULL. *finds: those of all programs. */
-static const struct demand_caller *find_caller(const struct demand_asked *asked, int64_t now_us, uint64_t *finds)
+static const struct demand_caller *find_caller(const struct asked_question *asked, int64_t now_us, uint64_t *finds)
 {
     const struct demand_caller *first = NULL;
     *finds = 0;
@@ -34,7 +34,7 @@ static const struct demand_caller *find_caller(const struct demand_asked *asked,
 }
 
 /* One actor type of a rollout. */
-struct outlook {
+struct rollout_type_demand {
     struct callers *callers;
     const struct mirror *mirror;
     const rollout_message *rollout;
@@ -47,22 +47,22 @@ struct outlook {
 };
 
 /* False: the target is no version, or there is no memory. Otherwise end it with type_offers_deinit. */
-static bool outlook_init(struct outlook *outlook, struct callers *callers, const rollout_message *rollout,
+static bool outlook_init(struct rollout_type_demand *outlook, struct callers *callers, const rollout_message *rollout,
                          const rollout_type_message *type)
 {
-    *outlook = (struct outlook){.callers = callers,
-                                .mirror = replica_mirror(callers->replica),
-                                .rollout = rollout,
-                                .type = type,
-                                .actor_type = qvt_slice_text(type->actor_type),
-                                .now_us = demand_now_us(callers->demand)};
+    *outlook = (struct rollout_type_demand){.callers = callers,
+                                            .mirror = replica_mirror(callers->replica),
+                                            .rollout = rollout,
+                                            .type = type,
+                                            .actor_type = qvt_slice_text(type->actor_type),
+                                            .now_us = demand_now_us(callers->demand)};
     outlook->questions = demand_about(callers->demand, outlook->actor_type);
     return semver_read(&outlook->target, qvt_slice_text(rollout_target(rollout, type))) &&
            type_offers_read(&outlook->offers, outlook->mirror, outlook->actor_type) == QVT_OK;
 }
 
 /* Whether the target's version can serve the question. Its first silo may not be in the mirror yet. */
-static bool target_serves(const struct outlook *outlook, const struct demand_question *question)
+static bool target_serves(const struct rollout_type_demand *outlook, const struct demand_question *question)
 {
     const struct placement_state during = {.target = &outlook->target, .basis_points = ROLLOUT_BASIS_POINTS_ALL};
     struct type_offer offer = {.candidate = {.version = &outlook->target, .status = SILO_STATUS_ACTIVE}};
@@ -73,7 +73,7 @@ static bool target_serves(const struct outlook *outlook, const struct demand_que
 /* ---- homes ---- */
 
 /* Whether silos of the rollout's current build ask this, and name the version that they have themselves. */
-static bool asks_for_own_version(const struct outlook *outlook, const struct demand_asked *asked)
+static bool asks_for_own_version(const struct rollout_type_demand *outlook, const struct asked_question *asked)
 {
     if (!rollout_has_service(outlook->rollout) || asked->question.range.len > 0 || asked->question.version.len == 0 ||
         version_order(asked->question.version, outlook->type->from_version) != 0) {
@@ -90,7 +90,7 @@ static bool asks_for_own_version(const struct outlook *outlook, const struct dem
 }
 
 /* Whether both builds could call each other. The target is assumed to ask for its own version too. */
-static bool builds_serve_each_other(const struct outlook *outlook, const struct demand_question *question)
+static bool builds_serve_each_other(const struct rollout_type_demand *outlook, const struct demand_question *question)
 {
     struct demand_question of_target = *question;
     of_target.version = qvt_slice_text(rollout_target(outlook->rollout, outlook->type));
@@ -105,7 +105,7 @@ static bool builds_serve_each_other(const struct outlook *outlook, const struct 
 }
 
 /* No order of releases helps here, because the callers are the silos that the rollout replaces. */
-static qvt_status refuse_own_calls(const struct outlook *outlook, const struct demand_question *question,
+static qvt_status refuse_own_calls(const struct rollout_type_demand *outlook, const struct demand_question *question,
                                    qvt_error *error)
 {
     struct demand_question minor = *question;
@@ -130,7 +130,7 @@ static qvt_status refuse_own_calls(const struct outlook *outlook, const struct d
                          rollout_target(outlook->rollout, outlook->type), advice);
 }
 
-static qvt_status check_homed_question(const struct outlook *outlook, const struct demand_asked *asked,
+static qvt_status check_homed_question(const struct rollout_type_demand *outlook, const struct asked_question *asked,
                                        qvt_error *error)
 {
     const struct demand_question *question = &asked->question;
@@ -155,7 +155,7 @@ static qvt_status check_homed_question(const struct outlook *outlook, const stru
                          UTF8_SHORT(question->range.len > 0 ? question->range : question->version));
 }
 
-static qvt_status check_homes(const struct outlook *outlook, qvt_error *error)
+static qvt_status check_homes(const struct rollout_type_demand *outlook, qvt_error *error)
 {
     for (size_t i = 0; i < outlook->questions->count; i++) {
         QVT_TRY(check_homed_question(outlook, outlook->questions->list[i], error));
@@ -173,12 +173,12 @@ static qvt_status check_homes(const struct outlook *outlook, qvt_error *error)
 /* ---- saved states ---- */
 
 /* The state schema that silos will have to read. */
-struct bar {
+struct required_schema {
     uint32_t schema;
     bool is_floor; /* false: it is only what a target writes, which current builds need not read */
 };
 
-static bool is_barred(const struct type_offer *offer, struct bar bar)
+static bool is_barred(const struct type_offer *offer, struct required_schema bar)
 {
     const struct placement_build *build = offer->candidate.build;
     return offer->candidate.has_schema && !state_schema_reads(&offer->candidate.schema, bar.schema) &&
@@ -186,10 +186,11 @@ static bool is_barred(const struct type_offer *offer, struct bar bar)
 }
 
 /* Whether the question has a silo now, and would have none behind the bar. */
-static bool loses_silos(const struct outlook *outlook, const struct demand_question *question, struct bar bar)
+static bool loses_silos(const struct rollout_type_demand *outlook, const struct demand_question *question,
+                        struct required_schema bar)
 {
     const struct type_offers *offers = &outlook->offers;
-    struct placement_asked asked;
+    struct parsed_question asked;
     bool has_silo = false;
     if (!question_read(&asked, question, offers) || target_serves(outlook, question)) {
         return false;
@@ -207,12 +208,12 @@ static bool loses_silos(const struct outlook *outlook, const struct demand_quest
 }
 
 /* Lists the callers that the bar would leave without a silo. */
-static struct needing_callers list_barred_callers(const struct outlook *outlook, const struct mirror_service *service,
-                                                  struct bar bar)
+static struct needing_callers list_barred_callers(const struct rollout_type_demand *outlook,
+                                                  const struct mirror_service *service, struct required_schema bar)
 {
     struct needing_callers barred = {.count = 0};
     for (size_t i = 0; i < outlook->questions->count; i++) {
-        const struct demand_asked *asked = outlook->questions->list[i];
+        const struct asked_question *asked = outlook->questions->list[i];
         if (!loses_silos(outlook, &asked->question, bar)) {
             continue;
         }
@@ -229,14 +230,15 @@ static struct needing_callers list_barred_callers(const struct outlook *outlook,
 
 /* The first step of a rollout already bars the earlier builds that cannot read its target's states, unless the rollout
  * is one-way. */
-static qvt_status check_earlier_builds(const struct outlook *outlook, uint32_t writes, qvt_error *error)
+static qvt_status check_earlier_builds(const struct rollout_type_demand *outlook, uint32_t writes, qvt_error *error)
 {
     const struct mirror_service *service = mirror_service(outlook->mirror, qvt_slice_text(outlook->rollout->service));
     if (service == NULL || outlook->rollout->one_way || writes == 0) {
         return QVT_OK;
     }
 
-    const struct needing_callers barred = list_barred_callers(outlook, service, (struct bar){.schema = writes});
+    const struct needing_callers barred =
+        list_barred_callers(outlook, service, (struct required_schema){.schema = writes});
     if (barred.count == 0) {
         return QVT_OK;
     }
@@ -251,7 +253,7 @@ static qvt_status check_earlier_builds(const struct outlook *outlook, uint32_t w
 qvt_status cut_off_check(struct callers *callers, const rollout_message *rollout, const rollout_type_message *type,
                          uint32_t writes, qvt_error *error)
 {
-    struct outlook outlook;
+    struct rollout_type_demand outlook;
     struct semver version;
     if (!semver_read(&version, qvt_slice_text(rollout_target(rollout, type)))) {
         return QVT_OK;
@@ -271,8 +273,8 @@ qvt_status cut_off_check(struct callers *callers, const rollout_message *rollout
 }
 
 /* Writes who needs a build that the floor would bar. A build may also be kept for callers that are not known. */
-static void describe_floor(char out[ROLLOUT_BARRED_MAX], const struct outlook *outlook,
-                           const struct mirror_service *service, struct bar floor)
+static void describe_floor(char out[ROLLOUT_BARRED_MAX], const struct rollout_type_demand *outlook,
+                           const struct mirror_service *service, struct required_schema floor)
 {
     const struct needing_callers barred = list_barred_callers(outlook, service, floor);
     if (barred.count > 0) {
@@ -301,8 +303,9 @@ void cut_off_by_floors(char out[ROLLOUT_BARRED_MAX], struct callers *callers, co
 
     for (size_t i = 0; service != NULL && i < rollout->n_actor_types && out[0] == '\0'; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
-        const struct bar floor = {rollout_side_facts(mirror, rollout, type, ROLLOUT_SIDE_TARGET).schema.writes, true};
-        struct outlook outlook;
+        const struct required_schema floor = {
+            rollout_side_facts(mirror, rollout, type, ROLLOUT_SIDE_TARGET).schema.writes, true};
+        struct rollout_type_demand outlook;
         if (floor.schema == 0) {
             continue;
         }

@@ -17,7 +17,7 @@ static int64_t read_time_label_us(const struct mirror_silo *silo, const char *ke
     return (int64_t)ms * 1000;
 }
 
-static void remember_silo(struct earlier_memory *memory, const struct mirror_silo *silo,
+static void remember_silo(struct old_silo_usage *memory, const struct mirror_silo *silo,
                           const Quark__Version__V1__ProxiedCalls *calls, int64_t now_us)
 {
     const int64_t idle_us = read_time_label_us(silo, DRAIN_LABEL_PIN_IDLE, DRAIN_PIN_IDLE_MS);
@@ -32,7 +32,7 @@ static void remember_silo(struct earlier_memory *memory, const struct mirror_sil
 }
 
 /* Returns whether the proxy sends pinned users to some old silo. */
-static bool remember_report(struct earlier_memory *memory, const struct mirror *mirror, const rollout_message *rollout,
+static bool remember_report(struct old_silo_usage *memory, const struct mirror *mirror, const rollout_message *rollout,
                             const proxy_report *report, int64_t now_us)
 {
     bool holds_pins = false;
@@ -51,7 +51,7 @@ static bool remember_report(struct earlier_memory *memory, const struct mirror *
     return holds_pins;
 }
 
-static int64_t find_limit_us(const struct earlier_memory *memory, const rollout_message *rollout)
+static int64_t find_limit_us(const struct old_silo_usage *memory, const rollout_message *rollout)
 {
     if (rollout->drain_time != NULL) {
         return duration_us(rollout->drain_time);
@@ -70,12 +70,12 @@ static int64_t sum_earlier_steps_us(const rollout_message *rollout)
     return sum_us;
 }
 
-struct earlier_wait earlier_wait_judge(struct earlier_memory *memory, const struct proxies *proxies,
+struct earlier_wait earlier_wait_judge(struct old_silo_usage *memory, const struct proxies *proxies,
                                        const rollout_message *rollout, const struct rollout_evidence *evidence,
                                        int64_t now_us)
 {
     const struct mirror *mirror = replica_mirror(proxies->exchange.replica);
-    struct earlier_question question = {.recorded = (enum proto_earlier_users)rollout->earlier_users};
+    struct earlier_wait_input question = {.recorded = (enum proto_earlier_users)rollout->earlier_users};
     if (!rollout_has_service(rollout) || rollout->skipped || rollout_next_basis_points(rollout) != 0) {
         return earlier_wait_decide(&question);
     }

@@ -108,15 +108,16 @@ static void search_if_due(struct missing_versions *missing, const struct mirror 
 /* ---- one rollout ---- */
 
 /* What the two builds of a rollout get of one type. */
-struct sides {
+struct served_sides {
     const struct demand_question *missed; /* a question of the target that nobody serves */
     bool is_target_served;
     bool is_current_served;
 };
 
 /* The target's questions from before the rollout belong to an earlier try. */
-static void add_question(struct sides *sides, const struct missing_versions *missing, const struct mirror *mirror,
-                         const rollout_message *rollout, const struct demand_asked *asked)
+static void add_question(struct served_sides *sides, const struct missing_versions *missing,
+                         const struct mirror *mirror, const rollout_message *rollout,
+                         const struct asked_question *asked)
 {
     const bool is_served = question_is_served(&asked->question, &missing->offers);
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
@@ -143,7 +144,7 @@ static const struct demand_question *find_missed_question(struct missing_version
                                                           const rollout_message *rollout,
                                                           const struct demand_type *type)
 {
-    struct sides sides = {.missed = NULL};
+    struct served_sides sides = {.missed = NULL};
     if (demand_may_have_rest(type, missing->searched_us) ||
         type_offers_read_serving(&missing->offers, mirror, type->name) != QVT_OK) {
         return NULL;

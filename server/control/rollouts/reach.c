@@ -1,7 +1,7 @@
 #include "server/control/rollouts/reach.h"
 
 /* What is known of the callers of one type. */
-struct reach {
+struct type_callers {
     bool has_callers;
     bool is_reached;     /* some of them can get the target, or the tracker cannot tell */
     bool lacks_actor_id; /* one that can gives no actor id */
@@ -19,7 +19,7 @@ static void keep_offers_of(struct type_offers *offers, uint64_t key)
 }
 
 /* A type may have thousands of callers, so the silo is looked up only for a caller that would change the result. */
-static void add_callers(struct reach *reach, const struct mirror *mirror, const struct demand_asked *asked,
+static void add_callers(struct type_callers *reach, const struct mirror *mirror, const struct asked_question *asked,
                         bool is_served, int64_t now_us)
 {
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
@@ -34,21 +34,21 @@ static void add_callers(struct reach *reach, const struct mirror *mirror, const 
 }
 
 /* With homes, the target gets its slots whoever calls. */
-static struct reach judge_type(struct callers *callers, struct type_offers *offers, const rollout_message *rollout,
-                               qvt_slice actor_type)
+static struct type_callers judge_type(struct callers *callers, struct type_offers *offers,
+                                      const rollout_message *rollout, qvt_slice actor_type)
 {
     const struct mirror *mirror = replica_mirror(callers->replica);
     const int64_t now_us = demand_now_us(callers->demand);
     const struct demand_type *questions = demand_about(callers->demand, actor_type);
     if (type_offers_read(offers, mirror, actor_type) != QVT_OK) {
-        return (struct reach){.is_reached = true};
+        return (struct type_callers){.is_reached = true};
     }
 
     keep_offers_of(offers, rollout->target_build->key);
-    struct reach reach = {.is_reached =
-                              offers->has_homes || offers->count == 0 || demand_may_have_rest(questions, now_us)};
+    struct type_callers reach = {.is_reached = offers->has_homes || offers->count == 0 ||
+                                               demand_may_have_rest(questions, now_us)};
     for (size_t i = 0; i < questions->count; i++) {
-        const struct demand_asked *asked = questions->list[i];
+        const struct asked_question *asked = questions->list[i];
         add_callers(&reach, mirror, asked, question_is_served(&asked->question, offers), now_us);
     }
     return reach;
@@ -73,9 +73,9 @@ void reach_judge(struct rollout_evidence *evidence, struct callers *callers, con
     }
 
     struct type_offers offers = {.count = 0};
-    struct reach all = {.has_callers = false};
+    struct type_callers all = {.has_callers = false};
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
-        const struct reach type =
+        const struct type_callers type =
             judge_type(callers, &offers, rollout, qvt_slice_text(rollout->actor_types[i]->actor_type));
         evidence->types[i].verdict.is_silent &= type.is_reached || !type.has_callers;
         evidence->types[i].lacks_actor_id = type.lacks_actor_id;

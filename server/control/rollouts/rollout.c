@@ -44,7 +44,7 @@ struct measured_type {
     bool is_alone; /* the current version has no silo */
 };
 
-struct measure {
+struct rollout_measure {
     struct calls *calls;
     struct callers *callers;
     struct missing_versions *missing;
@@ -54,7 +54,7 @@ struct measure {
     struct position head;      /* the mirror's head when the measure got the record */
     struct calls_step step;
     struct ballot ballot;
-    struct earlier_memory earlier;
+    struct old_silo_usage earlier;
     struct rollout_evidence evidence;
     bool time_runs;
     bool may_step;            /* replica_may_step when the clock last advanced */
@@ -73,17 +73,17 @@ struct measure {
     struct measured_type types[];
 };
 
-static const rollout_message *rollout_of(const struct measure *measure)
+static const rollout_message *rollout_of(const struct rollout_measure *measure)
 {
     return image_message(measure->image);
 }
 
-static struct store *store_of(const struct measure *measure)
+static struct store *store_of(const struct rollout_measure *measure)
 {
     return measure->calls->exchange.store;
 }
 
-static const struct mirror *mirror_of(const struct measure *measure)
+static const struct mirror *mirror_of(const struct rollout_measure *measure)
 {
     return replica_mirror(measure->calls->exchange.replica);
 }
@@ -97,7 +97,7 @@ static uint32_t count_crashed_processes(const rollout_message *rollout)
 
 /* Adds the time since the last call. If the store was unreachable or has had a fail-over, the silos must report again
  * before a step ends. */
-static void advance_clock(struct measure *measure)
+static void advance_clock(struct rollout_measure *measure)
 {
     int64_t now_us = store_monotonic_us(store_of(measure));
     int64_t gap_us = now_us - measure->ticked_us;
@@ -121,17 +121,17 @@ static void advance_clock(struct measure *measure)
 
 /* Begins the time in which the target's caches are cold, because it gets actors that it did not have. A step with an
  * approval may last for any time. */
-static void cool_down(struct measure *measure)
+static void cool_down(struct rollout_measure *measure)
 {
     const rollout_message *rollout = rollout_of(measure);
     int64_t step_us = rollout->steps[rollout->step]->approval ? INT64_MAX : rollout_step_us(rollout);
     measure->step.cold = (struct verdict_cold){verdict_cold_us(step_us), measure->ticked_us};
 }
 
-static qvt_status measure_view(struct measure *measure, struct rollout_view *view);
+static qvt_status measure_view(struct rollout_measure *measure, struct rollout_view *view);
 
 /* Lets the step's time run or stand as the record asks for. After a failure, the next view does so. */
-static void set_clock(struct measure *measure)
+static void set_clock(struct rollout_measure *measure)
 {
     struct rollout_view view;
     (void)!measure_view(measure, &view);
@@ -140,7 +140,7 @@ static void set_clock(struct measure *measure)
 
 /* ---- updates from the record ---- */
 
-static void begin_step(struct measure *measure, bool restores_calls)
+static void begin_step(struct rollout_measure *measure, bool restores_calls)
 {
     const rollout_message *rollout = rollout_of(measure);
     measure->step.step = rollout->step;
@@ -164,8 +164,8 @@ static void begin_step(struct measure *measure, bool restores_calls)
     }
 }
 
-static void update_suspicion(struct measure *measure, struct measured_type *type, const comparison_message *suspicion,
-                             bool has_just_frozen)
+static void update_suspicion(struct rollout_measure *measure, struct measured_type *type,
+                             const comparison_message *suspicion, bool has_just_frozen)
 {
     const struct comparison_sides none = {.target = {.ok = 0}};
     struct calls_of_type *calls = &type->calls;
@@ -185,7 +185,7 @@ static void update_suspicion(struct measure *measure, struct measured_type *type
     calls->own.doubted = calls->own.fresh = calls->others.doubted = calls->others.fresh = none;
 }
 
-static void update_suspicions(struct measure *measure, bool has_just_frozen)
+static void update_suspicions(struct rollout_measure *measure, bool has_just_frozen)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
         update_suspicion(measure, &measure->types[i], rollout_of(measure)->actor_types[i]->suspicion, has_just_frozen);
@@ -193,7 +193,7 @@ static void update_suspicions(struct measure *measure, bool has_just_frozen)
 }
 
 /* A type may get its baseline in the middle of a step. */
-static void update_baselines(struct measure *measure)
+static void update_baselines(struct rollout_measure *measure)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
         measure->types[i].past.baseline = rollout_read_past(rollout_of(measure)->actor_types[i], 0).past.baseline;
@@ -202,7 +202,7 @@ static void update_baselines(struct measure *measure)
 
 /* Copies the run times of the record if another tracker has counted for longer. Both come from one tracker, because
  * crashes are judged by their ratio. */
-static void update_run_times(struct measure *measure)
+static void update_run_times(struct rollout_measure *measure)
 {
     struct rollout_evidence *evidence = &measure->evidence;
     int64_t target_us = duration_us(rollout_of(measure)->target_run_time);
@@ -215,7 +215,7 @@ static void update_run_times(struct measure *measure)
 
 /* Applies a new record of the rollout. After a loss of data, only the time in the record counts, because the step may
  * have begun a second time. */
-static void measure_update(struct measure *measure, struct image *image)
+static void measure_update(struct rollout_measure *measure, struct image *image)
 {
     struct image *old = measure->image;
     const rollout_message *before = image_message(old), *rollout = image_message(image);
@@ -264,7 +264,7 @@ static void measure_update(struct measure *measure, struct image *image)
 
 /* Adjusts a measure for a rollout that was open before this tracker saw it. The target's caches may be warm already. If
  * the record is older than the time between two notes, the rollout has waited since then. */
-static void join_late(struct measure *measure)
+static void join_late(struct rollout_measure *measure)
 {
     int64_t age_us = store_wall_us(store_of(measure)) - image_origin(measure->image).time_us;
     int64_t waited_us = age_us - rollout_record_every_us(rollout_of(measure));
@@ -276,11 +276,12 @@ static void join_late(struct measure *measure)
 /* Begins to count the calls of this rollout. If `was_open`, this tracker has not seen it begin, and first waits for
  * reports of the target's silos. The counts of the tracker's previous process come from a shared store, or else from
  * the record. NO_MEMORY. */
-static qvt_status measure_new(struct measure **out, struct rollouts *rollouts, struct image *image, bool was_open)
+static qvt_status measure_new(struct rollout_measure **out, struct rollouts *rollouts, struct image *image,
+                              bool was_open)
 {
     struct calls *calls = rollouts->calls;
     const rollout_message *rollout = image_message(image);
-    struct measure *measure = calloc(1, sizeof *measure + rollout->n_actor_types * sizeof measure->types[0]);
+    struct rollout_measure *measure = calloc(1, sizeof *measure + rollout->n_actor_types * sizeof measure->types[0]);
     struct rollout_type_evidence *types = calloc(rollout->n_actor_types, sizeof *types);
     if (measure == NULL || types == NULL || table_reserve(&calls->types, rollout->n_actor_types) != QVT_OK) {
         free(measure);
@@ -325,7 +326,7 @@ static qvt_status measure_new(struct measure **out, struct rollouts *rollouts, s
     return QVT_OK;
 }
 
-static void measure_free(struct measure *measure)
+static void measure_free(struct rollout_measure *measure)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
         calls_remove(measure->calls, &measure->types[i].calls);
@@ -341,13 +342,13 @@ static void measure_free(struct measure *measure)
 }
 
 /* The newest record of the rollout. Borrowed. */
-static struct image *measure_image(const struct measure *measure)
+static struct image *measure_image(const struct rollout_measure *measure)
 {
     return measure->image;
 }
 
 /* Whether the record belongs to the measured rollout. The number is not enough, because a store may lose a rollout. */
-static bool measure_is_of(const struct measure *measure, const rollout_message *rollout)
+static bool measure_is_of(const struct rollout_measure *measure, const rollout_message *rollout)
 {
     return rollout->number == measure->step.rollout && rollout->n_actor_types == rollout_of(measure)->n_actor_types &&
            timestamp_us(rollout->started_at) == measure->step.started_at_us;
@@ -355,7 +356,7 @@ static bool measure_is_of(const struct measure *measure, const rollout_message *
 
 /* ---- evidence ---- */
 
-static bool is_of_target(const struct measure *measure, const struct mirror_silo *silo)
+static bool is_of_target(const struct rollout_measure *measure, const struct mirror_silo *silo)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
         const struct rollout_place place =
@@ -367,7 +368,7 @@ static bool is_of_target(const struct measure *measure, const struct mirror_silo
     return false;
 }
 
-static bool lacks_reports(struct measure *measure)
+static bool lacks_reports(struct rollout_measure *measure)
 {
     if (measure->reports_since_us == INT64_MAX || measure->reports_since_us == measure->ticked_us) {
         return measure->reports_since_us != INT64_MAX;
@@ -386,7 +387,7 @@ static bool lacks_reports(struct measure *measure)
 
 /* Returns the largest number of actors that the current version was seen to have, because it has fewer as the target's
  * share grows. */
-static uint32_t count_actors(const struct measure *measure, const rollout_type_message *type)
+static uint32_t count_actors(const struct rollout_measure *measure, const rollout_type_message *type)
 {
     uint32_t before = type->baseline == NULL ? 0 : type->baseline->actors;
     uint32_t lately =
@@ -394,12 +395,13 @@ static uint32_t count_actors(const struct measure *measure, const rollout_type_m
     return max_u32(lately, before);
 }
 
-static bool has_proxy(const struct measure *measure, const rollout_type_message *type)
+static bool has_proxy(const struct rollout_measure *measure, const rollout_type_message *type)
 {
     return proxies_next(measure->proxies, type->actor_type, &(size_t){0}) != NULL;
 }
 
-static struct comparison_tolerance find_tolerance(const struct measure *measure, const rollout_type_message *type)
+static struct comparison_tolerance find_tolerance(const struct rollout_measure *measure,
+                                                  const rollout_type_message *type)
 {
     struct comparison_tolerance tolerance = rollout_read_tolerance(rollout_of(measure));
     if (has_proxy(measure, type)) {
@@ -408,7 +410,7 @@ static struct comparison_tolerance find_tolerance(const struct measure *measure,
     return tolerance;
 }
 
-static void judge_type(struct measure *measure, size_t index)
+static void judge_type(struct rollout_measure *measure, size_t index)
 {
     const rollout_message *rollout = rollout_of(measure);
     const rollout_type_message *record = rollout->actor_types[index];
@@ -444,7 +446,7 @@ static void judge_type(struct measure *measure, size_t index)
 }
 
 /* After an operator has resumed the rollout, a missing version does not stop this step again. */
-static void look_for_missing_version(struct measure *measure, const rollout_message *rollout)
+static void look_for_missing_version(struct rollout_measure *measure, const rollout_message *rollout)
 {
     struct rollout_callers *out = &measure->evidence.callers;
     const bool has_missed = out->missing[0] != '\0';
@@ -464,7 +466,7 @@ static void look_for_missing_version(struct measure *measure, const rollout_mess
 }
 
 /* Judges a service's rollout by the questions of callers. What only matters at its end is left out before. */
-static void judge_callers(struct measure *measure, const rollout_message *rollout)
+static void judge_callers(struct rollout_measure *measure, const rollout_message *rollout)
 {
     struct rollout_evidence *evidence = &measure->evidence;
     const bool is_ending = rollout_next_basis_points(rollout) == 0 && evidence->time_us >= rollout_step_us(rollout);
@@ -479,7 +481,7 @@ static void judge_callers(struct measure *measure, const rollout_message *rollou
 
 /* Spares the target if a stop or a control would send its actors to a build that fails clearly more. Silos report at
  * different moments, so an outage of both builds may look like this for up to two reports. */
-static void judge_fallback(struct measure *measure)
+static void judge_fallback(struct rollout_measure *measure)
 {
     const rollout_message *rollout = rollout_of(measure);
     struct rollout_evidence *evidence = &measure->evidence;
@@ -505,7 +507,7 @@ static void judge_fallback(struct measure *measure)
     }
 }
 
-static void judge_votes(struct measure *measure, bool needs_newest)
+static void judge_votes(struct rollout_measure *measure, bool needs_newest)
 {
     const rollout_message *rollout = rollout_of(measure);
     int64_t interval_us = 0;
@@ -526,7 +528,7 @@ static void judge_votes(struct measure *measure, bool needs_newest)
 
 /* Whether the calls of a step that waits for approval should be written into the record, where the approver reads them.
  * An approval may take days, so the notes get rarer, down to one a minute. */
-static bool is_note_due(const struct measure *measure)
+static bool is_note_due(const struct rollout_measure *measure)
 {
     int64_t unchanged_us = measure->counted_us - measure->changed_us;
     int64_t tenth_us = (measure->counted_us - measure->step_began_us) / 10;
@@ -536,7 +538,7 @@ static bool is_note_due(const struct measure *measure)
 
 /* Judges the calls, and returns the evidence for a rollout_witness. NULL: the batch of a command has changed the step,
  * the crashes or the pins, and the measure does not know that yet. */
-static const struct rollout_evidence *measure_evidence(struct measure *measure, const rollout_message *rollout,
+static const struct rollout_evidence *measure_evidence(struct rollout_measure *measure, const rollout_message *rollout,
                                                        bool needs_newest)
 {
     if (rollout->step != measure->step.step ||
@@ -568,7 +570,7 @@ static const struct rollout_evidence *measure_evidence(struct measure *measure, 
 }
 
 /* A proxy's vote does not name its silo. So after a silo of the target has started, all votes count as cold. */
-static void adjust_ballot(struct measure *measure, bool has_new_silo)
+static void adjust_ballot(struct rollout_measure *measure, bool has_new_silo)
 {
     const rollout_message *rollout = rollout_of(measure);
     struct ballot *ballot = &measure->ballot;
@@ -584,7 +586,7 @@ static void adjust_ballot(struct measure *measure, bool has_new_silo)
 }
 
 /* Sets has_silos before calls are judged, because a target without silos must not count as silent. */
-static void look_for_silos(struct measure *measure)
+static void look_for_silos(struct rollout_measure *measure)
 {
     const rollout_message *rollout = rollout_of(measure);
     const uint32_t offers_before = measure->offers;
@@ -611,7 +613,7 @@ static void look_for_silos(struct measure *measure)
 
 /* Makes the view of the rollout, as rollout_view_init does. The plan in it decides whether the step's time runs from
  * now on. */
-static qvt_status measure_view(struct measure *measure, struct rollout_view *view)
+static qvt_status measure_view(struct rollout_measure *measure, struct rollout_view *view)
 {
     const rollout_message *rollout = rollout_of(measure);
     *view = (struct rollout_view){.types = NULL};
@@ -637,7 +639,7 @@ static qvt_status measure_view(struct measure *measure, struct rollout_view *vie
 
 /* Returns for how long the rollout had waited for silos or evidence at the last view. If it was open before this
  * tracker saw it, the earlier time counts only after the silos have reported. */
-static int64_t measure_waited_us(const struct measure *measure)
+static int64_t measure_waited_us(const struct rollout_measure *measure)
 {
     if (measure->waits_since_us == INT64_MAX) {
         return 0;
@@ -656,7 +658,7 @@ static int64_t measure_waited_us(const struct measure *measure)
 
 struct open_rollout {
     uint64_t number;
-    struct measure *measure;
+    struct rollout_measure *measure;
     int64_t retry_us; /* no command is submitted before this time, unless the record changes */
 };
 
@@ -670,7 +672,7 @@ static struct open_rollout *find_number(const struct rollouts *rollouts, uint64_
     return table_find(&rollouts->open, table_hash_number(number), has_number, &number);
 }
 
-static struct measure *find_measure(const struct rollouts *rollouts, const rollout_message *rollout)
+static struct rollout_measure *find_measure(const struct rollouts *rollouts, const rollout_message *rollout)
 {
     const struct open_rollout *open = find_number(rollouts, rollout->number);
     return open != NULL && measure_is_of(open->measure, rollout) ? open->measure : NULL;
@@ -688,7 +690,7 @@ static void drop_open_rollout(struct rollouts *rollouts, struct open_rollout *op
 static qvt_status add_open_rollout(struct rollouts *rollouts, struct image *image, bool was_open)
 {
     const rollout_message *rollout = image_message(image);
-    struct measure *measure = NULL;
+    struct rollout_measure *measure = NULL;
     QVT_TRY(table_reserve(&rollouts->open, 1));
     QVT_TRY(measure_new(&measure, rollouts, image, was_open));
 
@@ -773,7 +775,7 @@ void rollouts_on_change(struct rollouts *rollouts, const struct change *change)
 
 static const struct rollout_evidence *get_evidence(void *data, const rollout_message *rollout, bool needs_newest)
 {
-    struct measure *measure = find_measure(data, rollout);
+    struct rollout_measure *measure = find_measure(data, rollout);
     if (measure == NULL) {
         return NULL;
     }
@@ -803,7 +805,7 @@ static struct build_need find_need(void *data, const struct mirror_service *serv
 qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout, struct rollout_status *status)
 {
     const struct mirror *mirror = replica_mirror(rollouts->replica);
-    struct measure *measure = find_measure(rollouts, rollout);
+    struct rollout_measure *measure = find_measure(rollouts, rollout);
     *status = (struct rollout_status){.is_stalled = false};
     if (measure == NULL) {
         return QVT_NOT_FOUND;

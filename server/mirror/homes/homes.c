@@ -200,7 +200,8 @@ static uint64_t sum_sizes(const struct mirror *mirror, const struct actor_type *
 
 /* Returns the index of the build's share, which is added if it is missing. 0: the build has none. A slot has one
  * holder, so services that share the type divide its slots by their sizes. */
-static uint32_t find_share(struct home_scene *scene, struct build_shares *shares, const struct placement_build *build)
+static uint32_t find_share(struct home_plan_input *scene, struct build_shares *shares,
+                           const struct placement_build *build)
 {
     if (build == NULL || build->trust == 0 || build->slots == 0) {
         return 0;
@@ -222,7 +223,7 @@ static uint32_t find_share(struct home_scene *scene, struct build_shares *shares
     return index % HOME_SHARES;
 }
 
-static void add_members(struct home_scene *scene, const struct mirror *mirror, const struct type_set *in,
+static void add_members(struct home_plan_input *scene, const struct mirror *mirror, const struct type_set *in,
                         const struct placement_state *state, struct build_shares *shares)
 {
     const struct placement_build *build = set_build(mirror, in->set);
@@ -246,7 +247,7 @@ static void add_members(struct home_scene *scene, const struct mirror *mirror, c
 
 /* Adds a slot's holder or target to the scene, if it is missing. It may have no record, or a record that asks for no
  * homes. */
-static void add_named_silo(struct home_scene *scene, const struct mirror *mirror, uint64_t incarnation)
+static void add_named_silo(struct home_plan_input *scene, const struct mirror *mirror, uint64_t incarnation)
 {
     if (incarnation == 0 || home_scene_find(scene, incarnation) != NULL) {
         return;
@@ -287,7 +288,7 @@ static qvt_status read_homes(struct mirror_homes *homes, const struct mirror *mi
 {
     const struct actor_type *type = version_index_type(&mirror->index, actor_type);
     const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
-    struct home_scene *scene = &homes->scene;
+    struct home_plan_input *scene = &homes->scene;
     struct semver room[2];
     struct placement_state placement = {.rollout = 0};
     if (state != NULL) {

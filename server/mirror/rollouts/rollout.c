@@ -445,12 +445,11 @@ static bool crashes_too_often(const rollout_message *rollout, const struct rollo
            (evidence == NULL || !evidence->is_fallback_worse);
 }
 
-static struct rollout_plan_question make_question(const rollout_message *rollout,
-                                                  const struct rollout_evidence *evidence)
+static struct rollout_plan_input make_question(const rollout_message *rollout, const struct rollout_evidence *evidence)
 {
     const step_state_message *step = rollout_step_state(rollout);
 
-    return (struct rollout_plan_question){
+    return (struct rollout_plan_input){
         .state = (enum proto_rollout_state)rollout->state,
         .step_basis_points = rollout->steps[rollout->step]->basis_points,
         .next_basis_points = rollout_next_basis_points(rollout),

@@ -255,7 +255,7 @@ struct rollout_neighbours {
 };
 
 struct rollout_view {
-    struct rollout_plan_question question;
+    struct rollout_plan_input question;
     struct rollout_plan plan;
     struct rollout_plan_type *types; /* the array that question.types points to */
     const struct rollout_evidence *evidence;

@@ -91,7 +91,7 @@ static enum rollout_side side_of_build(const struct mirror *mirror, const rollou
 }
 
 /* The versions that a rollout of types compares for one of its types. */
-struct compared {
+struct compared_versions {
     const struct mirror_type_state *state; /* NULL: the type is not in this rollout yet, or not any more */
     struct semver target;
     struct semver from;
@@ -99,16 +99,17 @@ struct compared {
     bool has_from;
 };
 
-static struct compared read_compared_versions(const struct mirror_type_state *state, qvt_slice target, const char *from)
+static struct compared_versions read_compared_versions(const struct mirror_type_state *state, qvt_slice target,
+                                                       const char *from)
 {
-    struct compared compared = {.state = state};
+    struct compared_versions compared = {.state = state};
     compared.has_target = semver_read(&compared.target, target);
     compared.has_from = semver_read(&compared.from, qvt_slice_text(from));
     return compared;
 }
 
 static enum rollout_side side_of_version(const struct mirror *mirror, const rollout_message *rollout,
-                                         const struct compared *compared, struct version_set *set,
+                                         const struct compared_versions *compared, struct version_set *set,
                                          const struct semver *version)
 {
     const struct mirror_type_state *state = compared->state;
@@ -150,7 +151,7 @@ struct rollout_place mirror_rollout_place(const struct mirror *mirror, const str
         if (place.rollout == NULL) {
             return nowhere;
         }
-        const struct compared compared =
+        const struct compared_versions compared =
             read_compared_versions(state, state->target_version, type_state_current(image_message(state->image)));
         place.side = side_of_version(mirror, place.rollout, &compared, set, &version->semver);
     }
@@ -171,7 +172,7 @@ static bool stands_by(const struct mirror *mirror, const rollout_message *rollou
 }
 
 static enum rollout_side side_of_set(const struct mirror *mirror, const rollout_message *rollout,
-                                     const struct compared *compared, const struct type_set *set)
+                                     const struct compared_versions *compared, const struct type_set *set)
 {
     if (rollout_has_service(rollout)) {
         return side_of_build(mirror, rollout, set->set);
@@ -184,7 +185,7 @@ struct version_facts rollout_side_facts(const struct mirror *mirror, const rollo
 {
     const qvt_slice actor_type = qvt_slice_text(type->actor_type);
     const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
-    struct compared compared = {.state = NULL};
+    struct compared_versions compared = {.state = NULL};
     if (!rollout_has_service(rollout)) {
         const bool is_in_rollout = state != NULL && state->placement.rollout == rollout->number;
         compared = read_compared_versions(is_in_rollout ? state : NULL, qvt_slice_text(rollout_target(rollout, type)),

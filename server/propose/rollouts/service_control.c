@@ -43,7 +43,7 @@ static qvt_status put_operators_entry(struct draft *draft, enum proto_change_eve
 }
 
 /* One ControlBuild while it is proposed. */
-struct control {
+struct build_control {
     struct draft *draft;
     const build_request *request;
     struct lineup_edit service;
@@ -76,7 +76,7 @@ qvt_status service_check_fallback(const struct lineup_edit *edit)
 
 /* Pauses the open rollout, because its target may have the same fault as the rejected build. If that target has just
  * become current, completes the rollout instead. */
-static qvt_status pause_open_rollout(struct control *control)
+static qvt_status pause_open_rollout(struct build_control *control)
 {
     struct rollout_draft *edit = &control->rollout;
     struct lineup_edit *service = &control->service;
@@ -102,7 +102,7 @@ static qvt_status pause_open_rollout(struct control *control)
 }
 
 /* Applies the rejection of a build to the service's last rollout. `before` is that build as it was. */
-static qvt_status apply_rejection(struct control *control, const struct build *before, bool is_absolute)
+static qvt_status apply_rejection(struct build_control *control, const struct build *before, bool is_absolute)
 {
     struct rollout_draft *edit = &control->rollout;
     if (edit->rollout != NULL && edit->rollout->target_build->key == before->key) {
@@ -121,7 +121,7 @@ static qvt_status apply_rejection(struct control *control, const struct build *b
     return QVT_OK;
 }
 
-static qvt_status reject_build(struct control *control)
+static qvt_status reject_build(struct build_control *control)
 {
     struct lineup_edit *service = &control->service;
     struct lineup *lineup = &service->lineup;
@@ -152,12 +152,12 @@ static qvt_status reject_build(struct control *control)
 
 /* ---- skip ---- */
 
-static bool means_target(const struct control *control)
+static bool means_target(const struct build_control *control)
 {
     return control->build != NULL && lineup_is_target(&control->service.lineup, control->build);
 }
 
-static qvt_status mark_rollout(struct control *control, bool is_skipped)
+static qvt_status mark_rollout(struct build_control *control, bool is_skipped)
 {
     rollout_message *rollout = control->rollout.rollout;
     if (rollout == NULL || rollout->skipped == is_skipped) {
@@ -170,7 +170,7 @@ static qvt_status mark_rollout(struct control *control, bool is_skipped)
 }
 
 /* Why the build may not skip its steps; NULL: it may. */
-static const char *find_obstacle(const struct control *control)
+static const char *find_obstacle(const struct build_control *control)
 {
     const struct lineup_rollout *open = &control->service.lineup.rollout;
     if (means_target(control)) {
@@ -189,7 +189,7 @@ static const char *find_obstacle(const struct control *control)
     return open->is_one_way ? "the open rollout is one-way; let that end, or roll it back" : NULL;
 }
 
-static qvt_status order_skip(struct control *control)
+static qvt_status order_skip(struct build_control *control)
 {
     const build_request *request = control->request;
     const char *obstacle = find_obstacle(control);
@@ -221,7 +221,7 @@ static qvt_status order_skip(struct control *control)
     return service_start_skipping(control->draft, qvt_slice_text(request->service));
 }
 
-static qvt_status withdraw_skip(struct control *control)
+static qvt_status withdraw_skip(struct build_control *control)
 {
     const skip_message *skip = service_skip(&control->service.service, control->draft->now_us);
     if (skip != NULL && (control->request->build[0] == '\0' || strcmp(control->request->build, skip->build) == 0)) {
@@ -238,7 +238,7 @@ static qvt_status withdraw_skip(struct control *control)
 /* ---- ControlBuild ---- */
 
 static const struct {
-    qvt_status (*apply)(struct control *control);
+    qvt_status (*apply)(struct build_control *control);
     enum proto_change_event event;
 } ACTIONS[] = {
     [BUILD_ACTION_REJECT] = {reject_build, CHANGE_EVENT_BUILD_REJECTED},
@@ -264,7 +264,7 @@ static qvt_status check_request(const build_request *request, qvt_error *error)
     return QVT_OK;
 }
 
-static qvt_status apply_action(struct control *control, struct proposal *out)
+static qvt_status apply_action(struct build_control *control, struct proposal *out)
 {
     struct draft *draft = control->draft;
     const build_request *request = control->request;
@@ -292,7 +292,7 @@ qvt_status propose_control_build(struct draft *draft, const struct command *comm
 {
     const build_request *request = command->control_build;
     const struct write_meta meta = {&request->base, request->request_id, request->if_match, request->who, request->why};
-    struct control control = {.draft = draft, .request = request};
+    struct build_control control = {.draft = draft, .request = request};
     QVT_TRY(check_request(request, draft->error));
     QVT_TRY(draft_begin(draft, &meta, RECORD_KIND_SERVICE, qvt_slice_text(request->service), out));
     if (draft->repeats) {

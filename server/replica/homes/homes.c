@@ -44,7 +44,7 @@ static void move_times_deinit(struct move_times *times)
     times->slots = NULL;
 }
 
-static int64_t next_rest_us(const struct move_time *timed, const struct home_scene *scene)
+static int64_t next_rest_us(const struct move_time *timed, const struct home_plan_input *scene)
 {
     const struct home_silo *target = home_scene_find(scene, timed->seen.target);
     /* The slot may go to another silo at once if its target has ended, or if the links bar that target. */
@@ -59,7 +59,7 @@ static int64_t next_rest_us(const struct move_time *timed, const struct home_sce
     return timed->rest_us == 0 ? REST_FIRST_US : 2 * timed->rest_us;
 }
 
-static void update_move_time(struct move_time *timed, const struct home_slot *slot, const struct home_scene *scene,
+static void update_move_time(struct move_time *timed, const struct home_slot *slot, const struct home_plan_input *scene,
                              int64_t now_us)
 {
     if (slot->holder != timed->seen.holder || (slot->is_from_storage && !timed->seen.is_from_storage)) {
@@ -450,7 +450,7 @@ static void on_planned(void *data, const struct replica_outcome *outcome)
 }
 
 /* Marks the ended silos whose last lease is over as gone, and sets when the next one will be. */
-static void mark_gone_silos(struct planned_type *type, struct home_scene *scene)
+static void mark_gone_silos(struct planned_type *type, struct home_plan_input *scene)
 {
     for (uint32_t i = 0; i < scene->silo_count; i++) {
         struct home_silo *silo = &scene->silos[i];

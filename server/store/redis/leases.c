@@ -188,7 +188,7 @@ void redis_leases_refresh(struct redis_log *log)
 
 /* ---- lapsed ---- */
 
-struct lapsed {
+struct lapsed_call {
     struct redis_call call;
     store_on_lapsed on_lapsed;
     void *data;
@@ -196,7 +196,7 @@ struct lapsed {
 
 static void on_lapsed(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
 {
-    const struct lapsed *lapsed = (const struct lapsed *)(const void *)call;
+    const struct lapsed_call *lapsed = (const struct lapsed_call *)(const void *)call;
     (void)why;
     if (result != REDIS_ANSWERED || reply->elements <= ANSWER_MORE) {
         lapsed->on_lapsed(lapsed->data, QVT_UNAVAILABLE, NULL, 0);
@@ -221,7 +221,7 @@ static void on_lapsed(struct redis_call *call, enum redis_result result, const r
 static void ask_for_lapsed_leases(struct store_log *base, size_t max, store_on_lapsed callback, void *data)
 {
     struct redis_log *log = redis_log_of(base);
-    struct lapsed *lapsed = redis_call_new(sizeof *lapsed, log, "lapsed", on_lapsed);
+    struct lapsed_call *lapsed = redis_call_new(sizeof *lapsed, log, "lapsed", on_lapsed);
     if (lapsed == NULL) {
         callback(data, QVT_NO_MEMORY, NULL, 0);
         return;

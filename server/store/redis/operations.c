@@ -128,7 +128,7 @@ static void on_forgotten(struct redis_call *call, enum redis_result result, cons
 }
 
 /* What a forget needs until the name is off the list. */
-struct forgetting {
+struct forget_state {
     struct redis_log *log;
     struct position seen;
     store_on_head on_head;
@@ -137,7 +137,7 @@ struct forgetting {
 
 static void on_unlisted(void *data, const redisReply *reply)
 {
-    struct forgetting asked = *(struct forgetting *)data;
+    struct forget_state asked = *(struct forget_state *)data;
     free(data);
     if (reply == NULL || reply->type != REDIS_REPLY_INTEGER) {
         asked.on_head(asked.data, QVT_UNAVAILABLE, NULL);
@@ -159,13 +159,13 @@ static void on_unlisted(void *data, const redisReply *reply)
 void redis_forget(struct store_log *base, const struct position *seen, store_on_head on_head, void *data)
 {
     struct redis_log *log = redis_log_of(base);
-    struct forgetting *asked = malloc(sizeof *asked);
+    struct forget_state *asked = malloc(sizeof *asked);
     if (asked == NULL) {
         on_head(data, QVT_NO_MEMORY, NULL);
         return;
     }
 
-    *asked = (struct forgetting){log, *seen, on_head, data};
+    *asked = (struct forget_state){log, *seen, on_head, data};
     qvt_status status =
         redis_conn_ask(log->store->conn, 0, on_unlisted, asked, "SREM " REDIS_CLUSTERS_KEY " %s", log->name);
     if (status != QVT_OK) {

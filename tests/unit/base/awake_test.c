@@ -6,7 +6,7 @@
 
 static void time_stands_still_while_nobody_reads_it(void)
 {
-    struct awake awake = {0};
+    struct awake_clock awake = {0};
     int64_t begun = awake_time(&awake, 5000, AWAKE_GAP_MS);
     EXPECT_EQUAL(awake_time(&awake, 5250, AWAKE_GAP_MS), begun + 250);
     EXPECT_EQUAL(awake_time(&awake, 65250, AWAKE_GAP_MS), begun + 250);
@@ -15,7 +15,7 @@ static void time_stands_still_while_nobody_reads_it(void)
 
 static void slow_reader_loses_no_time(void)
 {
-    struct awake awake = {0};
+    struct awake_clock awake = {0};
     int64_t begun = awake_time(&awake, 5000, AWAKE_GAP_MS);
     EXPECT_EQUAL(awake_time(&awake, 5000 + AWAKE_GAP_MS, AWAKE_GAP_MS), begun + AWAKE_GAP_MS);
 }

@@ -143,7 +143,7 @@ static bool offers_prerelease(uint32_t basis_points, const struct placement_requ
     const struct placement_rules rules = {.mode = COMPATIBILITY_MODE_MAJOR,
                                           .ramp_target = qvt_slice_text("2.0.0-rc.1"),
                                           .ramp_basis_points = basis_points};
-    struct placement_asked asked;
+    struct parsed_question asked;
     uint32_t order;
     enum proto_drop_reason drop;
     uint32_t chosen;
@@ -165,7 +165,7 @@ static void ramp_of_0_percent_offers_its_prerelease_to_nobody(void)
 
 static bool combine_no_older(struct placement_request request, struct placement_rules rules)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     request.actor_type = qvt_slice_text("Order");
     EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, NULL, NULL), QVT_OK);
     return asked.question.no_older;

@@ -223,7 +223,7 @@ qvt_status chunks_listen(struct homes *homes, const char *silo_address, qvt_erro
 
 /* --- the holder --- */
 
-struct sending {
+struct chunk_transfer {
     struct homes *homes;
     struct move_name move;
     uint64_t target;
@@ -241,20 +241,20 @@ static void on_chunk_failed(struct homes *homes, const struct move_name *move, c
 
 static void on_taken(qvt_rpc_client_call *call, qvt_slice message, void *data)
 {
-    struct sending *sending = data;
+    struct chunk_transfer *transfer = data;
     struct wire_field fields[TAKEN_FIELDS];
     (void)call;
-    sending->received = wire_read_fields(message, fields, TAKEN_FIELDS) ? fields[CHUNK_TAKEN_FIELD_RECEIVED].value : 0;
+    transfer->received = wire_read_fields(message, fields, TAKEN_FIELDS) ? fields[CHUNK_TAKEN_FIELD_RECEIVED].value : 0;
 }
 
 /* A connection that stays silent may be dead, so the next attempt gets a new one. */
-static void leave_if_silent(const struct sending *sending, qvt_status status)
+static void leave_if_silent(const struct chunk_transfer *transfer, qvt_status status)
 {
     if (status != QVT_DEADLINE_EXCEEDED) {
         return;
     }
 
-    const struct peer *silent = peers_find(sending->homes, sending->target);
+    const struct peer *silent = peers_find(transfer->homes, transfer->target);
     if (silent != NULL && silent->channel != NULL &&
         qvt_rpc_channel_get_state(silent->channel) == QVT_RPC_CHANNEL_READY) {
         qvt_rpc_channel_try_next(silent->channel);
@@ -263,20 +263,20 @@ static void leave_if_silent(const struct sending *sending, qvt_status status)
 
 static void on_sent(qvt_rpc_client_call *call, const qvt_rpc_result *result, void *data)
 {
-    struct sending *sending = data;
+    struct chunk_transfer *transfer = data;
     const qvt_status status = result->error->status;
     (void)call;
-    leave_if_silent(sending, status);
+    leave_if_silent(transfer, status);
 
     if (status == QVT_OK) {
-        host_chunk_taken(sending->homes->host, &sending->move, sending->received);
+        host_chunk_taken(transfer->homes->host, &transfer->move, transfer->received);
     } else if (status == QVT_FAILED_PRECONDITION) {
-        host_chunk_refused(sending->homes->host, &sending->move);
+        host_chunk_refused(transfer->homes->host, &transfer->move);
     } else {
-        on_chunk_failed(sending->homes, &sending->move, result->error);
+        on_chunk_failed(transfer->homes, &transfer->move, result->error);
     }
 
-    free(sending);
+    free(transfer);
 }
 
 static qvt_status open_channel(struct homes *homes, struct peer *peer, qvt_error *error)
@@ -343,22 +343,22 @@ static qvt_status start_call(struct homes *homes, uint64_t target, const struct 
     struct peer *peer;
     QVT_TRY(find_and_connect_peer(&peer, homes, target, error));
 
-    struct sending *sending = malloc(sizeof *sending);
-    if (sending == NULL) {
+    struct chunk_transfer *transfer = malloc(sizeof *transfer);
+    if (transfer == NULL) {
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a chunk");
     }
 
     qvt_status status = write_chunk(&request, homes, peer, chunk);
     if (status == QVT_OK) {
-        *sending = (struct sending){homes, chunk->move, target, 0};
+        *transfer = (struct chunk_transfer){homes, chunk->move, target, 0};
         options.timeout_ms = CHUNK_TIMEOUT_MS;
         status = qvt_rpc_client_call_unary(&call, peer->channel, SEND_CHUNK, buf_slice(&request), &options, &callbacks,
-                                           sending);
+                                           transfer);
     }
     buf_deinit(&request);
 
     if (status != QVT_OK) {
-        free(sending);
+        free(transfer);
         return qvt_error_set(error, status, NULL, "no memory for a chunk");
     }
     return QVT_OK;
@@ -391,22 +391,22 @@ static void on_ping_answer(qvt_rpc_client_call *call, qvt_slice message, void *d
 /* A silo with an older library does not know Ping, but its refusal is an answer too. */
 static void on_pinged(qvt_rpc_client_call *call, const qvt_rpc_result *result, void *data)
 {
-    struct sending *sending = data;
-    struct peer *peer = peers_find(sending->homes, sending->target);
+    struct chunk_transfer *transfer = data;
+    struct peer *peer = peers_find(transfer->homes, transfer->target);
     const qvt_status status = result->error->status;
     const bool is_answered = status == QVT_OK || status == QVT_UNIMPLEMENTED;
     (void)call;
-    leave_if_silent(sending, status);
+    leave_if_silent(transfer, status);
 
     if (peer != NULL) {
         if (!is_answered && !peer->is_silent) {
-            log_unreachable_peer(sending->homes, peer, result->error);
+            log_unreachable_peer(transfer->homes, peer, result->error);
         }
         peer->is_silent = !is_answered;
     }
 
-    host_ping_ended(sending->homes->host, sending->target, is_answered);
-    free(sending);
+    host_ping_ended(transfer->homes->host, transfer->target, is_answered);
+    free(transfer);
 }
 
 static qvt_status start_ping(struct homes *homes, uint64_t target)
@@ -416,19 +416,19 @@ static qvt_status start_ping(struct homes *homes, uint64_t target)
     qvt_error error;
     QVT_TRY(find_and_connect_peer(&peer, homes, target, &error));
 
-    struct sending *sending = malloc(sizeof *sending);
-    if (sending == NULL) {
+    struct chunk_transfer *transfer = malloc(sizeof *transfer);
+    if (transfer == NULL) {
         return QVT_NO_MEMORY;
     }
-    *sending = (struct sending){.homes = homes, .target = target};
+    *transfer = (struct chunk_transfer){.homes = homes, .target = target};
 
     qvt_rpc_client_call *call;
     qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
     options.timeout_ms = homes->options.ping_timeout_ms;
     const qvt_status status =
-        qvt_rpc_client_call_unary(&call, peer->channel, PING, qvt_slice_make("", 0), &options, &callbacks, sending);
+        qvt_rpc_client_call_unary(&call, peer->channel, PING, qvt_slice_make("", 0), &options, &callbacks, transfer);
     if (status != QVT_OK) {
-        free(sending);
+        free(transfer);
     }
     return status;
 }

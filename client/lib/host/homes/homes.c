@@ -326,7 +326,7 @@ static qvt_status on_registered(struct hooks *hooks, const struct silo_grant *gr
     return open_watch(homes);
 }
 
-static qvt_status on_renewed(struct hooks *hooks, const struct silo_pulse_answer *answer, int64_t sent_us,
+static qvt_status on_renewed(struct hooks *hooks, const struct silo_heartbeat_answer *answer, int64_t sent_us,
                              qvt_error *error)
 {
     struct homes *homes = homes_of(hooks);
@@ -540,7 +540,7 @@ static void on_lock_timer(uv_timer_t *timer)
 
 /* --- start --- */
 
-struct opening {
+struct open_job {
     struct job job;
     struct call call;
     struct homes *homes;
@@ -549,7 +549,7 @@ struct opening {
 
 static void on_open(struct job *job)
 {
-    struct opening *opening = LIST_ENTRY(job, struct opening, job);
+    struct open_job *opening = LIST_ENTRY(job, struct open_job, job);
     struct homes *homes = opening->homes;
     qvt_client *client = homes->client;
     qvt_error error;
@@ -579,7 +579,7 @@ static qvt_status open_homes(struct homes *homes, const char *silo_address, qvt_
 {
     const struct host_driver driver = {clock_system(),  wake,      chunks_send, chunks_ping, end_move, report_reached,
                                        peers_give_back, note_call, homes};
-    struct opening opening = {.job.run = on_open, .homes = homes, .silo_address = silo_address};
+    struct open_job opening = {.job.run = on_open, .homes = homes, .silo_address = silo_address};
     qvt_call_options options = QVT_CALL_OPTIONS_INIT;
     options.error = error;
 

@@ -216,7 +216,7 @@ void life_destroy(struct qvt_silo *silo)
     free(silo);
 }
 
-struct silencing {
+struct silence_job {
     struct job job;
     qvt_silo *silo;
     uv_sem_t is_done;
@@ -224,7 +224,7 @@ struct silencing {
 
 static void on_silence(struct job *job)
 {
-    struct silencing *silencing = LIST_ENTRY(job, struct silencing, job);
+    struct silence_job *silencing = LIST_ENTRY(job, struct silence_job, job);
     qvt_silo *silo = silencing->silo;
     silo->user.on_silo_state = NULL;
     silo->user.on_log = NULL;
@@ -239,7 +239,7 @@ static void on_silence(struct job *job)
 /* Unfinished deactivations still need the client. But it calls the application no more, and renews no lease. */
 static void silence_client(qvt_silo *silo)
 {
-    struct silencing silencing = {.job.run = on_silence, .silo = silo};
+    struct silence_job silencing = {.job.run = on_silence, .silo = silo};
     QVT_ASSERT(uv_sem_init(&silencing.is_done, 0) == 0);
     loop_post(&silo->client->loop, &silencing.job);
     uv_sem_wait(&silencing.is_done);

@@ -82,7 +82,7 @@ static void calls_out_of_memory_change_nothing(void)
     sweep(METHOD(UPDATE_SILO), &request);
     buf_clear(&request);
     const qvt_health bad = {100, 100, 1000};
-    EXPECT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_pulse){.health = &bad}), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_heartbeat){.health = &bad}), QVT_OK);
     sweep(METHOD(HEARTBEAT_STREAM), &request);
     CU_ASSERT(cluster->entries[0].silo->info.unhealthy);
     buf_clear(&request);

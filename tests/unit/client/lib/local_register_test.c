@@ -44,7 +44,7 @@ static void heartbeat(struct local_cluster *cluster, const char *silo_id)
     const struct silo_name name = {.cluster = "", .silo_id = silo_id};
     struct buf request = BUF_INIT, answer = BUF_INIT;
     qvt_error error;
-    EXPECT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_pulse){.health = NULL}), QVT_OK);
+    EXPECT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_heartbeat){.health = NULL}), QVT_OK);
     EXPECT_EQUAL(local_call(cluster, METHOD(HEARTBEAT_STREAM), buf_slice(&request), &answer, &error), QVT_OK);
     buf_deinit(&request);
     buf_deinit(&answer);

@@ -12,7 +12,7 @@ static unsigned freed;
 
 /* As a question of the cache: it has a counter. */
 struct question {
-    struct retired retired;
+    struct retired_object retired;
     uint32_t counter;
 };
 
@@ -22,7 +22,7 @@ static void give_back(struct question *question)
     free(question);
 }
 
-static void free_question(struct retired *retired)
+static void free_question(struct retired_object *retired)
 {
     give_back(LIST_ENTRY(retired, struct question, retired));
     freed++;

@@ -250,7 +250,7 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
     static enum proto_drop_reason drops[HOSTS_MAX];
     const struct mirror_host *sorted[HOSTS_MAX];
     struct placement_rules rules;
-    struct placement_asked asked;
+    struct parsed_question asked;
     qvt_error error;
     uint32_t chosen, dropped = 0;
     enum proto_empty_reason empty;
@@ -308,7 +308,8 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
 }
 
 /* As it was asked, or as it is prepared for the first slot of the group that has the actor. */
-static qvt_status find(struct found **out, struct type_table *table, const qvt_find_request *request, qvt_error *error)
+static qvt_status find(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                       qvt_error *error)
 {
     QVT_TRY(found_answer(out, table, request, error));
     if (pick(2) == 0) {
@@ -326,7 +327,7 @@ static qvt_status find(struct found **out, struct type_table *table, const qvt_f
 static void ask_cached_cluster(const struct cached_cluster *cached, const qvt_find_request *request, char *out,
                                size_t size)
 {
-    struct found *found;
+    struct found_silos *found;
     qvt_error error;
     out[0] = '\0';
     if (find(&found, cached_cluster_type(cached, request->actor_type)->table, request, &error) != QVT_OK) {
@@ -352,7 +353,7 @@ static void ask_cached_cluster(const struct cached_cluster *cached, const qvt_fi
 /* The pick of one slot against the prepared routes of all slots. */
 static void compare_picks(const struct cached_cluster *cached, qvt_find_request request)
 {
-    struct found *one, *all;
+    struct found_silos *one, *all;
     struct type_table *table = cached_cluster_type(cached, request.actor_type)->table;
     const uint32_t slot = found_slot(&request, pick(ROLLOUT_SLOTS));
     request.limit = 0;

@@ -179,7 +179,7 @@ static qvt_find_result *result_of(const uint64_t *incarnations, size_t count)
 {
     const qvt_answer answer = {.age_ms = 0};
     qvt_find_result *result = NULL;
-    struct found *found = calloc(1, sizeof *found);
+    struct found_silos *found = calloc(1, sizeof *found);
     CU_ASSERT_PTR_NOT_NULL_FATAL(found);
     atomic_init(&found->refs, 1);
     arena_init(&found->arena, 1 << 16);

@@ -109,18 +109,18 @@ static void trackers_agree_on_the_newest_vote(void)
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_SETTLED), "");
 }
 
-static const struct earlier_question WAITING = {.recorded = EARLIER_USERS_AWAITED,
-                                                .voted_us = 300 * SECOND_US,
-                                                .waited_us = 60 * SECOND_US,
-                                                .limit_us = 90 * SECOND_US,
-                                                .has_unseen = true,
-                                                .has_proxies = true,
-                                                .holds_pins = true,
-                                                .is_used = true};
+static const struct earlier_wait_input WAITING = {.recorded = EARLIER_USERS_AWAITED,
+                                                  .voted_us = 300 * SECOND_US,
+                                                  .waited_us = 60 * SECOND_US,
+                                                  .limit_us = 90 * SECOND_US,
+                                                  .has_unseen = true,
+                                                  .has_proxies = true,
+                                                  .holds_pins = true,
+                                                  .is_used = true};
 
 static void pins_end_at_the_limit_if_a_proxy_hears_it(void)
 {
-    struct earlier_question question = WAITING;
+    struct earlier_wait_input question = WAITING;
     EXPECT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_AWAITED);
 
     question.waited_us = question.limit_us;
@@ -133,7 +133,7 @@ static void pins_end_at_the_limit_if_a_proxy_hears_it(void)
 
 static void the_wait_ends_with_the_old_silos_or_their_users(void)
 {
-    struct earlier_question question = WAITING;
+    struct earlier_wait_input question = WAITING;
     question.holds_pins = false;
     EXPECT_EQUAL(earlier_wait_decide(&question).state, EARLIER_USERS_MOVED);
 
@@ -143,7 +143,7 @@ static void the_wait_ends_with_the_old_silos_or_their_users(void)
 
 static void a_fix_does_not_wait_but_a_later_outage_completes_nothing(void)
 {
-    struct earlier_question question = WAITING;
+    struct earlier_wait_input question = WAITING;
     begin(500);
     (void)finding(EARLIER_PINNED);
     question.is_fix = earlier.has_outage;

@@ -12,7 +12,7 @@ enum { SILOS_MAX = 64, TYPES_MAX = 2, ROUND_S = 5, WAIT_S = 7 };
 
 /* Silo i has the incarnation i + 1, and all types. */
 static struct home_silo silos[SILOS_MAX];
-static struct home_scene scene;
+static struct home_plan_input scene;
 static struct home_joins joins;
 static struct type {
     struct home_slot slots[HOME_SLOTS];
@@ -146,7 +146,7 @@ static void begin_with(uint32_t count, uint32_t types_of_each)
 {
     home_joins_deinit(&joins);
     memset(types, 0, sizeof types);
-    scene = (struct home_scene){.silos = silos, .moves_from = 128, .moves_to = 128};
+    scene = (struct home_plan_input){.silos = silos, .moves_from = 128, .moves_to = 128};
     type_count = types_of_each;
     now_us = 1000000 * SECOND_US;
     seed = suite_seed();

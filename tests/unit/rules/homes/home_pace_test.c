@@ -26,7 +26,7 @@ struct outcome {
 static struct {
     struct holder holder;
     struct home_silo silos[2];
-    struct home_scene scene;
+    struct home_plan_input scene;
     struct home_slot slots[HOME_SLOTS];
     struct home_pace pace;
     int64_t now_us;
@@ -121,7 +121,7 @@ static struct outcome scale_out(struct holder holder, bool is_paced)
     world.outcome = (struct outcome){.took_us = 0};
     world.silos[0] = (struct home_silo){.incarnation = HOLDER, .awaits_proxies = holder.awaits_proxies};
     world.silos[1] = (struct home_silo){.incarnation = TARGET};
-    world.scene = (struct home_scene){
+    world.scene = (struct home_plan_input){
         .silos = world.silos, .silo_count = 2, .moves_from = HOME_PACE_MOST, .moves_to = 1024, .is_paced = is_paced};
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         world.slots[i] = (struct home_slot){.holder = HOLDER, .term = ++world.last_term};

@@ -10,7 +10,7 @@ enum { SILOS_MAX = 1100 };
 /* Silo i has the incarnation i + 1. */
 static struct home_silo silos[SILOS_MAX];
 static struct home_slot slots[HOME_SLOTS];
-static struct home_scene scene;
+static struct home_plan_input scene;
 static uint64_t last_term;
 static size_t put_bytes; /* of the groups in all blocks that plans have changed */
 
@@ -116,7 +116,7 @@ static uint32_t settle(void)
 
 static void begin_with(uint32_t count)
 {
-    scene = (struct home_scene){.silos = silos, .moves_from = 128, .moves_to = 100};
+    scene = (struct home_plan_input){.silos = silos, .moves_from = 128, .moves_to = 100};
     memset(slots, 0, sizeof slots);
     while (scene.silo_count < count) {
         (void)add_silo(HOME_CURRENT);

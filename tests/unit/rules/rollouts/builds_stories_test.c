@@ -176,16 +176,15 @@ static struct rollout_plan plan_rollout(void)
                                            .target = target->silos,
                                            .current = lineup_current(&play.lineup)->silos,
                                            .flags = is_found ? ROLLOUT_WORSE : 0};
-    return rollout_plan_make(
-        &(struct rollout_plan_question){.state = ROLLOUT_STATE_RUNNING,
-                                        .step_basis_points = STEPS[play.step],
-                                        .next_basis_points = STEPS[play.step + 1],
-                                        .basis_points = play.lineup.rollout.basis_points,
-                                        .has_passed = play.has_passed,
-                                        .left_us = (STEP_TICKS - (int64_t)play.step_ticks) * TICK_US,
-                                        .rolls_back = true,
-                                        .types = &type,
-                                        .count = 1});
+    return rollout_plan_make(&(struct rollout_plan_input){.state = ROLLOUT_STATE_RUNNING,
+                                                          .step_basis_points = STEPS[play.step],
+                                                          .next_basis_points = STEPS[play.step + 1],
+                                                          .basis_points = play.lineup.rollout.basis_points,
+                                                          .has_passed = play.has_passed,
+                                                          .left_us = (STEP_TICKS - (int64_t)play.step_ticks) * TICK_US,
+                                                          .rolls_back = true,
+                                                          .types = &type,
+                                                          .count = 1});
 }
 
 static struct shares_ranks ranks_of(uint64_t key)

@@ -30,7 +30,7 @@ static void given_rollout(struct given *given)
 /* What the request gets, under the mode MAJOR if it names none. */
 static const char *ask(struct given *given, struct placement_request request)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     const struct placement_rules rules = {.mode = COMPATIBILITY_MODE_MAJOR};
     request.actor_type = qvt_slice_text("Order");
     EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given->state, NULL), QVT_OK);
@@ -159,7 +159,7 @@ static void a_rollout_opens_the_prereleases_of_its_target(void)
 static void an_open_rollout_overrides_the_ramp_of_the_policy(void)
 {
     struct given given;
-    struct placement_asked asked;
+    struct parsed_question asked;
     const struct placement_request request = {.actor_type = qvt_slice_text("Order")};
     const struct placement_rules rules = {.ramp_target = qvt_slice_text("3.0.0-rc.1"), .ramp_basis_points = 100};
     given_rollout(&given);

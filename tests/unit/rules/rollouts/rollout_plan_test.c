@@ -32,7 +32,7 @@ static void silos_needed_are_min_ready_and_the_share_rounded_up(void)
 
 struct row {
     const char *name;
-    struct rollout_plan_question question;
+    struct rollout_plan_input question;
     struct rollout_plan_type type;
     enum rollout_next next;
     enum rollout_wait waits_for;
@@ -50,7 +50,7 @@ struct row {
 static void check_rows(const struct row *rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        struct rollout_plan_question question = rows[i].question;
+        struct rollout_plan_input question = rows[i].question;
         question.types = &rows[i].type;
         question.count = 1;
         struct rollout_plan plan = rollout_plan_make(&question);
@@ -152,7 +152,7 @@ static void impaired_silos_count_only_if_the_current_version_is_no_better(void)
 static void share_follows_the_type_that_can_carry_the_least(void)
 {
     static const struct rollout_plan_type TYPES[] = {{SILOS(6, 3, 3)}, {SILOS(20, 16, 4)}, {SILOS(2, 1, 2)}};
-    struct rollout_plan_question question = {RUNNING(500, 5000), .types = TYPES, .count = 3};
+    struct rollout_plan_input question = {RUNNING(500, 5000), .types = TYPES, .count = 3};
     struct rollout_plan plan = rollout_plan_make(&question);
     EXPECT_EQUAL(plan.next, ROLLOUT_GROWS);
     EXPECT_EQUAL(plan.basis_points, 2000);

@@ -81,7 +81,7 @@ static qvt_status identify(struct authorizer *authorizer, const char *authorizat
                            uint64_t *caller)
 {
     const qvt_rpc_peer_names names = {.common_name = certificate == NULL ? "" : certificate};
-    const struct authorizer_shown shown = {qvt_slice_text(authorization), &names, "10.0.0.1:5"};
+    const struct presented_credentials shown = {qvt_slice_text(authorization), &names, "10.0.0.1:5"};
     error.reason = NULL;
     return authorizer_identify(authorizer, METHOD(GET_SILO), &shown, caller, &error);
 }
@@ -145,7 +145,7 @@ static void every_name_of_a_certificate_counts(void)
     use(authorizer, "x reader clusters=* certificate=x.example\ny reader clusters=* certificate=spiffe://y token=$",
         &made);
     qvt_rpc_peer_names names = {"nobody", DNS, 2, NULL, 0};
-    const struct authorizer_shown shown = {qvt_slice_make(NULL, 0), &names, "10.0.0.1:5"};
+    const struct presented_credentials shown = {qvt_slice_make(NULL, 0), &names, "10.0.0.1:5"};
     EXPECT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &shown, &caller, &error), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "x");
     names.uris = URIS;
@@ -323,7 +323,7 @@ static void nobody_is_refused_where_everybody_may_come(void)
     struct made made = make_token();
     const qvt_rpc_peer_names nobody = {.common_name = ""};
     const qvt_rpc_peer_names known = {.common_name = "x.example"};
-    struct authorizer_shown shown = {qvt_slice_text(made.text), &nobody, "10.0.0.1:5"};
+    struct presented_credentials shown = {qvt_slice_text(made.text), &nobody, "10.0.0.1:5"};
     use(authorizer, "x admin clusters=* token=$\ny reader clusters=a certificate=x.example", &made);
     EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &shown)), "x");
     shown.authorization = qvt_slice_text("Bearer nonsense");

@@ -23,7 +23,7 @@ static struct build_need need_of(const char *silo_id, const char *doubt)
 {
     const struct mirror_silo *silo = scene_silo(&asking.scene, silo_id);
     const struct mirror_service *service = build_service(mirror_silo_build(asking.scene.mirror, silo));
-    const struct needs_scene scene = {asking.scene.mirror, &asking.demand, demand_now_us(&asking.demand), doubt};
+    const struct needs_input scene = {asking.scene.mirror, &asking.demand, demand_now_us(&asking.demand), doubt};
 
     struct needs needs;
     needs_init(&needs);
