@@ -14,7 +14,8 @@ static void durations_are_read_as_people_and_other_tools_write_them(void)
                  {"0s", 0},          {".5s", 500},     {"1.001s", 1001},    {"1.0004s", 1000},
                  {"4.35s", 4350},    {"10 s", 10000},  {" 2m\r\n", 120000}, {"1h 30min", 5400000},
                  {"2w", 1209600000}, {"1500µs", 1},    {"1m1s1ms", 61001},  {"3650d", 315360000000}};
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].text);
         uint64_t ms = 77;
         CU_ASSERT(amount_read_duration(cases[i].text, &ms));
         EXPECT_EQUAL(ms, cases[i].ms);
@@ -36,7 +37,8 @@ static void anything_else_is_no_duration(void)
                                         "1ss",   "1.s", "1e3",  "0x10",  "1.2.s",   "1h30",
                                         "1M",    "1mo", "1,5h", "30m1h", "1m1m",    "1 2s",
                                         "1h:2m", ".",   "1y",   "1h h",  "200000d", "18446744073709551617ns"};
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i]);
         uint64_t ms;
         CU_ASSERT_FALSE(amount_read_duration(cases[i], &ms));
     }
@@ -50,7 +52,8 @@ static void shares_are_read_and_shown_in_percent(void)
     } cases[] = {{"5%", "5%", 500},     {"5", "5%", 500},        {".5%", "0.5%", 50},
                  {"10 %", "10%", 1000}, {" 0.01% ", "0.01%", 1}, {"12.500%", "12.5%", 1250},
                  {"0%", "0%", 0},       {"100%", "100%", 10000}, {"7\xc2\xa0%", "7%", 700}};
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].text);
         uint32_t basis_points = 77;
         CU_ASSERT(amount_read_share(cases[i].text, &basis_points));
         EXPECT_EQUAL(basis_points, cases[i].basis_points);
@@ -62,7 +65,8 @@ static void anything_else_is_no_share(void)
 {
     static const char *const cases[] = {"",    "%",   "-1%",  "100.01%", "101",       "0.005%",
                                         "5%%", "5.%", "0,5%", "1 0%",    "4294967296"};
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i]);
         uint32_t basis_points;
         CU_ASSERT_FALSE(amount_read_share(cases[i], &basis_points));
     }

@@ -54,7 +54,8 @@ static void url_safe_alphabet_is_read_where_it_is_allowed(void)
 {
     static const char *const texts[][2] = {
         {"__77", "\xff\xfe\xfb"}, {"-_-_", "\xfb\xff\xbf"}, {"+_-/", "\xfb\xff\xbf"}, {"_w==", "\xff"}};
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+    FOR_EACH_ROW(i, texts) {
+        suite_label_row(texts[i][0]);
         qvt_slice text = qvt_slice_text(texts[i][0]);
         uint8_t out[8];
         size_t len = 0;
@@ -87,7 +88,8 @@ static void what_is_not_base64_leaves_the_output_alone(void)
                                "Z g=", "Zm-_",  "=Zg=",  "Zg==Zg==", "Zm 9v", "Zm9v====", "Zm9\xc3", "Zm9v\n"};
     struct buf out = BUF_INIT;
     EXPECT_EQUAL_FATAL(buf_append_text(&out, "kept"), QVT_OK);
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         EXPECT_EQUAL(base64_decode(&out, qvt_slice_text(bad[i])), QVT_INVALID_ARGUMENT);
         EXPECT_SLICE(buf_slice(&out), "kept");
     }

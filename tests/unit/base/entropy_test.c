@@ -14,7 +14,7 @@ static void seeded_sequence_is_splitmix64(void)
                                         UINT64_C(16408922859458223821)};
     uint64_t state = 1234567;
     struct entropy entropy = entropy_seeded(&state);
-    for (size_t i = 0; i < sizeof(expected) / sizeof(expected[0]); i++) {
+    FOR_EACH_ROW(i, expected) {
         EXPECT_EQUAL(entropy_u64(&entropy), expected[i]);
     }
 }

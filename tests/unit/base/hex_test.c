@@ -25,7 +25,8 @@ static void other_characters_and_short_texts_are_refused(void)
 {
     static const char *const bad[] = {"", "a", "abc", "abcg", "ab c", "abCd", "/0:0", "`0a0"};
     uint8_t bytes[2];
-    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         CU_ASSERT_FALSE(hex_read(bytes, sizeof bytes, qvt_slice_text(bad[i])));
     }
     CU_ASSERT(hex_read(bytes, sizeof bytes, qvt_slice_text("00ffg")));

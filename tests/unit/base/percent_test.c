@@ -20,7 +20,8 @@ static void blanks_at_the_ends_are_encoded(void)
         const char *text;
         const char *encoded;
     } cases[] = {{" a b ", "%20a b%20"}, {"  a  ", "%20 a %20"}, {" ", "%20"}, {"a b", "a b"}, {"", ""}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].text);
         struct buf out = BUF_INIT;
         EXPECT_EQUAL(percent_encode(&out, qvt_slice_text(cases[i].text)), QVT_OK);
         EXPECT_SLICE(buf_slice(&out), cases[i].encoded);
@@ -48,7 +49,8 @@ static void decoding_takes_anything(void)
         const char *text;
         const char *decoded;
     } cases[] = {{"%41%6a%6A", "Ajj"}, {"%", "%"}, {"%4", "%4"}, {"%4g%zz", "%4g%zz"}, {"%%41", "%A"}, {"", ""}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].text);
         struct buf out = BUF_INIT;
         EXPECT_EQUAL(percent_decode(&out, qvt_slice_text(cases[i].text)), QVT_OK);
         EXPECT_SLICE(buf_slice(&out), cases[i].decoded);
@@ -70,7 +72,8 @@ static void urls_are_decoded_strictly(void)
                  {"%4g", false, NULL},
                  {"%00", false, NULL},
                  {"%ff", false, NULL}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].text);
         struct buf out = BUF_INIT;
         qvt_status status = percent_decode_text(&out, qvt_slice_text(cases[i].text), cases[i].plus);
         EXPECT_EQUAL(status, cases[i].decoded == NULL ? QVT_INVALID_ARGUMENT : QVT_OK);

@@ -28,7 +28,8 @@ static void only_the_first_line_is_the_secret(void)
     static const char *const contents[] = {"seven77", "seven77\n", "seven77\r\nmore\n", "seven77\rmore",
                                            "\r\n\nseven77\n"};
     char out[CAP];
-    for (size_t i = 0; i < sizeof(contents) / sizeof(contents[0]); i++) {
+    FOR_EACH_ROW(i, contents) {
+        suite_label_row(contents[i]);
         EXPECT_EQUAL(read_content(out, contents[i], strlen(contents[i])), QVT_OK);
         EXPECT_TEXT(out, "seven77");
     }
@@ -50,7 +51,8 @@ static void byte_order_marks_and_utf16_are_no_part_of_the_secret(void)
 static void empty_and_long_lines_are_refused_and_wiped(void)
 {
     static const char *const contents[] = {"", "\n", "\r\n", "eight888", "eight888\n", "much longer than that"};
-    for (size_t i = 0; i < sizeof(contents) / sizeof(contents[0]); i++) {
+    FOR_EACH_ROW(i, contents) {
+        suite_label_row(contents[i]);
         char out[CAP] = "before";
         EXPECT_EQUAL(read_content(out, contents[i], strlen(contents[i])), QVT_INVALID_ARGUMENT);
         EXPECT_TEXT(out, "");
@@ -61,7 +63,8 @@ static void empty_and_long_lines_are_refused_and_wiped(void)
 static void a_password_that_looks_odd_is_kept_and_told(void)
 {
     static const char *const odd[] = {" pw", "pw ", "pw\xc2\xa0", "\"pw\"", "'pw'", "# the password"};
-    for (size_t i = 0; i < sizeof(odd) / sizeof(odd[0]); i++) {
+    FOR_EACH_ROW(i, odd) {
+        suite_label_row(odd[i]);
         CU_ASSERT_PTR_NOT_NULL(secret_file_doubt(odd[i]));
     }
     CU_ASSERT(secret_file_doubt("p w") == NULL && secret_file_doubt("\"") == NULL && secret_file_doubt("pw#") == NULL);

@@ -50,7 +50,8 @@ static void other_texts_stay_as_they_are(void)
                                         "a:b@c",
                                         "spiffe://test/orders",
                                         "a cluster named qvt_0123456789abcdef0_1"};
-    for (size_t i = 0; i < sizeof(TEXTS) / sizeof(TEXTS[0]); i++) {
+    FOR_EACH_ROW(i, TEXTS) {
+        suite_label_row(TEXTS[i]);
         masked(TEXTS[i], TEXTS[i]);
     }
 }

@@ -37,7 +37,7 @@ static void names_are_grpcs(void)
 static void http_codes_are_those_of_google_rpc_code(void)
 {
     static const int expected[] = {200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401};
-    for (int code = 0; code <= 16; code++) {
+    FOR_EACH_ROW(code, expected) {
         EXPECT_EQUAL(qvt_status_to_http((qvt_status)code), expected[code]);
     }
 }

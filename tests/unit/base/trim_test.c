@@ -39,7 +39,8 @@ static void a_list_is_cut_at_commas_and_blanks(void)
 {
     static const char *const lists[] = {"a:1,b:2",      " a:1, b:2 ",       "a:1\tb:2\r\n",        ",,a:1 , ,b:2,",
                                         "\"a:1, b:2\"", "\"a:1\", \"b:2\"", "\357\273\277a:1,b:2", "a:1; b:2;"};
-    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+    FOR_EACH_ROW(i, lists) {
+        suite_label_row(lists[i]);
         char text[64];
         const char *out[3];
         snprintf(text, sizeof(text), "%s", lists[i]);
@@ -79,7 +80,8 @@ static void a_token_is_found_in_what_people_copy(void)
                                         "QVT_TOKEN=" TOKEN "\n",
                                         "export QVT_TOKEN='" TOKEN "' # mine",
                                         "token  " TOKEN};
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+    FOR_EACH_ROW(i, texts) {
+        suite_label_row(texts[i]);
         EXPECT_SLICE(trim_token(texts[i]), TOKEN);
     }
 }

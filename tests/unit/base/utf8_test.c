@@ -66,7 +66,7 @@ static void cut_never_splits_a_character(void)
 {
     qvt_slice text = qvt_slice_text("a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80z");
     static const size_t expected[] = {0, 1, 1, 3, 3, 3, 6, 6, 6, 6, 10, 11, 11};
-    for (size_t max = 0; max < sizeof(expected) / sizeof(expected[0]); max++) {
+    FOR_EACH_ROW(max, expected) {
         EXPECT_EQUAL(utf8_cut(text, max), expected[max]);
     }
 }
@@ -101,7 +101,8 @@ static void shown_text_that_is_cut_ends_with_a_mark(void)
     static const char *const cases[][2] = {
         {"", ""}, {"1234567", "1234567"}, {"12345678", "1234…"}, {"123\xff", "123\\xff"}, {"123\xff!", "123…"}};
     char out[8];
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i][0]);
         utf8_show(qvt_slice_text(cases[i][0]), UTF8_ONE_LINE, out, sizeof(out));
         EXPECT_TEXT(out, cases[i][1]);
     }

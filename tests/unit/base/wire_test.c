@@ -43,7 +43,7 @@ static void fields_read_back_as_written_and_cut_ones_are_none(void)
 static void an_opened_message_gets_its_length_when_it_is_closed(void)
 {
     static const size_t lengths[] = {0, 1, 127, 128, 16383, 16384, 100000};
-    for (size_t i = 0; i < sizeof lengths / sizeof lengths[0]; i++) {
+    FOR_EACH_ROW(i, lengths) {
         struct buf opened = BUF_INIT;
         struct buf whole = BUF_INIT;
         struct buf content = BUF_INIT;
@@ -117,7 +117,7 @@ static void what_is_no_field_is_refused(void)
         {"\x88\x80\x80\x80\x80\x00\x01", 7}, /* tag of six bytes */
         {"\x0a\x80\x80\x80\x80\x80\x00", 7}, /* length of six bytes */
     };
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    FOR_EACH_ROW(i, bad) {
         qvt_slice rest = qvt_slice_make(bad[i].bytes, bad[i].len);
         struct wire_field field;
         CU_ASSERT_FALSE(wire_next(&rest, &field));

@@ -79,7 +79,8 @@ static void garbage_is_refused(void)
 static void names_that_are_no_identifiers_are_refused(void)
 {
     static char bad[][8] = {"", "1a", "a-b", "a b", "\xc3\xa9", "a.b"};
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         struct sample sample;
         init(&sample);
         sample.field.name = bad[i];
@@ -106,12 +107,14 @@ static void file_names_and_packages_cannot_leave_their_place(void)
     static char names[][12] = {"a*/b.proto", "a\"b.proto", "a\nb.proto", ""};
     static char packages[][8] = {".a", "a.", "a..b", "a-b", "1"};
     struct sample sample;
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    FOR_EACH_ROW(i, names) {
+        suite_label_row(names[i]);
         init(&sample);
         sample.file.name = names[i];
         CU_ASSERT_FALSE(is_taken(&sample));
     }
-    for (size_t i = 0; i < sizeof(packages) / sizeof(packages[0]); i++) {
+    FOR_EACH_ROW(i, packages) {
+        suite_label_row(packages[i]);
         init(&sample);
         sample.file.package = packages[i];
         CU_ASSERT_FALSE(is_taken(&sample));

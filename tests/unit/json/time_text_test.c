@@ -80,7 +80,8 @@ static void what_is_no_rfc_3339_is_refused(void)
         "0000-01-01T00:00:00Z",
         "-001-01-01T00:00:00Z",
     };
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         int64_t seconds;
         int32_t nanos;
         CU_ASSERT_FALSE(time_text_read_timestamp(bad[i], &seconds, &nanos));
@@ -131,7 +132,8 @@ static void impossible_durations_are_refused(void)
     CU_ASSERT_FALSE(time_text_write_duration(-1, 1, out));
     CU_ASSERT_FALSE(time_text_write_duration(INT64_C(315576000001), 0, out));
     CU_ASSERT_FALSE(time_text_write_duration(0, 1000000000, out));
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         int64_t seconds;
         int32_t nanos;
         CU_ASSERT_FALSE(time_text_read_duration(bad[i], &seconds, &nanos));

@@ -24,7 +24,8 @@ static void an_address_is_the_same_however_it_is_written(void)
         {"FE80::1%eth0", "fe80:0::1%eth0"},
         {"[::1].", "::1"},
     };
-    for (size_t i = 0; i < sizeof same / sizeof same[0]; i++) {
+    FOR_EACH_ROW(i, same) {
+        suite_label_row(same[i][0]);
         CU_ASSERT(is_same(same[i][0], same[i][1]));
         CU_ASSERT(is_same(same[i][1], same[i][0]));
     }
@@ -98,12 +99,14 @@ static void an_address_that_no_caller_can_reach_has_a_fault(void)
                                        "::ffff:10.0.0.5",
                                        "10.0.0.5.nip.example",
                                        "../run/silo"};
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i][0]);
         const char *fault = address_fault(qvt_slice_text(rows[i][0]));
         CU_ASSERT_PTR_NOT_NULL_FATAL(fault);
         CU_ASSERT_PTR_NOT_NULL(strstr(fault, rows[i][1]));
     }
-    for (size_t i = 0; i < sizeof(fine) / sizeof(fine[0]); i++) {
+    FOR_EACH_ROW(i, fine) {
+        suite_label_row(fine[i]);
         CU_ASSERT_PTR_NULL(address_fault(qvt_slice_text(fine[i])));
     }
 }

@@ -58,7 +58,7 @@ static void a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits(void)
         {SILO_STATUS_ACTIVE, theirs, 50, false, 0},  /* another has taken it over */
         {SILO_STATUS_DEAD, theirs, 49, false, 0},    /* likewise */
     };
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    FOR_EACH_ROW(i, rows) {
         qvt_error error;
         struct incarnation got;
         const struct incarnation before = known(rows[i].status);
@@ -188,7 +188,7 @@ static void only_the_current_incarnation_speaks_for_a_silo(void)
         {SILO_STATUS_DEAD, 50, true, "LEASE_EXPIRED"}, {SILO_STATUS_DEAD, 50, false, NULL},
     };
     qvt_error error;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    FOR_EACH_ROW(i, rows) {
         const struct incarnation current = known(rows[i].status);
         qvt_status status = incarnation_check(current, qvt_slice_text("a"), rows[i].number, rows[i].alive, &error);
         EXPECT_EQUAL(status == QVT_OK, rows[i].reason == NULL);

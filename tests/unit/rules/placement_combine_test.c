@@ -175,7 +175,7 @@ static void no_older_of_the_request_rules_over_the_policys(void)
 {
     const struct placement_rules rules[] = {{.has_no_older = true, .no_older = false},
                                             {.has_no_older = true, .no_older = true}};
-    for (int i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, rules) {
         EXPECT_EQUAL(combine_no_older((struct placement_request){.has_no_older = false}, rules[i]), i == 1);
         CU_ASSERT_TRUE(combine_no_older((struct placement_request){.has_no_older = true, .no_older = true}, rules[i]));
         CU_ASSERT_FALSE(combine_no_older((struct placement_request){.has_no_older = true}, rules[i]));

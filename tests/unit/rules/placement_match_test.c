@@ -10,7 +10,8 @@ static void versions_scene(struct scene *scene)
 {
     static const char *const versions[] = {"0.9.0", "1.0.0", "1.2.0", "1.2.3", "1.2.4", "1.3.0", "2.0.0"};
     *scene = (struct scene){.count = 0};
-    for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
+    FOR_EACH_ROW(i, versions) {
+        suite_label_row(versions[i]);
         (void)scene_add(scene, versions[i], versions[i]);
     }
 }
@@ -172,7 +173,8 @@ static void fingerprints_do_not_matter_in_other_modes(void)
 static void equal_precedence_is_compatible_in_every_mode_but_range(void)
 {
     static const char *const versions[] = {"1.0.0", "0.0.0", "1.2.3-rc.1", "1.2.3.4", "1.2.3.4-a"};
-    for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
+    FOR_EACH_ROW(i, versions) {
+        suite_label_row(versions[i]);
         struct scene scene = {.count = 0};
         (void)scene_add(&scene, "a", versions[i]);
         for (int mode = COMPATIBILITY_MODE_STRICT; mode <= COMPATIBILITY_MODE_BACKWARD; mode++) {

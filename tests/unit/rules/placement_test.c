@@ -19,7 +19,7 @@ static void active_and_schedulable_is_eligible(void)
         DROP_REASON_UNSPECIFIED, DROP_REASON_UNSPECIFIED, DROP_REASON_NOT_ACTIVE, DROP_REASON_NOT_ACTIVE,
         DROP_REASON_DEAD,        DROP_REASON_CORDONED,    DROP_REASON_DRAINING};
     EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "ok unset");
-    for (uint32_t i = 0; i < scene.count; i++) {
+    FOR_EACH_ROW(i, expected) {
         EXPECT_EQUAL(scene.drops[i], expected[i]);
     }
     EXPECT_EQUAL(scene.empty, EMPTY_REASON_UNSPECIFIED);

@@ -22,7 +22,8 @@ static void a_position_is_revision_dot_token(void)
                                       "18446744073709551616.0000000000000abc",
                                       "1.0000000000000abc ",
                                       "-1.0000000000000abc"};
-    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         EXPECT_EQUAL(position_parse(&position, qvt_slice_text(bad[i])), QVT_INVALID_ARGUMENT);
     }
 }

@@ -147,7 +147,7 @@ static void the_pick_of_a_slot_is_its_route(void)
         silos[i].unhealthy = i % 4 == 2;
     }
 
-    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
+    FOR_EACH_ROW(i, counts) {
         struct routes *routes = route(counts[i], &state, NULL);
         for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
             uint32_t chosen;

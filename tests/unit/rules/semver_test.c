@@ -14,6 +14,9 @@ static void expect_refused(const char *text, const char *rule)
     struct semver version;
     const char *why = NULL;
     EXPECT_EQUAL(semver_parse(&version, qvt_slice_text(text), &why), QVT_INVALID_ARGUMENT);
+    if (why == NULL || strcmp(why, rule) != 0) {
+        (void)printf("\nversion \"%s\"\n", text);
+    }
     EXPECT_TEXT(why, rule);
 }
 
@@ -39,7 +42,8 @@ static void one_to_four_parts_are_read_and_missing_ones_are_zero(void)
                 {"1.2.3.4", {1, 2, 3, 4}},
                 {"0.0.0.0", {0, 0, 0, 0}},
                 {"4294967295.4294967295.4294967295.4294967295", {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX}}};
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i].text);
         struct semver version = given_version(rows[i].text);
         EXPECT_EQUAL(memcmp(version.part, rows[i].part, sizeof(version.part)), 0);
         CU_ASSERT_FALSE(semver_is_prerelease(&version));
@@ -99,7 +103,8 @@ static void versions_as_people_type_them_are_equal_to_the_plain_ones(void)
         {"1.2.3-0a.00", "1.2.3-0a.0"}, {"2024.01.05.0007", "2024.1.5.7"},
         {"0000000000000000007", "7"},  {"1.0.0-a-01", "1.0.0-a-01"},
     };
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i][0]);
         EXPECT_EQUAL(compare(rows[i][0], rows[i][1]), 0);
         bool is_plain = strcmp(rows[i][0], rows[i][1]) == 0;
         expect_texts(rows[i][0], "", rows[i][1], is_plain ? "" : rows[i][0]);

@@ -40,7 +40,7 @@ static void silo_is_deleted_for_a_watch_that_it_no_longer_concerns(void)
         {{TEXT("b"), true, false, false}, WATCH_REPORTS_NOTHING, WATCH_REPORTS_PUT},
         {{TEXT("b"), false, false, false}, WATCH_REPORTS_NOTHING, WATCH_REPORTS_DELETE},
     };
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    FOR_EACH_ROW(i, cases) {
         EXPECT_EQUAL(watch_names_report(names, &cases[i].silo), cases[i].by_name);
         EXPECT_EQUAL(watch_names_report(all, &cases[i].silo), cases[i].of_all);
     }

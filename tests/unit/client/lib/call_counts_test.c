@@ -166,7 +166,7 @@ static void call_is_in_the_first_bucket_above_its_latency(void)
     };
     begin();
     facts_set_hang_time(&facts, UINT64_MAX);
-    for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
+    FOR_EACH_ROW(i, TABLE) {
         call_type_add(call_counts_type(&facts.counts, "Cart"), TABLE[i].latency_us, i % 2 == 0);
         struct heard heard = report();
         EXPECT_TEXT(heard.buckets, TABLE[i].buckets);
@@ -366,7 +366,7 @@ static void save_counts_once_if_it_fails_or_hangs(void)
 static void report_says_about_how_many_actors_were_called_in_the_last_minute(void)
 {
     static const unsigned COUNTS[] = {1, 2, 8, 80, 500, 800, 8000, 80000};
-    for (size_t i = 0; i < sizeof COUNTS / sizeof COUNTS[0]; i++) {
+    FOR_EACH_ROW(i, COUNTS) {
         begin();
         for (unsigned call = 0; call < 2 * COUNTS[i]; call++) {
             qvt_actor *actor = order(call % COUNTS[i]);

@@ -344,9 +344,9 @@ static void move_is_given_up_if_no_thread_saves(void)
 static void message_has_travelled_only_if_the_target_can_have_all_packets(void)
 {
     static const char *const stories[] = {"S:returned-a S:end", "S:travelled-a S:end"};
-    for (unsigned i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, stories) {
         begin_move();
-        scene.chunks_until_silence = i + 1;
+        scene.chunks_until_silence = (unsigned)i + 1;
         RUNS("S:save");
         host_close(scene.hosts[S]);
         RUNS(stories[i]);

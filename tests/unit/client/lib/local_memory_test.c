@@ -147,7 +147,7 @@ static void unreadable_requests_are_refused(void)
     static const char not_text[] = "\022\002\xff\xff", cut[] = "\022\010Or";
     const qvt_slice bad[] = {qvt_slice_make(not_text, 4), qvt_slice_make(cut, 4)};
     open_cluster();
-    for (size_t i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, bad) {
         struct buf answer = BUF_INIT;
         struct local_watch *watch = NULL;
         qvt_error error;

@@ -100,7 +100,7 @@ static void the_variables_name_the_service_and_extend_the_build(void)
     };
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
     options.cluster = "variables";
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    FOR_EACH_ROW(i, rows) {
         struct local_cluster *cluster;
         qvt_silo *silo;
         qvt_life_options life = QVT_LIFE_OPTIONS_INIT;

@@ -147,7 +147,8 @@ static void other_file_is_refused_and_left_alone(void)
     make_file(path, "savings", 7);
     (void)snprintf(below, sizeof below, "%s/folder/lock", path);
     const char *const paths[] = {path, ".", below};
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+    FOR_EACH_ROW(i, paths) {
+        suite_label_row(paths[i]);
         EXPECT_EQUAL(lock_file_open(&file, paths[i], id, NULL), QVT_INVALID_ARGUMENT);
         lock_file_close(&file);
     }

@@ -106,7 +106,8 @@ static void endpoint_may_have_what_other_programs_want_in_front(void)
 {
     static const char *const given[] = {"http://tracker:7070", "http://tracker:7070/", "dns:///tracker:7070"};
     struct channel_endpoint endpoint;
-    for (size_t i = 0; i < sizeof(given) / sizeof(given[0]); i++) {
+    FOR_EACH_ROW(i, given) {
+        suite_label_row(given[i]);
         EXPECT_EQUAL(channel_endpoint_parse(&endpoint, given[i], NULL), QVT_OK);
         EXPECT_TEXT(endpoint.text, "tracker:7070");
         EXPECT_TEXT(endpoint.host, "tracker");
@@ -123,7 +124,8 @@ static void what_people_write_around_an_endpoint_is_named(void)
                                            {"a:7070,b:7070", "has a blank, comma or quote in it"}};
     struct channel_endpoint endpoint;
     qvt_error error;
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i][0]);
         EXPECT_EQUAL(channel_endpoint_parse(&endpoint, cases[i][0], &error), QVT_INVALID_ARGUMENT);
         CU_ASSERT_PTR_NOT_NULL(strstr(error.message, cases[i][1]));
     }
@@ -137,7 +139,8 @@ static void text_without_host_or_port_is_no_endpoint(void)
     char long_name[400];
     struct channel_endpoint endpoint;
     qvt_error error;
-    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+    FOR_EACH_ROW(i, wrong) {
+        suite_label_row(wrong[i]);
         EXPECT_EQUAL(channel_endpoint_parse(&endpoint, wrong[i], &error), QVT_INVALID_ARGUMENT);
         EXPECT_EQUAL(error.status, QVT_INVALID_ARGUMENT);
     }

@@ -177,7 +177,8 @@ static void http_status_without_grpc_status_is_mapped(void)
                 {"404", QVT_UNIMPLEMENTED}, {"429", QVT_UNAVAILABLE},     {"502", QVT_UNAVAILABLE},
                 {"503", QVT_UNAVAILABLE},   {"504", QVT_UNAVAILABLE},     {"500", QVT_UNKNOWN},
                 {"200", QVT_UNKNOWN}};
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i].http);
         struct record record;
         http_status = rows[i].http;
         call_once(answer_http, &record);
@@ -277,7 +278,7 @@ static void answer_compressed(struct script_stream *stream)
 static void broken_framing_is_internal(void)
 {
     static void (*const answers[])(struct script_stream *) = {answer_cut, answer_bad_flag, answer_compressed};
-    for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++) {
+    FOR_EACH_ROW(i, answers) {
         struct record record;
         call_once(answers[i], &record);
         EXPECT_EQUAL(record.error.status, QVT_INTERNAL);
@@ -317,7 +318,7 @@ static void reset_code_is_mapped(void)
         qvt_status status;
     } rows[] = {{0x0, QVT_INTERNAL},  {0x1, QVT_INTERNAL},           {0x2, QVT_INTERNAL},         {0x3, QVT_INTERNAL},
                 {0x8, QVT_CANCELLED}, {0xb, QVT_RESOURCE_EXHAUSTED}, {0xc, QVT_PERMISSION_DENIED}};
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    FOR_EACH_ROW(i, rows) {
         struct record record;
         reset_code = rows[i].code;
         call_once(answer_reset, &record);

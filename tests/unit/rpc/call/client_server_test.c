@@ -287,7 +287,8 @@ static void call_ends_although_its_headers_are_too_long_to_send(void)
                  {"trailers after an answer", QVT_INTERNAL}};
     struct world world;
     start(&world);
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].request);
         qvt_blob *response = NULL;
         EXPECT_EQUAL(qvt_rpc_call_blocking(world.harness.runtime, world.harness.channel, &long_method,
                                            qvt_slice_text(cases[i].request), NULL, &response, NULL),

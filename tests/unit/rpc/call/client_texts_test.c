@@ -93,7 +93,8 @@ static void status_message_keeps_its_lines(void)
 {
     static const char *const cases[][2] = {
         {"a%0Ab%09c", "a\nb\tc"}, {"a%0D%0Ab", "a\r\nb"}, {"a%0Db%1B", "a\\x0db\\x1b"}, {"a%00b", "a\\x00b"}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i][0]);
         struct record record;
         grpc_message = cases[i][0];
         call_once(answer_message, NULL, &record);
@@ -143,7 +144,7 @@ static void status_before_a_body_does_not_count(void)
         const char *message;
     } cases[] = {
         {NULL, QVT_UNKNOWN, "the server's answer has no grpc-status"}, {"0", QVT_OK, ""}, {"5", QVT_NOT_FOUND, ""}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
         struct record record;
         trailing_status = cases[i].trailing;
         call_once(answer_early_status, NULL, &record);
@@ -186,7 +187,8 @@ static void answer_in_another_codec_is_internal(void)
     } cases[] = {{"application/grpc+json", QVT_INTERNAL}, {"application/grpc+protobuf", QVT_INTERNAL},
                  {"application/grpc+", QVT_INTERNAL},     {"application/grpc-web", QVT_UNKNOWN},
                  {"application/grpc+proto;x=y", QVT_OK},  {"application/grpc;x=y", QVT_OK}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].type);
         struct record record;
         answer_type = cases[i].type;
         call_once(answer_with_type, NULL, &record);

@@ -244,7 +244,7 @@ static void headers_that_do_not_end_in_time_end_the_connection(void)
 {
     /* Without END_HEADERS, and a frame that is not whole. */
     static const char frames[2][10] = {"\0\0\1\1\0\0\0\0\3\x83", "\0\0\2\1\4\0\0\0\3\x83"};
-    for (size_t i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, frames) {
         struct fixture fixture;
         qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
         options.header_timeout_ms = 30;

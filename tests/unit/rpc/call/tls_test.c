@@ -572,7 +572,7 @@ static void bad_files_are_named(void)
          "",
          ""},
     };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
         const char *format = cases[i].format;
         const char *hole = strstr(format, "%s");
         const char *last = hole == NULL ? NULL : strstr(hole + 2, "%s");

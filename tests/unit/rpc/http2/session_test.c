@@ -92,7 +92,7 @@ static void client_may_end_after_the_data_left(void)
 static void client_may_end_after_the_answer(void)
 {
     static const size_t steps[] = {4096, 4};
-    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+    FOR_EACH_ROW(i, steps) {
         struct pair pair;
         start(&pair);
         pair.step = steps[i];

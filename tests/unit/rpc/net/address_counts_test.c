@@ -67,7 +67,8 @@ static void loopback_and_no_limit_are_not_counted(void)
     static const char *const texts[] = {"127.0.0.1:1", "127.9.9.9:1", "[::1]:1", "[::ffff:127.0.0.1]:1"};
     static struct net_address_counts addresses;
     struct net_address_count *count = NULL;
-    for (size_t i = 0; i < 4; i++) {
+    FOR_EACH_ROW(i, texts) {
+        suite_label_row(texts[i]);
         for (int times = 0; times < 3; times++) {
             EXPECT_EQUAL(take(&addresses, texts[i], 1, &count), QVT_OK);
             CU_ASSERT_PTR_NULL(count);

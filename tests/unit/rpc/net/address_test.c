@@ -8,7 +8,8 @@ static void numeric_addresses_read_back_as_written(void)
 {
     const char *const good[] = {"127.0.0.1:7070", "0.0.0.0:0", "255.255.255.255:65535",
                                 "[::1]:7070",     "[::]:0",    "[2001:db8::5]:443"};
-    for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+    FOR_EACH_ROW(i, good) {
+        suite_label_row(good[i]);
         struct sockaddr_storage address;
         char text[NET_ADDRESS_TEXT_MAX];
         EXPECT_EQUAL(net_address_parse(&address, good[i]), QVT_OK);
@@ -36,7 +37,8 @@ static void anything_else_is_refused(void)
                                "1.2.3:4",
                                "[::1]7070",
                                "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa:1"};
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         struct sockaddr_storage address;
         EXPECT_EQUAL(net_address_parse(&address, bad[i]), QVT_INVALID_ARGUMENT);
     }

@@ -33,10 +33,12 @@ static void declarations_of_every_kind_are_found(void)
     static const char *const there[] = {"p.M", "p.M.f", "p.M.o", "p.M.N", "p.E", "p.V", "p.S", "p.S.R", "p.x"};
     static const char *const absent[] = {"",      "p",     "p.",     "M",     "p.N", "p.M.",
                                          "p.M.g", "p.E.V", "p.S.R.", "p.S.Q", "q.M", "p.M.N.f"};
-    for (size_t i = 0; i < sizeof(there) / sizeof(there[0]); i++) {
+    FOR_EACH_ROW(i, there) {
+        suite_label_row(there[i]);
         CU_ASSERT_TRUE(declares(there[i]));
     }
-    for (size_t i = 0; i < sizeof(absent) / sizeof(absent[0]); i++) {
+    FOR_EACH_ROW(i, absent) {
+        suite_label_row(absent[i]);
         CU_ASSERT_FALSE(declares(absent[i]));
     }
 }

@@ -34,7 +34,7 @@ static void message_comes_back(void)
 {
     fill();
     const size_t lens[] = {0, 1, 2, 4095, 4096, 4097, LONG};
-    for (size_t i = 0; i < sizeof(lens) / sizeof(lens[0]); i++) {
+    FOR_EACH_ROW(i, lens) {
         expect_round_trip(lens[i]);
     }
 }

@@ -13,8 +13,8 @@ static void resets_map_as_grpc_says(void)
         QVT_UNKNOWN,  QVT_INTERNAL,           QVT_UNAVAILABLE,       QVT_CANCELLED, QVT_INTERNAL,
         QVT_INTERNAL, QVT_RESOURCE_EXHAUSTED, QVT_PERMISSION_DENIED, QVT_UNKNOWN,   QVT_UNKNOWN,
     };
-    for (uint32_t code = 0; code < sizeof(expected) / sizeof(expected[0]); code++) {
-        EXPECT_EQUAL(mapping_from_http2(code), expected[code]);
+    FOR_EACH_ROW(code, expected) {
+        EXPECT_EQUAL(mapping_from_http2((uint32_t)code), expected[code]);
     }
     EXPECT_EQUAL(mapping_from_http2(UINT32_MAX), QVT_UNKNOWN);
     EXPECT_TEXT(mapping_http2_name(HTTP2_REFUSED_STREAM), "REFUSED_STREAM");
@@ -31,7 +31,7 @@ static void http_maps_as_grpc_says(void)
         {429, QVT_UNAVAILABLE}, {502, QVT_UNAVAILABLE},     {503, QVT_UNAVAILABLE},       {504, QVT_UNAVAILABLE},
         {200, QVT_UNKNOWN},     {500, QVT_UNKNOWN},         {415, QVT_UNKNOWN},           {-1, QVT_UNKNOWN},
     };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
         EXPECT_EQUAL(mapping_from_http(cases[i].code), cases[i].status);
     }
 }
@@ -45,7 +45,8 @@ static void grpc_status_is_a_decimal_of_0_to_16(void)
         EXPECT_TEXT(mapping_to_grpc_text((qvt_status)code), text);
     }
     const char *const bad[] = {"", "17", "-1", "00", "1 ", "x"};
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         EXPECT_EQUAL(mapping_from_grpc_text(qvt_slice_text(bad[i])), QVT_UNKNOWN);
     }
     EXPECT_TEXT(mapping_to_grpc_text(QVT_NO_MEMORY), "8");

@@ -66,10 +66,12 @@ static void names_of_http_and_grpc_are_reserved(void)
         "connection", "host",           "content-type", "content-length", "transfer-encoding",
         "upgrade",    "accept-encoding"};
     const char *const free_names[] = {"t", "user-agent", "grpc", "authorization", "x-content-type", "te-x", "hosts"};
-    for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++) {
+    FOR_EACH_ROW(i, reserved) {
+        suite_label_row(reserved[i]);
         CU_ASSERT_TRUE(metadata_is_reserved(text(reserved[i])));
     }
-    for (size_t i = 0; i < sizeof(free_names) / sizeof(free_names[0]); i++) {
+    FOR_EACH_ROW(i, free_names) {
+        suite_label_row(free_names[i]);
         CU_ASSERT_FALSE(metadata_is_reserved(text(free_names[i])));
     }
 }

@@ -21,7 +21,8 @@ static void every_unit_is_known(void)
         {"99999999S", INT64_C(99999999000000000)},
         {"99999999H", TIMEOUT_MAX_NS},
     };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].text);
         int64_t ns = -1;
         EXPECT_EQUAL(timeout_parse(qvt_slice_text(cases[i].text), &ns), QVT_OK);
         EXPECT_EQUAL(ns, cases[i].ns);
@@ -32,7 +33,8 @@ static void anything_else_is_refused(void)
 {
     const char *const bad[] = {"",    "S",    "1",   "1s",  "1h",   "100000000n", "-1S",
                                "+1S", "1.5S", " 1S", "1S ", "0x1S", "SS"};
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         int64_t ns = 0;
         EXPECT_EQUAL(timeout_parse(qvt_slice_text(bad[i]), &ns), QVT_INVALID_ARGUMENT);
     }
@@ -52,7 +54,7 @@ static void format_takes_the_finest_unit_that_fits(void)
         {INT64_C(3600000000000), "3600000m"},
         {TIMEOUT_MAX_NS, "2562048H"},
     };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
         char text[TIMEOUT_TEXT_MAX];
         EXPECT_EQUAL(timeout_format(cases[i].ns, text), strlen(cases[i].text));
         EXPECT_TEXT(text, cases[i].text);

@@ -8,7 +8,7 @@
 static void a_tenth_of_the_silos_may_drain_at_once_and_one_always(void)
 {
     static const uint32_t TABLE[][2] = {{0, 1}, {3, 1}, {10, 1}, {19, 1}, {20, 2}, {99, 9}, {4000000000u, 400000000u}};
-    for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
+    FOR_EACH_ROW(i, TABLE) {
         EXPECT_EQUAL(drain_most_at_once(TABLE[i][0]), TABLE[i][1]);
     }
 }

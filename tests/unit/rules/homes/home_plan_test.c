@@ -298,7 +298,7 @@ static void a_build_without_a_share_ranks_by_its_standing_and_not_by_the_state_o
     };
     const struct semver current = {.part = {1}}, target = {.part = {2}};
     const struct placement_state state = {.current = &current, .target = &target, .rollout = 1};
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+    FOR_EACH_ROW(i, CASES) {
         const struct placement_candidate silo = {.version = &target, .build = &CASES[i].build};
         EXPECT_EQUAL(home_silo_make(1, &silo, &state).rank, CASES[i].rank);
     }

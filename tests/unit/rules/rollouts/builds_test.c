@@ -76,7 +76,8 @@ static void only_a_frozen_target_is_rejected_when_it_is_given_up(void)
         {.before = "proven a: 9 silos, target b: 1 silo", .after = "proven a: 9 silos, untried b: 1 silo"},
         {.before = "proven a: 9 silos, frozen b: 1 silo", .after = "proven a: 9 silos, rejected b: 1 silo"},
     };
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+    FOR_EACH_ROW(i, CASES) {
+        suite_label_row(CASES[i].before);
         struct lineup *lineup = given_lineup(CASES[i].before);
         lineup_give_up(lineup, NOW_US);
         EXPECT_TEXT(lineup_text(lineup), CASES[i].after);
@@ -96,7 +97,8 @@ static void a_current_build_that_is_gone_yields_to_the_last_proven_one_that_can_
          .after = "proven c: 0 silos, untried b: 3 silos, rejected a: 7 silos"},
         {.before = "proven c: 1 silo, proven b: 9 silos", .after = "proven c: 1 silo, proven b: 9 silos"},
     };
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+    FOR_EACH_ROW(i, CASES) {
+        suite_label_row(CASES[i].before);
         struct lineup *lineup = given_lineup(CASES[i].before);
         pass_time(lineup, GIVEN_GONE_US - 1);
         CU_ASSERT(!lineup_replace_gone_current(lineup, NOW_US));

@@ -1,8 +1,6 @@
 /* Which silos are ready. */
 #include "rules/rollouts/readiness.h"
 
-#include <stdio.h>
-
 #include <CUnit/CUnit.h>
 
 #include "rules/rollouts/shares.h"
@@ -36,12 +34,10 @@ static void readiness_follows_the_standing_of_the_build(void)
         /* The proven silos get no actors and are not ready, so they are no help. */
         {"proven a: 1 silo (lacks states), target x: 9 silos", READINESS_READY, READINESS_READY},
     };
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
-        if (judge_silo(given_lineup(CASES[i].lineup), false, 0) != CASES[i].of_new_silo ||
-            judge_silo(given_lineup(CASES[i].lineup), true, 0) != CASES[i].if_it_was_ready) {
-            (void)printf("\n%s\n", CASES[i].lineup);
-            CU_FAIL("readiness");
-        }
+    FOR_EACH_ROW(i, CASES) {
+        suite_label_row(CASES[i].lineup);
+        EXPECT_EQUAL(judge_silo(given_lineup(CASES[i].lineup), false, 0), CASES[i].of_new_silo);
+        EXPECT_EQUAL(judge_silo(given_lineup(CASES[i].lineup), true, 0), CASES[i].if_it_was_ready);
     }
 }
 

@@ -20,13 +20,9 @@ static void silos_needed_are_min_ready_and_the_share_rounded_up(void)
         {5, 9, 500, 5},     {5, 0, 500, 1},       {5, 0, 0, 1},
         {5, 2, 0, 1},       {1, 2, 0, 1},         {4000000000u, 2, 10000, 4000000000u},
     };
-    for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
+    FOR_EACH_ROW(i, TABLE) {
         const struct rollout_plan_type type = {.size = TABLE[i].silos, .min_ready = TABLE[i].min_ready};
-        uint32_t needed = rollout_silos_needed(&type, TABLE[i].basis_points);
-        if (needed != TABLE[i].needed) {
-            printf("row %zu: %u\n", i, (unsigned)needed);
-        }
-        EXPECT_EQUAL(needed, TABLE[i].needed);
+        EXPECT_EQUAL(rollout_silos_needed(&type, TABLE[i].basis_points), TABLE[i].needed);
     }
 }
 
@@ -143,7 +139,7 @@ static void impaired_silos_count_only_if_the_current_version_is_no_better(void)
         {{2, 2, 2, 0, 0, 0}, WELL(0), 0},
         {{3, 2, 2, 2, 0, 0}, WELL(8), 2},
     };
-    for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
+    FOR_EACH_ROW(i, TABLE) {
         const struct rollout_plan_type type = {.target = TABLE[i].target, .current = TABLE[i].current};
         EXPECT_EQUAL(rollout_silos_counted(&type), TABLE[i].counted);
     }

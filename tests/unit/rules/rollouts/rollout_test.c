@@ -146,7 +146,7 @@ static void the_published_test_vectors_are_those_of_the_code(void)
     CU_ASSERT_PTR_NOT_NULL_FATAL(file);
     page[fread(page, 1, sizeof page - 1, file)] = '\0';
     (void)fclose(file);
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    FOR_EACH_ROW(i, rows) {
         char row[256];
         uint32_t slot = rollout_slot(qvt_slice_text(rows[i].actor_type), qvt_slice_text(rows[i].actor_id));
         uint32_t rank = rollout_rank(rows[i].number, slot);

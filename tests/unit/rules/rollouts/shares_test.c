@@ -77,8 +77,9 @@ static void actors_go_to_the_most_trusted_builds_that_can_carry_them(void)
         {"proven a: 0 silos, absolutely rejected b: 9 silos", .step_percent = 0, "a 0%, b 100%"},
         {"proven b: 0 silos, proven a: 9 silos (lacks states)", .step_percent = 0, "b 100%, a 0%"},
     };
-    for (const struct share_case *each = CASES; each < CASES + sizeof CASES / sizeof CASES[0]; each++) {
-        EXPECT_TEXT(give(given_step(each->lineup, each->step_percent)), each->percents);
+    FOR_EACH_ROW(i, CASES) {
+        suite_label_row(CASES[i].lineup);
+        EXPECT_TEXT(give(given_step(CASES[i].lineup, CASES[i].step_percent)), CASES[i].percents);
     }
 }
 
@@ -133,7 +134,8 @@ static void of_versions_at_most_two_have_actors(void)
         {{"proven a: 1 silo, untried b: 1 silo, rejected c: 3 silos", .step_percent = 0, "a 25%, b 0%, c 75%"},
          .second = 'c'},
     };
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+    FOR_EACH_ROW(i, CASES) {
+        suite_label_row(CASES[i].shares.lineup);
         struct lineup *lineup = given_step(CASES[i].shares.lineup, CASES[i].shares.step_percent);
         const struct build *second = shares_give_to_two(lineup);
         EXPECT_TEXT(percents_of(lineup), CASES[i].shares.percents);

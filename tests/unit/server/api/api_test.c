@@ -270,7 +270,8 @@ static void every_operation_says_the_same_of_an_unknown_silo(void)
     quark__version__v1__get_silo_capabilities_request__init(&capabilities);
     quark__version__v1__heartbeat_request__init(&beat);
     get.silo_id = capabilities.silo_id = beat.silo_id = text("nobody");
-    for (size_t i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, clusters) {
+        suite_label_row(clusters[i]);
         get.cluster = capabilities.cluster = beat.cluster = text(clusters[i]);
         fake_call_init(&call);
         api_handlers()->get_silo(fixture.api, &call.unary, &get);

@@ -89,7 +89,7 @@ static void each_step_begins_when_the_one_before_is_over(void)
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     start_rollout("2.0.0", "");
-    for (int i = 0; i < 4; i++) {
+    FOR_EACH_ROW(i, SHARES) {
         EXPECT_EQUAL(type_state()->placement.basis_points, SHARES[i]);
         fixture_advance_ms(&fixture, 2 * MINUTE_MS - 1000);
         EXPECT_EQUAL(type_state()->placement.basis_points, SHARES[i]);

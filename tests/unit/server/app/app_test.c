@@ -129,7 +129,8 @@ static void a_fault_names_the_flag_the_value_and_the_rule(void)
 static void an_empty_variable_counts_as_not_set(void)
 {
     static const char *const names[] = {"QVT_LOG_LEVEL", "QVT_STORE", "QVT_CACHE_TTL", "QVT_INSECURE", "QVT_TLS_CERT"};
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    FOR_EACH_ROW(i, names) {
+        suite_label_row(names[i]);
         set_environment(names[i], i % 2 == 0 ? "" : " ");
         EXPECT_EQUAL(parse(NULL, NULL), QVT_OK);
         CU_ASSERT_PTR_NULL(settings.store);

@@ -51,7 +51,7 @@ static void times_are_seconds_without_trailing_zeros(void)
         const char *expected;
     } CASES[] = {{0, "0"},       {1, "0.000001"},  {250000, "0.25"},
                  {1000000, "1"}, {10000000, "10"}, {61000001, "61.000001"}};
-    for (size_t i = 0; i < sizeof(CASES) / sizeof(CASES[0]); i++) {
+    FOR_EACH_ROW(i, CASES) {
         char expected[64];
         begin();
         prometheus.name = "t";

@@ -164,7 +164,8 @@ static void a_secret_in_a_wrong_place_is_not_told(void)
                                         "a silo clusters=* silos=%s%s",
                                         "a silo clusters=* silos=a types=%s%s%s%s"};
     char line[512];
-    for (size_t i = 0; i < sizeof(LINES) / sizeof(LINES[0]); i++) {
+    FOR_EACH_ROW(i, LINES) {
+        suite_label_row(LINES[i]);
         size_t len = 0;
         for (const char *at = LINES[i]; *at != '\0'; at++) {
             bool is_place = at[0] == '%' && at[1] == 's';

@@ -134,7 +134,7 @@ static void only_operators_keep_a_new_silo_back(void)
     CU_ASSERT_PTR_NULL(permission->operators_field(&request.base));
     quark__version__v1__silo_info__init(&silo);
     request.silo = &silo;
-    for (int scheduling = 0; scheduling < 5; scheduling++) {
+    FOR_EACH_ROW(scheduling, THEIRS) {
         silo.scheduling = (Quark__Version__V1__Scheduling)scheduling;
         EXPECT_EQUAL(permission->operators_field(&request.base) != NULL, THEIRS[scheduling]);
     }

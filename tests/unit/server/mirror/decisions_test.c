@@ -189,7 +189,8 @@ static void a_stop_comes_back_although_the_rollout_has_completed_since(void)
         {ACTION(ROLL_BACK), CHANGE_EVENT_ROLLOUT_ROLLED_BACK, "#1 ROLLED_BACK, step 0, current 1.0.0"},
         {ACTION(PAUSE), CHANGE_EVENT_ROLLOUT_PAUSED, "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%"},
     };
-    for (size_t i = 0; i < sizeof STOPS / sizeof STOPS[0]; i++) {
+    FOR_EACH_ROW(i, STOPS) {
+        suite_label_row(STOPS[i].expected);
         struct scene tracker, twin, store;
         begin(&tracker);
         start(&tracker, "Order", NULL, "2.0.0");
@@ -592,7 +593,7 @@ static void a_drain_holds_for_the_next_registration_unless_it_names_another_inst
         {false, 1, "DRAINING ANNOUNCED"}, {false, 0, "DRAINING ANNOUNCED"}, {false, 3, "SCHEDULABLE LOST"},
         {true, 1, "SCHEDULABLE QUEUED"},  {true, 3, "SCHEDULABLE LOST"},
     };
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+    FOR_EACH_ROW(i, CASES) {
         struct scene store;
         lose_drain(&store, CASES[i].is_queued);
         register_as(&store, CASES[i].instance);

@@ -1,5 +1,5 @@
 /* What reads of many silos rely on: groups and the order of all silos hold the same silos as the mirror, whatever happens,
- * and a pin keeps them as they were. */
+ * and a read view keeps them as they were. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -249,7 +249,7 @@ static void cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnati
                 {SCHEDULING_STAGED, SCHEDULING_STAGED},
                 {SCHEDULING_DRAINING, SCHEDULING_SCHEDULABLE},
                 {SCHEDULING_SCHEDULABLE, SCHEDULING_SCHEDULABLE}};
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    FOR_EACH_ROW(i, rows) {
         struct scene scene;
         scene_init(&scene);
         (void)scene_register(&scene, "a", 1, "");
@@ -265,7 +265,7 @@ static void cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnati
 static void what_operators_set_outlives_a_drain_and_the_restart_after_it(void)
 {
     static const enum proto_scheduling schedulings[] = {SCHEDULING_CORDONED, SCHEDULING_STAGED};
-    for (size_t i = 0; i < sizeof schedulings / sizeof schedulings[0]; i++) {
+    FOR_EACH_ROW(i, schedulings) {
         struct scene scene;
         scene_init(&scene);
         (void)scene_register(&scene, "a", 1, "");
@@ -310,7 +310,7 @@ static void a_first_registration_may_come_staged_or_cordoned_and_never_draining(
                                                     {SCHEDULING_DRAINING, SCHEDULING_SCHEDULABLE}};
     struct scene scene;
     scene_init(&scene);
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    FOR_EACH_ROW(i, rows) {
         const char id[] = {(char)('a' + i), 0};
         register_scheduling(&scene, id, 1, (int)rows[i][0]);
         EXPECT_EQUAL(scene_silo(&scene, id)->scheduling, rows[i][1]);
@@ -364,7 +364,7 @@ static void lease_is_clamped_and_fifteen_seconds_by_default(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     EXPECT_EQUAL(scene_silo(&scene, "a")->lease_ttl_ms, 15000);
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    FOR_EACH_ROW(i, rows) {
         struct given_silo given;
         given_silo(&given, "a");
         given_lease(&given, rows[i].asked_ms);
@@ -401,7 +401,8 @@ static void bad_fields_are_refused_by_name(void)
     scene_init(&scene);
     memset(long_id, 'x', 129);
     static const char *const ids[] = {"", ".", "..", "a\nb", "\xff", long_id};
-    for (size_t i = 0; i < sizeof ids / sizeof ids[0]; i++) {
+    FOR_EACH_ROW(i, ids) {
+        suite_label_row(ids[i]);
         given_silo(&given, ids[i]);
         expect_field(&scene, &given, "silo.silo_id");
     }
@@ -440,7 +441,8 @@ static void odd_ids_are_kept_as_they_are(void)
     scene_init(&scene);
     memset(id128, 'y', 128);
     static const char *const ids[] = {"10.0.0.1:5000", "a/b", "with space", "grün", id128, "..."};
-    for (size_t i = 0; i < sizeof ids / sizeof ids[0]; i++) {
+    FOR_EACH_ROW(i, ids) {
+        suite_label_row(ids[i]);
         struct given_silo given;
         given_silo(&given, ids[i]);
         given.silo.address = text("h");

@@ -209,7 +209,7 @@ static void a_request_id_of_another_write_on_the_same_record_is_refused(void)
     static const char *const ids[] = {"r-0", "r-1", "r-2", "r-3", "r-4", "r-5", "r-6"};
     struct scene scene;
     scene_init(&scene);
-    for (size_t i = 0; i < 7; i++) {
+    FOR_EACH_ROW(i, ids) {
         given_writes(&first, text(ids[i]));
         EXPECT_EQUAL(scene_run(&scene, &first.commands[i]), QVT_OK);
         CU_ASSERT_PTR_NOT_NULL(scene.last.change);
@@ -321,7 +321,8 @@ static void a_dead_incarnation_leaves_once_and_is_final(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_unregister(&scene, "a");
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+    FOR_EACH_ROW(i, paths) {
+        suite_label_row(paths[i]);
         given_update(&update, "a", paths[i]);
         update.silo.status = QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
         update.silo.port = 9;
@@ -346,7 +347,7 @@ static void operators_cordon_and_stage_a_silo_id_that_is_dead(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_unregister(&scene, "a");
-    for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++) {
+    FOR_EACH_ROW(i, choices) {
         EXPECT_EQUAL(scene_update(&scene, "a", "scheduling", (int)choices[i]), QVT_OK);
         EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_UPDATED);
         EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, choices[i]);

@@ -100,7 +100,7 @@ static void mirror_refuses_damaged_records(void)
                                      RECORD_KIND_DRAIN,  RECORD_KIND_ACTOR_TYPE, RECORD_KIND_HOMES};
     struct scene scene;
     scene_init(&scene);
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    FOR_EACH_ROW(i, kinds) {
         struct image *image = read_image(kinds[i], qvt_slice_text("\x0a\x7f"));
         EXPECT_EQUAL(mirror_load_record(scene.mirror, image), QVT_DATA_LOSS);
         image_unref(image);

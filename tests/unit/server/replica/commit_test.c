@@ -356,7 +356,7 @@ static void a_read_waits_two_seconds_for_a_position_that_does_not_come(void)
 static void an_uncertain_append_is_told_and_its_repetition_is_safe(void)
 {
     static const enum held_fate fates[] = {HELD_UNCERTAIN_DONE, HELD_UNCERTAIN_LOST};
-    for (size_t i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, fates) {
         given_pair(true);
         pair.held.holding = true;
         submit(0);
@@ -552,7 +552,7 @@ static void close_in_outcome(void *data, const struct replica_outcome *outcome)
 static void a_replica_may_be_closed_in_an_answer(void)
 {
     static const enum held_fate fates[] = {HELD_PASS, HELD_FAIL_FULL, HELD_UNCERTAIN_LOST};
-    for (size_t i = 0; i < 3; i++) {
+    FOR_EACH_ROW(i, fates) {
         given_pair(true);
         pair.held.holding = true;
         given_silo(&pair.given[0], "first");

@@ -380,7 +380,7 @@ static void the_rule_needs_three_and_more_than_fifteen_percent(void)
     } rows[] = {{10, 2, LAPSE_EXPIRE}, {3, 3, LAPSE_PAUSE},     {20, 3, LAPSE_EXPIRE},
                 {19, 3, LAPSE_PAUSE},  {100, 15, LAPSE_EXPIRE}, {100, 16, LAPSE_PAUSE}};
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    FOR_EACH_ROW(i, rows) {
         struct lapse_counts scene = {.expected = rows[i].expected, .lapsed = rows[i].lapsed};
         EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), rows[i].verdict);
         scene.paused = true;

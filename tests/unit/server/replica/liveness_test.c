@@ -208,12 +208,10 @@ static void registering_again_is_a_sign_of_life(void)
 static void a_superseded_heartbeat_is_refused(void)
 {
     struct world world;
-    Quark__Version__V1__HeartbeatRequest request;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
     uint64_t old = world_silo(&world, "a")->incarnation;
     (void)world_register(&world, "a", 2, 15000);
-    quark__version__v1__heartbeat_request__init(&request);
     EXPECT_EQUAL(world_beat(&world, "nobody", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "SILO_NOT_FOUND");
     EXPECT_COMPARE(old, <, world_silo(&world, "a")->incarnation);

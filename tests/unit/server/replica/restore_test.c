@@ -128,7 +128,7 @@ static void let_go(struct scene *scene, enum held_fate fate)
 static void a_lost_policy_comes_back(void)
 {
     static const enum held_fate fates[] = {HELD_PASS, HELD_UNCERTAIN_LOST, HELD_UNCERTAIN_DONE};
-    for (size_t i = 0; i < sizeof fates / sizeof fates[0]; i++) {
+    FOR_EACH_ROW(i, fates) {
         struct scene scene;
         scene_begin(&scene, 0);
         let_go(&scene, fates[i]);

@@ -111,7 +111,8 @@ static void the_command_inside_the_script_is_named(void)
         "Lua script",
     };
     begin_scene("EVALSHA");
-    for (size_t i = 0; i < sizeof unknown / sizeof unknown[0]; i++) {
+    FOR_EACH_ROW(i, unknown) {
+        suite_label_row(unknown[i]);
         (void)receive(unknown[i], 0);
         EXPECT_TEXT(scene.refusal,
                     "Redis refuses ZMSCORE: unknown command; qvtd needs Redis 6.2 or newer, with no command renamed");
@@ -119,7 +120,8 @@ static void the_command_inside_the_script_is_named(void)
 
     static const char *const without_name[] = {"ERR on @user_script:3.", "ERR on @user_script:0.",
                                                "ERR on @user_script:99.", "ERR on @user_script:"};
-    for (size_t i = 0; i < sizeof without_name / sizeof without_name[0]; i++) {
+    FOR_EACH_ROW(i, without_name) {
+        suite_label_row(without_name[i]);
         (void)receive(without_name[i], 0);
         EXPECT_TEXT(scene.refusal, "Redis refuses EVALSHA: the log of qvtd has its words");
     }

@@ -184,7 +184,7 @@ static void versions_differ_in_each_member(void)
         {.has_contract_fingerprint = true},
     };
     const qvt_actor_version none = {.actor_type = NULL};
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+    FOR_EACH_ROW(i, others) {
         CU_ASSERT(!binder_equal(&actor_version_fields, &none, &others[i]));
     }
 }

@@ -86,7 +86,7 @@ static void number_in_place_of_a_string_or_a_message_is_refused(void)
     /* Field 4 (capabilities), in it a fixed64 as field 1 (silo_id) or 3 (actor_type_versions). Its bytes would be valid there. */
     static const uint8_t wires[][11] = {{0x22, 9, 0x09, 'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'},
                                         {0x22, 9, 0x19, 0x18, 1, 0x18, 1, 0x18, 1, 0x18, 1}};
-    for (size_t i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, wires) {
         const qvt_actor_version *versions;
         size_t count;
         struct arena arena;

@@ -91,21 +91,19 @@ struct example {
     const char *expected;
 };
 
-static void expect_all(const struct example *examples, size_t count, bool is_known)
+static void expect_example(const struct example *example, bool is_known)
 {
-    for (size_t i = 0; i < count; i++) {
-        asking_open(&asking);
-        asking_register(&asking, examples[i].silos);
-        if (is_known) {
-            asking_wait(&asking);
-        }
-        asking_ask(&asking, examples[i].asked);
-        EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, examples[i].stops), examples[i].expected);
-        asking_close(&asking);
+    suite_label_row(example->silos);
+    asking_open(&asking);
+    asking_register(&asking, example->silos);
+    if (is_known) {
+        asking_wait(&asking);
     }
-}
+    asking_ask(&asking, example->asked);
 
-#define EXPECT_ALL(examples, is_known) expect_all((examples), sizeof(examples) / sizeof((examples)[0]), (is_known))
+    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, example->stops), example->expected);
+    asking_close(&asking);
+}
 
 /* ---- the rules ---- */
 
@@ -139,7 +137,9 @@ static void a_question_that_keeps_too_few_silos_is_told(void)
         /* nobody could serve the question before either */
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 3.0.0", "b", "SAFE"},
     };
-    EXPECT_ALL(EXAMPLES, true);
+    FOR_EACH_ROW(i, EXAMPLES) {
+        expect_example(&EXAMPLES[i], true);
+    }
 }
 
 static void callers_that_stop_too_do_not_count(void)
@@ -153,7 +153,9 @@ static void callers_that_stop_too_do_not_count(void)
         {"a Order=1.0.0; b Order=1.0.0", "a Order 1.0.0; b Order 1.0.0", "a b",
          "DEGRADED: DEGRADED Order (0 of 2 silos left) assumed"},
     };
-    EXPECT_ALL(EXAMPLES, true);
+    FOR_EACH_ROW(i, EXAMPLES) {
+        expect_example(&EXAMPLES[i], true);
+    }
 }
 
 static void a_type_that_nobody_called_may_keep_one_silo(void)
@@ -163,7 +165,9 @@ static void a_type_that_nobody_called_may_keep_one_silo(void)
         {"a Order=1.0.0; b Order=2.0.0", "", "a b", "DEGRADED: DEGRADED Order (0 of 2 silos left) assumed"},
         {"a Order=1.0.0; b Cart=2.0.0", "", "a", "DEGRADED: DEGRADED Order (0 of 1 silos left) assumed"},
     };
-    EXPECT_ALL(EXAMPLES, true);
+    FOR_EACH_ROW(i, EXAMPLES) {
+        expect_example(&EXAMPLES[i], true);
+    }
 }
 
 static void an_unknown_demand_makes_every_version_count(void)
@@ -176,7 +180,9 @@ static void an_unknown_demand_makes_every_version_count(void)
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 1.0.0", "a",
          "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web"},
     };
-    EXPECT_ALL(EXAMPLES, false);
+    FOR_EACH_ROW(i, EXAMPLES) {
+        expect_example(&EXAMPLES[i], false);
+    }
 }
 
 static void silos_that_take_no_calls_do_not_count_as_left(void)

@@ -65,7 +65,8 @@ static void a_version_is_retirable_only_when_nobody_needs_it(void)
         /* a version is spelled as its silos spell it */
         {"a Order=1.0.0", "web Order 1; app Order 1.0.0+b7", "1.0.0 CURRENT 1 app*1 web*1"},
     };
-    for (size_t i = 0; i < sizeof(EXAMPLES) / sizeof(EXAMPLES[0]); i++) {
+    FOR_EACH_ROW(i, EXAMPLES) {
+        suite_label_row(EXAMPLES[i].silos);
         asking_open(&asking);
         asking_register(&asking, EXAMPLES[i].silos);
         asking_wait(&asking);

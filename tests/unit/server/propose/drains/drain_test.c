@@ -236,7 +236,7 @@ static void a_request_that_makes_no_sense_changes_nothing(void)
     google__protobuf__duration__init(&timeout);
     request.silo_id = text("silo1");
     request.timeout = &timeout;
-    for (size_t i = 0; i < sizeof BAD / sizeof BAD[0]; i++) {
+    FOR_EACH_ROW(i, BAD) {
         timeout.seconds = BAD[i][0];
         timeout.nanos = (int32_t)BAD[i][1];
         EXPECT_EQUAL(drain_with(&scene, &request, false), QVT_INVALID_ARGUMENT);

@@ -53,7 +53,7 @@ static void bad_requests_name_the_field_and_change_nothing(void)
     struct scene scene;
     struct start start;
     scene_begin_rollouts(&scene, &start, 1);
-    for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
+    FOR_EACH_ROW(i, TABLE) {
         given_start(&start, TABLE[i].target, TABLE[i].type);
         start.type[0].from_version = text(TABLE[i].from);
         start.rollout.on_bad_version = (Quark__Version__V1__BadVersionAction)TABLE[i].action;

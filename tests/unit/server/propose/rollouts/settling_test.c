@@ -160,7 +160,8 @@ static void a_rejection_stays_in_each_order_of_return(void)
 {
     static const char *const ORDERS[] = {"a1 b1 b2", "b1 b2 a1", "b3 a2 b1", "b1 b3 a2", "b3 a1",
                                          "b9 a1",    "a9 b1",    "b9 a9 b1", "a9 b9 a1", "a1 b9 b8"};
-    for (size_t i = 0; i < sizeof ORDERS / sizeof ORDERS[0]; i++) {
+    FOR_EACH_ROW(i, ORDERS) {
+        suite_label_row(ORDERS[i]);
         begin_with_lost_rollback();
         each(join, ORDERS[i]);
         EXPECT_TEXT(standings(), "settling: proven a, rejected b");
@@ -241,7 +242,8 @@ static void a_paused_or_replaced_target_gets_no_rollout(void)
 static void a_later_completion_wins_over_a_rejection_and_over_a_larger_standby(void)
 {
     static const char *const ORDERS[] = {"a1 a2 b2", "b2 a2 a1", "b1 a1 a2", "a2 a1 b1"};
-    for (size_t i = 0; i < sizeof ORDERS / sizeof ORDERS[0]; i++) {
+    FOR_EACH_ROW(i, ORDERS) {
+        suite_label_row(ORDERS[i]);
         begin();
         control(ACTION(ROLL_BACK), 1);
         each(beat, "a1 b1");
