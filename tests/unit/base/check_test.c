@@ -27,11 +27,13 @@ static void failed_assertion_ends_the_process_and_says_where(void)
     int ends[2];
     EXPECT_EQUAL_FATAL(pipe(ends), 0);
     (void)fflush(NULL);
+
     pid_t child = fork();
     if (child == 0) {
         fail_in_child(ends[1]);
     }
     (void)close(ends[1]);
+
     char text[512] = "";
     size_t len = 0;
     ssize_t got = 0;
@@ -39,6 +41,7 @@ static void failed_assertion_ends_the_process_and_says_where(void)
         len += (size_t)got;
     }
     (void)close(ends[0]);
+
     int status = 0;
     EXPECT_EQUAL(waitpid(child, &status, 0), child);
     CU_ASSERT(WIFSIGNALED(status));

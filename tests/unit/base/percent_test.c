@@ -72,6 +72,7 @@ static void urls_are_decoded_strictly(void)
                  {"%4g", false, NULL},
                  {"%00", false, NULL},
                  {"%ff", false, NULL}};
+
     FOR_EACH_ROW(i, cases) {
         suite_label_row(cases[i].text);
         struct buf out = BUF_INIT;

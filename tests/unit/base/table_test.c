@@ -21,6 +21,7 @@ static void the_table_finds_what_was_added_and_not_what_was_removed(void)
     uint64_t state = suite_seed();
     struct entropy dice = entropy_seeded(&state);
     size_t count = 0;
+
     for (int step = 0; step < 20000; step++) {
         size_t i = (size_t)(entropy_u64(&dice) % ITEMS);
         uint64_t hash = i % 40; /* long runs of equal hashes */
@@ -33,10 +34,12 @@ static void the_table_finds_what_was_added_and_not_what_was_removed(void)
             count++;
         }
         inside[i] = !inside[i];
+
         size_t probe = (size_t)(entropy_u64(&dice) % ITEMS);
         EXPECT_EQUAL(table_find(&table, probe % 40, is_item, &items[probe]) != NULL, inside[probe]);
         EXPECT_EQUAL(table.count, count);
     }
+
     table_deinit(&table);
 }
 

@@ -16,22 +16,28 @@ static void fields_read_back_as_written_and_cut_ones_are_none(void)
     EXPECT_EQUAL(wire_put_uint(&bytes, 17, 0), QVT_OK);
     EXPECT_EQUAL(wire_put_text(&bytes, 17, qvt_slice_text("")), QVT_OK);
     EXPECT_EQUAL(wire_put_time_us(&bytes, 18, -1), QVT_OK);
+
     qvt_slice rest = buf_slice(&bytes);
     CU_ASSERT_TRUE(wire_next(&rest, &field));
     EXPECT_EQUAL(field.number, 1);
     EXPECT_EQUAL(field.type, WIRE_VARINT);
     EXPECT_EQUAL(field.value, UINT64_MAX);
+
     CU_ASSERT_TRUE(wire_next(&rest, &field));
     EXPECT_EQUAL(field.number, 300);
     EXPECT_EQUAL(field.type, WIRE_FIXED64);
     EXPECT_EQUAL(field.value, 0x0123456789ABCDEFu);
+
     CU_ASSERT_TRUE(wire_next(&rest, &field));
     EXPECT_EQUAL(field.raw.len, 2 + 1 + 5);
     EXPECT_SLICE(field.bytes, "hello");
+
     CU_ASSERT_TRUE(wire_next(&rest, &field));
     EXPECT_EQUAL(wire_read_time_us(field.bytes), -1);
+
     CU_ASSERT_FALSE(wire_next(&rest, &field));
     EXPECT_EQUAL(rest.len, 0);
+
     for (size_t len = 1; len < 11; len++) {
         rest = qvt_slice_make(bytes.data, len);
         CU_ASSERT_FALSE(wire_next(&rest, &field));
@@ -52,17 +58,20 @@ static void an_opened_message_gets_its_length_when_it_is_closed(void)
         EXPECT_EQUAL(buf_reserve(&content, lengths[i] + 1), QVT_OK);
         memset(content.data, 'x', lengths[i] + 1);
         content.len = lengths[i];
+
         EXPECT_EQUAL(wire_open(&opened, 1, &outer), QVT_OK);
         EXPECT_EQUAL(wire_open(&opened, 1000, &inner), QVT_OK);
         EXPECT_EQUAL(buf_append_slice(&opened, buf_slice(&content)), QVT_OK);
         EXPECT_EQUAL(wire_close(&opened, inner), QVT_OK);
         EXPECT_EQUAL(wire_close(&opened, outer), QVT_OK);
         EXPECT_EQUAL(wire_put_bytes(&whole, 1000, buf_slice(&content)), QVT_OK);
+
         qvt_slice rest = buf_slice(&opened);
         struct wire_field field;
         CU_ASSERT_TRUE(wire_next(&rest, &field));
         EXPECT_EQUAL(rest.len, 0);
         CU_ASSERT_TRUE(qvt_slice_equal(field.bytes, buf_slice(&whole)));
+
         buf_deinit(&opened);
         buf_deinit(&whole);
         buf_deinit(&content);
@@ -117,6 +126,7 @@ static void what_is_no_field_is_refused(void)
         {"\x88\x80\x80\x80\x80\x00\x01", 7}, /* tag of six bytes */
         {"\x0a\x80\x80\x80\x80\x80\x00", 7}, /* length of six bytes */
     };
+
     FOR_EACH_ROW(i, bad) {
         qvt_slice rest = qvt_slice_make(bad[i].bytes, bad[i].len);
         struct wire_field field;

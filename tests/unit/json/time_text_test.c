@@ -80,6 +80,7 @@ static void what_is_no_rfc_3339_is_refused(void)
         "0000-01-01T00:00:00Z",
         "-001-01-01T00:00:00Z",
     };
+
     FOR_EACH_ROW(i, bad) {
         suite_label_row(bad[i]);
         int64_t seconds;
@@ -127,11 +128,13 @@ static void impossible_durations_are_refused(void)
                                       "315576000001s",
                                       "1.0000000001s",
                                       "99999999999999999999s"};
+
     char out[TIME_TEXT_MAX];
     CU_ASSERT_FALSE(time_text_write_duration(1, -1, out));
     CU_ASSERT_FALSE(time_text_write_duration(-1, 1, out));
     CU_ASSERT_FALSE(time_text_write_duration(INT64_C(315576000001), 0, out));
     CU_ASSERT_FALSE(time_text_write_duration(0, 1000000000, out));
+
     FOR_EACH_ROW(i, bad) {
         suite_label_row(bad[i]);
         int64_t seconds;

@@ -80,6 +80,7 @@ static void commas_stand_between_values_only(void)
     struct sheet sheet;
     sheet_init(&sheet);
     struct json_writer *writer = &sheet.writer;
+
     json_writer_begin_object(writer);
     json_writer_name(writer, "\"a\"");
     json_writer_begin_array(writer);
@@ -94,6 +95,7 @@ static void commas_stand_between_values_only(void)
     json_writer_key_int(writer, -7);
     json_writer_uint32(writer, 7);
     json_writer_end_object(writer);
+
     sheet_expect(&sheet, "{\"a\":[],\"b\":[true,{},\"-1\"],\"-7\":7}");
 }
 
@@ -148,6 +150,7 @@ static void what_json_cannot_express_is_refused(void)
     google__protobuf__field_mask__init(&mask);
     Google__Protobuf__Any any;
     google__protobuf__any__init(&any);
+
     char path[] = "camelCase";
     char url[] = "type.googleapis.com/no.such.Type";
     char *paths[] = {path};
@@ -156,6 +159,7 @@ static void what_json_cannot_express_is_refused(void)
     mask.paths = paths;
     mask.n_paths = 1;
     any.type_url = url;
+
     expect_refused(&google_protobuf_timestamp_json_type, &time.base);
     expect_refused(&google_protobuf_duration_json_type, &duration.base);
     expect_refused(&google_protobuf_field_mask_json_type, &mask.base);

@@ -24,6 +24,7 @@ static void an_address_is_the_same_however_it_is_written(void)
         {"FE80::1%eth0", "fe80:0::1%eth0"},
         {"[::1].", "::1"},
     };
+
     FOR_EACH_ROW(i, same) {
         suite_label_row(same[i][0]);
         CU_ASSERT(is_same(same[i][0], same[i][1]));
@@ -52,6 +53,7 @@ static void an_address_of_any_length_is_read_safely(void)
     EXPECT_EQUAL(address_normalize(qvt_slice_make(text, ADDRESS_TEXT_MAX + 1), out), 0);
     EXPECT_EQUAL(address_normalize(qvt_slice_text("."), out), 1);
     EXPECT_EQUAL(address_normalize(qvt_slice_text("[]"), out), 2);
+
     /* The shortest form of the address makes this text longer, and there is no room for it. */
     memset(text, 'z', sizeof text);
     memcpy(text, "::ff02:304%", 11);
@@ -87,6 +89,7 @@ static void an_address_that_no_caller_can_reach_has_a_fault(void)
         {".orders.svc", "empty"},
         {"orders..svc", "empty"},
     };
+
     static const char *const fine[] = {"10.0.0.5",
                                        "h",
                                        "orders-0.orders.shop.svc",
@@ -99,12 +102,14 @@ static void an_address_that_no_caller_can_reach_has_a_fault(void)
                                        "::ffff:10.0.0.5",
                                        "10.0.0.5.nip.example",
                                        "../run/silo"};
+
     FOR_EACH_ROW(i, rows) {
         suite_label_row(rows[i][0]);
         const char *fault = address_fault(qvt_slice_text(rows[i][0]));
         CU_ASSERT_PTR_NOT_NULL_FATAL(fault);
         CU_ASSERT_PTR_NOT_NULL(strstr(fault, rows[i][1]));
     }
+
     FOR_EACH_ROW(i, fine) {
         suite_label_row(fine[i]);
         CU_ASSERT_PTR_NULL(address_fault(qvt_slice_text(fine[i])));

@@ -24,6 +24,7 @@ static void a_bad_score_marks_at_once_and_good_ones_in_a_row_clear(void)
     const struct health bad = health_make(100, 100, 1000);
     const struct health unknown = {.known = false};
     uint32_t fit = 0;
+
     EXPECT_EQUAL(health_judge(&good, &limits, true, &fit), HEALTH_UNCHANGED);
     EXPECT_EQUAL(health_judge(&bad, &limits, true, &fit), HEALTH_UNHEALTHY);
     EXPECT_EQUAL(health_judge(&good, &limits, true, &fit), HEALTH_UNCHANGED);

@@ -58,12 +58,14 @@ static void a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits(void)
         {SILO_STATUS_ACTIVE, theirs, 50, false, 0},  /* another has taken it over */
         {SILO_STATUS_DEAD, theirs, 49, false, 0},    /* likewise */
     };
+
     FOR_EACH_ROW(i, rows) {
         qvt_error error;
         struct incarnation got;
         const struct incarnation before = known(rows[i].status);
         struct incarnation_request claim = claim_of(rows[i].instance_id, rows[i].held);
         claim.held_by_another = rows[i].held_by_another;
+
         if (rows[i].expected == 0) {
             EXPECT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_ABORTED);
             EXPECT_TEXT(error.reason, "SUPERSEDED");
@@ -135,9 +137,11 @@ static void a_status_only_moves_forward(void)
     struct incarnation_request claim = claim_of(ours, 0);
     EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
     EXPECT_EQUAL(got.status, SILO_STATUS_SHUTTING_DOWN);
+
     before.status = SILO_STATUS_JOINING;
     EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
     EXPECT_EQUAL(got.status, SILO_STATUS_ACTIVE);
+
     claim.status = SILO_STATUS_JOINING;
     EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
     EXPECT_EQUAL(got.status, SILO_STATUS_JOINING);
@@ -154,10 +158,12 @@ static void what_operators_set_outlives_a_drain(void)
     EXPECT_EQUAL(incarnation_decide(&drained, &claim, before, NULL), QVT_OK);
     EXPECT_EQUAL(drained.scheduling, SCHEDULING_DRAINING);
     EXPECT_EQUAL(drained.operator_scheduling, SCHEDULING_CORDONED);
+
     claim.instance_id = theirs;
     EXPECT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
     EXPECT_EQUAL(next.scheduling, SCHEDULING_CORDONED);
     EXPECT_EQUAL(next.operator_scheduling, SCHEDULING_CORDONED);
+
     drained.operator_scheduling = SCHEDULING_UNSPECIFIED;
     EXPECT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
     EXPECT_EQUAL(next.scheduling, SCHEDULING_SCHEDULABLE);
@@ -188,12 +194,14 @@ static void only_the_current_incarnation_speaks_for_a_silo(void)
         {SILO_STATUS_DEAD, 50, true, "LEASE_EXPIRED"}, {SILO_STATUS_DEAD, 50, false, NULL},
     };
     qvt_error error;
+
     FOR_EACH_ROW(i, rows) {
         const struct incarnation current = known(rows[i].status);
         qvt_status status = incarnation_check(current, qvt_slice_text("a"), rows[i].number, rows[i].alive, &error);
         EXPECT_EQUAL(status == QVT_OK, rows[i].reason == NULL);
         CU_ASSERT(rows[i].reason == NULL || strcmp(error.reason, rows[i].reason) == 0);
     }
+
     EXPECT_EQUAL(incarnation_check((struct incarnation){.number = 0}, qvt_slice_text("b"), 0, false, &error),
                  QVT_NOT_FOUND);
     EXPECT_TEXT(error.reason, "SILO_NOT_FOUND");

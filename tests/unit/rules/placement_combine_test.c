@@ -91,6 +91,7 @@ static void range_of_the_policy_serves_only_the_mode_range(void)
     struct placement_question request = {.version = &wanted, .mode = COMPATIBILITY_MODE_STRICT};
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     CU_ASSERT_PTR_NULL(request.range);
+
     struct placement_question open = {.version = &wanted};
     EXPECT_EQUAL(combine(&open, policy), QVT_OK);
     CU_ASSERT_PTR_EQUAL(open.range, &theirs);
@@ -105,6 +106,7 @@ static void mode_of_the_policy_does_not_touch_a_request_without_version(void)
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_UNSPECIFIED);
     CU_ASSERT_PTR_NULL(request.range);
+
     request.mode = COMPATIBILITY_MODE_RANGE;
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     CU_ASSERT_PTR_EQUAL(request.range, &theirs);

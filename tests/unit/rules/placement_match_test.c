@@ -151,8 +151,10 @@ static void fingerprints_must_match_under_strict_when_both_carry_one(void)
         .version = &wanted, .mode = COMPATIBILITY_MODE_STRICT, .fingerprint = 7, .has_fingerprint = true};
     EXPECT_TEXT(scene_ask(&scene, &question), "same without");
     EXPECT_EQUAL(scene.drops[1], DROP_REASON_FINGERPRINT);
+
     question.fingerprint = 0;
     EXPECT_TEXT(scene_ask(&scene, &question), "other without");
+
     question.has_fingerprint = false;
     question.fingerprint = 5;
     EXPECT_TEXT(scene_ask(&scene, &question), "other same without");
@@ -191,14 +193,17 @@ static void prereleases_are_offered_to_callers_that_name_one(void)
     (void)scene_add(&scene, "release", "1.2.3");
     (void)scene_add(&scene, "next", "1.2.4-alpha");
     (void)scene_add(&scene, "fourth", "1.2.3.1-alpha");
+
     EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_MAJOR), "release");
     EXPECT_TEXT(scene_find(&scene, "1.2.0", COMPATIBILITY_MODE_MINOR), "release");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_PRERELEASE);
+
     EXPECT_TEXT(scene_find(&scene, "1.2.3-beta", COMPATIBILITY_MODE_PATCH), "beta release fourth next alpha");
     EXPECT_TEXT(scene_find(&scene, "1.2.3-b", COMPATIBILITY_MODE_BACKWARD), "beta release fourth next");
     EXPECT_TEXT(scene_find(&scene, "1.1.0-rc.1", COMPATIBILITY_MODE_MAJOR), "alpha beta release fourth next");
     EXPECT_TEXT(scene_find(&scene, "1.1.0-rc.1", COMPATIBILITY_MODE_PATCH), "");
     EXPECT_TEXT(scene_find(&scene, "1.2.3.0-beta", COMPATIBILITY_MODE_STRICT), "beta");
+
     EXPECT_TEXT(scene_find_range(&scene, ">=1.2.0"), "release");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_PRERELEASE);
     EXPECT_TEXT(scene_find_range(&scene, ">=1.2.3-b"), "release beta");
@@ -216,16 +221,20 @@ static void prerelease_that_a_ramp_names_is_offered_like_a_release(void)
     (void)scene_add(&scene, "named", "2.1.0-rc.1");
     (void)scene_add(&scene, "other", "2.2.0-rc.1");
     (void)scene_add(&scene, "major", "3.0.0-rc.1");
+
     struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MINOR, .ramp_target = &target};
     EXPECT_TEXT(scene_ask(&scene, &question), "old named");
     EXPECT_EQUAL(scene.drops[2], DROP_REASON_PRERELEASE);
     EXPECT_EQUAL(scene.drops[3], DROP_REASON_VERSION);
+
     question = (struct placement_question){.range = &range, .mode = COMPATIBILITY_MODE_RANGE, .ramp_target = &target};
     EXPECT_TEXT(scene_ask(&scene, &question), "named old");
+
     question.mode = COMPATIBILITY_MODE_STRICT;
     question.range = NULL;
     question.version = &wanted;
     EXPECT_TEXT(scene_ask(&scene, &question), "old");
+
     target = given_version("2.1.0");
     question.mode = COMPATIBILITY_MODE_MINOR;
     EXPECT_TEXT(scene_ask(&scene, &question), "old");
@@ -240,14 +249,18 @@ static void no_older_rules_out_older_versions_beside_every_mode(void)
     (void)scene_add(&scene, "equal", "1.2.0");
     (void)scene_add(&scene, "newer", "1.2.1");
     (void)scene_add(&scene, "major", "2.0.0");
+
     struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .no_older = true};
     EXPECT_TEXT(scene_ask(&scene, &question), "equal newer major");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
+
     question.mode = COMPATIBILITY_MODE_MINOR;
     EXPECT_TEXT(scene_ask(&scene, &question), "equal newer");
+
     question.mode = COMPATIBILITY_MODE_RANGE;
     question.range = &range;
     EXPECT_TEXT(scene_ask(&scene, &question), "equal newer major");
+
     question.version = NULL;
     EXPECT_TEXT(scene_ask(&scene, &question), "major newer equal older");
 }

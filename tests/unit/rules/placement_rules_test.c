@@ -37,6 +37,7 @@ static void what_a_type_leaves_open_comes_from_the_clusters_default(void)
 {
     const struct placement_rules general = everything(COMPATIBILITY_MODE_MAJOR, SELECTOR_LATEST, "^2", 5, "2.0.0-rc.1");
     struct placement_rules own = {.selector = SELECTOR_MINIMUM};
+
     struct placement_rules rules = placement_rules_in_force(&own, &general);
     EXPECT_EQUAL(rules.mode, COMPATIBILITY_MODE_MAJOR);
     EXPECT_EQUAL(rules.selector, SELECTOR_MINIMUM);
@@ -44,6 +45,7 @@ static void what_a_type_leaves_open_comes_from_the_clusters_default(void)
     EXPECT_EQUAL(rules.min_ready, 5);
     EXPECT_SLICE(rules.ramp_target, "2.0.0-rc.1");
     EXPECT_EQUAL(rules.ramp_basis_points, 6);
+
     own = (struct placement_rules){.mode = COMPATIBILITY_MODE_RANGE};
     rules = placement_rules_in_force(&own, &general);
     EXPECT_EQUAL(rules.mode, COMPATIBILITY_MODE_RANGE);
@@ -55,6 +57,7 @@ static void what_a_type_sets_stays(void)
 {
     const struct placement_rules general = everything(COMPATIBILITY_MODE_MAJOR, SELECTOR_LATEST, "^2", 5, "2.0.0-rc.1");
     const struct placement_rules own = everything(COMPATIBILITY_MODE_PATCH, SELECTOR_CLOSEST, "^3", 0, "3.0.0");
+
     struct placement_rules rules = placement_rules_in_force(&own, &general);
     EXPECT_EQUAL(rules.mode, COMPATIBILITY_MODE_PATCH);
     EXPECT_EQUAL(rules.selector, SELECTOR_CLOSEST);

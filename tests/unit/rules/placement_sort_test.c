@@ -76,6 +76,7 @@ static void with_too_many_versions_silos_are_compared_two_by_two(void)
         versions[i] = given_version(text);
     }
     fill(versions, PLACEMENT_SORT_GROUPS_MAX + 1);
+
     CU_ASSERT_FALSE(placement_sort(&order, indexes, SILOS));
     placement_order_best(&order, indexes, SILOS, SILOS);
     expect_in_order(&order);

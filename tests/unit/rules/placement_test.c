@@ -18,6 +18,7 @@ static void active_and_schedulable_is_eligible(void)
     static const enum proto_drop_reason expected[] = {
         DROP_REASON_UNSPECIFIED, DROP_REASON_UNSPECIFIED, DROP_REASON_NOT_ACTIVE, DROP_REASON_NOT_ACTIVE,
         DROP_REASON_DEAD,        DROP_REASON_CORDONED,    DROP_REASON_DRAINING};
+
     EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_ALL), "ok unset");
     FOR_EACH_ROW(i, expected) {
         EXPECT_EQUAL(scene.drops[i], expected[i]);
@@ -33,6 +34,7 @@ static void status_drops_before_scheduling_and_version(void)
     silo->scheduling = SCHEDULING_DRAINING;
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_STRICT), "");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_DEAD);
+
     silo->status = SILO_STATUS_ACTIVE;
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_STRICT), "");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_DRAINING);
@@ -43,6 +45,7 @@ static void staged_answers_only_requests_for_exactly_its_version(void)
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "old", "1.0.0");
     scene_add(&scene, "staged", "1.1.0")->scheduling = SCHEDULING_STAGED;
+
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MAJOR), "old");
     EXPECT_EQUAL(scene.drops[1], DROP_REASON_STAGED);
     EXPECT_TEXT(scene_find(&scene, "1.1.0", COMPATIBILITY_MODE_MAJOR), "staged old");
@@ -80,9 +83,11 @@ static void suspect_silos_are_offered_only_if_no_other_can_serve(void)
     scene_add(&scene, "suspect", "1.0.0")->suspect = true;
     (void)scene_add(&scene, "other version", "2.0.0");
     scene_add(&scene, "unhealthy", "1.0.0")->unhealthy = true;
+
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MINOR), "unhealthy");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_SUSPECT);
     EXPECT_EQUAL(scene.drops[1], DROP_REASON_SUSPECT);
+
     scene.silo[3].status = SILO_STATUS_DEAD;
     EXPECT_TEXT(scene_find(&scene, "1.0.0", COMPATIBILITY_MODE_MINOR), "suspect both");
 }
@@ -165,6 +170,7 @@ static void selectors_choose_among_compatible_silos(void)
     struct placement_question question = {
         .version = &wanted, .mode = COMPATIBILITY_MODE_MINOR, .selector = SELECTOR_LATEST};
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b");
+
     scene.silo[1].scheduling = SCHEDULING_CORDONED;
     scene.silo[2].status = SILO_STATUS_DEAD;
     EXPECT_TEXT(scene_ask(&scene, &question), "old");
@@ -201,9 +207,11 @@ static void limit_keeps_the_best(void)
     struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .limit = 3};
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b new");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_LIMIT);
+
     question.limit = 1;
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a");
     EXPECT_EQUAL(scene.drops[1], DROP_REASON_LIMIT);
+
     question.limit = 99;
     EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b new old");
 }

@@ -114,15 +114,18 @@ static void answer_does_not_depend_on_the_order_of_candidates(void)
 {
     uint64_t state = suite_seed();
     struct entropy entropy = entropy_seeded(&state);
+
     for (int step = 0; step < STEPS; step++) {
         struct scene scene;
         struct asked asked;
         random_scene(&entropy, &scene);
         random_question(&entropy, &asked);
         (void)scene_ask(&scene, &asked.question);
+
         struct scene shuffled = scene;
         shuffle(&entropy, &shuffled);
         (void)scene_ask(&shuffled, &asked.question);
+
         EXPECT_TEXT(shuffled.answer, scene.answer);
         EXPECT_EQUAL(shuffled.empty, scene.empty);
         for (uint32_t i = 0; i < scene.count; i++) {
@@ -135,6 +138,7 @@ static void every_silo_is_either_chosen_once_or_dropped_by_a_rule(void)
 {
     uint64_t state = suite_seed();
     struct entropy entropy = entropy_seeded(&state);
+
     for (int step = 0; step < STEPS; step++) {
         struct scene scene;
         struct asked asked;
@@ -142,9 +146,11 @@ static void every_silo_is_either_chosen_once_or_dropped_by_a_rule(void)
         random_scene(&entropy, &scene);
         random_question(&entropy, &asked);
         (void)scene_ask(&scene, &asked.question);
+
         EXPECT_COMPARE_FATAL(scene.chosen, <=, scene.count);
         CU_ASSERT(asked.question.limit == 0 || scene.chosen <= asked.question.limit);
         EXPECT_EQUAL(scene.empty == EMPTY_REASON_UNSPECIFIED, scene.chosen > 0);
+
         for (uint32_t i = 0; i < scene.chosen; i++) {
             seen[scene.order[i]]++;
         }
@@ -158,16 +164,20 @@ static void limit_cuts_the_unlimited_answer(void)
 {
     uint64_t state = suite_seed();
     struct entropy entropy = entropy_seeded(&state);
+
     for (int step = 0; step < STEPS; step++) {
         struct scene scene;
         struct asked asked;
         random_scene(&entropy, &scene);
         random_question(&entropy, &asked);
+
         asked.question.limit = 0;
         struct scene whole = scene;
         (void)scene_ask(&whole, &asked.question);
+
         asked.question.limit = 1 + below(&entropy, 5);
         (void)scene_ask(&scene, &asked.question);
+
         uint32_t limit = asked.question.limit;
         EXPECT_EQUAL_FATAL(scene.chosen, whole.chosen < limit ? whole.chosen : limit);
         EXPECT_EQUAL(memcmp(scene.order, whole.order, scene.chosen * sizeof(scene.order[0])), 0);

@@ -10,9 +10,11 @@ static void a_position_is_revision_dot_token(void)
     struct position position;
     EXPECT_EQUAL(position_format(out, UINT64_MAX, 0xABCu), strlen("18446744073709551615.0000000000000abc"));
     EXPECT_TEXT(out, "18446744073709551615.0000000000000abc");
+
     EXPECT_EQUAL(position_parse(&position, qvt_slice_text(out)), QVT_OK);
     EXPECT_EQUAL(position.revision, UINT64_MAX);
     EXPECT_EQUAL(position.token, 0xABCu);
+
     static const char *const bad[] = {"",
                                       "1",
                                       "1.",
@@ -35,6 +37,7 @@ static void a_store_id_is_32_random_digits(void)
     struct entropy dice = entropy_seeded(&seed);
     position_make_store_id(one, &dice);
     position_make_store_id(other, &dice);
+
     EXPECT_EQUAL(strlen(one), STORE_ID_LEN);
     EXPECT_EQUAL(strspn(one, "0123456789abcdef"), STORE_ID_LEN);
     EXPECT_EQUAL(strlen(other), STORE_ID_LEN);

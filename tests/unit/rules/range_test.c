@@ -72,6 +72,7 @@ static void operators_bound_with_and_without_blanks(void)
         {">=24.04", "24.4.0", "24.3.9"},
         {">=v1.2.3", "1.2.3", "1.2.2"},
     };
+
     EXPECT_ROWS(rows);
 }
 
@@ -94,6 +95,7 @@ static void missing_parts_and_x_are_wildcards(void)
         {"v1", "1.5.0", "2.0.0"},
         {"1.2.x 1.2.3", "1.2.3", "1.2.4"},
     };
+
     EXPECT_ROWS(rows);
 }
 
@@ -106,6 +108,7 @@ static void operators_with_wildcards_take_or_leave_the_whole_block(void)
         {">=*", "0.0.0 9.9.9", ""},         {"<=*", "0.0.0 9.9.9", ""},  {">=x <2", "1.0.0", "2.0.0"},
         {">==1.2", "1.2.0", "1.1.0"},
     };
+
     EXPECT_ROWS(rows);
 }
 
@@ -127,6 +130,7 @@ static void tilde_keeps_the_minor(void)
         {"~1.x.3", "1.0.0 1.9.9", "2.0.0"},
         {"~1.2.3-beta.2", "1.2.3-beta.2 1.2.3-beta.10 1.2.3 1.2.4", "1.2.3-beta.1 1.2.4-beta.2 1.3.0"},
     };
+
     EXPECT_ROWS(rows);
 }
 
@@ -152,6 +156,7 @@ static void caret_keeps_the_first_part_that_is_not_zero(void)
         {"^0.0.3-beta", "0.0.3-beta 0.0.3-pr.2 0.0.3", "0.0.4 0.0.3-alpha"},
         {"^0.2.3-beta", "0.2.3-beta 0.2.9", "0.3.0"},
     };
+
     EXPECT_ROWS(rows);
 }
 
@@ -170,6 +175,7 @@ static void hyphen_includes_both_ends(void)
         {"1.2.3-a - 1.2.3-c", "1.2.3-a 1.2.3-b 1.2.3-c", "1.2.3 1.2.3-d"},
         {"1.2.3 - 2.0.0 || 5", "1.2.3 5.1.0", "3.0.0"},
     };
+
     EXPECT_ROWS(rows);
 }
 
@@ -184,6 +190,7 @@ static void alternatives_are_joined_by_two_bars(void)
         {"||", "0.0.0", "0.0.1-a"},
         {">x || 1", "1.0.0", "2.0.0"},
     };
+
     EXPECT_ROWS(rows);
 }
 
@@ -202,6 +209,7 @@ static void prerelease_needs_a_comparator_that_names_its_numbers(void)
         {">=0.0.0 || 1.2.3-beta", "1.0.0", "1.2.3-beta"},
         {">=v0.0.0 || 1.2.3-beta", "1.0.0 1.2.3-beta", "1.2.3-alpha"},
     };
+
     EXPECT_ROWS(rows);
 }
 
@@ -215,7 +223,9 @@ static void fourth_number_is_allowed_after_an_operator_only(void)
         {">=1.2.3.4-a", "1.2.3.4-b 1.2.3.4", "1.2.3-b 1.2.3.5-b"},
         {">=0.0.0.0 || 1.0.0-b", "1.0.0-b 0.0.0", "1.0.0-a"},
     };
+
     EXPECT_ROWS(rows);
+
     const char *rule = "a fourth number is allowed only after = < > <= >=";
     expect_refused("1.2.3.4", rule);
     expect_refused("^1.2.3.4", rule);
@@ -234,6 +244,7 @@ static void comparators_without_a_fourth_number_see_versions_with_one(void)
         {"^1.2.3", "1.2.3.1 1.9.0.5", "2.0.0.1"}, {"<=1.2.3", "1.2.3.0", "1.2.3.1"},
         {"^1.2.3-a", "1.2.3-b", "1.2.3.1-b"},
     };
+
     EXPECT_ROWS(rows);
 }
 
@@ -252,16 +263,19 @@ static void anything_else_is_refused_with_its_rule(void)
     expect_refused("1 | 2", shape);
     expect_refused("1 ||| 2", shape);
     expect_refused("1.", shape);
+
     expect_refused("1.2.3 - 2 <5", "a hyphen range is two versions and nothing else");
     expect_refused("1 2 - 3", "a hyphen range is two versions and nothing else");
     expect_refused("1.2.3 -2", shape);
     expect_refused(">1 - 2", shape);
+
     expect_refused("~<1", "~ and ^ must be followed by a version");
     expect_refused("~>>1", shape);
     expect_refused("~ > >1", shape);
     expect_refused("~> = 1", shape);
     expect_refused("^>1", "~ and ^ must be followed by a version");
     expect_refused("^^1", shape);
+
     expect_refused("4294967296", "a numeric part must not exceed 4294967295");
     expect_refused("1.2-beta", "a pre-release must follow three numbers");
     expect_refused("1.2.3beta", "a comparator must end at a blank, a || or the end");
@@ -281,9 +295,11 @@ static void limits_hold_exactly(void)
     const char *why = NULL;
     memset(text, ' ', sizeof(text));
     text[0] = '1';
+
     EXPECT_EQUAL(range_parse(&range, qvt_slice_make(text, RANGE_TEXT_MAX), &why), QVT_OK);
     EXPECT_EQUAL(range_parse(&range, qvt_slice_make(text, RANGE_TEXT_MAX + 1), &why), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(why, "a range must not be longer than 256 bytes");
+
     for (size_t i = 0; i < 34; i++) {
         text[i * 3] = '<';
         text[i * 3 + 1] = '9';

@@ -52,6 +52,7 @@ static void equal_silos_get_about_equal_shares(void)
             shares[silo_at(routes, slot, 0)]++;
             EXPECT_EQUAL(routes->slots[slot].count, count < ROUTE_SILOS_MAX ? count : ROUTE_SILOS_MAX);
         }
+
         for (uint32_t i = 0; i < count; i++) {
             /* Within three standard deviations of a random choice. */
             const double mean = (double)ROLLOUT_SLOTS / count, off = shares[i] - mean;
@@ -67,6 +68,7 @@ static void only_the_slots_of_a_silo_that_leaves_change_and_they_go_to_their_sec
     struct routes *before = route(20, NULL, NULL);
     silos[7].scheduling = SCHEDULING_DRAINING;
     struct routes *after = route(20, NULL, NULL);
+
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         EXPECT_EQUAL(silo_at(after, slot, 0), silo_at(before, slot, silo_at(before, slot, 0) == 7 ? 1 : 0));
     }
@@ -82,6 +84,7 @@ static void the_order_of_the_candidates_does_not_matter(void)
         silos[i].silo_id = qvt_slice_text(ids[SILOS_MAX - 1 - i]);
     }
     struct routes *after = route(SILOS_MAX, NULL, NULL);
+
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         EXPECT_EQUAL(silo_at(after, slot, 0), SILOS_MAX - 1 - silo_at(before, slot, 0));
     }
@@ -108,6 +111,7 @@ static void each_slot_of_a_rollout_has_silos_of_its_version_however_many_there_a
     for (uint32_t i = 0; i < SILOS_MAX; i += 2) {
         silos[i].version = &new_version;
     }
+
     struct routes *routes = route(SILOS_MAX, &state, NULL);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         for (uint32_t place = 0; place < ROUTE_SILOS_MAX; place++) {
@@ -123,10 +127,12 @@ static void a_slot_with_a_home_has_its_living_holder_or_none(void)
     given_silos();
     silos[0].scheduling = SCHEDULING_DRAINING;
     silos[1].status = SILO_STATUS_DEAD;
+
     struct routes *routes = route(2, NULL, homes);
     CU_ASSERT(routes->slots[0].is_moving);
     EXPECT_EQUAL(routes->slots[0].count, 1);
     EXPECT_EQUAL(silo_at(routes, 0, 0), 0);
+
     for (uint32_t slot = 1; slot <= 2; slot++) {
         EXPECT_EQUAL(routes->slots[slot].count, 0);
         EXPECT_EQUAL(routes->slots[slot].empty, EMPTY_REASON_NO_HOME);

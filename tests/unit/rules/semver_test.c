@@ -42,6 +42,7 @@ static void one_to_four_parts_are_read_and_missing_ones_are_zero(void)
                 {"1.2.3.4", {1, 2, 3, 4}},
                 {"0.0.0.0", {0, 0, 0, 0}},
                 {"4294967295.4294967295.4294967295.4294967295", {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX}}};
+
     FOR_EACH_ROW(i, rows) {
         suite_label_row(rows[i].text);
         struct semver version = given_version(rows[i].text);
@@ -64,6 +65,7 @@ static void prerelease_is_kept_and_build_is_dropped(void)
 static void anything_else_is_refused_with_its_rule(void)
 {
     expect_refused("", "a version must not be empty");
+
     expect_refused("a", "a numeric part must consist of digits");
     expect_refused("v", "a numeric part must consist of digits");
     expect_refused("vv1.2.3", "a numeric part must consist of digits");
@@ -72,13 +74,16 @@ static void anything_else_is_refused_with_its_rule(void)
     expect_refused("1..2", "a numeric part must consist of digits");
     expect_refused("1.2.", "a numeric part must consist of digits");
     expect_refused("1.x", "a numeric part must consist of digits");
+
     expect_refused("4294967296", "a numeric part must not exceed 4294967295");
     expect_refused("1.99999999999999999999999999", "a numeric part must not exceed 4294967295");
     expect_refused("1.2.3.4.5", "a version has at most four numeric parts");
+
     expect_refused("1.2.3-", "a pre-release identifier must be one or more of [0-9A-Za-z-]");
     expect_refused("1.2.3-a..b", "a pre-release identifier must be one or more of [0-9A-Za-z-]");
     expect_refused("1.2.3+", "a build identifier must be one or more of [0-9A-Za-z-]");
     expect_refused("1.2.3+a.", "a build identifier must be one or more of [0-9A-Za-z-]");
+
     const char *shape = "a version is numbers, then optionally '-' and a pre-release, '+' and build metadata";
     expect_refused("1.2 .3", shape);
     expect_refused("1.2.3-a_b", shape);
@@ -103,12 +108,14 @@ static void versions_as_people_type_them_are_equal_to_the_plain_ones(void)
         {"1.2.3-0a.00", "1.2.3-0a.0"}, {"2024.01.05.0007", "2024.1.5.7"},
         {"0000000000000000007", "7"},  {"1.0.0-a-01", "1.0.0-a-01"},
     };
+
     FOR_EACH_ROW(i, rows) {
         suite_label_row(rows[i][0]);
         EXPECT_EQUAL(compare(rows[i][0], rows[i][1]), 0);
         bool is_plain = strcmp(rows[i][0], rows[i][1]) == 0;
         expect_texts(rows[i][0], "", rows[i][1], is_plain ? "" : rows[i][0]);
     }
+
     EXPECT_EQUAL(compare("1.0.0-rc.010", "1.0.0-rc.9"), 1);
 }
 
@@ -179,6 +186,7 @@ static void order_is_semver_precedence(void)
                                             "2.1.1",
                                             "10.0.0"};
     enum { COUNT = sizeof(ascending) / sizeof(ascending[0]) };
+
     for (size_t i = 0; i < COUNT; i++) {
         for (size_t j = 0; j < COUNT; j++) {
             int expected = i < j ? -1 : i > j ? 1 : 0;
@@ -237,12 +245,14 @@ static void order_is_total_over_random_versions(void)
 {
     uint64_t state = suite_seed();
     struct entropy entropy = entropy_seeded(&state);
+
     for (int i = 0; i < 20000; i++) {
         char text[3][64];
         struct semver v[3];
         for (int k = 0; k < 3; k++) {
             v[k] = given_version(random_version(&entropy, text[k], sizeof(text[k])));
         }
+
         int ab = sign(semver_compare(&v[0], &v[1]));
         int bc = sign(semver_compare(&v[1], &v[2]));
         int ac = sign(semver_compare(&v[0], &v[2]));

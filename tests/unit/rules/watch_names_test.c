@@ -17,6 +17,7 @@ static void name_or_prefix_matches_and_nothing_else(void)
     watch_names_sort(&names[WATCH_TYPES]);
     EXPECT_EQUAL(names[WATCH_TYPES].count, 2);
     EXPECT_EQUAL(watch_names_check(names, NULL), QVT_OK);
+
     CU_ASSERT(watch_names_type(names, TEXT("Cart")) && watch_names_type(names, TEXT("Order")));
     CU_ASSERT(watch_names_type(names, TEXT("Invoice")) && !watch_names_type(names, TEXT("I")));
     CU_ASSERT(!watch_names_type(names, TEXT("Orders")) && !watch_names_type(names, TEXT("a")));
@@ -40,6 +41,7 @@ static void silo_is_deleted_for_a_watch_that_it_no_longer_concerns(void)
         {{TEXT("b"), true, false, false}, WATCH_REPORTS_NOTHING, WATCH_REPORTS_PUT},
         {{TEXT("b"), false, false, false}, WATCH_REPORTS_NOTHING, WATCH_REPORTS_DELETE},
     };
+
     FOR_EACH_ROW(i, cases) {
         EXPECT_EQUAL(watch_names_report(names, &cases[i].silo), cases[i].by_name);
         EXPECT_EQUAL(watch_names_report(all, &cases[i].silo), cases[i].of_all);
@@ -52,6 +54,7 @@ static void bad_name_is_refused_with_its_list(void)
     qvt_error error;
     qvt_slice name = TEXT("");
     memset(longest, 'x', sizeof longest);
+
     for (unsigned kind = 0; kind < WATCH_NAME_KINDS; kind++) {
         static const char *const fields[] = {"actor_types", "silo_ids", "actor_type_prefixes", "silo_id_prefixes"};
         struct watch_names names[WATCH_NAME_KINDS] = {{NULL, 0}};
@@ -90,8 +93,10 @@ static void message_names_its_field_once(void)
     qvt_error_field(&error, "silo.port", "0: a port is 1 to 65535");
     error_field_show(&error);
     EXPECT_TEXT(error.message, "silo.port: 0: a port is 1 to 65535");
+
     error_field_show(&error);
     EXPECT_TEXT(error.message, "silo.port: 0: a port is 1 to 65535");
+
     qvt_error_set(&error, QVT_ABORTED, NULL, "gone");
     error_field_show(&error);
     EXPECT_TEXT(error.message, "gone");

@@ -28,21 +28,25 @@ static void ended_actor_is_left_out_at_once_and_its_id_begins_anew(void)
     qvt_activity_list *list;
     qvt_actor_enqueued(old);
     qvt_actor_set_data(old, &object);
+
     qvt_actor_end(old);
     qvt_actor_end(also);
     EXPECT_EQUAL(count_actors(activity), 0);
     EXPECT_EQUAL_FATAL(qvt_activity_list_new(&list, activity), QVT_OK);
     EXPECT_EQUAL(qvt_activity_list_count(list), 0);
     qvt_activity_list_free(list);
+
     qvt_actor *next = actor_of(activity, "Order", "1");
     CU_ASSERT_PTR_NOT_EQUAL(next, old);
     CU_ASSERT_PTR_NULL(qvt_actor_data(next));
     EXPECT_EQUAL(atomic_load(&next->queue), 0);
     CU_ASSERT_PTR_EQUAL(qvt_actor_data(also), &object);
+
     qvt_actor_release(old);
     qvt_actor_dequeued(also);
     qvt_actor_release(also);
     EXPECT_EQUAL(count_actors(activity), 1);
+
     qvt_actor_release(next);
     qvt_activity_free(activity);
 }

@@ -81,6 +81,7 @@ static void actors_move_by_score_queue_and_calls_ascending(void)
         actors[i] = actor_of(activity, "Order", order[6 - i]);
         atomic_store(&actors[i]->active_ms, coarse_now_ms() - 120000);
     }
+
     for (unsigned i = 0; i < 4; i++) {
         atomic_fetch_add(&actors[1]->queue, 1);             /* queue-4 */
         atomic_fetch_add(&actors[2]->queue, i < 3 ? 1 : 0); /* queue-3 */
@@ -89,6 +90,7 @@ static void actors_move_by_score_queue_and_calls_ascending(void)
     atomic_store(&actors[3]->calls, 1);   /* call: 0.2, queue 0 */
     atomic_store(&actors[4]->streams, 1); /* stream: 0.2, calls 0 */
     atomic_store(&actors[0]->calls, 1);
+
     qvt_activity_list *list;
     EXPECT_EQUAL_FATAL(qvt_activity_list_new(&list, activity), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_activity_list_count(list), 7);
@@ -98,6 +100,7 @@ static void actors_move_by_score_queue_and_calls_ascending(void)
     CU_ASSERT_FALSE(qvt_activity_list_actor(list, 2)->is_hot);
     CU_ASSERT_TRUE(qvt_activity_list_actor(list, 3)->is_hot);
     CU_ASSERT_TRUE(is_near(qvt_activity_list_actor(list, 6)->score, 0.6));
+
     for (size_t i = 0; i < 7; i++) {
         qvt_actor_release(actors[i]);
     }
@@ -166,12 +169,14 @@ static void off_is_nothing(void)
     qvt_actor *actor = actor_of(NULL, "Order", "1");
     qvt_activity_totals totals;
     qvt_activity_list *list;
+
     CU_ASSERT_PTR_NULL(actor);
     qvt_actor_enqueued(actor);
     qvt_actor_set_data(actor, &totals);
     CU_ASSERT_PTR_NULL(qvt_actor_data(actor));
     qvt_actor_end(actor);
     qvt_actor_release(actor);
+
     qvt_activity_read_totals(NULL, &totals);
     EXPECT_EQUAL(totals.actors, 0);
     EXPECT_EQUAL(qvt_activity_clean(NULL, 0), 0);
@@ -190,9 +195,11 @@ static void full_mailbox_holds_its_senders_back(void)
     qvt_activity *activity = new_activity();
     qvt_actor *actor = actor_of(activity, "Order", "1");
     qvt_activity_totals totals;
+
     EXPECT_EQUAL(qvt_mailbox_new(&mailbox, 0, actor), QVT_INVALID_ARGUMENT);
     EXPECT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, 3, actor), QVT_OK);
     EXPECT_EQUAL(qvt_mailbox_take(mailbox, &taken), QVT_NOT_FOUND);
+
     for (size_t i = 0; i < 4; i++) {
         EXPECT_EQUAL(qvt_mailbox_put(mailbox, &messages[i], &was_empty), QVT_OK);
         EXPECT_EQUAL(was_empty, i == 0);
@@ -201,14 +208,17 @@ static void full_mailbox_holds_its_senders_back(void)
     qvt_activity_read_totals(activity, &totals);
     EXPECT_EQUAL(totals.queue_depth, 4);
     EXPECT_EQUAL(totals.calls_in_flight, 0);
+
     EXPECT_EQUAL(qvt_mailbox_take(mailbox, &taken), QVT_OK);
     CU_ASSERT_PTR_EQUAL(taken, &messages[0]);
     qvt_activity_read_totals(activity, &totals);
     EXPECT_EQUAL(totals.queue_depth, 3);
     EXPECT_EQUAL(totals.calls_in_flight, 1);
     qvt_mailbox_done(mailbox);
+
     EXPECT_EQUAL(qvt_mailbox_put(mailbox, &messages[4], &was_empty), QVT_OK);
     CU_ASSERT_FALSE(was_empty);
+
     for (size_t i = 1; i < 5; i++) {
         EXPECT_EQUAL(qvt_mailbox_take(mailbox, &taken), QVT_OK);
         CU_ASSERT_PTR_EQUAL(taken, &messages[i]);
@@ -217,6 +227,7 @@ static void full_mailbox_holds_its_senders_back(void)
     qvt_activity_read_totals(activity, &totals);
     EXPECT_EQUAL(totals.queue_depth, 0);
     EXPECT_EQUAL(totals.calls_in_flight, 0);
+
     qvt_mailbox_free(mailbox);
     qvt_actor_release(actor);
     qvt_activity_free(activity);
@@ -241,6 +252,7 @@ static void each_senders_messages_come_once_and_in_order(void)
     for (uintptr_t i = 0; i < SENDERS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&senders[i], NULL, send_all, (void *)i), 0);
     }
+
     for (unsigned left = SENDERS * MESSAGES; left > 0;) {
         void *message;
         if (qvt_mailbox_take(shared_mailbox, &message) == QVT_OK) {
@@ -250,6 +262,7 @@ static void each_senders_messages_come_once_and_in_order(void)
             left--;
         }
     }
+
     for (size_t i = 0; i < SENDERS; i++) {
         pthread_join(senders[i], NULL);
     }

@@ -80,20 +80,24 @@ static void questions_give_their_result_to_the_callback(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_client *client = start();
+
     EXPECT_EQUAL(qvt_client_find_async(client, &request, NULL, on_found, &seen.found), QVT_OK);
     await_ends(1);
     EXPECT_EQUAL(qvt_find_result_empty_reason(seen.found), QVT_EMPTY_UNKNOWN_TYPE);
     qvt_find_result_free(seen.found);
+
     EXPECT_EQUAL(qvt_client_list_capabilities_async(client, NULL, on_capabilities, &seen.capabilities), QVT_OK);
     await_ends(2);
     EXPECT_EQUAL(qvt_capabilities_count(seen.capabilities), 3);
     qvt_capabilities_free(seen.capabilities);
+
     EXPECT_EQUAL(qvt_client_silo_capabilities_async(client, "silo-1", NULL, on_capabilities, &seen.capabilities),
                  QVT_OK);
     await_ends(3);
     CU_ASSERT_PTR_NULL(seen.capabilities);
     EXPECT_EQUAL(seen.error.status, QVT_NOT_FOUND);
     EXPECT_TEXT(seen.error.reason, "NO_VERSIONS");
+
     qvt_error last;
     qvt_client_last_error(client, &last);
     EXPECT_EQUAL(last.status, QVT_NOT_FOUND);
@@ -136,17 +140,21 @@ static void deadline_of_a_call_counts_from_the_call(void)
     qvt_client *client = start();
     held = 0;
     may_go_on = false;
+
     EXPECT_EQUAL(qvt_client_find_async(client, &request, NULL, hold_the_loop, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(held == 1);
     pthread_mutex_unlock(&tracker.lock);
+
     call.timeout_ms = 1;
     EXPECT_EQUAL(qvt_client_find_async(client, &request, &call, on_found, &seen.found), QVT_OK);
     virtual_time_sleep(2);
+
     pthread_mutex_lock(&tracker.lock);
     may_go_on = true;
     pthread_cond_broadcast(&tracker.changed);
     pthread_mutex_unlock(&tracker.lock);
+
     await_ends(2);
     EXPECT_EQUAL(seen.error.status, QVT_DEADLINE_EXCEEDED);
     EXPECT_EQUAL(tracker.finds, 1);

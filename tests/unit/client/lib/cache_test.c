@@ -163,8 +163,10 @@ static void first_find_of_a_type_asks_the_tracker_and_later_ones_do_not(void)
     char version[32];
     qvt_answer answer;
     qvt_client *client = connect_to(serve_changes, 5);
+
     CU_ASSERT_FALSE(find_local(client, "Order", version, &answer));
     EXPECT_EQUAL(finds_of_tracker(), 1);
+
     await_acknowledged(5);
     unsigned before = finds_of_tracker();
     for (unsigned i = 0; i < 100; i++) {
@@ -176,6 +178,7 @@ static void first_find_of_a_type_asks_the_tracker_and_later_ones_do_not(void)
         EXPECT_EQUAL(answer.cache_ttl_ms, 10000);
         CU_ASSERT_FALSE(answer.is_aged || answer.is_stale);
     }
+
     EXPECT_EQUAL(finds_of_tracker(), before);
     qvt_client_free(client);
     EXPECT_TEXT(types, "Order ");
@@ -202,6 +205,7 @@ static void other_text_at_the_same_address_is_another_question(void)
     qvt_client *client = connect_to(serve_changes, 5);
     qvt_find_request by_version = ask_for("Order"), by_range = by_version;
     by_version.version = by_range.range = text;
+
     for (unsigned i = 0; i < 24; i++) {
         const bool is_other = i / 4 % 2 == 1; /* each text stays until the thread guesses its slot */
         snprintf(text, sizeof text, "%s", is_other ? "6.0.0" : "5.0.0");
@@ -229,9 +233,11 @@ static void another_type_is_watched_beside_the_first(void)
     qvt_client *client = connect_to(serve_changes, 5);
     await_local(client, "Order");
     await_local(client, "Cart");
+
     unsigned before = finds_of_tracker();
     await_local(client, "Order");
     EXPECT_EQUAL(finds_of_tracker(), before);
+
     pthread_mutex_lock(&tracker.lock);
     EXPECT_EQUAL(walks, 2);
     EXPECT_EQUAL(streams, 2);
@@ -265,6 +271,7 @@ static void find_begun_after_an_acknowledgement_uses_no_older_state(void)
 {
     qvt_client *client = connect_to(serve_changes, 50);
     await_local(client, "Order");
+
     for (uint64_t revision = 6; revision <= 50; revision++) {
         char version[32];
         qvt_answer answer;
@@ -282,18 +289,21 @@ static void linearizable_finds_and_positions_not_reached_are_the_trackers(void)
     await_local(client, "Order");
     await_acknowledged(5);
     unsigned before = finds_of_tracker();
+
     qvt_find_result *result;
     qvt_find_request request = ask_for("Order");
     request.linearizable = true;
     EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     qvt_find_result_free(result);
     EXPECT_EQUAL(finds_of_tracker(), before + 1);
+
     qvt_position position = {STORE_ID, 6, 66};
     request = ask_for("Order");
     request.min_position = &position;
     EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     qvt_find_result_free(result);
     EXPECT_EQUAL(finds_of_tracker(), before + 2);
+
     position = (qvt_position){STORE_ID, 5, 55};
     EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     qvt_find_result_free(result);
@@ -310,11 +320,13 @@ static void refused_finds_are_refused_here(void)
     qvt_client *client = connect_to(serve_changes, 5);
     await_local(client, "Order");
     unsigned before = finds_of_tracker();
+
     call.error = &error;
     request.version = "1.0.x";
     EXPECT_EQUAL(qvt_client_find(&result, client, &request, &call), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "version");
     EXPECT_EQUAL(finds_of_tracker(), before);
+
     request.version = "5.0.0";
     EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, &call), QVT_OK);
     EXPECT_EQUAL(error.status, QVT_OK);
@@ -328,6 +340,7 @@ static void capabilities_of_a_silo_that_is_watched_come_from_the_snapshot(void)
     qvt_capabilities *capabilities;
     qvt_client *client = connect_to(serve_changes, 5);
     await_local(client, "Order");
+
     EXPECT_EQUAL_FATAL(qvt_client_silo_capabilities(&capabilities, client, "a", NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_capabilities_count(capabilities), 1);
     const qvt_silo_versions *silo = qvt_capabilities_silo(capabilities, 0);
@@ -336,6 +349,7 @@ static void capabilities_of_a_silo_that_is_watched_come_from_the_snapshot(void)
     EXPECT_EQUAL_FATAL(silo->version_count, 2);
     EXPECT_TEXT(qvt_capabilities_find(capabilities, 0, "Cart")->version, "5.0.0");
     EXPECT_EQUAL(qvt_capabilities_answer(capabilities)->position.revision, 5);
+
     qvt_client_free(client);
     EXPECT_TEXT(qvt_capabilities_find(capabilities, 0, "Order")->version, "5.0.0");
     qvt_capabilities_free(capabilities);
@@ -347,15 +361,18 @@ static void results_outlive_snapshots_and_client(void)
     qvt_find_request request = ask_for("Order");
     qvt_client *client = connect_to(serve_changes, 5);
     await_local(client, "Order");
+
     for (size_t i = 0; i < MANY; i++) {
         EXPECT_EQUAL_FATAL(qvt_client_find(&results[i], client, &request, NULL), QVT_OK);
     }
+
     pthread_mutex_lock(&tracker.lock);
     last_change = 60;
     pthread_mutex_unlock(&tracker.lock);
     await_local(client, "Cart"); /* the new walk is acknowledged, and changes begin */
     await_acknowledged(60);
     qvt_client_free(client);
+
     for (size_t i = 0; i < MANY; i++) {
         EXPECT_TEXT(qvt_find_result_silo(results[i], 0)->version, "5.0.0");
         EXPECT_EQUAL(qvt_find_result_answer(results[i])->position.revision, 5);
@@ -371,12 +388,15 @@ static void demand_is_reported_on_the_watch(void)
     client->cache.report_us = 0;
     client->cache.tick_ms = 20;
     await_local(client, "Order");
+
     pthread_mutex_lock(&tracker.lock);
     uint64_t before = counted;
     pthread_mutex_unlock(&tracker.lock);
+
     for (unsigned i = 0; i < 50; i++) {
         CU_ASSERT_TRUE(find_local(client, "Order", version, &answer));
     }
+
     pthread_mutex_lock(&tracker.lock);
     AWAIT(counted >= before + 50);
     pthread_mutex_unlock(&tracker.lock);
@@ -405,14 +425,17 @@ static void demand_says_what_was_asked_and_by_whom(void)
     client->cache.report_us = 0;
     client->cache.tick_ms = 20;
     EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+
     request.version = "5.0.0";
     request.range = "^5.0";
     request.mode = QVT_COMPATIBILITY_RANGE;
     request.has_contract_fingerprint = true;
     request.contract_fingerprint = 17;
     await_count(client, &request, "Order 5.0.0 ^5.0 6 silo-1 17");
+
     request.caller = "web";
     await_count(client, &request, "Order 5.0.0 ^5.0 6 web 17");
+
     request.has_no_older = request.no_older = true;
     await_count(client, &request, "Order 5.0.0 ^5.0 6 web 17 no older");
     qvt_client_free(client);
@@ -449,6 +472,7 @@ static void caller_that_is_not_utf8_is_the_trackers_to_refuse(void)
     qvt_find_request request = ask_for("Order");
     await_local(client, "Order");
     const unsigned before = finds_of_tracker();
+
     request.caller = "\xff";
     for (unsigned i = 0; i < MANY; i++) {
         qvt_find_result *result = NULL;
@@ -480,10 +504,12 @@ static void answers_go_on_with_their_age_when_the_tracker_is_gone(void)
     client->cache.tick_ms = 20;
     await_local(client, "Order");
     unsigned before = finds_of_tracker();
+
     while (answer.age_ms == 0) {
         virtual_time_sleep(5);
         CU_ASSERT_TRUE_FATAL(find_local(client, "Order", version, &answer));
     }
+
     CU_ASSERT_TRUE(answer.is_aged);
     CU_ASSERT_FALSE(answer.is_stale);
     EXPECT_EQUAL(answer.position.revision, 5);
@@ -516,6 +542,7 @@ static void another_store_with_all_silos_is_shown_at_once(void)
     qvt_answer answer;
     qvt_client *client = connect_to(serve_two_stores, 5);
     await_local(client, "Order");
+
     do {
         virtual_time_sleep(5);
         CU_ASSERT_TRUE_FATAL(find_local(client, "Order", version, &answer) && !answer.is_stale);
@@ -557,11 +584,13 @@ static void lost_silos_stay_for_one_ttl_and_changes_act_at_once(void)
     qvt_silo_options silo = a_silo();
     client->cache.tick_ms = 20;
     EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK); /* with TTL_MS */
+
     qvt_find_request best = ask_for("Order");
     best.limit = 1; /* the silo BAD would be the first one if it was not rolled back */
     while (!find_only(client, best, version, &answer)) {
         virtual_time_sleep(1);
     }
+
     do {
         virtual_time_sleep(5);
         CU_ASSERT_TRUE_FATAL(find_only(client, best, version, &answer));
@@ -569,6 +598,7 @@ static void lost_silos_stay_for_one_ttl_and_changes_act_at_once(void)
         EXPECT_EQUAL(answer.is_stale, answer.position.revision == 2 || answer.position.revision == 3);
         saw_change |= answer.position.revision == 3;
     } while (answer.position.revision < 4);
+
     CU_ASSERT_TRUE(saw_change);
     qvt_client_free(client);
 }
@@ -670,14 +700,17 @@ static void finds_go_on_while_the_snapshot_goes_away(void)
         pthread_t threads[2];
         qvt_client *client = connect_to(serve_one_state_and_refuse, 5);
         atomic_store(&is_over, false);
+
         for (size_t t = 0; t < 2; t++) {
             EXPECT_EQUAL_FATAL(pthread_create(&threads[t], NULL, find_until_it_is_over, client), 0);
         }
+
         await_acknowledged(5);
         unsigned before = finds_of_tracker();
         pthread_mutex_lock(&tracker.lock);
         AWAIT(tracker.finds > before + 2);
         pthread_mutex_unlock(&tracker.lock);
+
         atomic_store(&is_over, true);
         for (size_t t = 0; t < 2; t++) {
             pthread_join(threads[t], NULL);
@@ -738,6 +771,7 @@ static void callbacks_get_local_answers_and_may_find(void)
     asked.client = connect_to(serve_changes, 5);
     await_local(asked.client, "Order");
     await_acknowledged(5);
+
     EXPECT_EQUAL_FATAL(qvt_client_find_async(asked.client, &request, NULL, on_found, &asked), QVT_OK);
     while (atomic_load(&asked.answers) == 0) {}
     EXPECT_EQUAL(asked.blocking, QVT_OK);
@@ -768,10 +802,12 @@ static void readers_see_each_state_whole_while_changes_storm(void)
     pthread_t threads[READERS];
     qvt_client *client = connect_to(serve_changes, STORM_CHANGES);
     await_local(client, "Order");
+
     atomic_store(&is_over, false);
     for (size_t i = 0; i < READERS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, read_on, client), 0);
     }
+
     await_acknowledged(STORM_CHANGES);
     atomic_store(&is_over, true);
     for (size_t i = 0; i < READERS; i++) {
@@ -801,6 +837,7 @@ static void forked_child_is_refused(void)
 {
     qvt_client *client = connect_to(serve_changes, 5);
     await_local(client, "Order");
+
     pid_t child = fork();
     if (child == 0) {
         qvt_error error;
@@ -815,10 +852,12 @@ static void forked_child_is_refused(void)
         qvt_client_free(client);
         _exit(refused ? 0 : 1);
     }
+
     int status = -1;
     EXPECT_EQUAL(waitpid(child, &status, 0), child);
     CU_ASSERT(WIFEXITED(status));
     EXPECT_EQUAL(WEXITSTATUS(status), 0);
+
     await_local(client, "Order");
     qvt_client_free(client);
 }

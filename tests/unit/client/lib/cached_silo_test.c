@@ -24,6 +24,7 @@ static void equal_versions_share_a_list(void)
     struct version_list *other = get(&pool, 2);
     CU_ASSERT_PTR_EQUAL(one, same);
     CU_ASSERT_PTR_NOT_EQUAL(one, other);
+
     version_list_unref(one);
     version_list_unref(same);
     version_list_unref(other);
@@ -36,13 +37,16 @@ static void a_pool_forgets_versions_that_no_silo_has_any_more(void)
     static struct version_pool pool;
     size_t most = 0;
     struct version_list *kept = get(&pool, 0);
+
     for (unsigned build = 1; build < BUILDS; build++) {
         version_list_unref(get(&pool, build));
         most = pool.count > most ? pool.count : most;
     }
     EXPECT_COMPARE(most, <, MOST);
+
     struct version_list *again = get(&pool, 0);
     CU_ASSERT_PTR_EQUAL(again, kept);
+
     version_list_unref(again);
     version_list_unref(kept);
     version_pool_deinit(&pool);

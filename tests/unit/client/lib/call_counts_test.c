@@ -164,8 +164,10 @@ static void call_is_in_the_first_bucket_above_its_latency(void)
         {UINT64_MAX - 1, "0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 1 "},
         {CALL_LATENCY_UNKNOWN, ""},
     };
+
     begin();
     facts_set_hang_time(&facts, UINT64_MAX);
+
     FOR_EACH_ROW(i, TABLE) {
         call_type_add(call_counts_type(&facts.counts, "Cart"), TABLE[i].latency_us, i % 2 == 0);
         struct heard heard = report();
@@ -191,6 +193,7 @@ static void names_without_end_do_not_fill_the_memory(void)
         snprintf(name, sizeof name, "T%u", i);
         CU_ASSERT_PTR_NOT_NULL_FATAL(call_counts_type(&facts.counts, name));
     }
+
     struct call_type *last = call_counts_type(&facts.counts, name);
     struct call_type *other = call_counts_type(&facts.counts, "Order");
     CU_ASSERT_PTR_NOT_EQUAL(other, last);
@@ -217,6 +220,7 @@ static void each_call_is_reported_once_while_threads_count(void)
     for (unsigned i = 0; i < THREADS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, count_on, &facts.counts), 0);
     }
+
     for (unsigned i = 0; i < 2 * THREADS; i++) {
         if (i >= THREADS) {
             pthread_join(threads[i - THREADS], NULL);
@@ -226,6 +230,7 @@ static void each_call_is_reported_once_while_threads_count(void)
         ok += heard.ok;
         failed += heard.failed;
     }
+
     EXPECT_EQUAL(failed, THREADS * CALLS / 10);
     EXPECT_EQUAL(ok, THREADS * CALLS - failed);
     end();
@@ -238,6 +243,7 @@ static void mailbox_counts_the_messages_that_are_handled(void)
     qvt_mailbox *mailbox;
     char message;
     EXPECT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, 4, actor), QVT_OK);
+
     for (unsigned i = 0; i < CALLS; i++) {
         void *taken;
         EXPECT_EQUAL_FATAL(qvt_mailbox_put(mailbox, &message, NULL), QVT_OK);
@@ -245,12 +251,14 @@ static void mailbox_counts_the_messages_that_are_handled(void)
         (i % 4 == 0 ? qvt_mailbox_failed : qvt_mailbox_done)(mailbox);
     }
     qvt_actor_note_call(actor, 10, false);
+
     struct heard heard = report();
     EXPECT_EQUAL(heard.ok, CALLS * 3 / 4 + 1);
     EXPECT_EQUAL(heard.failed, CALLS / 4);
     /* Few calls are all measured; of many, some are. */
     EXPECT_COMPARE(heard.measured, >=, 64);
     EXPECT_COMPARE(heard.measured, <=, heard.ok + heard.failed);
+
     qvt_mailbox_free(mailbox);
     qvt_actor_release(actor);
     end();
@@ -330,6 +338,7 @@ static void message_that_hangs_fails_once_after_the_hang_time_of_the_silo(void)
     facts_set_hang_time(&facts, 100000);
     qvt_actor *actor = order(1);
     EXPECT_EQUAL_FATAL(qvt_mailbox_new(&mailbox, 4, actor), QVT_OK);
+
     for (uint64_t is_seen = 0; is_seen <= 1; is_seen++) {
         EXPECT_EQUAL_FATAL(qvt_mailbox_put(mailbox, message, NULL), QVT_OK);
         EXPECT_EQUAL_FATAL(qvt_mailbox_take(mailbox, &message), QVT_OK);
@@ -340,6 +349,7 @@ static void message_that_hangs_fails_once_after_the_hang_time_of_the_silo(void)
         qvt_mailbox_done(mailbox);
         CU_ASSERT(has_calls(report(), 0, 1 - is_seen));
     }
+
     qvt_mailbox_free(mailbox);
     qvt_actor_release(actor);
     end();
@@ -374,6 +384,7 @@ static void report_says_about_how_many_actors_were_called_in_the_last_minute(voi
             qvt_actor_end(actor);
             qvt_actor_release(actor);
         }
+
         const uint64_t actors = report().actors;
         EXPECT_COMPARE(actors, >=, COUNTS[i] - COUNTS[i] / 5);
         EXPECT_COMPARE(actors, <=, COUNTS[i] + COUNTS[i] / 5);

@@ -64,6 +64,7 @@ static void lost_silo_is_registered_anew_with_the_incarnation_it_held(void)
     tracker.knows_silo = false;
     AWAIT(tracker.registers == 2);
     AWAIT(tracker.states >= 3);
+
     EXPECT_EQUAL(tracker.state, QVT_SILO_REGISTERED);
     EXPECT_EQUAL(tracker.held, 42);
     EXPECT_TEXT(tracker.held_store_id, STORE_ID);
@@ -150,9 +151,11 @@ static void local_version_needs_no_network(void)
     qvt_client *client = start();
     qvt_silo_options silo = a_silo();
     EXPECT_EQUAL(qvt_client_local_version(version, sizeof version, client, "Order"), QVT_NOT_FOUND);
+
     EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     EXPECT_EQUAL(qvt_client_local_version(version, sizeof version, client, "Order"), QVT_OK);
     EXPECT_TEXT(version, "2.1.0");
+
     EXPECT_EQUAL(qvt_client_local_version(version, 5, client, "Order"), QVT_INVALID_ARGUMENT);
     EXPECT_EQUAL(qvt_client_local_version(version, 6, client, "Order"), QVT_OK);
     EXPECT_EQUAL(qvt_client_local_version(version, sizeof version, client, "Nobody"), QVT_NOT_FOUND);
@@ -164,10 +167,12 @@ static void new_versions_replace_the_old_also_when_registered_anew(void)
     static const qvt_actor_version later = {.actor_type = "Order", .version = "3.0.0"};
     char version[QVT_VERSION_MAX + 1];
     qvt_client *client = start_registered();
+
     EXPECT_EQUAL(qvt_client_set_versions(client, &later, 1, NULL), QVT_OK);
     EXPECT_EQUAL(qvt_client_local_version(version, sizeof version, client, "Order"), QVT_OK);
     EXPECT_TEXT(version, "3.0.0");
     EXPECT_EQUAL(qvt_client_local_version(version, sizeof version, client, "Cart"), QVT_NOT_FOUND);
+
     pthread_mutex_lock(&tracker.lock);
     tracker.knows_silo = false;
     AWAIT(tracker.registers == 2);
@@ -227,6 +232,7 @@ static void find_shows_every_member_of_the_answer(void)
     EXPECT_EQUAL(second->incarnation, UINT64_MAX);
     CU_ASSERT(second->suspect);
     CU_ASSERT(second->unhealthy);
+
     const qvt_answer *answer = qvt_find_result_answer(result);
     EXPECT_TEXT(answer->position.store_id, STORE_ID);
     EXPECT_EQUAL(answer->position.revision, 7);
@@ -256,6 +262,7 @@ static void capabilities_of_one_silo_are_sorted_and_whole(void)
     qvt_capabilities *capabilities = NULL;
     qvt_client *client = start_registered();
     EXPECT_EQUAL_FATAL(qvt_client_silo_capabilities(&capabilities, client, "silo-1", NULL), QVT_OK);
+
     EXPECT_EQUAL_FATAL(qvt_capabilities_count(capabilities), 1);
     const qvt_silo_versions *silo = qvt_capabilities_silo(capabilities, 0);
     EXPECT_EQUAL_FATAL(silo->version_count, 2);
@@ -263,12 +270,14 @@ static void capabilities_of_one_silo_are_sorted_and_whole(void)
     EXPECT_TEXT(silo->versions[0].actor_type, "Cart");
     CU_ASSERT(silo->versions[0].has_contract_fingerprint);
     EXPECT_EQUAL(silo->versions[0].contract_fingerprint, 77);
+
     const qvt_actor_version *order = qvt_capabilities_find(capabilities, 0, "Order");
     CU_ASSERT_PTR_NOT_NULL_FATAL(order);
     EXPECT_TEXT(order->assembly_name, "shop");
     CU_ASSERT(order->has_state_schema);
     EXPECT_EQUAL(order->writes, 3);
     CU_ASSERT_PTR_NULL(qvt_capabilities_find(capabilities, 0, "Nobody"));
+
     qvt_capabilities_free(capabilities);
     qvt_client_free(client);
 }
@@ -304,8 +313,10 @@ static void refusal_reaches_the_caller_and_the_client(void)
     qvt_capabilities *capabilities = NULL;
     qvt_client *client = start();
     call.error = &error;
+
     qvt_client_last_error(client, &last);
     EXPECT_EQUAL(last.status, QVT_OK);
+
     EXPECT_EQUAL(qvt_client_silo_capabilities(&capabilities, client, "silo-1", &call), QVT_NOT_FOUND);
     EXPECT_TEXT(error.reason, "NO_VERSIONS");
     qvt_client_last_error(client, &last);
@@ -320,12 +331,14 @@ static void call_options_set_deadline_and_waiting(void)
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_find_result *result = NULL;
     qvt_client *client = start();
+
     EXPECT_EQUAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
     EXPECT_COMPARE(tracker.find_timeout_ms, >, 2000);
     EXPECT_COMPARE(tracker.find_timeout_ms, <=, 5000);
     CU_ASSERT(tracker.find_waits);
     qvt_find_result_free(result);
     result = NULL;
+
     call.timeout_ms = 2000;
     call.fail_fast = true;
     EXPECT_EQUAL(qvt_client_find(&result, client, &request, &call), QVT_OK);
@@ -334,6 +347,7 @@ static void call_options_set_deadline_and_waiting(void)
     CU_ASSERT_FALSE(tracker.find_waits);
     qvt_find_result_free(result);
     result = NULL;
+
     call.timeout_ms = 30;
     tracker.hold_finds = true;
     EXPECT_EQUAL(qvt_client_find(&result, client, &request, &call), QVT_DEADLINE_EXCEEDED);
@@ -356,10 +370,12 @@ static void endpoint_that_leaves_a_patient_call_without_answer_is_left(void)
     qvt_client *client = tracker_connect(know_two_endpoints);
     tracker.hold_finds = true;
     tracker.hold_registers = true;
+
     call.timeout_ms = 20;
     EXPECT_EQUAL(qvt_client_find(&result, client, &request, &call), QVT_DEADLINE_EXCEEDED);
     EXPECT_EQUAL(qvt_client_register(client, &silo, &call), QVT_DEADLINE_EXCEEDED);
     EXPECT_EQUAL(fake_rpc_left_endpoints(), before);
+
     call.timeout_ms = 1000;
     EXPECT_EQUAL(qvt_client_find(&result, client, &request, &call), QVT_DEADLINE_EXCEEDED);
     EXPECT_EQUAL(fake_rpc_left_endpoints(), before + 1);
@@ -404,8 +420,10 @@ static void tracker_that_comes_or_goes_is_left_for_another(void)
     EXPECT_EQUAL(find_failing(1, "WARMING_UP", know_two_endpoints, false, &asked), QVT_OK);
     EXPECT_EQUAL(asked, 2);
     EXPECT_EQUAL(fake_rpc_left_endpoints(), before + 1);
+
     EXPECT_EQUAL(find_failing(1, "SHUTTING_DOWN", NULL, false, &asked), QVT_OK);
     EXPECT_EQUAL(asked, 2);
+
     EXPECT_EQUAL(find_failing(1, "BEHIND", know_two_endpoints, false, &asked), QVT_OK);
     EXPECT_EQUAL(asked, 2);
     EXPECT_EQUAL(fake_rpc_left_endpoints(), before + 3);
@@ -477,12 +495,14 @@ static void free_cancels_what_is_under_way(void)
     qvt_client *client = start_registered();
     request.actor_type = "Order";
     call.timeout_ms = PATIENCE_S * 1000;
+
     pthread_mutex_lock(&tracker.lock);
     tracker.hold_heartbeats = tracker.hold_finds = true;
     const unsigned before = tracker.heartbeats;
     EXPECT_EQUAL(qvt_client_find_async(client, &request, &call, keep_status, &ended), QVT_OK);
     AWAIT(tracker.heartbeats > before && tracker.finds > 0);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_client_free(client);
     EXPECT_EQUAL(ended, QVT_CANCELLED);
 }
@@ -506,12 +526,14 @@ static void threads_share_a_client(void)
     enum { THREADS = 8 };
     pthread_t threads[THREADS];
     qvt_client *client = start_registered();
+
     for (int i = 0; i < THREADS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, find_often, client), 0);
     }
     for (int i = 0; i < 50; i++) {
         EXPECT_EQUAL(qvt_client_set_versions(client, two_versions, 2, NULL), QVT_OK);
     }
+
     for (int i = 0; i < THREADS; i++) {
         void *failures;
         pthread_join(threads[i], &failures);
@@ -541,6 +563,7 @@ static void callbacks_that_call_the_library_are_refused(void)
     options.endpoint_count = 1;
     options.on_silo_state = call_back;
     EXPECT_EQUAL_FATAL(qvt_client_new(&reentered, &options, NULL), QVT_OK);
+
     qvt_silo_options silo = a_silo();
     EXPECT_EQUAL(qvt_client_register(reentered, &silo, NULL), QVT_OK);
     EXPECT_EQUAL(reentered_status, QVT_FAILED_PRECONDITION);
@@ -553,18 +576,22 @@ static void bad_options_are_refused_with_the_field(void)
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
     qvt_client *client = NULL;
     qvt_error error;
+
     options.endpoints = &bad;
     options.endpoint_count = 1;
     EXPECT_EQUAL(qvt_client_new(&client, &options, &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "endpoints");
+
     options.endpoints = &good;
     options.default_timeout_ms = 0;
     EXPECT_EQUAL(qvt_client_new(&client, &options, &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "default_timeout_ms");
+
     options.default_timeout_ms = 1;
     options.connect_timeout_ms = 0;
     EXPECT_EQUAL(qvt_client_new(&client, &options, &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "connect_timeout_ms");
+
     options.size = 3;
     EXPECT_EQUAL(qvt_client_new(&client, &options, &error), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(error.field, "size");

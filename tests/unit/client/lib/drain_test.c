@@ -131,9 +131,11 @@ static void drained_silo_empties_itself_and_stays(void)
 {
     struct scene scene;
     begin(&scene, false);
+
     tell(QVT_DRAIN_ANNOUNCED);
     EXPECT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_ACTIVE);
     CU_ASSERT_TRUE(qvt_silo_may_activate(scene.silo));
+
     tell(QVT_DRAIN_UNREACHABLE);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.is_empty);
@@ -141,9 +143,11 @@ static void drained_silo_empties_itself_and_stays(void)
     EXPECT_TEXT(drains, "23");
     EXPECT_EQUAL(tracker.unregisters, 0);
     pthread_mutex_unlock(&tracker.lock);
+
     EXPECT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_DRAINING);
     CU_ASSERT_TRUE(qvt_silo_may_deliver(scene.silo));
     CU_ASSERT_FALSE(qvt_silo_may_activate(scene.silo));
+
     tell(QVT_DRAIN_EMPTY);
     end(&scene);
     EXPECT_TEXT(order, "0 1 2 ");
@@ -155,14 +159,17 @@ static void cancelled_drain_lets_the_silo_work_again(void)
 {
     struct scene scene;
     begin(&scene, true);
+
     tell(QVT_DRAIN_UNREACHABLE);
     await_text(order, "0 1 ");
+
     tell(QVT_DRAIN_NONE);
     EXPECT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_DRAINING); /* two actors are still being saved */
     finish_kept();
     await_text(phases, "JADA");
     CU_ASSERT_TRUE(qvt_silo_may_activate(scene.silo));
     EXPECT_TEXT(order, "0 1 ");
+
     tell(QVT_DRAIN_UNREACHABLE);
     await_text(order, "0 1 0 1 2 ");
     pthread_mutex_lock(&tracker.lock);
@@ -170,6 +177,7 @@ static void cancelled_drain_lets_the_silo_work_again(void)
     tracker.drain_phase = QVT_DRAIN_NONE;
     AWAIT(!tracker.is_empty);
     pthread_mutex_unlock(&tracker.lock);
+
     await_text(phases, "JADADA");
     end(&scene);
     EXPECT_TEXT(order, "0 1 0 1 2 0 1 2 ");
@@ -182,9 +190,11 @@ static void silo_that_is_stopped_while_it_drains_leaves(void)
     begin(&scene, true);
     tell(QVT_DRAIN_EMPTYING);
     await_text(order, "0 1 ");
+
     qvt_silo_stop(scene.silo);
     finish_kept();
     qvt_silo_wait(scene.silo, &report);
+
     EXPECT_TEXT(order, "0 1 2 ");
     EXPECT_EQUAL(report.actors, ACTORS);
     EXPECT_EQUAL(report.deactivated, ACTORS);
@@ -200,11 +210,13 @@ static void silo_that_is_stopped_while_it_returns_saves_the_rest(void)
     begin(&scene, true);
     tell(QVT_DRAIN_UNREACHABLE);
     await_text(order, "0 1 ");
+
     tell(QVT_DRAIN_NONE);
     qvt_silo_stop(scene.silo);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(strstr(tracker.phases, "2.4") != NULL); /* the silo leaves */
     pthread_mutex_unlock(&tracker.lock);
+
     finish_kept();
     qvt_silo_wait(scene.silo, &report);
     EXPECT_TEXT(order, "0 1 2 ");

@@ -36,6 +36,7 @@ static void free_ends_the_calls_that_other_threads_wait_for(void)
         qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
         qvt_client *client = tracker_connect_silo(NULL);
         tracker.hold_finds = true;
+
         EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
         for (size_t i = 0; i < THREADS; i++) {
             EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, wait_for_find, client), 0);
@@ -43,6 +44,7 @@ static void free_ends_the_calls_that_other_threads_wait_for(void)
         pthread_mutex_lock(&tracker.lock);
         AWAIT(tracker.finds == THREADS);
         pthread_mutex_unlock(&tracker.lock);
+
         qvt_client_free(client);
         for (size_t i = 0; i < THREADS; i++) {
             void *status;

@@ -50,6 +50,7 @@ static void activity_that_was_replaced_may_be_freed_at_once(void)
     pthread_t thread;
     facts_init(&facts);
     EXPECT_EQUAL_FATAL(pthread_create(&thread, NULL, read_again_and_again, NULL), 0);
+
     for (int i = 0; i < ROUNDS; i++) {
         qvt_activity *activity = new_activity();
         unsigned before = atomic_load(&reads);
@@ -58,6 +59,7 @@ static void activity_that_was_replaced_may_be_freed_at_once(void)
         facts_set_activity(&facts, NULL);
         qvt_activity_free(activity);
     }
+
     atomic_store(&is_over, true);
     pthread_join(thread, NULL);
     facts_deinit(&facts);

@@ -180,6 +180,7 @@ static void watch_that_ends_with_the_client_may_close_another(void)
     tracker.serve_watch = serve_one_walk;
     tracker.hold_registers = true;
     options.on_closed = close_the_other;
+
     for (size_t i = 0; i < 2; i++) {
         options.data = &pair[i];
         EXPECT_EQUAL_FATAL(qvt_client_watch(&pair[i], at_hand, &options, NULL), QVT_OK);
@@ -188,6 +189,7 @@ static void watch_that_ends_with_the_client_may_close_another(void)
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.registers == 1);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_client_free(at_hand);
     EXPECT_EQUAL(closes, 2);
     EXPECT_EQUAL(ends, 1);

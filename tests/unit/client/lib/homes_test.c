@@ -87,12 +87,14 @@ static void pool_handles_messages_in_order_and_the_end_saves_the_actor(void)
     qvt_homes_report report = QVT_HOMES_REPORT_INIT;
     qvt_silo *silo;
     sem_init(&fired, 0, 0);
+
     EXPECT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
     EXPECT_EQUAL(qvt_silo_read_homes(silo, &report), QVT_OK);
     EXPECT_EQUAL_FATAL(report.slots, 1024);
     for (size_t i = 0; i < WORKERS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&workers[i], NULL, work, silo), 0);
     }
+
     for (int i = 0; i < MESSAGES; i++) {
         void *is_last = i == MESSAGES - 1 ? silo : NULL;
         EXPECT_EQUAL(qvt_silo_post(silo, "Counter", "zähler", qvt_slice_make(&i, sizeof i), is_last), QVT_OK);
@@ -100,10 +102,12 @@ static void pool_handles_messages_in_order_and_the_end_saves_the_actor(void)
     EXPECT_EQUAL(qvt_silo_post(silo, "Other", "1", qvt_slice_text(""), NULL), QVT_NOT_FOUND);
     EXPECT_EQUAL(qvt_silo_post(silo, "Counter", "\xff", qvt_slice_text(""), NULL), QVT_INVALID_ARGUMENT);
     sem_wait(&fired);
+
     qvt_silo_stop(silo);
     for (size_t i = 0; i < WORKERS; i++) {
         pthread_join(workers[i], NULL);
     }
+
     EXPECT_EQUAL(qvt_silo_read_homes(silo, &report), QVT_OK);
     EXPECT_EQUAL(saved, MESSAGES);
     EXPECT_EQUAL(report.actors_saved, 1);
@@ -136,12 +140,14 @@ static void find_says_that_the_home_is_here_if_its_version_serves(void)
     EXPECT_EQUAL_FATAL(start(&silo, NULL, NULL), QVT_OK);
     request.actor_type = "Counter";
     request.actor_id = "1";
+
     for (size_t i = 0; i < 300; i++) {
         const bool serves = i % 2 == 0;
         qvt_find_result *result;
         request.version = serves ? "7.1.0" : "1.0.0";
         request.linearizable = i % 3 == 0;
         EXPECT_EQUAL_FATAL(qvt_client_find(&result, qvt_silo_client(silo), &request, NULL), QVT_OK);
+
         const qvt_home *home = qvt_find_result_home(result);
         CU_ASSERT_PTR_NOT_NULL_FATAL(home);
         EXPECT_COMPARE(home->term, >, 0);

@@ -310,15 +310,18 @@ static void target_that_answers_but_takes_no_packets_rests_longer_and_longer(voi
     scene_begin(QVT_WITHOUT_LEASE_CONTINUE, NULL);
     post(S, "a");
     run();
+
     for (uint64_t term = 1, rest_s = 1; rest_s <= 16; term += 2, rest_s *= 4) {
         scene.chunks_until_silence = 1;
         both_see((struct home_slot){.holder = S, .term = term, .target = T, .target_term = term + 1});
         RUNS("S:save");
+
         scene.now_us += 9999999;
         RUNS("");
         scene.now_us += 1;
         RUNS("S:give-up");
         EXPECT_EQUAL(scene.failure, MOVE_FAILURE_NO_PROGRESS);
+
         both_see((struct home_slot){.holder = S, .term = term + 2});
         see_links(S, &failed);
         for (uint64_t second = 0; second < rest_s; second++, scene.now_us += 1000000) {

@@ -19,11 +19,13 @@ static void lease_is_held_from_the_registration_on(void)
     qvt_client *client = tracker_connect(NULL);
     qvt_silo_options silo = a_silo();
     CU_ASSERT_FALSE(read_registration(client).is_lease_held);
+
     EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     CU_ASSERT(read_registration(client).is_lease_held);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.leases_held == 1);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_client_free(client);
     EXPECT_EQUAL(tracker.leases_lost, 0);
 }
@@ -32,6 +34,7 @@ static void silent_tracker_loses_the_lease_after_a_ttl_and_its_answer_brings_it_
 {
     const int64_t began_us = monotonic_us();
     qvt_client *client = tracker_connect_silo(NULL);
+
     pthread_mutex_lock(&tracker.lock);
     tracker.hold_heartbeats = true;
     AWAIT(tracker.leases_lost == 1);
@@ -39,6 +42,7 @@ static void silent_tracker_loses_the_lease_after_a_ttl_and_its_answer_brings_it_
     pthread_mutex_unlock(&tracker.lock);
     CU_ASSERT_FALSE(read_registration(client).is_lease_held);
     EXPECT_EQUAL(read_registration(client).state, QVT_SILO_REGISTERED);
+
     pthread_mutex_lock(&tracker.lock);
     tracker.hold_heartbeats = false;
     AWAIT(tracker.leases_held == 2);
@@ -90,6 +94,7 @@ static void registration_whose_answer_took_longer_than_the_lease_grants_none(voi
     pthread_mutex_lock(&tracker.lock);
     tracker.delay_registers_ms = TTL_MS + TTL_MS / 2;
     pthread_mutex_unlock(&tracker.lock);
+
     EXPECT_EQUAL(qvt_client_register_async(client, &silo, NULL, on_registered_late, &ends), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(ends == 1);
@@ -201,6 +206,7 @@ static void heartbeats_report_health_as_long_as_there_is_one(void)
     qvt_silo_options silo = a_silo();
     qvt_client_set_health(client, &health);
     EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.cpu_percent == 37.5);
     qvt_client_set_health(client, NULL);

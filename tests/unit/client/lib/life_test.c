@@ -133,12 +133,15 @@ static void signal_empties_the_silo_coldest_actor_first(void)
     qvt_actor_enqueued(hot);
     scene.life.activity = activity;
     scene.life.deactivate = deactivate;
+
     qvt_silo *silo = start(&scene);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.hot_actors == 1);
     pthread_mutex_unlock(&tracker.lock);
+
     EXPECT_EQUAL(raise(SIGTERM), 0);
     qvt_silo_wait(silo, &report);
+
     EXPECT_TEXT(order, "cold bad ");
     EXPECT_EQUAL(report.actors, 2);
     EXPECT_EQUAL(report.deactivated, 1);
@@ -146,6 +149,7 @@ static void signal_empties_the_silo_coldest_actor_first(void)
     EXPECT_EQUAL(report.unfinished, 0);
     CU_ASSERT_TRUE(report.is_unregistered);
     CU_ASSERT_FALSE(report.is_late || report.is_superseded || qvt_silo_may_deliver(silo));
+
     qvt_silo_free(silo);
     qvt_actor_release(hot);
     qvt_actor_release(cold);
@@ -168,6 +172,7 @@ static void no_more_than_so_many_actors_are_deactivated_at_once(void)
     }
     scene.life.activity = activity;
     scene.life.deactivate = deactivate;
+
     qvt_silo *silo = start(&scene);
     qvt_silo_stop(silo);
     for (unsigned i = 0; i < ACTORS; i++) {
@@ -177,6 +182,7 @@ static void no_more_than_so_many_actors_are_deactivated_at_once(void)
         pthread_mutex_unlock(&tracker.lock);
         qvt_deactivation_done(kept[i], QVT_OK);
     }
+
     qvt_silo_free(silo);
     EXPECT_EQUAL(last.deactivated, ACTORS);
     EXPECT_COMPARE(most_at_once, <=, 10);
@@ -196,12 +202,15 @@ static void deadline_ends_what_does_not_end_by_itself(void)
     scene.life.activity = activity;
     scene.life.deactivate = deactivate;
     scene.life.deadline_ms = 500;
+
     qvt_silo *silo = start(&scene);
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
+
     CU_ASSERT_TRUE(report.is_late);
     EXPECT_EQUAL(report.actors, 1);
     EXPECT_EQUAL(report.unfinished, 1);
+
     qvt_deactivation_done(kept[0], QVT_OK);
     qvt_silo_free(silo);
     qvt_actor_release(actor);
@@ -259,15 +268,18 @@ static void superseded_silo_hands_back_each_actor_once(void)
     scene.life.deactivate = deactivate_superseded;
     scene.life.data = &silo;
     silo = start(&scene);
+
     pthread_mutex_lock(&tracker.lock);
     tracker.heartbeat_status = QVT_ABORTED;
     AWAIT(asked > 0);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
     CU_ASSERT(report.is_superseded && !report.is_unregistered && !report.is_late);
     EXPECT_EQUAL(report.actors, 3);
     EXPECT_EQUAL(report.deactivated, 3);
+
     qvt_silo_free(silo);
     EXPECT_TEXT(order, "1 2 3 ");
     EXPECT_EQUAL(tracker.unregisters, 0);
@@ -330,17 +342,20 @@ static void deactivate_that_blocks_outlives_the_silo(void)
     scene.life.deactivate = deactivate_after_the_end;
     scene.life.deadline_ms = PATIENCE_S * 2000;
     blocked.silo = start(&scene);
+
     EXPECT_EQUAL(raise(SIGTERM), 0);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
     EXPECT_EQUAL(raise(SIGTERM), 0);
+
     qvt_silo_free(blocked.silo);
     CU_ASSERT(last.is_late);
     EXPECT_EQUAL(last.actors, 1);
     EXPECT_EQUAL(last.unfinished, 1);
     EXPECT_EQUAL(ended, 1);
     qvt_activity_free(scene.life.activity);
+
     pthread_mutex_lock(&tracker.lock);
     unsigned heartbeats = tracker.heartbeats;
     blocked.is_free = true;
@@ -373,10 +388,12 @@ static void warm_up_that_never_ends_does_not_keep_the_silo(void)
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_silo_free(silo);
     EXPECT_EQUAL(ended, 1);
     CU_ASSERT(last.is_late);
     EXPECT_TEXT(phases, "JDS");
+
     pthread_mutex_lock(&tracker.lock);
     blocked.is_free = true;
     pthread_cond_broadcast(&tracker.changed);
@@ -395,17 +412,20 @@ static void second_signal_ends_the_wait_for_actors(void)
     scene.life.deactivate = deactivate;
     scene.life.deadline_ms = PATIENCE_S * 2000;
     qvt_silo *silo = start(&scene);
+
     qvt_silo_stop(silo); /* no signal, so it does not count */
     EXPECT_EQUAL(raise(SIGTERM), 0);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
     EXPECT_EQUAL(raise(SIGTERM), 0);
+
     qvt_silo_wait(silo, &report);
     CU_ASSERT(report.is_late);
     EXPECT_EQUAL(report.unfinished, 1);
     CU_ASSERT(report.is_unregistered);
     EXPECT_COMPARE(report.took_ms, <, PATIENCE_S * 1000);
+
     qvt_silo_free(silo);
     qvt_deactivation_done(kept[0], QVT_OK);
     fake_rpc_await_end();
@@ -721,17 +741,20 @@ static void process_forked_while_a_library_is_loaded_can_read_the_types(void)
     struct module_listener listener = {.on_change = load_slowly}, own = {.on_change = load_slowly};
     pthread_t loading;
     int status = -1;
+
     modules_listen(&listener);
     EXPECT_EQUAL_FATAL(pthread_create(&loading, NULL, load, library), 0);
     while (!atomic_load(&is_loading)) {
         (void)sched_yield();
     }
+
     pid_t child = fork();
     if (child == 0) {
         alarm(PATIENCE_S);
         modules_listen(&own);
         _exit(0);
     }
+
     atomic_store(&is_forked, true);
     EXPECT_EQUAL(waitpid(child, &status, 0), child);
     EXPECT_EQUAL(status, 0);

@@ -71,28 +71,35 @@ static void calls_out_of_memory_change_nothing(void)
     static const char find[] = "\022\005Order\032\0051.0.0\120\001"; /* actor_type, version, explain */
     struct buf request = registration(1);
     open_cluster();
+
     sweep(METHOD(REGISTER_SILO), &request);
     EXPECT_EQUAL(cluster->entry_count, 1);
     buf_deinit(&request);
+
     struct version_set one = {.versions = versions, .count = 1};
     EXPECT_EQUAL_FATAL(silo_encode_versions(&request, &name, &one), QVT_OK);
     sweep(METHOD(REGISTER_SILO_VERSIONS), &request);
+
     buf_clear(&request);
     EXPECT_EQUAL_FATAL(silo_encode_phase(&request, &name, QVT_PHASE_DRAINING), QVT_OK);
     sweep(METHOD(UPDATE_SILO), &request);
+
     buf_clear(&request);
     const qvt_health bad = {100, 100, 1000};
     EXPECT_EQUAL_FATAL(silo_encode_heartbeat(&request, &name, &(struct silo_pulse){.health = &bad}), QVT_OK);
     sweep(METHOD(HEARTBEAT_STREAM), &request);
     CU_ASSERT(cluster->entries[0].silo->info.unhealthy);
+
     buf_clear(&request);
     EXPECT_EQUAL_FATAL(buf_append(&request, find, sizeof find - 1), QVT_OK);
     sweep(METHOD(FIND_COMPATIBLE_SILOS), &request);
+
     buf_clear(&request);
     EXPECT_EQUAL_FATAL(silo_encode_unregister(&request, &name), QVT_OK); /* the same fields */
     sweep(METHOD(GET_SILO_CAPABILITIES), &request);
     sweep(METHOD(UNREGISTER_SILO), &request);
     EXPECT_EQUAL(cluster->head.revision, 5);
+
     buf_deinit(&request);
     local_cluster_close(cluster);
 }
@@ -124,6 +131,7 @@ static void watch_out_of_memory_says_so(void)
     unsigned long nth = 1;
     open_cluster();
     EXPECT_EQUAL(local_call(cluster, METHOD(REGISTER_SILO), buf_slice(&request), &answer, &error), QVT_OK);
+
     local_lock();
     do {
         struct buf told = BUF_INIT;
@@ -135,8 +143,10 @@ static void watch_out_of_memory_says_so(void)
     } while (alloc_failed());
     alloc_fail_at(0);
     local_unlock();
+
     EXPECT_EQUAL(status, QVT_OK);
     EXPECT_COMPARE(nth, >, 5);
+
     buf_deinit(&answer);
     buf_deinit(&request);
     local_cluster_close(cluster);

@@ -54,14 +54,17 @@ static void a_newcomer_displaces_the_silo_at_its_address_until_that_is_heard(voi
 {
     struct local_cluster *cluster;
     EXPECT_EQUAL_FATAL(local_cluster_open(&cluster, "address"), QVT_OK);
+
     (void)register_at(cluster, "old", "[::1]", 0);
     (void)register_at(cluster, "new", "0::1", 0);
     const qvt_silo_info *old = &local_cluster_find(cluster, "old")->silo->info;
     EXPECT_EQUAL(old->scheduling, QVT_SCHEDULING_DRAINING);
     CU_ASSERT(old->suspect);
     EXPECT_EQUAL(old->mod_revision, 2);
+
     heartbeat(cluster, "new");
     EXPECT_EQUAL(local_cluster_find(cluster, "old")->silo->info.scheduling, QVT_SCHEDULING_DRAINING);
+
     heartbeat(cluster, "old");
     old = &local_cluster_find(cluster, "old")->silo->info;
     EXPECT_EQUAL(old->scheduling, QVT_SCHEDULING_SCHEDULABLE);
@@ -98,8 +101,10 @@ static void the_variables_name_the_service_and_extend_the_build(void)
         {"", "f00d", " billing\n", " ", "billing", "f00d"},
         {NULL, "f00d", "", "7c9", "", "f00d"},
     };
+
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
     options.cluster = "variables";
+
     FOR_EACH_ROW(i, rows) {
         struct local_cluster *cluster;
         qvt_silo *silo;
@@ -107,9 +112,11 @@ static void the_variables_name_the_service_and_extend_the_build(void)
         qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
         who.silo_id = who.address = "a", who.port = 1, who.service = rows[i].service, who.build_id = rows[i].build_id;
         life.silo = &who, life.client = &options, life.ignores_signals = true;
+
         set_variable("QVT_SERVICE", rows[i].service_variable);
         set_variable("QVT_BUILD", rows[i].build_variable);
         EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
+
         EXPECT_EQUAL_FATAL(local_cluster_open(&cluster, options.cluster), QVT_OK);
         local_lock();
         const qvt_silo_info *info = &local_cluster_find(cluster, "a")->silo->info;
@@ -117,8 +124,10 @@ static void the_variables_name_the_service_and_extend_the_build(void)
         EXPECT_TEXT(info->build_id, rows[i].recorded_build);
         local_unlock();
         local_cluster_close(cluster);
+
         qvt_silo_free(silo);
     }
+
     set_variable("QVT_SERVICE", NULL);
     set_variable("QVT_BUILD", NULL);
 }
@@ -131,13 +140,16 @@ static void only_a_silo_with_a_service_may_leave_out_a_version(void)
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     who.silo_id = who.address = "a", who.port = 1, who.versions = &order, who.version_count = 1;
     EXPECT_EQUAL_FATAL(qvt_client_new(&client, NULL, NULL), QVT_OK);
+
     EXPECT_EQUAL(qvt_client_register(client, &who, NULL), QVT_INVALID_ARGUMENT);
     who.service = "two\nlines";
     EXPECT_EQUAL(qvt_client_register(client, &who, NULL), QVT_INVALID_ARGUMENT);
+
     who.service = "orders";
     EXPECT_EQUAL(qvt_client_register(client, &who, NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_client_local_version(version, sizeof version, client, "Order"), QVT_OK);
     EXPECT_TEXT(version, "0");
+
     EXPECT_EQUAL(qvt_client_set_versions(client, &cart, 1, NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_client_local_version(version, sizeof version, client, "Cart"), QVT_OK);
     EXPECT_TEXT(version, "0");

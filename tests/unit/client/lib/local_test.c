@@ -96,15 +96,18 @@ static void without_endpoints_the_local_tracker_answers(void)
     static const char *const nowhere = "127.0.0.1:1";
     qvt_client_options options = QVT_CLIENT_OPTIONS_INIT;
     qvt_client *client = NULL;
+
     setenv("QVT_ENDPOINTS", " , ", 1);
     client = connect_to(NULL, NULL);
     CU_ASSERT(qvt_client_is_local(client));
     EXPECT_EQUAL(count_found(client, NULL), 0);
     qvt_client_free(client);
+
     setenv("QVT_ENDPOINTS", "127.0.0.1:1", 1);
     client = connect_to(NULL, NULL);
     CU_ASSERT(!qvt_client_is_local(client));
     qvt_client_free(client);
+
     unsetenv("QVT_ENDPOINTS");
     options.endpoints = &nowhere;
     options.endpoint_count = 1;
@@ -117,22 +120,27 @@ static void clients_of_one_cluster_share_it_until_the_last_is_gone(void)
 {
     qvt_position first, second, third;
     qvt_client *a = connect_to(NULL, NULL), *b = connect_to("default", NULL), *other = connect_to("other", NULL);
+
     EXPECT_EQUAL(count_found(a, &first), 0);
     EXPECT_EQUAL(first.revision, 0);
     EXPECT_EQUAL(first.store_id[0], '\0');
+
     EXPECT_EQUAL(enter(a, "silo-1", "1.0.0", NULL), QVT_OK);
     EXPECT_EQUAL(count_found(b, &first), 1);
     EXPECT_EQUAL(first.revision, 1);
     EXPECT_EQUAL(strlen(first.store_id), 32);
+
     EXPECT_EQUAL(enter(b, "silo-2", "1.0.0", NULL), QVT_OK);
     EXPECT_EQUAL(count_found(a, &second), 2);
     EXPECT_EQUAL(second.revision, 2);
     EXPECT_COMPARE(second.token, !=, first.token);
     CU_ASSERT(strcmp(second.store_id, first.store_id) == 0);
     EXPECT_EQUAL(count_found(other, NULL), 0);
+
     qvt_client_free(a);
     EXPECT_EQUAL(count_found(b, &third), 1);
     EXPECT_EQUAL(third.revision, 3);
+
     qvt_client_free(b);
     qvt_client_free(other);
     a = connect_to(NULL, NULL);
@@ -173,9 +181,11 @@ static void second_client_with_a_silo_id_supersedes_the_first(void)
     qvt_client *first = connect_to(NULL, tell_states), *second = connect_to(NULL, NULL);
     EXPECT_EQUAL(enter(first, "silo-1", "1.0.0", NULL), QVT_OK);
     EXPECT_EQUAL(enter(second, "silo-1", "2.0.0", NULL), QVT_OK);
+
     AWAIT(watched_state == QVT_SILO_SUPERSEDED);
     EXPECT_EQUAL(enter(first, "silo-1", "1.0.0", &error), QVT_ABORTED);
     EXPECT_TEXT(error.reason, "SUPERSEDED");
+
     qvt_client_free(first);
     EXPECT_EQUAL(count_found(second, NULL), 1);
     qvt_client_free(second);
@@ -327,14 +337,17 @@ static void watch_waits_for_the_cluster_walks_and_goes_on(void)
 {
     qvt_client *client = connect_to(NULL, NULL), *other = connect_to(NULL, NULL);
     qvt_watch *first = watch(client, NULL, NULL);
+
     EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
     AWAIT(heard.ends == 1 && heard.revision == 1);
     EXPECT_EQUAL(heard.resets, 1);
     EXPECT_EQUAL(heard.records, 1);
     EXPECT_EQUAL(heard.changes, 0);
+
     EXPECT_EQUAL(enter(other, "silo-2", "2.0.0", NULL), QVT_OK);
     AWAIT(heard.changes == 1);
     EXPECT_TEXT(heard.version, "2.0.0");
+
     close_watch(first);
     qvt_client_free(other);
     qvt_client_free(client);
@@ -344,12 +357,14 @@ static void watch_resumes_within_the_history_and_walks_after_another(void)
 {
     qvt_client *client = connect_to(NULL, NULL);
     EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
+
     qvt_watch *first = watch(client, NULL, NULL);
     AWAIT(heard.ends == 1);
     begin();
     qvt_position known = heard.position;
     end();
     close_watch(first);
+
     EXPECT_EQUAL(enter(client, "silo-1", "1.1.0", NULL), QVT_OK);
     qvt_watch *second = watch(client, &known, NULL);
     AWAIT(heard.changes == 1);
@@ -358,6 +373,7 @@ static void watch_resumes_within_the_history_and_walks_after_another(void)
     EXPECT_EQUAL(heard.revision, 2);
     end();
     close_watch(second);
+
     known.token++;
     qvt_watch *third = watch(client, &known, NULL);
     AWAIT(heard.ends == 1);
@@ -375,6 +391,7 @@ static void watch_by_type_hears_a_silo_go_that_no_longer_has_it(void)
     EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
     qvt_watch *orders = watch(client, NULL, "Order");
     AWAIT(heard.records == 1 && heard.ends == 1);
+
     EXPECT_EQUAL(qvt_client_set_versions(client, &cart, 1, NULL), QVT_OK);
     AWAIT(heard.removed == 1);
     close_watch(orders);
@@ -399,9 +416,11 @@ static void watch_that_falls_behind_the_history_walks_again(void)
     EXPECT_EQUAL(enter(busy, "silo-1", "1.0.0", NULL), QVT_OK);
     qvt_watch *behind = watch(slow, NULL, NULL);
     AWAIT(heard.ends == 1);
+
     begin();
     heard.holds = true;
     end();
+
     for (unsigned i = 0; i < 1100; i++) {
         qvt_actor_version next = {.actor_type = "Order", .version = versions[i % 2]};
         EXPECT_EQUAL_FATAL(qvt_client_set_versions(busy, &next, 1, NULL), QVT_OK);
@@ -409,6 +428,7 @@ static void watch_that_falls_behind_the_history_walks_again(void)
             AWAIT(heard.changes == 1);
         }
     }
+
     begin();
     heard.holds = false;
     end();
@@ -417,6 +437,7 @@ static void watch_that_falls_behind_the_history_walks_again(void)
     EXPECT_EQUAL(heard.resets, 2);
     EXPECT_TEXT(heard.version, "2.0.0");
     end();
+
     close_watch(behind);
     qvt_client_free(busy);
     qvt_client_free(slow);
@@ -429,11 +450,14 @@ static void bad_health_is_committed_at_once_and_cleared_after_three_renewals(voi
     EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
     qvt_watch *all = watch(client, NULL, NULL);
     AWAIT(heard.ends == 1);
+
     qvt_client_set_health(client, &bad);
     AWAIT(heard.unhealthy);
     EXPECT_EQUAL(count_found(client, NULL), 1);
+
     qvt_client_set_health(client, &good);
     AWAIT(!heard.unhealthy);
+
     qvt_registration known = QVT_REGISTRATION_INIT;
     EXPECT_EQUAL(qvt_client_read_registration(client, &known), QVT_OK);
     EXPECT_EQUAL(known.state, QVT_SILO_REGISTERED);
@@ -441,6 +465,7 @@ static void bad_health_is_committed_at_once_and_cleared_after_three_renewals(voi
     EXPECT_EQUAL(known.registrations, 1);
     EXPECT_COMPARE(known.renewals, >=, 3);
     EXPECT_EQUAL(known.lease_remaining_ms, SHORT_TTL_MS);
+
     close_watch(all);
     qvt_client_free(client);
 }
@@ -459,6 +484,7 @@ static void snapshot_follows_the_local_tracker(void)
     EXPECT_EQUAL(enter(silo, "silo-1", "1.0.0", NULL), QVT_OK);
     virtual_time_sleep(1); /* until all threads have done their work */
     EXPECT_EQUAL(count_found(asker, NULL), 1);
+
     EXPECT_EQUAL(qvt_client_unregister(silo, NULL), QVT_OK);
     virtual_time_sleep(1);
     EXPECT_EQUAL(count_found(asker, NULL), 0);
@@ -472,11 +498,13 @@ static void only_a_thousand_dead_silos_are_kept(void)
     qvt_find_result *result = NULL;
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_client *client = connect_to(NULL, NULL);
+
     for (unsigned i = 0; i < 1003; i++) {
         snprintf(id, sizeof id, "silo-%04u", i);
         EXPECT_EQUAL_FATAL(enter(client, id, "1.0.0", NULL), QVT_OK);
         EXPECT_EQUAL_FATAL(qvt_client_unregister(client, NULL), QVT_OK);
     }
+
     request.actor_type = "Order";
     request.explain = true;
     EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
@@ -484,6 +512,7 @@ static void only_a_thousand_dead_silos_are_kept(void)
     EXPECT_TEXT(qvt_find_result_dropped(result, 0)->silo_id, "silo-0003");
     EXPECT_EQUAL(qvt_find_result_empty_reason(result), QVT_EMPTY_ALL_DEAD);
     EXPECT_EQUAL(qvt_find_result_answer(result)->position.revision, 2 * 1003 + 3);
+
     qvt_find_result_free(result);
     qvt_client_free(client);
 }
@@ -502,12 +531,15 @@ static void silo_lives_and_leaves_without_a_server(void)
     options.port = 9000;
     life.silo = &options;
     life.ignores_signals = true;
+
     EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     EXPECT_EQUAL(qvt_silo_phase(silo), QVT_PHASE_ACTIVE);
+
     request.actor_type = "LocalActor";
     EXPECT_EQUAL_FATAL(qvt_client_find(&result, asker, &request, NULL), QVT_OK);
     EXPECT_EQUAL(qvt_find_result_count(result), 1);
     qvt_find_result_free(result);
+
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
     EXPECT_EQUAL(report.phase, QVT_PHASE_ENDED);
@@ -516,6 +548,7 @@ static void silo_lives_and_leaves_without_a_server(void)
     EXPECT_EQUAL_FATAL(qvt_client_find(&result, asker, &request, NULL), QVT_OK);
     EXPECT_EQUAL(qvt_find_result_empty_reason(result), QVT_EMPTY_ALL_DEAD);
     qvt_find_result_free(result);
+
     qvt_silo_free(silo);
     qvt_client_free(asker);
 }
@@ -542,6 +575,7 @@ static void free_ends_what_is_under_way(void)
     silo.port = 9000;
     silo.versions = &order;
     silo.version_count = 1;
+
     for (unsigned round = 0; round < 20; round++) {
         qvt_client *client = connect_to(NULL, NULL);
         done = 0;
@@ -574,6 +608,7 @@ static void threads_come_and_go_with_clients_of_their_own(void)
     pthread_t threads[THREADS];
     unsigned numbers[THREADS];
     qvt_client *witness = connect_to(NULL, NULL);
+
     for (unsigned i = 0; i < THREADS; i++) {
         numbers[i] = i;
         EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, live, &numbers[i]), 0);
@@ -581,6 +616,7 @@ static void threads_come_and_go_with_clients_of_their_own(void)
     for (unsigned i = 0; i < THREADS; i++) {
         pthread_join(threads[i], NULL);
     }
+
     EXPECT_EQUAL(count_found(witness, NULL), 0);
     qvt_client_free(witness);
 }
@@ -602,8 +638,10 @@ static void child_of_a_fork_has_a_cluster_of_its_own(void)
         puts("skipped: the thread sanitizer lets no forked child start a thread");
         return;
     }
+
     qvt_client *client = connect_to(NULL, NULL);
     EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
+
     pid_t child = fork();
     if (child == 0) {
         qvt_client *own = connect_to(NULL, NULL);
@@ -612,6 +650,7 @@ static void child_of_a_fork_has_a_cluster_of_its_own(void)
         qvt_client_free(own);
         _exit(is_well ? 0 : 1);
     }
+
     EXPECT_COMPARE_FATAL(child, >, 0);
     EXPECT_EQUAL(waitpid(child, &status, 0), child);
     EXPECT_EQUAL(status, 0);

@@ -74,19 +74,23 @@ static void forked_child_keeps_the_lock_and_the_file_as_they_are(void)
     char nothing;
     make_file(path, "", 0);
     (void)start(&file, 'a');
+
     EXPECT_EQUAL_FATAL(pipe(alive), 0);
     const pid_t child = fork();
     if (child == 0) {
         (void)close(alive[1]);
         _exit((int)read(alive[0], &nothing, 1));
     }
+
     lock_file_close(&file);
     CU_ASSERT_STRING_EQUAL(start(&file, 'b'), "");
     CU_ASSERT_PTR_NOT_NULL(file.why_not);
+
     (void)close(alive[0]);
     (void)close(alive[1]);
     EXPECT_EQUAL(waitpid(child, NULL, 0), child);
     EXPECT_TEXT(start_and_crash('c'), "a"); /* b still lives */
+
     lock_file_close(&file);
     (void)unlink(path);
 }
@@ -147,11 +151,13 @@ static void other_file_is_refused_and_left_alone(void)
     make_file(path, "savings", 7);
     (void)snprintf(below, sizeof below, "%s/folder/lock", path);
     const char *const paths[] = {path, ".", below};
+
     FOR_EACH_ROW(i, paths) {
         suite_label_row(paths[i]);
         EXPECT_EQUAL(lock_file_open(&file, paths[i], id, NULL), QVT_INVALID_ARGUMENT);
         lock_file_close(&file);
     }
+
     EXPECT_EQUAL(read_file(text, sizeof text), 7);
     CU_ASSERT(memcmp(text, "savings", 7) == 0);
     (void)unlink(path);

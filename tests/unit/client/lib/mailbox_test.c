@@ -236,6 +236,7 @@ static void pool_handles_each_message_once_in_order_and_one_at_a_time(void)
     for (unsigned i = 0; i < ACTORS; i++) {
         pool.actors[i].mailbox = new_mailbox(i == 0 ? 1 : CAPACITY);
     }
+
     for (uintptr_t i = 0; i < WORKERS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&workers[i], NULL, work, NULL), 0);
     }
@@ -248,6 +249,7 @@ static void pool_handles_each_message_once_in_order_and_one_at_a_time(void)
     for (unsigned i = 0; i < WORKERS; i++) {
         pthread_join(workers[i], NULL);
     }
+
     EXPECT_EQUAL(atomic_load(&pool.faults), 0);
     for (unsigned i = 0; i < ACTORS; i++) {
         EXPECT_EQUAL(pool.actors[i].handled, SENDERS * MESSAGES);

@@ -90,6 +90,7 @@ static void slot_votes_with_its_first_answer_in_each_report(void)
     note("Cart", 1, "Pay", 10, false);
     call_counts_add(&counts, "Order", 10, false);
     report();
+
     const method_calls pay = of_method("Order", "Pay");
     EXPECT_EQUAL(pay.calls, 4);
     EXPECT_EQUAL(pay.failed, 2);
@@ -101,6 +102,7 @@ static void slot_votes_with_its_first_answer_in_each_report(void)
     EXPECT_EQUAL(of_type("Order").ok, 3);
     EXPECT_EQUAL(of_type("Order").failed, 2);
     EXPECT_EQUAL(of_method("Cart", "Pay").calls, 1);
+
     note("Order", 1, "Pay", 2000, true);
     report();
     EXPECT_EQUAL(heard->n_calls, 1);
@@ -173,6 +175,7 @@ static void methods_agree_with_the_sums_of_each_report_while_threads_count(void)
     for (size_t i = 0; i < THREADS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, pay_often, &ended), 0);
     }
+
     for (bool is_last = false; !is_last;) {
         is_last = atomic_load(&ended) == THREADS;
         report();
@@ -180,6 +183,7 @@ static void methods_agree_with_the_sums_of_each_report_while_threads_count(void)
         all_agree &= pay.failed == of_type("Order").failed && pay.calls - pay.failed == of_type("Order").ok;
         calls += pay.calls;
     }
+
     for (size_t i = 0; i < THREADS; i++) {
         pthread_join(threads[i], NULL);
     }

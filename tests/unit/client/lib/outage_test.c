@@ -295,20 +295,24 @@ static void ten_minutes_without_a_tracker(void)
     static struct tracker tracker;
     const char *endpoint = tracker.endpoint;
     qvt_answer before, after;
+
     choose_endpoint(&tracker);
     start(&tracker);
     begin_all(&endpoint);
     (void)find(&silos[0], &before);
+
     stop(&tracker);
     int64_t gone_us = virtual_now_us();
     live_without(gone_us, &before.position);
     every_lease_was_lost_in_its_time(gone_us);
+
     start(&tracker);
     int64_t back_us = virtual_now_us();
     come_back(back_us);
     they_came_spread_over_a_third_of_the_ttl(back_us);
     (void)find(&silos[0], &after);
     CU_ASSERT(strcmp(before.position.store_id, after.position.store_id) != 0);
+
     for (unsigned i = 0; i < SILOS; i++) {
         end(&silos[i]);
     }
@@ -358,21 +362,26 @@ static void lease_is_lost_a_ttl_after_the_last_confirmed_heartbeat_was_sent(void
     choose_endpoint(&tracker);
     start(&tracker);
     begin(&silos[0], 0, &endpoint, 1);
+
     virtual_run_us(TTL - S);
     int64_t sent_us = silos[0].registered_us + 2 * (TTL / 3);
     EXPECT_EQUAL(registration(&silos[0]).renewals, 2);
+
     atomic_store(&tracker.is_frozen, true);
     virtual_run_us(sent_us + TTL - 20 * MS - virtual_now_us());
     EXPECT_EQUAL(silos[0].leases_lost, 0);
     CU_ASSERT(registration(&silos[0]).is_lease_held);
+
     virtual_run_us(40 * MS);
     EXPECT_EQUAL(silos[0].leases_lost, 1);
     CU_ASSERT(!registration(&silos[0]).is_lease_held);
     EXPECT_EQUAL(registration(&silos[0]).state, QVT_SILO_REGISTERED);
+
     atomic_store(&tracker.is_frozen, false);
     virtual_run_us(TTL);
     CU_ASSERT_TRUE(registration(&silos[0]).is_lease_held);
     EXPECT_EQUAL(silos[0].leases_lost, 1);
+
     end(&silos[0]);
     stop(&tracker);
 }

@@ -167,15 +167,18 @@ static void silo_that_stops_under_load_saves_every_accepted_message(void)
     for (unsigned i = 0; i < SENDERS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&senders[i], NULL, sender, NULL), 0);
     }
+
     while (atomic_load(&sent) < LOAD) {
         (void)sched_yield();
     }
+
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
     EXPECT_EQUAL(report.actors, ACTORS);
     EXPECT_EQUAL(report.deactivated, ACTORS);
     CU_ASSERT_FALSE(report.is_late);
     qvt_silo_free(silo);
+
     for (unsigned i = 0; i < SENDERS; i++) {
         pthread_join(senders[i], NULL);
     }
@@ -186,6 +189,7 @@ static void silo_that_stops_under_load_saves_every_accepted_message(void)
     for (unsigned i = 0; i < WORKERS; i++) {
         pthread_join(workers[i], NULL);
     }
+
     for (unsigned i = 0; i < ACTORS; i++) {
         EXPECT_EQUAL(actors[i].saves, 1);
         EXPECT_EQUAL(actors[i].saved, atomic_load(&actors[i].accepted));

@@ -63,14 +63,17 @@ static void owner_that_goes_frees_what_others_left_behind(void)
     struct reader *reader = reader_of_thread();
     struct question *questions[] = {a_question(), a_question()};
     freed = 0;
+
     reader_enter(reader);
     retire_push(&first, &questions[0]->retired, NULL, free_question);
     retire_abandon(&first);
     reader_leave(reader);
+
     reader_enter(reader);
     retire_push(&second, &questions[1]->retired, NULL, free_question);
     retire_abandon(&second);
     EXPECT_EQUAL(freed, 1);
+
     reader_leave(reader);
     retire_sweep_abandoned();
     EXPECT_EQUAL(freed, 2);

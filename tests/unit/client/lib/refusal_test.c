@@ -100,6 +100,7 @@ static void silo_without_actor_types_is_warned(void)
     who.version_count = 0;
     life.client = &client;
     life.silo = &who;
+
     EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(warning[0] != '\0');
@@ -114,12 +115,15 @@ static void only_a_tracker_refuses(void)
         qvt_error_set(&error, of_proxies[i], NULL, "HTTP");
         EXPECT_EQUAL(refusal_of(&error), REFUSAL_OF_ENDPOINT);
     }
+
     qvt_error_set(&error, QVT_UNAUTHENTICATED, "TOKEN_UNKNOWN", "who?");
     EXPECT_EQUAL(refusal_of(&error), REFUSAL_OF_CALLER);
     error.retry_delay_ms = 1;
     EXPECT_EQUAL(refusal_of(&error), REFUSAL_OF_ENDPOINT);
+
     qvt_error_set(&error, QVT_NOT_FOUND, "SILO_NOT_FOUND", "who?");
     EXPECT_EQUAL(refusal_of(&error), REFUSAL_NONE);
+
     qvt_error_field(&error, "silo.port", "0");
     EXPECT_EQUAL(refusal_of(&error), REFUSAL_OF_REQUEST);
 }
@@ -144,11 +148,13 @@ static void silo_tries_the_next_endpoint(void)
     unsigned before = fake_rpc_left_endpoints();
     endpoints = 2;
     qvt_silo *silo = start_silo(QVT_UNIMPLEMENTED, NULL);
+
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.registers >= 2);
     tracker.register_status = QVT_OK;
     AWAIT(tracker.knows_silo);
     pthread_mutex_unlock(&tracker.lock);
+
     EXPECT_COMPARE(fake_rpc_left_endpoints(), >, before);
     endpoints = 1;
     qvt_silo_free(silo);
@@ -157,6 +163,7 @@ static void silo_tries_the_next_endpoint(void)
 static void silo_that_is_refused_after_its_start_says_why_it_ends(void)
 {
     qvt_silo *silo = start_silo(QVT_UNAVAILABLE, NULL);
+
     pthread_mutex_lock(&tracker.lock);
     tracker.failing_reason = "SILO_NOT_ALLOWED";
     tracker.register_status = QVT_PERMISSION_DENIED;
@@ -175,6 +182,7 @@ static void silo_stays_registered_behind_a_proxy_and_logs_what_fails(void)
     pthread_mutex_lock(&tracker.lock);
     tracker.heartbeat_status = QVT_UNIMPLEMENTED;
     AWAIT(strstr(warning, "event=\"heartbeat failed\" status=UNIMPLEMENTED") != NULL);
+
     /* When the proxy has a tracker again, it is one that forgot the silo, and refuses it once. */
     tracker.knows_silo = false;
     tracker.register_status = QVT_UNKNOWN;
@@ -192,11 +200,13 @@ static void clock_set_back_delays_no_attempt(void)
 {
     atomic_store(&ahead_s, 3600);
     qvt_silo *silo = start_silo(QVT_UNAVAILABLE, NULL);
+
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.registers >= 3);
     tracker.register_status = QVT_OK;
     AWAIT(tracker.knows_silo);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_silo_free(silo);
     atomic_store(&ahead_s, 0);
 }
@@ -225,12 +235,15 @@ static void clock_set_forward_purges_nothing_from_the_local_tracker(void)
     qvt_silo_options silo = a_silo();
     qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
     EXPECT_EQUAL_FATAL(qvt_client_new(&client, NULL, NULL), QVT_OK);
+
     EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     EXPECT_EQUAL(qvt_client_unregister(client, NULL), QVT_OK);
+
     atomic_store(&ahead_s, 30 * 24 * 3600);
     silo.silo_id = "silo-2";
     EXPECT_EQUAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     atomic_store(&ahead_s, 0);
+
     records = ended = 0;
     options.on_record = on_record;
     options.on_walk_end = on_walk_end;
@@ -239,6 +252,7 @@ static void clock_set_forward_purges_nothing_from_the_local_tracker(void)
     AWAIT(ended == 1);
     EXPECT_EQUAL(records, 2);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_watch_close(watch);
     qvt_client_free(client);
 }
@@ -296,11 +310,13 @@ static void watch_goes_on_when_the_proxy_has_a_tracker_again(void)
     options.on_interrupted = on_interrupted;
     options.on_closed = on_closed;
     EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, client, &options, NULL), QVT_OK);
+
     pthread_mutex_lock(&tracker.lock);
     AWAIT(streams == PROXY_ERRORS + 2);
     EXPECT_EQUAL(interrupted, PROXY_ERRORS + 1);
     CU_ASSERT_PTR_NOT_NULL(strstr(warning, "event=\"watch interrupted\" status="));
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_watch_close(watch);
     qvt_client_free(client);
     EXPECT_EQUAL(closed, 1);
@@ -311,14 +327,17 @@ static void snapshot_answers_while_the_proxy_has_no_tracker(void)
     char version[32] = "";
     qvt_client *client = connect_to_proxies();
     unsigned before = 0;
+
     while (strcmp(version, "2.0.0") != 0) {
         qvt_find_result *result = NULL;
         qvt_find_request request = QVT_FIND_REQUEST_INIT;
         request.actor_type = "Order";
         EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, &request, NULL), QVT_OK);
+
         pthread_mutex_lock(&tracker.lock);
         unsigned finds = tracker.finds;
         pthread_mutex_unlock(&tracker.lock);
+
         /* The tracker's own answers have no silo. */
         if (qvt_find_result_count(result) == 1) {
             snprintf(version, sizeof version, "%s", qvt_find_result_silo(result, 0)->version);
@@ -334,12 +353,14 @@ static void snapshot_answers_while_the_proxy_has_no_tracker(void)
 static void superseded_silo_logs_both_addresses_and_what_to_do(void)
 {
     qvt_client *client = tracker_connect_silo(adjust);
+
     pthread_mutex_lock(&tracker.lock);
     warning[0] = '\0';
     tracker.rival = "fd00::7";
     tracker.heartbeat_status = QVT_ABORTED;
     AWAIT(tracker.state == QVT_SILO_SUPERSEDED);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_client_free(client);
     CU_ASSERT_PTR_NOT_NULL(strstr(warning, "silo_id=silo-1 address=10.0.0.1:9000 taken_by=[fd00::7]:9001"));
     CU_ASSERT_PTR_NOT_NULL(strstr(warning, "give each process an id of its own"));

@@ -27,6 +27,7 @@ static void report_without_an_answer_comes_again_and_newer_calls_wait(void)
     tracker.hold_heartbeats = true;
     qvt_client_note_call(client, "Order", 10, false);
     EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+
     pthread_mutex_lock(&tracker.lock);
     await_heartbeats(1);
     qvt_client_note_call(client, "Order", 10, true);
@@ -34,6 +35,7 @@ static void report_without_an_answer_comes_again_and_newer_calls_wait(void)
     EXPECT_EQUAL(tracker.report, 1);
     EXPECT_EQUAL(tracker.ok, 1);
     EXPECT_EQUAL(tracker.failed, 0);
+
     tracker.hold_heartbeats = false;
     AWAIT(tracker.report >= 3);
     EXPECT_EQUAL(tracker.ok, 1);
@@ -69,11 +71,13 @@ static void methods_are_reported_before_the_first_answer_and_while_the_tracker_w
     qvt_client_note_method(client, "Order", NULL, "Ship", 10, false);
     qvt_client_note_method(client, "Order", "1", NULL, 10, false);
     qvt_client_note_method(client, NULL, "1", "Ship", 10, false);
+
     EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     await_heartbeats(2);
     EXPECT_EQUAL(tracker.methods, tracker.heartbeats);
     EXPECT_EQUAL(tracker.ok, 3); /* each repetition has the method */
+
     tracker.hold_heartbeats = false;
     for (unsigned wants_votes = 0; wants_votes <= 1; wants_votes++) {
         const uint64_t before = tracker.report;
@@ -179,8 +183,10 @@ static void save_that_fails_at_the_end_is_reported(void)
     life.client = &client;
     life.silo = &who;
     life.deactivate = fail_to_save;
+
     EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     qvt_silo_free(silo);
+
     EXPECT_EQUAL(tracker.calls_at_leaving, 1);
     EXPECT_EQUAL(tracker.failed, 1);
     qvt_actor_release(actor);

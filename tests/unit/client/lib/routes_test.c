@@ -23,6 +23,7 @@ static void routes_come_after_a_snapshot_and_outlive_their_client(void)
     qvt_client *client;
     qvt_routes *routes;
     sem_t snapshots;
+
     unsetenv("QVT_ENDPOINTS");
     EXPECT_EQUAL_FATAL(sem_init(&snapshots, 0, 0), 0);
     options.on_snapshot = on_snapshot;
@@ -32,12 +33,14 @@ static void routes_come_after_a_snapshot_and_outlive_their_client(void)
     silo.versions = &order;
     silo.version_count = 1;
     request.actor_type = "Order";
+
     EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     while (qvt_client_routes(&routes, client, &request, NULL) != QVT_OK) {
         (void)sem_wait(&snapshots);
     }
     EXPECT_EQUAL(qvt_client_acknowledge(client, qvt_routes_answer(routes)), QVT_OK);
+
     qvt_routes *refused = NULL;
     request.version = "x";
     EXPECT_EQUAL(qvt_client_routes(&refused, client, &request, NULL), QVT_INVALID_ARGUMENT);
@@ -47,10 +50,12 @@ static void routes_come_after_a_snapshot_and_outlive_their_client(void)
     request.linearizable = true;
     EXPECT_EQUAL(qvt_client_routes(&refused, client, &request, NULL), QVT_FAILED_PRECONDITION);
     EXPECT_EQUAL(qvt_client_routes(&refused, client, NULL, NULL), QVT_INVALID_ARGUMENT);
+
     qvt_client_free(client);
     EXPECT_TEXT(qvt_routes_silo(routes, QVT_ROUTES_SLOTS - 1, 0)->silo_id, "a");
     CU_ASSERT_PTR_NULL(qvt_routes_silo(routes, 0, 1));
     CU_ASSERT_PTR_NULL(qvt_routes_silo(routes, QVT_ROUTES_SLOTS, 0));
+
     qvt_routes_free(routes);
     (void)sem_destroy(&snapshots);
 }

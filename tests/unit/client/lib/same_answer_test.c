@@ -379,30 +379,35 @@ static void compare_answers(unsigned cases)
     struct cached_cluster cached;
     uint64_t seen = 0;
     unsigned answered = 0;
+
     state = suite_seed() | 1;
     scene_init(&scene);
     cached_cluster_init(&cached);
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
         EXPECT_EQUAL_FATAL(cached_cluster_add_type(&cached, types[i]), QVT_OK);
     }
+
     for (unsigned i = 0; i < cases; i++) {
         qvt_find_request request;
         if (i % CASES_A_CHANGE == 0) {
             change_something(&scene);
             seen = follow(&cached, &scene, seen);
         }
+
         ask_at_random(&request);
         ask_mirror(scene.mirror, &request, theirs, sizeof theirs);
         ask_cached_cluster(&cached, &request, ours, sizeof ours);
         if (i % CASES_A_CHANGE == 0) {
             compare_picks(&cached, request);
         }
+
         answered += ours[0] == 's'; /* a silo's id */
         EXPECT_TEXT(ours, theirs);
         if (strcmp(ours, theirs) != 0) {
             break;
         }
     }
+
     EXPECT_COMPARE(answered, >, cases / 10);
     EXPECT_COMPARE(seen, >, cases / CASES_A_CHANGE / 4);
     cached_cluster_deinit(&cached);

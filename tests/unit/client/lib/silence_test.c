@@ -162,11 +162,14 @@ static void silence_ends(void)
     client = connect_as(NULL, true);
     char before[8];
     snprintf(before, sizeof before, "%s", find(client, 0, incarnations));
+
     qvt_client_note_silence(client, 0);
     CU_ASSERT_FALSE(silence_is_known(&client->silences));
+
     qvt_client_note_silence(client, incarnations[0]);
     CU_ASSERT_TRUE(silence_is_known(&client->silences));
     EXPECT_EQUAL(find(client, 0, NULL)[2], before[0]);
+
     atomic_store(&client->silences.until_us, 1); /* as if the time had passed */
     EXPECT_TEXT(find(client, 0, NULL), before);
     CU_ASSERT_FALSE(silence_is_known(&client->silences));
@@ -240,9 +243,11 @@ static void finds_go_on_while_silos_change_and_are_silent(void)
     client = connect_as(NULL, false);
     await_cache(client);
     (void)find(client, 0, incarnations);
+
     for (size_t i = 0; i < THREADS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, find_often, client), 0);
     }
+
     for (size_t i = 0; i < CHANGES; i++) {
         char build_id[16];
         snprintf(build_id, sizeof build_id, "%zu", i);
@@ -250,6 +255,7 @@ static void finds_go_on_while_silos_change_and_are_silent(void)
         qvt_client_note_silence(client, incarnations[i % SILOS]);
         EXPECT_EQUAL(qvt_client_set_versions(silos[i % SILOS], &order, 1, NULL), QVT_OK);
     }
+
     for (size_t i = 0; i < THREADS; i++) {
         void *failed = client;
         pthread_join(threads[i], &failed);

@@ -50,12 +50,15 @@ static void hasty_write_does_not_wait_for_an_earlier_patient_one(void)
     patient.timeout_ms = PATIENCE_MS;
     hasty.timeout_ms = PATIENCE_MS;
     hasty.fail_fast = true;
+
     EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
     EXPECT_EQUAL(qvt_client_register_async(client, &silo, &patient, on_written, NULL), QVT_OK);
+
     /* The first attempt may be under way still; it has failed when the second call begins. */
     EXPECT_EQUAL(qvt_client_set_versions(client, &version, 1, &hasty), QVT_UNAVAILABLE);
     EXPECT_EQUAL(qvt_client_set_versions(client, &version, 1, &hasty), QVT_UNAVAILABLE);
     EXPECT_EQUAL(ends, 0);
+
     qvt_client_free(client);
     EXPECT_EQUAL(ends, 1);
     close(taken);

@@ -246,6 +246,7 @@ static void broken_walk_begins_anew_and_not_after_an_older_position(void)
     qvt_watch_options options = all_callbacks();
     options.resume_after = &before;
     begin(client, &options);
+
     await_told("reset5 a0 interrupted14 reset6 a0 end6");
     await_heard("from3 from0 ack6");
     qvt_watch_close(watch);
@@ -339,6 +340,7 @@ static void caller_that_is_not_admitted_tries_again(void)
     heard[0] = told[0] = '\0';
     qvt_watch_options options = all_callbacks();
     begin(client, &options);
+
     await_told("interrupted16 interrupted7 reset5 a0 end5");
     await_heard("from0 from0 from0 ack5");
     qvt_watch_close(watch);
@@ -363,12 +365,14 @@ static void silent_tracker_is_left_and_the_watch_goes_on(void)
     qvt_watch_options options = all_callbacks();
     options.silence_ms = 1000;
     begin(client, &options);
+
     pthread_mutex_lock(&tracker.lock);
     AWAIT(strstr(told, "change6") != NULL);
     CU_ASSERT_PTR_NOT_NULL(strstr(told, "end5 interrupted14"));
     CU_ASSERT_PTR_NOT_NULL(strstr(heard, "from5"));
     pthread_mutex_unlock(&tracker.lock);
     EXPECT_COMPARE(fake_rpc_left_endpoints(), >, before);
+
     qvt_watch_close(watch);
     qvt_client_free(client);
 }
@@ -391,6 +395,7 @@ static void filters_are_sent_with_every_start(void)
     options.actor_type_prefix_count = 1;
     options.silo_id_prefixes = prefixes;
     options.silo_id_prefix_count = 1;
+
     begin(client, &options);
     await_heard("type:Order type:Cart silo:a type-prefix:x- silo-prefix:x- from0");
     qvt_watch_close(watch);
@@ -438,8 +443,10 @@ static void acknowledgement_by_hand_waits_for_the_hand(void)
     qvt_watch_options options = all_callbacks();
     options.acknowledges_by_hand = true;
     begin(client, &options);
+
     await_told("reset5 a0 end5");
     EXPECT_TEXT(heard, "from0");
+
     EXPECT_EQUAL(qvt_watch_acknowledge(watch, &applied), QVT_OK);
     await_heard("from0 ack5");
     qvt_watch_close(watch);
@@ -455,6 +462,7 @@ static void forked_child_does_not_wait_for_the_loop(void)
     qvt_watch_options options = all_callbacks();
     begin(client, &options);
     await_told("reset5 a0 end5");
+
     uv_mutex_lock(&client->loop.lock);
     pid_t child = fork();
     if (child == 0) {
@@ -463,9 +471,11 @@ static void forked_child_does_not_wait_for_the_loop(void)
         qvt_watch_close(watch);
         _exit(is_refused ? 0 : 1);
     }
+
     uv_mutex_unlock(&client->loop.lock);
     EXPECT_EQUAL(waitpid(child, &status, 0), child);
     EXPECT_EQUAL(status, 0);
+
     qvt_watch_close(watch);
     qvt_client_free(client);
 }

@@ -125,11 +125,14 @@ static void call_after_a_silence_asks_at_once(void)
     qvt_rpc_channel_options options = quick();
     options.keepalive_timeout_ms = 60000;
     start_quick(&harness, answer_whole_requests, &options);
+
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(count_pings(&harness, 1, 50), 0);
     net_timer_start(&harness.runtime->loop->timers, &current(&harness)->keepalive, 3600000);
+
     record_start(&harness, &next, &bidi_method, NULL);
     EXPECT_EQUAL(count_pings(&harness, 1, 20000), 1);
+
     qvt_rpc_client_call_cancel(next.call);
     harness_run_until(&harness, &next.ends);
     record_deinit(&record);
@@ -157,20 +160,24 @@ static void too_many_pings_doubles_the_interval(void)
     qvt_rpc_channel_options options = quick();
     options.keepalive_timeout_ms = 10000;
     start_quick(&harness, calm_down, &options);
+
     harness.server.data = other;
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(harness.channel->keepalive_ms, 10);
+
     harness.server.data = too_many;
     record_deinit(&record);
     memset(&record, 0, sizeof(record));
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_EQUAL(harness.channel->keepalive_ms, 20);
+
     harness.channel->keepalive_ms = UINT32_MAX - 5;
     record_deinit(&record);
     memset(&record, 0, sizeof(record));
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(harness.channel->keepalive_ms, UINT32_MAX);
+
     record_deinit(&record);
     harness_stop(&harness);
 }

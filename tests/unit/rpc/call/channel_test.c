@@ -196,9 +196,11 @@ static void pause_between_attempts_can_be_ended(void)
     qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
     options.backoff_first_ms = options.backoff_max_ms = 3600000;
     harness_start_with(&harness, ignore, &endpoint, 1, &options);
+
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
     record_deinit(&record);
+
     for (unsigned i = 0; i < 3; i++) {
         size_t before = harness.state_count;
         record = (struct record){0};
@@ -211,6 +213,7 @@ static void pause_between_attempts_can_be_ended(void)
         EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
         record_deinit(&record);
     }
+
     harness_stop(&harness);
 }
 
@@ -436,14 +439,17 @@ static void calls_above_the_last_id_of_a_goaway_are_tried_elsewhere(void)
     record_whole_call(&harness, &warm);
     harness.server.on_event = goaway_at_first;
     harness.server.requests = 0;
+
     for (unsigned i = 0; i < COUNT; i++) {
         record_unary(&harness, &records[i], "request", NULL);
     }
+
     for (unsigned i = 0; i < COUNT; i++) {
         harness_run_until(&harness, &records[i].ends);
         EXPECT_EQUAL(records[i].error.status, QVT_OK);
         record_deinit(&records[i]);
     }
+
     EXPECT_EQUAL(harness.server.connections, 2);
     EXPECT_EQUAL(harness.server.requests, COUNT + COUNT - 1);
     record_deinit(&warm);
@@ -504,16 +510,20 @@ static void server_that_never_sends_settings_is_given_up(void)
     qvt_rpc_channel_options options = quick;
     options.connect_timeout_ms = 30;
     harness_start(&harness, ignore, NULL);
+
     memset(&mute, 0, sizeof(mute));
     mute.on_closed = harness.server.listener.on_closed;
     EXPECT_EQUAL_FATAL(net_listener_open(&mute, qvt_rpc_runtime_loop(harness.runtime), "127.0.0.1:0", NULL), QVT_OK);
     uv_poll_stop(&mute.poll);
+
     const char *endpoint = mute.address;
     qvt_rpc_channel_close(harness.channel, NULL, NULL);
     EXPECT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, &endpoint, 1, &options, NULL), QVT_OK);
+
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
     CU_ASSERT_TRUE(strstr(record.error.message, "no answer in time") != NULL);
+
     record_deinit(&record);
     net_listener_close(&mute);
     harness_stop(&harness);
@@ -527,15 +537,18 @@ static void try_next_leaves_open_calls_on_the_old_connection(void)
     harness_start(&harness, ignore, NULL);
     record_start(&harness, &open, &bidi_method, NULL);
     harness_run_until(&harness, &harness.server.requests);
+
     qvt_rpc_channel_try_next(harness.channel);
     harness.server.on_event = answer_whole_requests;
     record_whole_call(&harness, &next);
     EXPECT_EQUAL(next.error.status, QVT_OK);
     EXPECT_EQUAL(harness.server.connections, 2);
     EXPECT_EQUAL(open.ends, 0);
+
     qvt_rpc_client_call_half_close(open.call);
     harness_run_until(&harness, &open.ends);
     EXPECT_EQUAL(open.error.status, QVT_OK);
+
     record_deinit(&open);
     record_deinit(&next);
     harness_stop(&harness);
@@ -550,18 +563,22 @@ static void try_next_leaves_an_endpoint_that_is_not_reached_yet(void)
         struct harness harness;
         struct record record = {0};
         harness_start(&harness, answer_whole_requests, NULL);
+
         const char *address = harness.server.listener.address;
         (void)snprintf(own, sizeof(own), "%s", address);
         (void)snprintf(by_name, sizeof(by_name), "localhost%s", strchr(address, ':'));
         const char *endpoints[] = {by_name, own};
         qvt_rpc_channel *only = harness.channel;
         EXPECT_EQUAL_FATAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, endpoints, 2, NULL, NULL), QVT_OK);
+
         qvt_rpc_channel_connect(harness.channel);
         harness_turn(&harness, turns);
         qvt_rpc_channel_try_next(harness.channel);
+
         record_whole_call(&harness, &record);
         EXPECT_EQUAL(record.error.status, QVT_OK);
         EXPECT_TEXT(qvt_rpc_channel_endpoint(harness.channel), own);
+
         qvt_rpc_channel_close(only, NULL, NULL);
         record_deinit(&record);
         harness_stop(&harness);

@@ -91,6 +91,7 @@ static void call_over_tls_says_so(void)
     struct harness harness;
     struct record record = {.call = NULL};
     qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
+
     certificates_init(&certificates);
     certificates_make(&certificates, &authority, &signer, NULL);
     certificates_make(&certificates, &files, &facts, &authority);
@@ -98,9 +99,11 @@ static void call_over_tls_says_so(void)
     current_answer = answer_ok;
     harness_start(&harness, answer_at_end, &options);
     harness.server.setup.tls = server_tls(&files);
+
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_TEXT(record.error.message, "");
+
     qvt_rpc_tls_unref(harness.server.setup.tls);
     harness_stop(&harness);
     record_deinit(&record);

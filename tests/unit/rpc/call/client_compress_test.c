@@ -123,6 +123,7 @@ static void requests_are_compressed_message_by_message(void)
     qvt_rpc_call_options options = QVT_RPC_CALL_OPTIONS_INIT;
     options.compress = true;
     harness_start(&harness, read_requests, NULL);
+
     record_start(&harness, &record, &bidi_method, &options);
     send_text(&record, "one");
     qvt_rpc_client_call_compress(record.call, false);
@@ -133,9 +134,11 @@ static void requests_are_compressed_message_by_message(void)
     send_text(&record, "");
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&harness, &record.ends);
+
     EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&requests), "1one0two1three1");
     EXPECT_EQUAL(record.came_compressed, 0);
+
     buf_deinit(&requests);
     record_deinit(&record);
     harness_stop(&harness);

@@ -37,15 +37,18 @@ static void unary_call_carries_message_and_metadata(void)
     options.metadata = (qvt_rpc_metadata){entries, 2};
     options.timeout_ms = 10000;
     start(&harness);
+
     record_start(&harness, &record, &echo, &options);
     EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("hello")), QVT_OK);
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&harness, &record.ends);
+
     EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&record.messages), "hello|");
     EXPECT_TEXT(record.trailing, "left=over;");
     CU_ASSERT_TRUE(strstr(record.initial, "seen=word;") != NULL);
     CU_ASSERT_TRUE(strstr(record.initial, "seen-bin=\xff\x01;") != NULL);
+
     record_deinit(&record);
     harness_stop(&harness);
 }

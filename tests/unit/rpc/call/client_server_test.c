@@ -195,6 +195,7 @@ static void channels_that_connect_at_once_do_not_disturb_each_other(void)
     start(&world);
     const char *endpoint = qvt_rpc_server_address(world.server);
     channels[0] = world.harness.channel;
+
     for (size_t i = 0; i < 3; i++) {
         if (i > 0) {
             EXPECT_EQUAL_FATAL(qvt_rpc_channel_new(&channels[i], world.harness.runtime, &endpoint, 1, NULL, NULL),
@@ -205,11 +206,13 @@ static void channels_that_connect_at_once_do_not_disturb_each_other(void)
         EXPECT_EQUAL(qvt_rpc_client_call_send(records[i].call, qvt_slice_text("\x18\x15")), QVT_OK);
         qvt_rpc_client_call_half_close(records[i].call);
     }
+
     for (size_t i = 0; i < 3; i++) {
         harness_run_until(&world.harness, &records[i].ends);
         EXPECT_EQUAL(records[i].error.status, QVT_OK);
         record_deinit(&records[i]);
     }
+
     world.harness.channel = channels[0];
     qvt_rpc_channel_close(channels[1], NULL, NULL);
     qvt_rpc_channel_close(channels[2], NULL, NULL);
@@ -262,15 +265,18 @@ static void list_of_details_becomes_a_status(void)
     struct world world;
     struct record record = {0};
     start(&world);
+
     record_start(&world.harness, &record, &refuse_method, NULL);
     EXPECT_EQUAL(qvt_rpc_client_call_send(record.call, qvt_slice_text("\x10\x01")), QVT_OK);
     qvt_rpc_client_call_half_close(record.call);
     harness_run_until(&world.harness, &record.ends);
+
     EXPECT_EQUAL(record.error.status, QVT_ABORTED);
     EXPECT_TEXT(record.error.message, "mine");
     EXPECT_TEXT(record.reason, "");
     EXPECT_EQUAL_FATAL(record.details_len, sizeof(expected) - 1);
     EXPECT_EQUAL(memcmp(record.details, expected, sizeof(expected) - 1), 0);
+
     record_deinit(&record);
     stop(&world);
 }
@@ -382,15 +388,19 @@ static void graceful_stop_sends_the_next_call_away(void)
     record_start(&world.harness, &open, &bidi_method, NULL);
     EXPECT_EQUAL(qvt_rpc_client_call_send(open.call, qvt_slice_text("hello")), QVT_OK);
     harness_run_until(&world.harness, &open.initials);
+
     qvt_rpc_server_shutdown(world.server, 10000, on_server_closed, &world);
     while (qvt_rpc_channel_get_state(world.harness.channel) == QVT_RPC_CHANNEL_READY) {
         harness_turn(&world.harness, 1);
     }
+
     record_whole_call(&world.harness, &next);
     EXPECT_EQUAL(next.error.status, QVT_UNAVAILABLE);
+
     qvt_rpc_client_call_half_close(open.call);
     harness_run_until(&world.harness, &open.ends);
     EXPECT_EQUAL(open.error.status, QVT_OK);
+
     harness_run_until(&world.harness, &world.closed);
     qvt_rpc_server_free(world.server);
     harness_stop(&world.harness);
@@ -408,16 +418,20 @@ static void call_that_has_not_left_does_not_wait_on_a_server_that_stops(void)
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
     options.max_concurrent_streams = 1;
     start_with(&world, &options);
+
     record_start(&world.harness, &open, &bidi_method, NULL);
     EXPECT_EQUAL(qvt_rpc_client_call_send(open.call, qvt_slice_text("hello")), QVT_OK);
     harness_run_until(&world.harness, &open.initials);
     record_unary(&world.harness, &next, "", NULL);
+
     qvt_rpc_server_shutdown(world.server, GRACE_MS, on_server_closed, &world);
     harness_run_until(&world.harness, &next.ends);
     EXPECT_EQUAL(next.error.status, QVT_UNAVAILABLE);
+
     qvt_rpc_client_call_half_close(open.call);
     harness_run_until(&world.harness, &open.ends);
     EXPECT_EQUAL(open.error.status, QVT_OK);
+
     harness_run_until(&world.harness, &world.closed);
     qvt_rpc_server_free(world.server);
     harness_stop(&world.harness);

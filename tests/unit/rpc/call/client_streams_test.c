@@ -195,6 +195,7 @@ static void held_call_delivers_nothing_until_resumed_and_loses_nothing(void)
     harness_start(&harness, send_three_and_end, NULL);
     record_start(&harness, &record, &bidi_method, NULL);
     harness_run_until(&harness, &record.initials);
+
     for (size_t expected = 1; expected <= 3; expected++) {
         harness_turn(&harness, 10);
         EXPECT_EQUAL(record.message_count, expected);
@@ -204,6 +205,7 @@ static void held_call_delivers_nothing_until_resumed_and_loses_nothing(void)
             EXPECT_EQUAL(record.message_count, expected);
         }
     }
+
     EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_SLICE(buf_slice(&record.messages), "one|two|three|");
     record_deinit(&record);

@@ -167,18 +167,22 @@ static void client_that_still_reads_is_not_left(void)
     size_t total = 0;
     start(&fixture, NULL);
     ask(&fixture);
+
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     agree(&fixture);
     answer(&fixture);
+
     struct net_conn *net = &LIST_ENTRY(fixture.server->conns.next, struct server_conn, node)->net;
     while (!net->discarding) {
         CU_ASSERT_FATAL(read_part(&fixture, &total));
     }
+
     net->finish_steps = STEPS;
     net->undelivered = 2 * ANSWER_BYTES;
     for (uint64_t due_ms = net->finish.due_ms; net_timer_now_ms() < due_ms + LATER_MS;) {
         turn(&fixture);
     }
+
     EXPECT_COMPARE(total + read_slowly(&fixture), >=, ANSWER_BYTES);
     stop(&fixture);
 }
@@ -222,9 +226,11 @@ static void idle_client_that_reads_nothing_is_left_soon(void)
     struct fixture fixture;
     start(&fixture, NULL);
     CU_ASSERT_TRUE(raw_client_wait(&fixture.client, qvt_rpc_runtime_loop(fixture.runtime), TYPE_WINDOW_UPDATE, 0));
+
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     const struct server_conn *conn = LIST_ENTRY(fixture.server->conns.next, struct server_conn, node);
     EXPECT_COMPARE(conn->timer.due_ms, <=, net_timer_now_ms() + SOON_MS);
+
     while (!fixture.closed) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
@@ -240,8 +246,10 @@ static void client_that_does_not_close_is_left(void)
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     agree(&fixture);
     answer(&fixture);
+
     EXPECT_COMPARE(read_slowly(&fixture), >=, ANSWER_BYTES);
     CU_ASSERT_FALSE(fixture.closed);
+
     while (!fixture.closed) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }

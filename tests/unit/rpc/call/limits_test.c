@@ -155,15 +155,18 @@ static void connections_over_the_limit_are_refused(void)
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
     options.max_connections = 1;
     start(&fixture, &options);
+
     raw_client_send_preface(&fixture.client);
     raw_client_send_request(&fixture.client, 1, "/test.A/Echo", qvt_slice_make("\0\0\0\0\2hi", 7));
     CU_ASSERT_TRUE(wait_for(&fixture, &fixture.client, TYPE_DATA, 1));
+
     for (unsigned i = 1; i <= 3; i++) {
         raw_client_connect(&second, qvt_rpc_server_address(fixture.server));
         CU_ASSERT_FALSE(wait_for(&fixture, &second, TYPE_NONE, NEVER));
         raw_client_close(&second);
         expect_count(&fixture, QVT_RPC_LIMIT_CONNECTIONS, i);
     }
+
     raw_client_send_request(&fixture.client, 3, "/test.A/Echo", qvt_slice_make("\0\0\0\0\2hi", 7));
     CU_ASSERT_TRUE(wait_for(&fixture, &fixture.client, TYPE_DATA, 3));
     EXPECT_COMPARE(fixture.lines, >=, 1);
@@ -203,19 +206,23 @@ static void oldest_connection_that_nobody_uses_is_closed(void)
     start(&fixture, &options);
     raw_client_send_preface(&fixture.client);
     expect_answer(&fixture, &fixture.client, 1);
+
     for (size_t i = 0; i < 3; i++) {
         ready(&fixture, &unused[i]);
     }
+
     CU_ASSERT_TRUE(wait_for(&fixture, &unused[0], TYPE_GOAWAY, 0));
     CU_ASSERT_TRUE(raw_client_has(&unused[0], TYPE_GOAWAY, 0, &payload));
     EXPECT_COMPARE_FATAL(payload.len, >, 8);
     EXPECT_EQUAL(memcmp(payload.data, "\0\0\0\0\0\0\0\0", 8), 0);
     CU_ASSERT_FALSE(wait_for(&fixture, &unused[0], TYPE_NONE, NEVER));
     expect_count(&fixture, QVT_RPC_LIMIT_UNUSED_CONNECTIONS, 1);
+
     expect_answer(&fixture, &fixture.client, 3);
     for (size_t i = 1; i < 3; i++) {
         expect_answer(&fixture, &unused[i], 1);
     }
+
     for (size_t i = 0; i < 3; i++) {
         raw_client_close(&unused[i]);
     }
@@ -335,17 +342,20 @@ static void without_descriptors_connections_are_refused(void)
     start(&fixture, NULL);
     raw_client_send_preface(&fixture.client);
     expect_answer(&fixture, &fixture.client, 1);
+
     EXPECT_EQUAL_FATAL(getrlimit(RLIMIT_NOFILE, &before), 0);
     int lowest = dup(0); /* the client takes it */
     EXPECT_COMPARE_FATAL(lowest, >, 0);
     close(lowest);
     const struct rlimit none = {(rlim_t)lowest + 1, before.rlim_max};
     EXPECT_EQUAL_FATAL(setrlimit(RLIMIT_NOFILE, &none), 0);
+
     for (unsigned i = 0; i < ROOM; i++) {
         raw_client_connect(&refused, qvt_rpc_server_address(fixture.server));
         CU_ASSERT_FALSE(wait_for(&fixture, &refused, TYPE_NONE, NEVER));
         raw_client_close(&refused);
     }
+
     EXPECT_EQUAL(setrlimit(RLIMIT_NOFILE, &before), 0);
     expect_answer(&fixture, &fixture.client, 3);
     stop(&fixture);
@@ -359,14 +369,17 @@ static void streams_over_the_limit_are_refused(void)
     options.max_concurrent_streams = 2;
     start(&fixture, &options);
     raw_client_send_preface(&fixture.client);
+
     for (uint32_t stream = 1; stream <= 5; stream += 2) {
         raw_client_send_headers(&fixture.client, stream, "/test.A/Hear", "application/grpc");
     }
+
     CU_ASSERT_TRUE(wait_for(&fixture, &fixture.client, TYPE_RESET, 5));
     CU_ASSERT_TRUE(raw_client_has(&fixture.client, TYPE_RESET, 5, &payload));
     EXPECT_EQUAL_FATAL(payload.len, 4);
     EXPECT_EQUAL(payload.data[3], 7);
     expect_count(&fixture, QVT_RPC_LIMIT_STREAMS, 1);
+
     /* One of the two calls ends, and there is room for another. */
     raw_client_send_frame(&fixture.client, TYPE_DATA, END_STREAM, 1, qvt_slice_make(NULL, 0));
     CU_ASSERT_TRUE(wait_for(&fixture, &fixture.client, TYPE_HEADERS, 1));
@@ -468,12 +481,14 @@ static void shorter_and_longer_options_are_taken(void)
     shorter.size = offsetof(qvt_rpc_server_options, max_header_bytes);
     shorter.max_message_bytes = 2;
     shorter.max_header_bytes = 1;
+
     start(&fixture, &shorter);
     raw_client_send_preface(&fixture.client);
     raw_client_send_request(&fixture.client, 1, "/test.A/Echo", qvt_slice_make("\0\0\0\0\3hi!", 8));
     CU_ASSERT_TRUE(wait_for(&fixture, &fixture.client, TYPE_HEADERS, 1));
     expect_count(&fixture, QVT_RPC_LIMIT_MESSAGE_BYTES, 1);
     stop(&fixture);
+
     longer.known.size = sizeof(longer);
     start(&fixture, &longer.known);
     raw_client_send_preface(&fixture.client);

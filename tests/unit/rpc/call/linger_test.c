@@ -115,12 +115,15 @@ static void long_refused_request_is_reset_before_its_time(void)
     bool is_early;
     unsigned tries = 0;
     uint64_t before;
+
     do {
         struct fixture fixture;
         start(&fixture);
         before = uv_hrtime();
+
         raw_client_send_headers(&fixture.client, 1, "/test.A/Echo", "text/plain");
         CU_ASSERT_TRUE(wait_for(&fixture, TYPE_DATA, 1));
+
         is_early = false;
         for (int i = 0; i < CHUNKS; i++) {
             is_early = is_early || has(&fixture, TYPE_RESET, 1);
@@ -129,6 +132,7 @@ static void long_refused_request_is_reset_before_its_time(void)
         CU_ASSERT_TRUE(wait_for(&fixture, TYPE_RESET, 1));
         stop(&fixture);
     } while (was_slow(before, &tries));
+
     CU_ASSERT_FALSE(is_early);
     EXPECT_COMPARE(tries, <, TRIES);
 }

@@ -132,11 +132,13 @@ static void methods_are_found_by_path(void)
     static qvt_rpc_method added[COUNT];
     struct server_methods methods = {.last = NULL};
     CU_ASSERT_PTR_NULL(server_methods_find(&methods, qvt_slice_text("/a/B")));
+
     for (int i = 0; i < COUNT; i++) {
         snprintf(paths[i], sizeof(paths[i]), "/test.A/Method%d", i);
         added[i] = (qvt_rpc_method){.path = paths[i]};
         EXPECT_EQUAL(server_methods_add(&methods, &added[i], &echo_handler, NULL), QVT_OK);
     }
+
     for (int i = 0; i < COUNT; i++) {
         for (int again = 0; again < 2; again++) {
             const struct server_method *found = server_methods_find(&methods, qvt_slice_text(paths[i]));
@@ -144,6 +146,7 @@ static void methods_are_found_by_path(void)
             CU_ASSERT_PTR_EQUAL(found->method, &added[i]);
         }
     }
+
     CU_ASSERT_PTR_NULL(server_methods_find(&methods, qvt_slice_text("/test.A/Method")));
     CU_ASSERT_PTR_NULL(server_methods_find(&methods, qvt_slice_text("")));
     server_methods_deinit(&methods);
@@ -175,13 +178,16 @@ static void answers_are_compressed_on_request(void)
     qvt_slice data = {NULL, 0};
     start(&fixture);
     listen_and_connect(&fixture);
+
     raw_client_send_request(&fixture.client, 1, "/test.A/Wait", qvt_slice_make("\0\0\0\0\2hi", 7));
     while (fixture.waiting == NULL) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
+
     qvt_slice parts[] = {qvt_slice_text("hel"), qvt_slice_text("lo")};
     qvt_rpc_server_call_compress(fixture.waiting, true);
     qvt_rpc_unary_reply(qvt_rpc_server_call_unary(fixture.waiting), parts, 2);
+
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_DATA, 1));
     CU_ASSERT_TRUE(raw_client_has(&fixture.client, TYPE_DATA, 1, &data));
     EXPECT_COMPARE_FATAL(data.len, >, FRAME_PREFIX_LEN);
@@ -190,6 +196,7 @@ static void answers_are_compressed_on_request(void)
     qvt_slice packed = qvt_slice_make(data.data + FRAME_PREFIX_LEN, data.len - FRAME_PREFIX_LEN);
     EXPECT_EQUAL(gzip_inflate(&back, packed, 100), QVT_OK);
     EXPECT_SLICE(buf_slice(&back), "hello");
+
     buf_deinit(&back);
     raw_client_close(&fixture.client);
     stop(&fixture, 3600000);
@@ -201,9 +208,11 @@ static void late_answer_is_sent(void)
     struct fixture fixture;
     start(&fixture);
     listen_and_connect(&fixture);
+
     raw_client_send_request(&fixture.client, 1, "/test.A/Wait", qvt_slice_make("\0\0\0\0\2hi", 7));
     raw_client_send_request(&fixture.client, 3, "/test.A/Echo", qvt_slice_make("\0\0\0\0\2hi", 7));
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_DATA, 3));
+
     CU_ASSERT_PTR_NOT_NULL_FATAL(fixture.waiting);
     EXPECT_EQUAL(strncmp(qvt_rpc_server_call_peer(fixture.waiting), "127.0.0.1:", 10), 0);
     EXPECT_COMPARE(qvt_rpc_server_call_time_left_ms(fixture.waiting), >, 50000);
@@ -211,9 +220,11 @@ static void late_answer_is_sent(void)
     EXPECT_SLICE(qvt_rpc_metadata_find(qvt_rpc_server_call_metadata(fixture.waiting), "x-raw-bin"), "abc");
     CU_ASSERT_PTR_NOT_NULL(qvt_rpc_server_call_alloc(fixture.waiting, 1000));
     CU_ASSERT_PTR_NULL(qvt_rpc_server_call_alloc(fixture.waiting, (16u << 20) + 1));
+
     qvt_slice answer = qvt_slice_text("late");
     qvt_rpc_unary_reply(qvt_rpc_server_call_unary(fixture.waiting), &answer, 1);
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_DATA, 1));
+
     raw_client_close(&fixture.client);
     stop(&fixture, 3600000);
     finish(&fixture);
@@ -225,18 +236,22 @@ static void call_outlives_its_connection_until_it_is_finished(void)
     struct fixture fixture;
     start(&fixture);
     listen_and_connect(&fixture);
+
     raw_client_send_request(&fixture.client, 1, "/test.A/Wait", qvt_slice_make("\0\0\0\0\2hi", 7));
     while (fixture.waiting == NULL) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
+
     raw_client_close(&fixture.client);
     while (fixture.cancels == 0) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
+
     qvt_rpc_server_shutdown(fixture.server, 10, on_closed, &fixture);
     qvt_rpc_runtime_run(fixture.runtime);
     EXPECT_EQUAL(fixture.closes, 0);
     EXPECT_EQUAL(strncmp(qvt_rpc_server_call_peer(fixture.waiting), "127.0.0.1:", 10), 0);
+
     qvt_slice part = qvt_slice_text("nowhere");
     EXPECT_EQUAL(qvt_rpc_server_call_send(fixture.waiting, &part, 1), QVT_CANCELLED);
     qvt_rpc_server_call_finish(fixture.waiting, NULL);
@@ -275,16 +290,20 @@ static void what_was_held_of_a_call_without_client_is_not_delivered(void)
     start(&fixture);
     EXPECT_EQUAL(qvt_rpc_server_add_method(fixture.server, &METHOD, &HANDLER, &fixture), QVT_OK);
     listen_and_connect(&fixture);
+
     raw_client_send_request(&fixture.client, 1, "/test.A/Hold", qvt_slice_make("\0\0\0\0\2hi\0\0\0\0\2yo", 14));
     while (fixture.waiting == NULL) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
+
     raw_client_close(&fixture.client);
     while (fixture.cancels == 0) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
+
     qvt_rpc_server_call_resume(fixture.waiting);
     EXPECT_EQUAL(fixture.late, 0);
+
     qvt_rpc_server_call_finish(fixture.waiting, NULL);
     stop(&fixture, 3600000);
     finish(&fixture);
@@ -344,24 +363,29 @@ static void end_of_every_call_is_told_once(void)
     struct ends ends;
     const qvt_slice hi = qvt_slice_make("\0\0\0\0\2hi", 7);
     start_told(&fixture, &ends);
+
     ask(&fixture, 1, "/test.A/Echo", hi, &ends);
     EXPECT_EQUAL(ends.last.status, QVT_OK);
     CU_ASSERT_PTR_EQUAL(ends.last.method, &echo_method);
     CU_ASSERT(ends.last.served);
     EXPECT_COMPARE(ends.last.took_us, <, 10000000);
     EXPECT_EQUAL(ends.last_id, 1);
+
     ask(&fixture, 3, "/test.A/Sing", hi, &ends);
     EXPECT_EQUAL(ends.last.status, QVT_UNIMPLEMENTED);
     CU_ASSERT_PTR_NULL(ends.last.method);
     CU_ASSERT_FALSE(ends.last.served);
     EXPECT_EQUAL(ends.last.took_us, UINT64_MAX);
     EXPECT_EQUAL(ends.last_id, 2);
+
     ask(&fixture, 5, "/test.A/Quick", hi, &ends);
     EXPECT_EQUAL(ends.last.status, QVT_OK);
     EXPECT_EQUAL(ends.last.took_us, UINT64_MAX);
+
     ask(&fixture, 7, "/test.A/Quick", qvt_slice_make("\0\0\0\0\3you", 8), &ends);
     EXPECT_EQUAL(ends.last.status, QVT_OK);
     EXPECT_COMPARE(ends.last.took_us, <, 10000000);
+
     raw_client_send_request(&fixture.client, 9, "/test.A/Wait", hi);
     while (fixture.waiting == NULL) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
@@ -373,6 +397,7 @@ static void end_of_every_call_is_told_once(void)
     EXPECT_EQUAL(ends.last.status, QVT_CANCELLED);
     CU_ASSERT(ends.last.served);
     EXPECT_EQUAL(ends.last.took_us, UINT64_MAX);
+
     qvt_rpc_server_call_finish(fixture.waiting, NULL);
     EXPECT_EQUAL(ends.count, 5);
     stop(&fixture, 3600000);
@@ -426,21 +451,26 @@ static void headers_are_judged_before_the_handler(void)
     options.on_headers = judge;
     options.on_call_end = gate_ended;
     options.data = &gate;
+
     EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&fixture.runtime, NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&fixture.server, fixture.runtime, &options), QVT_OK);
     EXPECT_EQUAL(qvt_rpc_server_add_method(fixture.server, &echo_method, &HANDLER, &gate), QVT_OK);
     EXPECT_EQUAL(qvt_rpc_server_add_method(fixture.server, &wait_method, &HANDLER, &gate), QVT_OK);
     listen_and_connect(&fixture);
+
     ask(&fixture, 1, "/test.A/Echo", hi, &gate.ends);
     CU_ASSERT_TRUE(gate.asked == 1 && gate.served == 1 && gate.caller == 7 && gate.method == &echo_method);
     EXPECT_EQUAL(gate.ends.last.status, QVT_OK);
+
     ask(&fixture, 3, "/test.A/Wait", hi, &gate.ends);
     CU_ASSERT_TRUE(gate.asked == 2 && gate.served == 1 && gate.method == &wait_method);
     EXPECT_EQUAL(gate.ends.last.status, QVT_PERMISSION_DENIED);
     CU_ASSERT_FALSE(gate.ends.last.served);
+
     ask(&fixture, 5, "/test.A/Sing", hi, &gate.ends);
     EXPECT_EQUAL(gate.asked, 2);
     EXPECT_EQUAL(gate.ends.last.status, QVT_UNIMPLEMENTED);
+
     raw_client_close(&fixture.client);
     stop(&fixture, 3600000);
     finish(&fixture);
@@ -457,15 +487,18 @@ static void metadata_has_its_time(void)
     while (fixture.waiting == NULL) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
+
     EXPECT_EQUAL(qvt_rpc_server_call_add_initial(fixture.waiting, &bad), QVT_INVALID_ARGUMENT);
     EXPECT_EQUAL(qvt_rpc_server_call_add_initial(fixture.waiting, &good), QVT_OK);
     EXPECT_EQUAL(qvt_rpc_server_call_send_initial(fixture.waiting), QVT_OK);
     EXPECT_EQUAL(qvt_rpc_server_call_send_initial(fixture.waiting), QVT_OK);
     EXPECT_EQUAL(qvt_rpc_server_call_add_initial(fixture.waiting, &good), QVT_FAILED_PRECONDITION);
+
     for (int i = 0; i < 64; i++) {
         EXPECT_EQUAL(qvt_rpc_server_call_add_trailing(fixture.waiting, &good), QVT_OK);
     }
     EXPECT_EQUAL(qvt_rpc_server_call_add_trailing(fixture.waiting, &good), QVT_INVALID_ARGUMENT);
+
     CU_ASSERT_TRUE(wait_for(&fixture, TYPE_HEADERS, 1));
     qvt_rpc_server_call_finish(fixture.waiting, NULL);
     raw_client_close(&fixture.client);

@@ -213,14 +213,17 @@ static void long_messages_arrive_whole(void)
     for (size_t i = 0; i < LONG_MESSAGE; i++) {
         message[i] = (char)(i * 31 + (i >> 8));
     }
+
     world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_OFF);
     qvt_rpc_channel *channel = connect_with(&world, &world.authority, NULL, NULL);
     EXPECT_EQUAL_FATAL(qvt_rpc_call_blocking(world.runtime, channel, &echo_method,
                                              qvt_slice_make(message, LONG_MESSAGE), NULL, &response, NULL),
                        QVT_OK);
+
     qvt_slice got = qvt_blob_slice(response);
     EXPECT_EQUAL(got.len, LONG_MESSAGE);
     CU_ASSERT(memcmp(got.data, message, LONG_MESSAGE) == 0);
+
     qvt_blob_unref(response);
     free(message);
     qvt_rpc_channel_close_blocking(world.runtime, channel);
@@ -396,16 +399,19 @@ static void names_live_as_long_as_the_call(void)
     qvt_rpc_client_call *call = NULL;
     world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_REQUIRE);
     qvt_rpc_channel *channel = connect_with(&world, &world.authority, &world.client_files, NULL);
+
     EXPECT_EQUAL_FATAL(
         qvt_rpc_client_call_unary(&call, channel, &late_method, qvt_slice_text(""), NULL, &callbacks, &late), QVT_OK);
     uv_loop_t *loop = qvt_rpc_runtime_loop(world.runtime);
     while (world.late == NULL) {
         uv_run(loop, UV_RUN_ONCE);
     }
+
     qvt_rpc_channel_close_blocking(world.runtime, channel);
     while (counters(&world).connections_open > 0) {
         uv_run(loop, UV_RUN_ONCE);
     }
+
     EXPECT_EQUAL(late.ends, 1);
     EXPECT_TEXT(qvt_rpc_server_call_peer_names(world.late)->common_name, "orders");
     qvt_rpc_server_call_finish(world.late, NULL);
@@ -442,22 +448,26 @@ static void last_answer_of_a_stopped_server_arrives_whole(void)
     QVT_ASSERT(answer.data != NULL);
     world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_OFF);
     qvt_rpc_channel *channel = connect_with(&world, &world.authority, NULL, NULL);
+
     EXPECT_EQUAL_FATAL(
         qvt_rpc_client_call_unary(&call, channel, &late_method, qvt_slice_text(""), NULL, &callbacks, &late), QVT_OK);
     uv_loop_t *loop = qvt_rpc_runtime_loop(world.runtime);
     while (world.late == NULL) {
         uv_run(loop, UV_RUN_ONCE);
     }
+
     narrow_client(&world);
     qvt_rpc_server_shutdown(world.server, 3600000, on_closed, &world.closed);
     for (int i = 0; i < 20; i++) {
         uv_run(loop, UV_RUN_NOWAIT);
     }
+
     qvt_rpc_unary_reply(qvt_rpc_server_call_unary(world.late), &answer, 1);
     while (late.ends == 0 || world.closed == 0) {
         uv_run(loop, UV_RUN_ONCE);
     }
     EXPECT_EQUAL(late.message_len, ANSWER_BYTES);
+
     qvt_rpc_channel_close_blocking(world.runtime, channel);
     union {
         const uint8_t *given;
@@ -521,6 +531,7 @@ static void bad_files_are_named(void)
     certificates_make(&certificates, &one, &facts, NULL);
     certificates_make(&certificates, &two, &facts, NULL);
     certificates_write(&certificates, rubbish, "no certificate\n");
+
     const struct {
         qvt_rpc_tls_server_options options;
         const char *format;
@@ -572,6 +583,7 @@ static void bad_files_are_named(void)
          "",
          ""},
     };
+
     FOR_EACH_ROW(i, cases) {
         const char *format = cases[i].format;
         const char *hole = strstr(format, "%s");
@@ -581,9 +593,11 @@ static void bad_files_are_named(void)
         int middle_len = (int)(last == NULL ? strlen(middle) : (size_t)(last - middle));
         (void)snprintf(expected, sizeof(expected), "%.*s%s%.*s%s", head, format, cases[i].first, middle_len, middle,
                        cases[i].second);
+
         EXPECT_EQUAL(qvt_rpc_tls_new_server(&tls, &cases[i].options, &error), QVT_INVALID_ARGUMENT);
         EXPECT_TEXT(error.message, expected);
     }
+
     CU_ASSERT_PTR_NULL(tls);
     certificates_deinit(&certificates);
 }

@@ -217,13 +217,16 @@ static void client_that_does_not_read_is_not_read_either(void)
     start(&fixture, ANSWER_BYTES);
     EXPECT_EQUAL(setsockopt(fixture.client.fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof(small)), 0);
     open_windows(&fixture);
+
     uint32_t stream = block(&fixture);
     raw_client_send_headers(&fixture.client, stream, "/test.A/Get", "application/grpc");
     raw_client_send_frame(&fixture.client, TYPE_RESET, 0, stream, qvt_slice_make("\0\0\0\x8", 4));
+
     const uint8_t data[] = {0, 0, 1, 0, 0, 0, 0, (uint8_t)(stream >> 8), (uint8_t)stream, 'x'};
     qvt_slice frame = qvt_slice_make(data, sizeof(data));
     size_t sent = flood(&fixture, frame, MOST);
     EXPECT_COMPARE(sent, <, MOST);
+
     end_flood(&fixture, frame, sent);
     unsigned calls = fixture.calls;
     raw_client_send_request(&fixture.client, stream + 2, "/test.A/Get", qvt_slice_make("\0\0\0\0\0", 5));

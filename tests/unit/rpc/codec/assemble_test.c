@@ -188,6 +188,7 @@ static void defaults_stay_and_what_is_there_is_noted(void)
     put_uint(&wire, 8, 0);
     put_text(&wire, 12, "one");
     put_uint(&wire, 13, 5);
+
     EXPECT_EQUAL_FATAL(assemble_old(&old, &wire, &block, &error), QVT_OK);
     EXPECT_TEXT(old->kind, "plain");
     EXPECT_TEXT(old->text, "fallback");
@@ -198,6 +199,7 @@ static void defaults_stay_and_what_is_there_is_noted(void)
     CU_ASSERT(old->has_flag && !old->flag);
     EXPECT_EQUAL(old->either_case, QVT__FIXTURE__OLD__EITHER_TWO);
     EXPECT_EQUAL(old->two, 5);
+
     free(block);
 }
 

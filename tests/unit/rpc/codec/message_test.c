@@ -70,6 +70,7 @@ static void decoded_message_has_the_values_of_every_field(void)
     struct buf wire = BUF_INIT;
     fake_init(&fake, 1 << 20);
     put_everything(&wire);
+
     Qvt__Fixture__Everything *all = decode(&fake, &wire);
     EXPECT_EQUAL(all->f_uint32, UINT32_MAX);
     EXPECT_EQUAL(all->f_color, 99);
@@ -82,6 +83,7 @@ static void decoded_message_has_the_values_of_every_field(void)
     EXPECT_TEXT(all->labels[0]->value, "red");
     EXPECT_EQUAL(all->choice_case, QVT__FIXTURE__EVERYTHING__CHOICE_LEAF_CHOICE);
     EXPECT_EQUAL(all->base.n_unknown_fields, 4);
+
     buf_deinit(&wire);
     fake_deinit(&fake);
 }

@@ -173,6 +173,7 @@ static void known_field_of_another_wire_type_is_refused(void)
     } wrong[] = {{1, VARINT},  {3, FIXED64},  {9, VARINT},   {13, FIXED32},
                  {14, VARINT}, {17, FIXED32}, {20, FIXED64}, {25, VARINT}};
     static const uint8_t value[8] = {1, 1, 1, 1, 1, 1, 1, 1};
+
     FOR_EACH_ROW(i, wrong) {
         struct buf wire = BUF_INIT;
         put_tag(&wire, wrong[i].number, wrong[i].wire_type);
@@ -204,6 +205,7 @@ static void broken_wire_syntax_is_refused(void)
         {"\xaa\x01\x03\x01\x02\x03", 6},                          /* packed fixed32 of 3 bytes */
         {"\xa2\x01\x02\x01\x80", 5},                              /* packed varint cut */
     };
+
     FOR_EACH_ROW(i, broken) {
         struct buf wire = BUF_INIT;
         EXPECT_EQUAL(buf_append(&wire, broken[i].bytes, broken[i].len), QVT_OK);

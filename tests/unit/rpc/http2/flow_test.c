@@ -74,16 +74,19 @@ static void blobs_are_sent_from_where_they_are(void)
     start(&pair);
     OK(qvt_blob_new(&blob, 20000, &bytes));
     memset(bytes, 'b', 20000);
+
     OK(pair_open(&pair, 0));
     OK(http2_stream_send_blob(&pair.client.streams[0], blob));
     qvt_blob_unref(blob);
     OK(pair_collect(&pair, &pair.client, &sent));
+
     EXPECT_EQUAL(http2_session_queued(pair.client.session), 0);
     size_t found = 0;
     for (size_t i = 0; i < sent.len; i++) {
         found += sent.data[i] == 'b' ? 1 : 0;
     }
     EXPECT_COMPARE(found, >=, 20000);
+
     buf_deinit(&sent);
     pair_deinit(&pair);
 }
@@ -131,12 +134,14 @@ static void end_passes_a_closed_window(void)
     OK(pair_open(&pair, 0));
     OK(http2_stream_end(&pair.client.streams[0]));
     OK(pair_run(&pair));
+
     struct http2_stream *stream = &pair.server.streams[0];
     OK(pair_respond(stream, false));
     OK(pair_send(stream, 200000));
     OK(http2_stream_end(stream));
     OK(pair_run(&pair));
     CU_ASSERT_PTR_NOT_NULL(stream->session);
+
     http2_stream_drop(stream);
     OK(http2_stream_end(stream));
     OK(pair_run(&pair));
@@ -156,11 +161,13 @@ static void headers_of_many_frames_arrive_whole(void)
         {qvt_slice_text(":status"), qvt_slice_text("200"), true},
         {qvt_slice_text("long"), qvt_slice_text(value), true},
     };
+
     for (size_t i = 0; i < 4; i++) {
         OK(pair_open(&pair, i));
         OK(http2_stream_end(&pair.client.streams[i]));
     }
     OK(pair_run(&pair));
+
     for (size_t i = 0; i < 4; i++) {
         OK(http2_stream_respond(&pair.server.streams[i], fields, 2, false));
         OK(pair_send(&pair.server.streams[i], 3));
@@ -168,6 +175,7 @@ static void headers_of_many_frames_arrive_whole(void)
     }
     pair.step = 1000;
     OK(pair_run(&pair));
+
     const char *log = pair_log(&pair.client);
     for (size_t i = 0; i < 4; i++) {
         log = strstr(log, ":status=200 headers-too-large");
@@ -185,11 +193,13 @@ static void long_trailers_fit_behind_data_that_fill_the_batch(void)
     struct pair pair;
     memset(trailer, 't', sizeof(trailer) - 1);
     start(&pair);
+
     for (size_t i = 0; i < 2; i++) {
         OK(pair_open(&pair, i));
         OK(http2_stream_end(&pair.client.streams[i]));
     }
     OK(pair_run(&pair));
+
     pair.server.long_trailer = trailer;
     OK(pair_respond(&pair.server.streams[0], false));
     OK(pair_send(&pair.server.streams[0], 1000));
@@ -197,6 +207,7 @@ static void long_trailers_fit_behind_data_that_fill_the_batch(void)
     OK(pair_send(&pair.server.streams[1], WINDOW - 5));
     OK(http2_stream_end(&pair.server.streams[1]));
     OK(pair_run(&pair));
+
     CU_ASSERT_PTR_NULL(pair.server.streams[1].session);
     EXPECT_EQUAL(http2_session_queued(pair.server.session), 0);
     pair_deinit(&pair);

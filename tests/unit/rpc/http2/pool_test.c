@@ -107,17 +107,20 @@ static void random_use_never_mixes_blocks(void)
     size_t sizes[BLOCKS] = {0};
     struct http2_pool pool;
     http2_pool_init(&pool);
+
     for (int step = 0; step < STEPS; step++) {
         size_t i = entropy_u64(&entropy) % BLOCKS;
         for (size_t j = 0; j < sizes[i]; j++) {
             EXPECT_EQUAL_FATAL(blocks[i][j], (uint8_t)i);
         }
+
         sizes[i] = entropy_u64(&entropy) % 700;
         http2_pool_free(blocks[i], &pool);
         blocks[i] = http2_pool_malloc(sizes[i], &pool);
         CU_ASSERT_PTR_NOT_NULL_FATAL(blocks[i]);
         memset(blocks[i], (int)i, sizes[i]);
     }
+
     for (size_t i = 0; i < BLOCKS; i++) {
         http2_pool_free(blocks[i], &pool);
     }

@@ -69,11 +69,13 @@ static void parts_of_blobs_are_shared_in_their_places(void)
     qvt_slice inner = qvt_slice_make(qvt_blob_slice(blob).data + 1, 6);
     const qvt_blob_part parts[] = {{qvt_slice_text("a"), NULL}, {inner, blob}, {{NULL, 0}, blob},
                                    {{NULL, 0}, NULL},           {inner, blob}, {qvt_slice_text("z"), NULL}};
+
     for (size_t i = 0; i < ROUNDS; i++) {
         EXPECT_EQUAL(http2_queue_add_parts(&queue, parts, sizeof(parts) / sizeof(parts[0])), QVT_OK);
     }
     qvt_blob_unref(blob);
     EXPECT_EQUAL(queue.size, ROUNDS * 19);
+
     while (queue.size > 0) {
         take(&queue, queue.size < 4 ? queue.size : 4, &all);
     }
@@ -81,6 +83,7 @@ static void parts_of_blobs_are_shared_in_their_places(void)
     for (size_t i = 0; i < ROUNDS; i++) {
         EXPECT_EQUAL(memcmp(all.data + i * 19, "\0\0\0\0\16asharedsharedz", 19), 0);
     }
+
     buf_deinit(&all);
     http2_queue_deinit(&queue);
 }
@@ -107,6 +110,7 @@ static void random_use_gives_the_bytes_in_order(void)
     struct http2_queue queue = HTTP2_QUEUE_INIT;
     struct buf expected = BUF_INIT;
     struct buf all = BUF_INIT;
+
     for (uint32_t step = 0; step < 5000; step++) {
         uint8_t bytes[64];
         size_t len = entropy_u64(&entropy) % sizeof(bytes);
@@ -124,9 +128,11 @@ static void random_use_gives_the_bytes_in_order(void)
         }
         EXPECT_EQUAL(buf_append(&expected, bytes, len), QVT_OK);
     }
+
     take(&queue, queue.size < 16384 ? queue.size : 16384, &all);
     CU_ASSERT_TRUE(qvt_slice_starts_with(buf_slice(&expected), buf_slice(&all)));
     EXPECT_EQUAL(expected.len - all.len, queue.size);
+
     buf_deinit(&expected);
     buf_deinit(&all);
     http2_queue_deinit(&queue);
@@ -136,6 +142,7 @@ static void failing_allocation_leaves_the_queue_as_it_was(void)
 {
     qvt_blob *blob = NULL;
     EXPECT_EQUAL_FATAL(qvt_blob_copy(&blob, qvt_slice_text("shared")), QVT_OK);
+
     for (unsigned long nth = 1; nth <= 2; nth++) {
         struct http2_queue queue = HTTP2_QUEUE_INIT;
         qvt_slice part = qvt_slice_text("own");
@@ -143,12 +150,14 @@ static void failing_allocation_leaves_the_queue_as_it_was(void)
         EXPECT_EQUAL(http2_queue_add_message(&queue, &part, 1), QVT_NO_MEMORY);
         EXPECT_EQUAL(queue.size, 0);
         http2_queue_deinit(&queue);
+
         const qvt_blob_part whole = {qvt_blob_slice(blob), blob};
         alloc_fail_at(nth);
         EXPECT_EQUAL(http2_queue_add_parts(&queue, &whole, 1), QVT_NO_MEMORY);
         EXPECT_EQUAL(queue.size, 0);
         http2_queue_deinit(&queue);
     }
+
     struct http2_queue queue = HTTP2_QUEUE_INIT;
     alloc_fail_at(1);
     EXPECT_EQUAL(http2_queue_add_blob(&queue, blob), QVT_NO_MEMORY);

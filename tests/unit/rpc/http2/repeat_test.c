@@ -148,6 +148,7 @@ static void headers_that_repeat_are_told_each_time(void)
     struct buf bytes = BUF_INIT;
     start(&server);
     add_preface(&bytes);
+
     for (int32_t id = 1; id <= 9; id += 2) {
         add_request(&bytes, id, qvt_slice_text(PSEUDO "\x0f\x0d\x01\x35"), "12345");
         OK(receive(&server, buf_slice(&bytes), SIZE_MAX));
@@ -159,6 +160,7 @@ static void headers_that_repeat_are_told_each_time(void)
                        id, id, id, id, id, id, id);
         EXPECT_TEXT(take_log(&server), expected);
     }
+
     EXPECT_EQUAL(server.session->repeat.state, HTTP2_REPEAT_KNOWN);
     buf_deinit(&bytes);
     stop(&server);
@@ -173,6 +175,7 @@ static void known_headers_are_forgotten_when_the_table_changes(void)
     struct buf bytes = BUF_INIT;
     start(&server);
     add_preface(&bytes);
+
     add_request(&bytes, 1, one, "");
     for (int32_t id = 3; id <= 9; id += 2) {
         add_request(&bytes, id, entry_62, "");
@@ -180,11 +183,13 @@ static void known_headers_are_forgotten_when_the_table_changes(void)
     OK(receive(&server, buf_slice(&bytes), SIZE_MAX));
     EXPECT_EQUAL(server.session->repeat.state, HTTP2_REPEAT_KNOWN);
     CU_ASSERT_PTR_NOT_NULL(strstr(take_log(&server), "\n9 x=one\n"));
+
     buf_clear(&bytes);
     add_request(&bytes, 11, two, "");
     add_request(&bytes, 13, entry_62, "");
     OK(receive(&server, buf_slice(&bytes), SIZE_MAX));
     CU_ASSERT_PTR_NOT_NULL(strstr(take_log(&server), "\n13 x=two\n"));
+
     buf_deinit(&bytes);
     stop(&server);
 }

@@ -96,16 +96,19 @@ static void client_may_end_after_the_answer(void)
         struct pair pair;
         start(&pair);
         pair.step = steps[i];
+
         OK(pair_open(&pair, 0));
         OK(pair_send(&pair.client.streams[0], 1));
         OK(pair_run(&pair));
         OK(pair_respond(&pair.server.streams[0], true));
         OK(pair_run(&pair));
         (void)pair_log(&pair.server);
+
         OK(http2_stream_end(&pair.client.streams[0]));
         OK(pair_run(&pair));
         EXPECT_TEXT(pair_log(&pair.server), "end close:0");
         CU_ASSERT_FALSE(http2_session_is_done(pair.server.session));
+
         OK(pair_open(&pair, 1));
         OK(pair_run(&pair));
         EXPECT_TEXT(pair_log(&pair.server), "request " REQUEST_FIELDS " headers");
@@ -286,6 +289,7 @@ static void every_failing_allocation_ends_cleanly(void)
 {
     unsigned long nth = 1;
     bool failed = true;
+
     while (failed) {
         struct pair pair;
         alloc_fail_at(nth++);
@@ -298,11 +302,13 @@ static void every_failing_allocation_ends_cleanly(void)
             (status = http2_stream_end(&pair.client.streams[0])) == QVT_OK) {
             status = pair_run(&pair);
         }
+
         failed = alloc_failed();
         alloc_fail_at(0);
         CU_ASSERT_TRUE(status == QVT_OK || (failed && status == QVT_NO_MEMORY));
         pair_deinit(&pair);
     }
+
     EXPECT_COMPARE(nth, >, 30);
 }
 

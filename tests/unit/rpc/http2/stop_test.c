@@ -123,13 +123,16 @@ static void streams_above_the_last_id_did_not_start(void)
     OK(pair_run(&pair));
     EXPECT_EQUAL(pair.server.stream_count, 4);
     (void)pair_log(&pair.client);
+
     OK(http2_session_goaway(pair.server.session, HTTP2_NO_ERROR, qvt_slice_text("")));
     OK(pair_run(&pair));
+
     for (size_t i = 0; i < 4; i++) {
         OK(pair_respond(&pair.server.streams[i], true));
         http2_stream_reset_when_sent(&pair.server.streams[i], HTTP2_NO_ERROR);
     }
     OK(pair_run(&pair));
+
     EXPECT_EQUAL(pair_open_streams(&pair.client), 0);
     const char *log = pair_log(&pair.client);
     CU_ASSERT_PTR_NOT_NULL(strstr(log, "close:7 close:7"));

@@ -85,6 +85,7 @@ static void many_addresses_come_and_go(void)
     static struct net_address_counts addresses;
     static struct net_address_count *counts[COUNT];
     struct sockaddr_storage peer = address("[2001:db8::1]:1");
+
     for (size_t i = 0; i < COUNT; i++) {
         uint8_t *bytes = ((struct sockaddr_in6 *)&peer)->sin6_addr.s6_addr;
         bytes[6] = (uint8_t)(i >> 8);
@@ -93,6 +94,7 @@ static void many_addresses_come_and_go(void)
         struct net_address_count *again = NULL;
         EXPECT_EQUAL(net_address_counts_acquire(&addresses, &peer, 1, &again), QVT_RESOURCE_EXHAUSTED);
     }
+
     for (size_t i = 0; i < COUNT; i++) {
         net_address_counts_release(&addresses, counts[i * 7 % COUNT]);
     }

@@ -37,6 +37,7 @@ static void anything_else_is_refused(void)
                                "1.2.3:4",
                                "[::1]7070",
                                "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa:1"};
+
     FOR_EACH_ROW(i, bad) {
         suite_label_row(bad[i]);
         struct sockaddr_storage address;

@@ -327,16 +327,19 @@ static void listener_pauses_while_no_descriptor_is_free(void)
     struct rlimit before;
     start(&fixture);
     connect_to(&fixture, fixture.listener.address);
+
     EXPECT_EQUAL_FATAL(getrlimit(RLIMIT_NOFILE, &before), 0);
     int lowest = fixture.listener.spare_fd;
     close(lowest);
     fixture.listener.spare_fd = -1;
     const struct rlimit none = {(rlim_t)lowest, before.rlim_max};
     EXPECT_EQUAL_FATAL(setrlimit(RLIMIT_NOFILE, &none), 0);
+
     for (int i = 0; i < TURNS_MAX && uv_is_active((uv_handle_t *)&fixture.listener.poll); i++) {
         uv_run(&fixture.uv, UV_RUN_NOWAIT);
     }
     CU_ASSERT_FALSE(uv_is_active((uv_handle_t *)&fixture.listener.poll));
+
     EXPECT_EQUAL(setrlimit(RLIMIT_NOFILE, &before), 0);
     while (fixture.settings < 2) {
         uv_run(&fixture.uv, UV_RUN_ONCE);
@@ -405,14 +408,17 @@ static void tls_records_that_have_come_are_read_although_nothing_can_be_sent(voi
     while (fixture.request_count == 0) {
         uv_run(&fixture.uv, UV_RUN_ONCE);
     }
+
     EXPECT_EQUAL(http2_stream_respond(&fixture.requests[0], &status, 1, false), QVT_OK);
     for (int i = 0; i < PIECES; i++) {
         EXPECT_EQUAL(http2_stream_send_bytes(&fixture.requests[0], qvt_slice_make(piece, PIECE)), QVT_OK);
         net_conn_flush(&fixture.server);
     }
+
     fixture.ping_on_data = true;
     EXPECT_EQUAL(shutdown(fixture.client.fd, SHUT_WR), 0);
     finish(&fixture, 2);
+
     EXPECT_EQUAL(fixture.received, PIECE * PIECES);
     qvt_rpc_tls_unref(fixture.server_setup.tls);
     qvt_rpc_tls_unref(fixture.client_setup.tls);

@@ -71,6 +71,7 @@ static void stopped_timers_do_not_fire(void)
     for (size_t i = 0; i < COUNT; i++) {
         net_timer_start(&fixture.timers, &fixture.many[i], entropy_u64(&entropy) % 20);
     }
+
     for (size_t i = 0; i < COUNT; i++) {
         if (entropy_u64(&entropy) % 2 == 0) {
             stopped++;
@@ -79,6 +80,7 @@ static void stopped_timers_do_not_fire(void)
             net_timer_stop(&fixture.timers, &fixture.many[i]);
         }
     }
+
     uv_run(&fixture.loop, UV_RUN_DEFAULT);
     EXPECT_EQUAL(fixture.fired, COUNT - stopped);
     EXPECT_EQUAL(fixture.unordered, 0);

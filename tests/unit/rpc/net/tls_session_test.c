@@ -251,6 +251,7 @@ static void without_memory_there_is_a_status(void)
     for (;; nth++) {
         struct pair pair;
         qvt_rpc_peer_names *names = NULL;
+
         alloc_fail_at(nth);
         qvt_status status = pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096);
         if (status == QVT_OK) {
@@ -260,6 +261,7 @@ static void without_memory_there_is_a_status(void)
         if (status == QVT_OK && pair.server.session->open) {
             status = tls_names_of_peer(&names, pair.server.session->gnutls);
         }
+
         bool failed = alloc_failed();
         alloc_fail_at(0);
         EXPECT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
@@ -269,6 +271,7 @@ static void without_memory_there_is_a_status(void)
             break;
         }
     }
+
     EXPECT_COMPARE(nth, >, 5);
 }
 

@@ -95,16 +95,20 @@ static void answers_without_memory(void)
     QVT_ASSERT(files_add(&files, &quark_version_v1_version_tracker_proto) == QVT_OK);
     QVT_ASSERT(files_add(&files, &google_rpc_error_details_proto) == QVT_OK);
     grpc__reflection__v1__server_reflection_request__init(&request);
+
     request.message_request_case = GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_FILE_BY_FILENAME;
     request.file_by_filename = name;
     sweep_answer(&files, &request);
+
     request.message_request_case = GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_LIST_SERVICES;
     request.list_services = any;
     sweep_answer(&files, &request);
+
     request.message_request_case =
         GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_ALL_EXTENSION_NUMBERS_OF_TYPE;
     request.all_extension_numbers_of_type = type;
     sweep_answer(&files, &request);
+
     files_deinit(&files);
 }
 

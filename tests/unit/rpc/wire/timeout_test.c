@@ -21,6 +21,7 @@ static void every_unit_is_known(void)
         {"99999999S", INT64_C(99999999000000000)},
         {"99999999H", TIMEOUT_MAX_NS},
     };
+
     FOR_EACH_ROW(i, cases) {
         suite_label_row(cases[i].text);
         int64_t ns = -1;

@@ -188,11 +188,13 @@ static void skewed_load_on_50_silos_is_even_after_three_minutes_and_stays(void)
         total += 5000000.0 / actor;
         hottest = *load > hottest ? *load : hottest;
     }
+
     noise = 0.01;
     (void)run_for(180);
     CU_ASSERT(busiest() <= 1.16 || busiest() <= 1.01 * hottest * 50 / total);
     EXPECT_COMPARE(moves, >, 0);
     EXPECT_COMPARE(moves, <, 300);
+
     noise = 0;
     (void)run_for(180);
     EXPECT_EQUAL(run_for(300), 0);
@@ -375,6 +377,7 @@ static void replacing_all_silos_moves_each_slot_about_once(void)
         const enum home_rank rank = way < 2 ? HOME_CURRENT : HOME_TARGET;
         begin_with(10, 1);
         scene.rollout = 3;
+
         for (uint32_t i = 0; i < 10; i++) {
             const uint32_t old = i * 7 % 10, share = (i + 1) * ROLLOUT_BASIS_POINTS_ALL / (is_new_first ? 10 : 9);
             if (is_new_first) {
@@ -385,6 +388,7 @@ static void replacing_all_silos_moves_each_slot_about_once(void)
                 join(rank, share);
             }
         }
+
         (void)run_for(10);
         EXPECT_COMPARE(moves, <=, HOME_SLOTS * 13 / 10);
         for (uint32_t i = 10; i < 20; i++) {

@@ -348,17 +348,20 @@ static void random_stories_are_safe_and_come_to_an_even_end(void)
 {
     uint64_t seed = suite_seed();
     const struct entropy dice = entropy_seeded(&seed);
+
     for (uint32_t story = 0; story < 60; story++) {
         begin_with(1 + story % 5);
         for (uint32_t step = 0; step < 40; step++) {
             change_something(&dice, story % 2 == 1);
             (void)plan();
         }
+
         for (uint32_t i = 0; i < scene.silo_count; i++) {
             silos[i].role = silos[i].role == HOME_ENDED ? HOME_GONE : silos[i].role;
         }
         (void)add_silo(HOME_OTHER);
         (void)settle();
+
         EXPECT_EQUAL(held_by(0), 0);
         if (story % 2 == 0) {
             check_even();

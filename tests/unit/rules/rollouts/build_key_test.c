@@ -23,6 +23,7 @@ static void keys_are_those_of_the_test_vectors(void)
         {"", "3f2a9c1", {{"Cart", "1.2.0"}, {"Order", "2.0.0-rc.1"}}, UINT64_C(0x6f5d50ccf2dd3fcf)},
         {"", "", {{"Cart", "7"}, {"Order", "8"}}, UINT64_C(0x6f5d50ccf2dd3fcf)},
     };
+
     FOR_EACH_ROW(i, VECTORS) {
         struct build_key key = build_key_begin(qvt_slice_text(VECTORS[i].service), qvt_slice_text(VECTORS[i].build_id));
         for (size_t k = 0; k < 2 && VECTORS[i].types[k][0] != NULL; k++) {

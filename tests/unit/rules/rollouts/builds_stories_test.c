@@ -506,6 +506,7 @@ static void random_stories_keep_the_promises_and_seldom_need_a_person(void)
     static const unsigned REPLICAS[] = {1, 2, 3, 5, 10, 20};
     const uint64_t first = suite_seed();
     unsigned persons = 0;
+
     for (uint64_t seed = first; seed - first < RANDOM_STORIES; seed++) {
         char name[64];
         struct dice dice;
@@ -513,10 +514,12 @@ static void random_stories_keep_the_promises_and_seldom_need_a_person(void)
         (void)snprintf(name, sizeof name, "the first story of QVT_SEED=%" PRIu64, seed);
         dice_init(&dice, seed);
         invent_story(&story, &dice);
+
         const struct way *way = &WAYS[dice_roll(&dice, COUNT(WAYS))];
         CU_ASSERT_FATAL(play_story(&story, way, REPLICAS[dice_roll(&dice, COUNT(REPLICAS))], ~seed));
         persons += play.needed_person;
     }
+
     (void)printf("%u of %d stories need a person ", persons, RANDOM_STORIES);
     EXPECT_COMPARE(persons, <=, RANDOM_STORIES / 200);
 }

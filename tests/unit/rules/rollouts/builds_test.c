@@ -76,6 +76,7 @@ static void only_a_frozen_target_is_rejected_when_it_is_given_up(void)
         {.before = "proven a: 9 silos, target b: 1 silo", .after = "proven a: 9 silos, untried b: 1 silo"},
         {.before = "proven a: 9 silos, frozen b: 1 silo", .after = "proven a: 9 silos, rejected b: 1 silo"},
     };
+
     FOR_EACH_ROW(i, CASES) {
         suite_label_row(CASES[i].before);
         struct lineup *lineup = given_lineup(CASES[i].before);
@@ -97,11 +98,13 @@ static void a_current_build_that_is_gone_yields_to_the_last_proven_one_that_can_
          .after = "proven c: 0 silos, untried b: 3 silos, rejected a: 7 silos"},
         {.before = "proven c: 1 silo, proven b: 9 silos", .after = "proven c: 1 silo, proven b: 9 silos"},
     };
+
     FOR_EACH_ROW(i, CASES) {
         suite_label_row(CASES[i].before);
         struct lineup *lineup = given_lineup(CASES[i].before);
         pass_time(lineup, GIVEN_GONE_US - 1);
         CU_ASSERT(!lineup_replace_gone_current(lineup, NOW_US));
+
         pass_time(lineup, 1);
         const bool has_changed = lineup_replace_gone_current(lineup, NOW_US);
         EXPECT_EQUAL(has_changed, lineup_current(lineup)->key != 'c');
@@ -115,10 +118,13 @@ static void a_rollout_is_undone_when_only_its_target_is_gone(void)
     pass_time(lineup, GIVEN_GONE_US);
     (void)start_silo(lineup, 'a', NOW_US);
     CU_ASSERT(!lineup_is_undone(lineup));
+
     pass_time(lineup, GIVEN_GONE_US);
     CU_ASSERT(lineup_is_undone(lineup));
+
     lineup->rollout.is_by_hand = true;
     CU_ASSERT(!lineup_is_undone(lineup));
+
     lineup->rollout.is_by_hand = false;
     lineup->rollout.is_one_way = true;
     CU_ASSERT(!lineup_is_undone(lineup));
@@ -129,11 +135,14 @@ static void a_new_build_replaces_a_rollout_unless_that_is_paused_or_one_way(void
     struct lineup *lineup = given_lineup("proven a: 9 silos, frozen b: 1 silo");
     const struct build *fix = start_silo(lineup, 'c', NOW_US);
     CU_ASSERT_PTR_EQUAL(lineup_next_start(lineup), fix);
+
     lineup->rollout.state = ROLLOUT_STATE_PAUSED;
     CU_ASSERT_PTR_NULL(lineup_next_start(lineup));
+
     lineup->rollout.state = ROLLOUT_STATE_RUNNING;
     lineup->rollout.is_one_way = true;
     CU_ASSERT_PTR_NULL(lineup_next_start(lineup));
+
     lineup_complete(lineup, 'b', NOW_US + 1);
     CU_ASSERT_PTR_EQUAL(lineup_next_start(lineup), lineup_find(lineup, 'c'));
 }
@@ -222,10 +231,13 @@ static void a_full_lineup_forgets_untried_builds_before_rejected_ones_and_none_w
     while (lineup->count < LINEUP_BUILDS_MAX) {
         (void)start_silo(lineup, key++, NOW_US);
     }
+
     (void)start_silo(lineup, key++, NOW_US);
     CU_ASSERT(lineup_find(lineup, 'u') == NULL && lineup_find(lineup, 'r') != NULL);
+
     (void)start_silo(lineup, key++, NOW_US);
     CU_ASSERT_PTR_NULL(lineup_find(lineup, 'r'));
+
     CU_ASSERT_PTR_NULL(lineup_add(lineup, key, qvt_slice_text("")));
 }
 

@@ -80,6 +80,7 @@ static void if_that_build_lacks_the_type_the_most_trusted_one_serves(void)
     placement_ask_for_slot(&question, slot_at(0));
     EXPECT_TEXT(scene_ask(&scene, &question), "current");
     CU_ASSERT(placement_is_other_version(&question, scene.silo, scene.order, scene.chosen));
+
     scene.count--;
     EXPECT_TEXT(find_rank(0), "earlier");
     EXPECT_TEXT(find_rank(300), "earlier");
@@ -146,10 +147,12 @@ static void services_share_the_routes_of_a_type_whatever_their_versions(void)
     (void)add_silo("o-current", "1.0.0", &ORDERS_CURRENT);
     (void)add_silo("c-current", "1.1.0", &CARTS_CURRENT);
     (void)add_silo("plain", "1.2.0", NULL);
+
     EXPECT_EQUAL_FATAL(routes_new(&routes, &(struct placement_question){0}, scene.silo, scene.count, NULL), QVT_OK);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         slots[routes->silos[routes->slots[slot].silos[0]]]++;
     }
+
     EXPECT_COMPARE(slots[0], >, 300);
     EXPECT_COMPARE(slots[1], >, 300);
     EXPECT_COMPARE(slots[2], >, 300);
@@ -177,8 +180,10 @@ static void a_route_has_the_silos_that_a_find_gives_for_its_slot(void)
     const struct semver current = given_version("1.0.0"), target = given_version("2.0.0");
     given_two_services();
     expect_routes_like_finds(NULL);
+
     scene.silo[0].suspect = true;
     expect_routes_like_finds(NULL);
+
     (void)add_silo("plain-1", "1.0.0", NULL);
     (void)add_silo("plain-2", "2.0.0", NULL);
     expect_routes_like_finds(

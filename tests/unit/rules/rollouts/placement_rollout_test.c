@@ -58,17 +58,21 @@ static void an_actor_gets_silos_of_the_version_that_its_slot_belongs_to(void)
 {
     struct given given;
     given_rollout(&given);
+
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, true)}), "v2");
     CU_ASSERT_FALSE(given.other_version);
     EXPECT_EQUAL(given.scene.drops[0], DROP_REASON_ROLLOUT);
     EXPECT_EQUAL(given.scene.drops[1], DROP_REASON_ROLLOUT);
+
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, false)}), "v1");
     EXPECT_EQUAL(given.scene.drops[2], DROP_REASON_ROLLOUT);
+
     for (int selector = SELECTOR_ALL; selector < SELECTOR_RAMP; selector++) {
         struct placement_request request = {
             .actor_id = actor(&given, true), .version = qvt_slice_text("1.0.0"), .selector = selector};
         EXPECT_TEXT(ask(&given, request), "v2");
     }
+
     given.state.target = NULL;
     given.state.current = &given.target;
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = qvt_slice_text("a")}), "v2");
@@ -78,17 +82,21 @@ static void without_an_eligible_silo_of_that_version_the_others_serve(void)
 {
     struct given given;
     given_rollout(&given);
+
     given.scene.silo[2].scheduling = SCHEDULING_CORDONED;
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, true)}), "v1 v0");
     CU_ASSERT_TRUE(given.other_version);
+
     given.scene.silo[2].scheduling = SCHEDULING_SCHEDULABLE;
     given.scene.silo[1].status = SILO_STATUS_DEAD;
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = actor(&given, false)}), "v2 v0");
     CU_ASSERT_TRUE(given.other_version);
+
     struct placement_request strict = {
         .actor_id = actor(&given, false), .version = qvt_slice_text("2.0.0"), .mode = COMPATIBILITY_MODE_STRICT};
     EXPECT_TEXT(ask(&given, strict), "v2");
     CU_ASSERT_TRUE(given.other_version);
+
     strict.version = qvt_slice_text("3.0.0");
     EXPECT_TEXT(ask(&given, strict), "");
     CU_ASSERT_FALSE(given.other_version);
@@ -98,13 +106,17 @@ static void without_an_actor_id_the_target_follows_the_current_version(void)
 {
     struct given given;
     given_rollout(&given);
+
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v1 v2 v0");
     EXPECT_TEXT(ask(&given, (struct placement_request){.version = qvt_slice_text("2.0.0")}), "v1 v2 v0");
+
     given.scene.silo[1].unhealthy = true;
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v1 v2 v0");
+
     given.scene.silo[1].unhealthy = false;
     given.state.rollout = PLACEMENT_OVERFLOW;
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1 v0");
+
     given.state = (struct placement_state){.current = &given.target};
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1 v0");
     CU_ASSERT_FALSE(given.other_version);
@@ -128,14 +140,18 @@ static void latest_is_the_current_version(void)
     const struct placement_request latest = {.selector = SELECTOR_LATEST};
     given_rollout(&given);
     (void)scene_add(&given.scene, "v3", "3.0.0");
+
     EXPECT_TEXT(ask(&given, latest), "v1");
+
     given.scene.silo[1].status = SILO_STATUS_DEAD;
     given.rolled_back = given_version("3.0.0");
     given.state.rolled_back = &given.rolled_back;
     given.state.rolled_back_count = 1;
     EXPECT_TEXT(ask(&given, latest), "v2");
+
     given.scene.silo[2].status = SILO_STATUS_DEAD;
     EXPECT_TEXT(ask(&given, latest), "v0");
+
     given.state = (struct placement_state){.state_floor = 1};
     EXPECT_TEXT(ask(&given, latest), "v3");
 }
@@ -148,9 +164,12 @@ static void a_rollout_opens_the_prereleases_of_its_target(void)
     given.target = given_version("2.1.0-rc.1");
     (void)scene_add(&given.scene, "rc", "2.1.0-rc.1");
     (void)scene_add(&given.scene, "other", "3.0.0-rc.1");
+
     EXPECT_TEXT(ask(&given, release), "v1 rc v2 v0");
+
     given.state.basis_points = 0;
     EXPECT_TEXT(ask(&given, release), "v1 v2 v0");
+
     given.state = (struct placement_state){.current = &given.target};
     EXPECT_TEXT(ask(&given, release), "v1 v2 rc v0");
     EXPECT_TEXT(ask(&given, (struct placement_request){.range = qvt_slice_text(">=2")}), "rc v2");
@@ -165,6 +184,7 @@ static void an_open_rollout_overrides_the_ramp_of_the_policy(void)
     given_rollout(&given);
     EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given.state, NULL), QVT_OK);
     CU_ASSERT_PTR_EQUAL(asked.question.ramp_target, &given.target);
+
     given.state.target = NULL;
     EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, &given.state, NULL), QVT_OK);
     EXPECT_EQUAL(asked.question.ramp_target->part[0], 3);
@@ -179,10 +199,13 @@ static void silos_that_cannot_read_the_floor_are_ruled_out(void)
         given.scene.silo[i].has_schema = true;
         given.scene.silo[i].schema = state_schema_make(1, 2 + i, 2);
     }
+
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1");
     EXPECT_EQUAL(given.scene.drops[0], DROP_REASON_STATE_SCHEMA);
+
     given.scene.silo[0].schema = state_schema_make(0, 0, 3);
     EXPECT_TEXT(ask(&given, (struct placement_request){.limit = 0}), "v2 v1 v0");
+
     given.scene.silo[0].schema = state_schema_make(4, 5, 0);
     EXPECT_TEXT(ask(&given, (struct placement_request){.version = qvt_slice_text("0.9.0")}), "v1 v2");
 }

@@ -34,6 +34,7 @@ static void readiness_follows_the_standing_of_the_build(void)
         /* The proven silos get no actors and are not ready, so they are no help. */
         {"proven a: 1 silo (lacks states), target x: 9 silos", READINESS_READY, READINESS_READY},
     };
+
     FOR_EACH_ROW(i, CASES) {
         suite_label_row(CASES[i].lineup);
         EXPECT_EQUAL(judge_silo(given_lineup(CASES[i].lineup), false, 0), CASES[i].of_new_silo);

@@ -20,6 +20,7 @@ static void silos_needed_are_min_ready_and_the_share_rounded_up(void)
         {5, 9, 500, 5},     {5, 0, 500, 1},       {5, 0, 0, 1},
         {5, 2, 0, 1},       {1, 2, 0, 1},         {4000000000u, 2, 10000, 4000000000u},
     };
+
     FOR_EACH_ROW(i, TABLE) {
         const struct rollout_plan_type type = {.size = TABLE[i].silos, .min_ready = TABLE[i].min_ready};
         EXPECT_EQUAL(rollout_silos_needed(&type, TABLE[i].basis_points), TABLE[i].needed);
@@ -89,6 +90,7 @@ static void step_needs_silos_time_and_evidence(void)
          {SILOS(6, 1, 6), .flags = ROLLOUT_SUSPECTED},
          STAYS(FRESH_CALLS)},
     };
+
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
 
@@ -100,6 +102,7 @@ static void rollout_that_stands_still_stays(void)
         {"completed", {.state = ROLLOUT_STATE_COMPLETED}, {SILOS(6, 0, 6), .flags = ROLLOUT_WORSE}, STAYS(NOTHING)},
         {"rolled back", {.state = ROLLOUT_STATE_ROLLED_BACK}, {SILOS(6, 0, 6)}, STAYS(NOTHING)},
     };
+
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
 
@@ -121,6 +124,7 @@ static void findings_stop_the_rollout_before_the_step_is_over(void)
          STOPS(FREEZES)},
         {"one way", {RUNNING(500, 2500), .one_way = true}, {SILOS(6, 4, 2), .flags = ROLLOUT_UNREADABLE}, STEPS},
     };
+
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
 
@@ -139,6 +143,7 @@ static void impaired_silos_count_only_if_the_current_version_is_no_better(void)
         {{2, 2, 2, 0, 0, 0}, WELL(0), 0},
         {{3, 2, 2, 2, 0, 0}, WELL(8), 2},
     };
+
     FOR_EACH_ROW(i, TABLE) {
         const struct rollout_plan_type type = {.target = TABLE[i].target, .current = TABLE[i].current};
         EXPECT_EQUAL(rollout_silos_counted(&type), TABLE[i].counted);
@@ -154,6 +159,7 @@ static void share_follows_the_type_that_can_carry_the_least(void)
     EXPECT_EQUAL(plan.basis_points, 2000);
     EXPECT_EQUAL(plan.type, 1);
     EXPECT_EQUAL(plan.needed, 10);
+
     question.has_passed = true;
     question.basis_points = 3000;
     EXPECT_EQUAL(rollout_plan_make(&question).basis_points, 3000);

@@ -30,6 +30,7 @@ static void the_share_is_exact_to_one_slot_rounded_up(void)
             CU_ASSERT(taken == 0 || (taken - 1) * ROLLOUT_BASIS_POINTS_ALL < basis_points * ROLLOUT_SLOTS);
         }
     }
+
     EXPECT_EQUAL(count_taken(7, 0), 0);
     EXPECT_EQUAL(count_taken(7, 1), 1);
     EXPECT_EQUAL(count_taken(7, 5000), 512);
@@ -56,6 +57,7 @@ static void no_two_slots_have_one_rank(void)
     uint64_t state = suite_seed();
     struct entropy entropy = entropy_seeded(&state);
     uint32_t repeated = 0;
+
     for (int i = 0; i < 50; i++) {
         bool seen[ROLLOUT_SLOTS] = {false};
         uint64_t number = entropy_u64(&entropy);
@@ -65,6 +67,7 @@ static void no_two_slots_have_one_rank(void)
             seen[rank] = true;
         }
     }
+
     EXPECT_EQUAL(repeated, 0);
 }
 
@@ -112,6 +115,7 @@ static void the_slot_is_the_hash_of_type_zero_and_id_at_every_length(void)
     enum { LONGEST = 300 };
     uint8_t key[2 * LONGEST + 1];
     unsigned wrong = 0;
+
     for (size_t type_len = 0; type_len <= LONGEST; type_len++) {
         for (size_t i = 0; i < sizeof key; i++) {
             key[i] = i == type_len ? 0 : (uint8_t)(1 + (i * 89 + type_len) % 255);
@@ -124,6 +128,7 @@ static void the_slot_is_the_hash_of_type_zero_and_id_at_every_length(void)
             wrong += slot_hash(&start, id) != hash;
         }
     }
+
     EXPECT_EQUAL(wrong, 0);
 }
 
@@ -141,17 +146,20 @@ static void the_published_test_vectors_are_those_of_the_code(void)
                 {"CartActor", "Zoë", 7},
                 {"Shop.Orders.OrderActor", "3f2504e0-4f89-11d3-9a0c-0305e82c3301", 4294967297},
                 {"A", "0", 18446744073709551615u}};
+
     static char page[1 << 17];
     FILE *file = fopen("docs/reference/versions.md", "r");
     CU_ASSERT_PTR_NOT_NULL_FATAL(file);
     page[fread(page, 1, sizeof page - 1, file)] = '\0';
     (void)fclose(file);
+
     FOR_EACH_ROW(i, rows) {
         char row[256];
         uint32_t slot = rollout_slot(qvt_slice_text(rows[i].actor_type), qvt_slice_text(rows[i].actor_id));
         uint32_t rank = rollout_rank(rows[i].number, slot);
         (void)snprintf(row, sizeof row, "| `%s` | `%s` | %" PRIu32 " | %" PRIu64 " | %" PRIu32 " | %" PRIu32 " |\n",
                        rows[i].actor_type, rows[i].actor_id, slot, rows[i].number, rank, find_least_share(rank));
+
         if (strstr(page, row) == NULL) {
             (void)printf("\ndocs/reference/versions.md lacks %s", row);
             CU_FAIL("a published test vector is wrong");

@@ -77,6 +77,7 @@ static void actors_go_to_the_most_trusted_builds_that_can_carry_them(void)
         {"proven a: 0 silos, absolutely rejected b: 9 silos", .step_percent = 0, "a 0%, b 100%"},
         {"proven b: 0 silos, proven a: 9 silos (lacks states)", .step_percent = 0, "b 100%, a 0%"},
     };
+
     FOR_EACH_ROW(i, CASES) {
         suite_label_row(CASES[i].lineup);
         EXPECT_TEXT(give(given_step(CASES[i].lineup, CASES[i].step_percent)), CASES[i].percents);
@@ -134,6 +135,7 @@ static void of_versions_at_most_two_have_actors(void)
         {{"proven a: 1 silo, untried b: 1 silo, rejected c: 3 silos", .step_percent = 0, "a 25%, b 0%, c 75%"},
          .second = 'c'},
     };
+
     FOR_EACH_ROW(i, CASES) {
         suite_label_row(CASES[i].shares.lineup);
         struct lineup *lineup = given_step(CASES[i].shares.lineup, CASES[i].shares.step_percent);

@@ -51,15 +51,18 @@ static void an_answer_is_given_for_exactly_its_request(void)
     qvt_slice answer;
     open_cache(1 << 20);
     CU_ASSERT_FALSE(get("a", &answer));
+
     put("a", "one");
     put("ab", "two");
     put("empty", "");
+
     CU_ASSERT_TRUE_FATAL(get("a", &answer));
     EXPECT_SLICE(answer, "one");
     CU_ASSERT_TRUE_FATAL(get("ab", &answer));
     EXPECT_SLICE(answer, "two");
     CU_ASSERT_TRUE_FATAL(get("empty", &answer));
     EXPECT_EQUAL(answer.len, 0);
+
     CU_ASSERT_FALSE(get("b", &answer));
     CU_ASSERT_FALSE(get("", &answer));
     answer_cache_deinit(&cache);
@@ -72,10 +75,12 @@ static void a_change_of_the_cluster_ends_its_answers(void)
     put("a", "one");
     size_t bytes = cache.bytes;
     put_for(&other, "b", "other");
+
     cluster.generation++;
     CU_ASSERT_FALSE(get("a", &answer));
     CU_ASSERT_PTR_EQUAL(answer_cache_get(&cache, 0, qvt_slice_text("b"), &answer), &other);
     answer_cache_forget(&cache, &other);
+
     put("a", "two");
     CU_ASSERT_TRUE_FATAL(get("a", &answer));
     EXPECT_SLICE(answer, "two");
@@ -102,12 +107,15 @@ static void every_repeated_answer_counts_as_demand(void)
     open_cache(1 << 20);
     put("a", "one");
     put_for(&other, "b", "other");
+
     CU_ASSERT_TRUE(get("a", &answer));
     CU_ASSERT_TRUE(get("a", &answer));
+
     cluster.generation++;
     CU_ASSERT_FALSE(get("a", &answer));
     put("a", "two");
     CU_ASSERT_TRUE(get("b", &answer));
+
     EXPECT_EQUAL(demand[0], 2);
     answer_cache_deinit(&cache);
     EXPECT_EQUAL(demand[0], 2);
@@ -120,10 +128,12 @@ static void answers_that_stay_are_counted_once(void)
     open_cache(1 << 20);
     put("a", "one");
     CU_ASSERT_TRUE(get("a", &answer));
+
     answer_cache_count(&cache);
     EXPECT_EQUAL(demand[0], 1);
     answer_cache_count(&cache);
     EXPECT_EQUAL(demand[0], 1);
+
     CU_ASSERT_TRUE(get("a", &answer));
     answer_cache_deinit(&cache);
     EXPECT_EQUAL(demand[0], 2);
@@ -151,12 +161,14 @@ static void memory_stays_within_the_bound(void)
     open_cache(64 * 1024);
     memset(answer, 'x', sizeof(answer) - 1);
     answer[sizeof(answer) - 1] = '\0';
+
     for (int i = 0; i < 20000; i++) {
         snprintf(request, sizeof(request), "request %d", i);
         put(request, answer);
         EXPECT_COMPARE_FATAL(cache.bytes, <=, cache.bytes_max);
         CU_ASSERT_TRUE_FATAL(get(request, &found));
     }
+
     answer_cache_deinit(&cache);
     EXPECT_EQUAL(cache.bytes, 0);
 }

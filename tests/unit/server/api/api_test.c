@@ -75,12 +75,14 @@ static void a_registration_creates_the_cluster_and_is_found(void)
     fixture_open(&fixture, NULL);
     EXPECT_EQUAL(fixture_register(&fixture, "blue", "silo-1", "Order", "1.0.0"), 1);
     EXPECT_EQUAL(cluster_count(), 1);
+
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("blue", "Order", "1.0.0");
     EXPECT_EQUAL_FATAL(answer->n_silos, 1);
     EXPECT_TEXT(answer->silos[0]->silo_id, "silo-1");
     EXPECT_TEXT(answer->silos[0]->version, "1.0.0");
     EXPECT_EQUAL(answer->position->revision, 1);
     drop(answer);
+
     answer = find("", "Order", "1.0.0");
     EXPECT_EQUAL(answer->n_silos, 0);
     drop(answer);
@@ -124,14 +126,17 @@ static void watches_of_what_nobody_created_do_not_use_up_the_limit(void)
     struct fake_watch watches[4] = {{.room = 100}, {.room = 100}, {.room = 100}, {.room = 100}};
     const char *const names[4] = {"w1", "w2", "w3", "w4"};
     fixture_open(&fixture, NULL);
+
     for (size_t i = 0; i < 3; i++) {
         EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watches[i], names[i], NULL, NULL), QVT_OK);
     }
     EXPECT_EQUAL(fake_watch_start(&fixture, &watches[3], names[3], NULL, NULL), QVT_RESOURCE_EXHAUSTED);
+
     EXPECT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
     EXPECT_EQUAL(fixture_register(&fixture, "b", "silo-1", "", ""), 1);
     EXPECT_EQUAL(fixture_register(&fixture, "w1", "silo-1", "", ""), 1);
     EXPECT_EQUAL(fixture_register(&fixture, "w2", "silo-1", "", ""), 0);
+
     for (size_t i = 0; i < 3; i++) {
         watcher_free(watches[i].watcher);
     }
@@ -158,6 +163,7 @@ static void the_selector_ramp_is_refused_because_none_is_needed(void)
     quark__version__v1__find_compatible_silos_request__init(&request);
     request.actor_type = text("Order");
     request.selector = QUARK__VERSION__V1__SELECTOR__SELECTOR_RAMP;
+
     fake_call_init(&call);
     api_handlers()->find_compatible_silos(fixture.api, &call.unary, &request);
     EXPECT_EQUAL(call.error.status, QVT_INVALID_ARGUMENT);
@@ -217,6 +223,7 @@ static void the_policy_in_force_is_merged_with_the_clusters_default(void)
     EXPECT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "2.0.0"), 1);
     set_policy("Order", 0, SELECTOR_LATEST);
     set_policy("", COMPATIBILITY_MODE_MAJOR, 0);
+
     Quark__Version__V1__GetPolicyResponse *shown = get_policy("Order");
     EXPECT_TEXT(shown->policy->actor_type, "Order");
     EXPECT_EQUAL((int)shown->policy->mode, COMPATIBILITY_MODE_MAJOR);
@@ -225,6 +232,7 @@ static void the_policy_in_force_is_merged_with_the_clusters_default(void)
     EXPECT_EQUAL(shown->policy->mod_revision, 2);
     EXPECT_COMPARE(shown->policy->etag[0], !=, 0);
     quark__version__v1__get_policy_response__free_unpacked(shown, NULL);
+
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("", "Order", "1.0.0");
     EXPECT_EQUAL(answer->n_silos, 1);
     drop(answer);
@@ -236,13 +244,16 @@ static void a_ramp_of_the_clusters_default_names_prereleases_of_every_type(void)
     fixture_open(&fixture, NULL);
     EXPECT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "2.1.0-rc.1"), 1);
     set_policy("Order", COMPATIBILITY_MODE_MINOR, 0);
+
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("", "Order", "2.0.0");
     EXPECT_EQUAL(answer->n_silos, 0);
     drop(answer);
+
     set_policy_with_ramp("", 0, 0, "2.1.0-rc.1");
     answer = find("", "Order", "2.0.0");
     EXPECT_EQUAL(answer->n_silos, 1);
     drop(answer);
+
     Quark__Version__V1__GetPolicyResponse *shown = get_policy("Order");
     EXPECT_TEXT(shown->policy->ramp->target_version, "2.1.0-rc.1");
     EXPECT_EQUAL(shown->policy->ramp->basis_points, 500);
@@ -266,10 +277,12 @@ static void every_operation_says_the_same_of_an_unknown_silo(void)
     Quark__Version__V1__HeartbeatRequest beat;
     fixture_open(&fixture, NULL);
     EXPECT_EQUAL(fixture_register(&fixture, "", "silo-1", "Order", "1.0.0"), 1);
+
     quark__version__v1__get_silo_request__init(&get);
     quark__version__v1__get_silo_capabilities_request__init(&capabilities);
     quark__version__v1__heartbeat_request__init(&beat);
     get.silo_id = capabilities.silo_id = beat.silo_id = text("nobody");
+
     FOR_EACH_ROW(i, clusters) {
         suite_label_row(clusters[i]);
         get.cluster = capabilities.cluster = beat.cluster = text(clusters[i]);
@@ -277,15 +290,18 @@ static void every_operation_says_the_same_of_an_unknown_silo(void)
         api_handlers()->get_silo(fixture.api, &call.unary, &get);
         expect_unknown(&call);
         fake_call_deinit(&call);
+
         fake_call_init(&call);
         api_handlers()->get_silo_capabilities(fixture.api, &call.unary, &capabilities);
         expect_unknown(&call);
         fake_call_deinit(&call);
+
         fake_call_init(&call);
         api_handlers()->heartbeat(fixture.api, &call.unary, &beat);
         expect_unknown(&call);
         fake_call_deinit(&call);
     }
+
     fixture_close(&fixture);
 }
 
@@ -297,6 +313,7 @@ static void where_others_write_too_only_the_store_knows_which_clusters_there_are
     Quark__Version__V1__UnregisterSiloRequest request;
     quark__version__v1__unregister_silo_request__init(&request);
     request.silo_id = text("s1");
+
     fixture_open(&fixture, NULL);
     fixture.store->shared = true;
     struct api *first = fixture.api;
@@ -304,14 +321,17 @@ static void where_others_write_too_only_the_store_knows_which_clusters_there_are
     EXPECT_EQUAL_FATAL(api_new(&late, &options), QVT_OK);
     fixture_settle(&fixture);
     EXPECT_EQUAL(fixture_register(&fixture, "", "s1", "Order", "1.0.0"), 1);
+
     fake_call_init(&call);
     api_handlers()->unregister_silo(late, &call.unary, &request);
     for (int i = 0; i < 10; i++) {
         api_turn(late);
         api_turn(first);
     }
+
     EXPECT_EQUAL(call.error.status, QVT_OK);
     EXPECT_EQUAL(mirror_head(replica_mirror(cluster_find(first, "default")->replica))->revision, 2);
+
     fake_call_deinit(&call);
     api_close(late, ignore_closed, NULL);
     fixture_close(&fixture);
@@ -327,20 +347,26 @@ static void the_limit_holds_for_new_clusters_and_never_for_those_that_exist(void
     struct api_options options = first->options;
     options.clusters_max = 4;
     EXPECT_EQUAL_FATAL(api_new(&other, &options), QVT_OK);
+
     EXPECT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
     EXPECT_EQUAL(fixture_register(&fixture, "b", "silo-1", "", ""), 1);
     EXPECT_EQUAL(fixture_register(&fixture, "c", "silo-1", "", ""), 1);
+
     fixture.api = other;
     fixture_advance_ms(&fixture, 1000);
     EXPECT_EQUAL(fixture_register(&fixture, "d", "silo-1", "Order", "1.0.0"), 1);
+
     fixture.api = first;
     /* Not listed yet: only the store knows that it exists. */
     EXPECT_EQUAL(fixture_register(&fixture, "d", "silo-2", "Order", "1.0.0"), 2);
     EXPECT_EQUAL(fixture_register(&fixture, "e", "silo-1", "", ""), 0);
+
     fixture_advance_ms(&fixture, 1000);
     Quark__Version__V1__FindCompatibleSilosResponse *answer = find("d", "Order", "1.0.0");
     EXPECT_EQUAL(answer->n_silos, 2);
     drop(answer);
+
+    /* A tracker with the limit of 3 starts on a store that has 4 clusters. */
     api_close(other, ignore_closed, NULL);
     api_close(first, ignore_closed, NULL);
     options.clusters_max = 3;
@@ -348,6 +374,7 @@ static void the_limit_holds_for_new_clusters_and_never_for_those_that_exist(void
     fixture_settle(&fixture);
     EXPECT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
     EXPECT_EQUAL(cluster_count(), 4);
+
     fixture_close(&fixture);
 }
 
@@ -376,15 +403,18 @@ static void foreign_names_are_skipped_with_one_warning(void)
     ops.list = list_foreign;
     fixture.store->ops = &ops;
     fixture.store->shared = true;
+
     struct api_options options = fixture.api->options;
     options.log = &log;
     api_close(fixture.api, ignore_closed, NULL);
     EXPECT_EQUAL_FATAL(api_new(&fixture.api, &options), QVT_OK);
     fixture_advance_ms(&fixture, 5000);
+
     EXPECT_EQUAL(api_ready(fixture.api, NULL), QVT_OK);
     EXPECT_EQUAL(cluster_count(), 1);
     EXPECT_EQUAL(warnings, 1);
     CU_ASSERT_PTR_NOT_NULL(cluster_find(fixture.api, "blue"));
+
     fixture.store->ops = own;
     fixture_close(&fixture);
 }

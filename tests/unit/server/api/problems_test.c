@@ -40,11 +40,13 @@ static void joining_silo_is_a_problem_after_a_minute_and_until_it_is_active(void
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.lease_default_ms = limits.lease_max_ms;
     fixture_open(&fixture, &limits);
+
     register_as_joining();
     fixture_advance_ms(&fixture, 59000);
     EXPECT_EQUAL(count_joining(), 0);
     fixture_advance_ms(&fixture, 2000);
     EXPECT_EQUAL(count_joining(), 1);
+
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     fixture_advance_ms(&fixture, 61000);
     EXPECT_EQUAL(count_joining(), 0);

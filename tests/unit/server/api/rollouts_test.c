@@ -89,12 +89,14 @@ static void each_step_begins_when_the_one_before_is_over(void)
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     start_rollout("2.0.0", "");
+
     FOR_EACH_ROW(i, SHARES) {
         EXPECT_EQUAL(type_state()->placement.basis_points, SHARES[i]);
         fixture_advance_ms(&fixture, 2 * MINUTE_MS - 1000);
         EXPECT_EQUAL(type_state()->placement.basis_points, SHARES[i]);
         fixture_advance_ms(&fixture, 1010);
     }
+
     EXPECT_SLICE(type_state()->current_version, "2.0.0");
     EXPECT_EQUAL(type_state()->placement.rollout, 0);
     fixture_close(&fixture);
@@ -108,13 +110,16 @@ static void version_that_nobody_offers_for_10_minutes_is_no_longer_current(void)
     (void)fixture_register(&fixture, "", "newest", "Order", "3.0.0");
     start_rollout("3.0.0", "1.0.0");
     CONTROL(ROLL_BACK);
+
     (void)fixture_unregister(&fixture, "", "old");
     fixture_advance_ms(&fixture, 9 * MINUTE_MS);
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     fixture_advance_ms(&fixture, 9 * MINUTE_MS);
+
     (void)fixture_unregister(&fixture, "", "old");
     fixture_advance_ms(&fixture, 10 * MINUTE_MS - 1000);
     EXPECT_SLICE(type_state()->current_version, "1.0.0");
+
     fixture_advance_ms(&fixture, 1010);
     EXPECT_SLICE(type_state()->current_version, "2.0.0");
     fixture_close(&fixture);
@@ -178,6 +183,7 @@ static void metrics_count_each_state_of_a_rollout_and_those_of_newer_trackers_ap
     struct api_cluster shown;
     open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
+
     for (uint8_t state = 1; state < ROLLOUT_STATE_ARRAY_SIZE + 20; state++) {
         put_enum(RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, "1", ROLLOUT_FIELD_STATE, state);
         api_cluster_at(fixture.api, 0, &shown);
@@ -194,6 +200,7 @@ static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(voi
     start_rollout("2.0.0", "");
     fixture_advance_ms(&fixture, 3 * MINUTE_MS + 100); /* the step waits for silos */
     EXPECT_COMPARE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us, >, 500000);
+
     CONTROL(ROLL_BACK);
     fixture_advance_ms(&fixture, 5 * MINUTE_MS); /* the recording of its traffic goes on for a while */
     EXPECT_COMPARE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us, >, INT64_C(1000) * MINUTE_MS);
@@ -287,17 +294,21 @@ static void time_of_a_step_runs_only_with_silos_and_not_in_a_pause(void)
     open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     start_rollout("2.0.0", "");
+
     wait_minutes(14);
     fixture_advance_ms(&fixture, MINUTE_MS - 1000);
     CU_ASSERT_FALSE(status_now().is_stalled);
     fixture_advance_ms(&fixture, 2000);
     CU_ASSERT_TRUE(status_now().is_stalled);
+
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     fixture_advance_ms(&fixture, MINUTE_MS);
     CU_ASSERT_FALSE(status_now().is_stalled);
+
     CONTROL(PAUSE);
     wait_minutes(16);
     CU_ASSERT_FALSE(status_now().is_stalled);
+
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, MINUTE_MS - 1000);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
@@ -313,8 +324,10 @@ static void suspicion_holds_the_step_until_fresh_calls_clear_it(void)
     serve(5, BUSY, FAILING);
     serve(5, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0) && last_rollout()->actor_types[0]->suspicion != NULL);
+
     serve(15, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1) && last_rollout()->actor_types[0]->suspicion == NULL);
+
     serve(15, BUSY, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 1));
     fixture_close(&fixture);
@@ -336,17 +349,22 @@ static void resume_accepts_one_finding_for_one_step(void)
     begin_rollout(0);
     serve(30, BUSY, SLOW); /* caches are cold */
     CU_ASSERT_PTR_NULL(last_rollout()->actor_types[0]->suspicion);
+
     serve(20, BUSY, SLOW);
     CU_ASSERT_TRUE_FATAL(is(ROLLOUT_STATE_FROZEN, 0));
     EXPECT_EQUAL((int)last_rollout()->decision->verdict, COMPARISON_SLOWER);
+
     CONTROL(RESUME);
     serve(20, BUSY, SLOW);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
+
     serve(15, BUSY, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
+
     CONTROL(RESUME);
     serve(20, BUSY, (struct served){.failed = 100, .is_slow = true});
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
+
     serve(50, BUSY, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 1));
     fixture_close(&fixture);
@@ -357,10 +375,12 @@ static void silent_target_holds_the_step_unless_few_actors_are_called(void)
     begin_rollout(0);
     serve(150, (struct served){.ok = 10000, .actors = 700}, IDLE);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
+
     serve(10, (struct served){.ok = 10000, .actors = 700}, GOOD);
     serve(300, (struct served){.ok = 10000, .actors = 700}, IDLE); /* it hangs after its first calls */
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
     EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+
     serve(5, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 2));
     fixture_close(&fixture);
@@ -372,8 +392,10 @@ static void last_step_is_judged_by_the_baseline(void)
     for (int step = 0; step < 3; step++) {
         CONTROL(ADVANCE);
     }
+
     serve(300, IDLE, IDLE);
     EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+
     serve(25, IDLE, (struct served){.ok = 900, .failed = 100}); /* the control reports no call */
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 3));
     fixture_close(&fixture);
@@ -457,6 +479,7 @@ static void repeated_report_counts_once(void)
     }
     beat("new", "2.0.0", (struct served){.ok = 5, .report = 2});
     beat("new", "1.0.0", (struct served){.ok = 7, .report = 3}); /* it does not offer this version */
+
     CONTROL(ADVANCE);
     EXPECT_EQUAL(last_rollout()->actor_types[0]->steps[0]->target->ok, 15);
     EXPECT_EQUAL(last_rollout()->actor_types[0]->steps[0]->current->ok, 0);
@@ -470,8 +493,10 @@ static void harm_to_both_versions_holds_the_step_and_stalls_it(void)
     serve(14 * 60, old, new);
     EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_RECOVERY);
     CU_ASSERT_FALSE(status_now().is_stalled);
+
     serve(2 * 60, old, new);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0) && status_now().is_stalled);
+
     serve(5, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
     fixture_close(&fixture);
@@ -486,6 +511,7 @@ static void suspicion_ends_soon_after_an_outage_of_both_versions(void)
     serve(5, (struct served){.failed = 10000}, FAILING);
     serve(5, BUSY, (struct served){.ok = 50, .failed = 50});
     CU_ASSERT_PTR_NOT_NULL(last_rollout()->actor_types[0]->suspicion);
+
     serve(30, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
     fixture_close(&fixture);
@@ -506,9 +532,11 @@ static void last_step_waits_while_its_control_fails_too(void)
     reach_last_step();
     serve(5, IDLE, FAILING);
     EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
+
     serve(5 * 60, FAILING, FAILING);
     CU_ASSERT(is(ROLLOUT_STATE_RUNNING, 3));
     EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
+
     serve(30, GOOD, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_COMPLETED, 3));
     fixture_close(&fixture);
@@ -521,6 +549,7 @@ static void last_step_stops_if_its_control_is_well_and_a_resume_ends_the_control
     serve(20, GOOD, FAILING);
     CU_ASSERT(is(ROLLOUT_STATE_FROZEN, 3));
     EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
+
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, 1000);
     EXPECT_EQUAL(type_state()->placement.basis_points, 10000);
@@ -532,6 +561,7 @@ static void fix_completes_without_a_control_while_the_current_version_fails_more
 {
     const struct served outages[] = {{.failed = 10000}, {.ok = 7000, .failed = 3000}};
     const struct served fixes[] = {SLOW, {.ok = 90, .failed = 10}};
+
     for (int i = 0; i < 4; i++) {
         begin_rollout(60);
         for (int at_s = 0; at_s < 500; at_s += 5) {
@@ -573,6 +603,7 @@ static void control_gets_its_time_although_the_interval_of_reports_is_not_known_
     for (int step = 0; step < 3; step++) {
         CONTROL(ADVANCE);
     }
+
     beat("new", "2.0.0", FAILING);
     for (int report = 0; report < 2; report++) {
         fixture_advance_ms(&fixture, 500);
@@ -580,6 +611,7 @@ static void control_gets_its_time_although_the_interval_of_reports_is_not_known_
     }
     fixture_advance_ms(&fixture, 500);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 3));
+
     serve(25, IDLE, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 3));
     fixture_close(&fixture);
@@ -590,11 +622,13 @@ static void first_calls_of_a_process_are_not_judged_for_speed(void)
     begin_rollout(60);
     serve(40, BUSY, GOOD);
     (void)fixture_register(&fixture, "", "successor", "Order", "2.0.0");
+
     for (int at_s = 5; at_s <= 50; at_s += 5) {
         serve(5, BUSY, GOOD);
         beat("successor", "2.0.0", SLOW);
         CU_ASSERT(at_s > 30 || last_rollout()->actor_types[0]->suspicion == NULL);
     }
+
     serve(5, BUSY, SLOW);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     fixture_close(&fixture);
@@ -618,16 +652,20 @@ static void share_follows_the_silos_between_two_steps(void)
     open_api();
     set_silos("old", "1.0.0", 0, 20);
     start_rollout("2.0.0", "");
+
     set_silos("new", "2.0.0", 0, 2);
     fixture_advance_ms(&fixture, 5 * MINUTE_MS);
     CU_ASSERT(is(ROLLOUT_STATE_RUNNING, 1));
     EXPECT_EQUAL(type_state()->placement.basis_points, 1000);
+
     set_silos("new", "2.0.0", 2, 4);
     EXPECT_EQUAL(type_state()->placement.basis_points, 2000);
+
     set_silos("new", "2.0.0", 4, 2);
     CONTROL(PAUSE);
     set_silos("next", "2.0.0", 2, 5);
     EXPECT_EQUAL(type_state()->placement.basis_points, 2000);
+
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, 200);
     CU_ASSERT(is(ROLLOUT_STATE_RUNNING, 2));
@@ -641,19 +679,23 @@ static void only_a_later_good_version_takes_the_overflow(void)
     set_silos("old", "1.0.0", 0, 8);
     start_rollout("3.0.0", "");
     CONTROL(ROLL_BACK);
+
     set_silos("bad", "3.0.0", 0, 4);
     set_silos("older", "0.9.0", 0, 4);
     set_silos("candidate", "2.1.0-rc.1", 0, 4);
     set_silos("old", "1.0.0", 8, 4);
     EXPECT_EQUAL(type_state()->size, 8);
     CU_ASSERT_PTR_NULL(type_state()->placement.target);
+
     set_silos("new", "2.0.0", 0, 4);
     EXPECT_EQUAL(type_state()->placement.rollout, PLACEMENT_OVERFLOW);
     EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
     EXPECT_SLICE(type_state()->target_version, "2.0.0");
+
     set_silos("old", "1.0.0", 4, 6);
     EXPECT_EQUAL(type_state()->placement.rollout, 0);
     CU_ASSERT_PTR_NULL(type_state()->placement.target);
+
     set_silos("old", "1.0.0", 6, 2);
     start_rollout("2.0.0", ""); /* an overflow is no open rollout */
     CU_ASSERT(placement_has_rollout(&type_state()->placement));
@@ -700,9 +742,11 @@ static void step_that_waits_for_an_approval_notes_its_calls(void)
     serve(15, BUSY, GOOD);
     EXPECT_EQUAL_FATAL(last_rollout()->actor_types[0]->n_steps, 1);
     EXPECT_COMPARE(last_rollout()->actor_types[0]->steps[0]->target->ok, >=, 200);
+
     serve(3600, BUSY, GOOD);
     fixture_advance_ms(&fixture, MINUTE_MS + 1000);
     EXPECT_EQUAL(last_rollout()->actor_types[0]->steps[0]->target->ok, 3615 / 5 * 100);
+
     const rollout_message *noted = last_rollout();
     fixture_advance_ms(&fixture, 5 * MINUTE_MS); /* without calls, nothing is written */
     CU_ASSERT_PTR_EQUAL(last_rollout(), noted);
@@ -736,6 +780,7 @@ static void freeze_keeps_the_share_and_its_resume_accepts_no_finding(void)
     CONTROL(FREEZE);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     EXPECT_EQUAL(type_state()->placement.basis_points, 1000);
+
     CONTROL(RESUME);
     CU_ASSERT_PTR_NULL(last_rollout()->decision);
     EXPECT_EQUAL(last_rollout()->reason[0], '\0');

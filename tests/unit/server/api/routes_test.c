@@ -53,9 +53,11 @@ static void a_call_waits_until_its_own_routes_change(void)
     struct fake_call call;
     given_known_routes();
     ask(&call);
+
     EXPECT_COMPARE(fixture_register(&fixture, "other", "a", "Order", "1.0.0"), !=, 0);
     EXPECT_COMPARE(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), !=, 0);
     EXPECT_EQUAL(call.ended, 0);
+
     EXPECT_COMPARE(fixture_register(&fixture, "", "c", "Order", "1.0.0"), !=, 0);
     CU_ASSERT_FALSE(has_known_digest(&call, NULL));
     fixture_close(&fixture);
@@ -79,17 +81,21 @@ static void waits_have_a_limit_and_end_when_the_tracker_stops(void)
     static struct fake_call calls[3];
     given_known_routes();
     ask(&calls[0]);
+
+    /* The count is raised as if all other places were taken. */
     fixture.api->route_waits.count += ROUTE_WAITS_MAX - 1;
     ask(&calls[1]);
     fixture.api->route_waits.count -= ROUTE_WAITS_MAX - 1;
     EXPECT_EQUAL(calls[1].ended, 1);
     EXPECT_EQUAL(calls[1].error.status, QVT_RESOURCE_EXHAUSTED);
+
     api_drain(fixture.api);
     ask(&calls[2]);
     EXPECT_EQUAL(calls[0].ended, 1);
     EXPECT_EQUAL(calls[0].error.status, QVT_UNAVAILABLE);
     EXPECT_EQUAL(calls[2].ended, 1);
     EXPECT_EQUAL(calls[2].error.status, QVT_UNAVAILABLE);
+
     for (size_t i = 0; i < 3; i++) {
         fake_call_deinit(&calls[i]);
     }
@@ -103,11 +109,14 @@ static void a_change_to_another_type_lets_no_call_look_again(void)
     EXPECT_COMPARE(fixture_register(&fixture, "", "a", "Cart", "1.0.0"), !=, 0);
     ask(&call);
     const uint64_t looks = fixture.api->finds_placed;
+
     EXPECT_COMPARE(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), !=, 0);
     EXPECT_COMPARE(fixture_unregister(&fixture, "", "a"), !=, 0);
     EXPECT_EQUAL(fixture.api->finds_placed, looks);
+
     EXPECT_COMPARE(fixture_register(&fixture, "", "b", "Order", "1.0.0"), !=, 0);
     CU_ASSERT_FALSE(has_known_digest(&call, known_digest));
+
     ask(&call);
     EXPECT_COMPARE(fixture_register(&fixture, "", "b", "Cart", "1.0.0"), !=, 0);
     CU_ASSERT_FALSE(has_known_digest(&call, NULL));
@@ -122,12 +131,14 @@ static void calls_that_ask_the_same_share_a_look_and_all_get_the_change(void)
     for (size_t i = 0; i < 50; i++) {
         ask(&calls[i]);
     }
+
     const uint64_t looks = fixture.api->finds_placed;
     route_waits_on_change(&fixture.api->route_waits, cluster_find(fixture.api, "default"), NULL);
     api_turn(fixture.api);
     fixture_settle(&fixture);
     EXPECT_COMPARE(fixture.api->finds_placed, >, looks);
     EXPECT_COMPARE(fixture.api->finds_placed - looks, <, 5);
+
     EXPECT_COMPARE(fixture_register(&fixture, "", "c", "Order", "1.0.0"), !=, 0);
     for (size_t i = 0; i < 50; i++) {
         CU_ASSERT_FALSE(has_known_digest(&calls[i], NULL));

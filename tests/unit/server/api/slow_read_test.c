@@ -119,6 +119,7 @@ static void a_find_among_many_silos_has_the_answer_of_a_small_one(void)
 {
     Quark__Version__V1__FindCompatibleSilosRequest request;
     open_many();
+
     for (unsigned i = 0; i < FINDS; i++) {
         struct fake_call whole;
         struct fake_call parted;
@@ -136,15 +137,18 @@ static void a_find_among_many_silos_has_the_answer_of_a_small_one(void)
         if (request.pick) {
             request.actor_id = id_of(roll(SILOS));
         }
+
         fixture.api->silos_a_turn = UINT32_MAX;
         find(&whole, &request);
         fixture.api->silos_a_turn = (uint32_t)(1 + roll(SILOS / 4));
         find(&parted, &request);
         fixture_settle(&fixture);
+
         expect_same(&whole, &parted);
         fake_call_deinit(&whole);
         fake_call_deinit(&parted);
     }
+
     fixture_close(&fixture);
 }
 
@@ -171,11 +175,13 @@ static void small_requests_are_answered_before_a_long_find_that_came_first(void)
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         ask(&large[i], "Order");
     }
+
     for (unsigned turns = 0; ended < FINDS_AT_ONCE; turns++) {
         EXPECT_COMPARE_FATAL(turns, <, 1000);
         ask(&small, "None");
         EXPECT_EQUAL(small.ended, 1);
         fake_call_deinit(&small);
+
         api_turn(fixture.api);
         unsigned before = ended;
         ended = 0;
@@ -185,9 +191,11 @@ static void small_requests_are_answered_before_a_long_find_that_came_first(void)
         EXPECT_COMPARE(ended, <=, before + 1);
         CU_ASSERT_TRUE(turns > 3 || ended == 0);
     }
+
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         expect_same(&large[0], &large[i]);
     }
+
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         fake_call_deinit(&large[i]);
     }
@@ -298,6 +306,7 @@ static void long_finds_are_refused_when_the_api_closes(void)
         ask(&large[i], "Order");
         EXPECT_EQUAL(large[i].ended, 0);
     }
+
     fixture_close(&fixture);
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         EXPECT_EQUAL(large[i].error.status, QVT_UNAVAILABLE);
@@ -330,6 +339,7 @@ static void each_long_find_counts_once(void)
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         ask(&large[i], "Order");
     }
+
     fixture_settle(&fixture);
     EXPECT_EQUAL(count_finds(), FINDS_AT_ONCE);
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
@@ -357,10 +367,12 @@ static void nothing_is_found_for_clients_that_have_left(void)
     struct raw_client client;
     open_many();
     fixture.api->silos_a_turn = 1;
+
     EXPECT_EQUAL_FATAL(qvt_rpc_runtime_new(&runtime, &options), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_rpc_server_new(&server, runtime, NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(api_serve(fixture.api, server), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_rpc_server_listen(server, "127.0.0.1:0", NULL), QVT_OK);
+
     raw_client_connect(&client, qvt_rpc_server_address(server));
     raw_client_send_preface(&client);
     for (uint32_t i = 0; i < FINDS_AT_ONCE; i++) {
@@ -369,16 +381,20 @@ static void nothing_is_found_for_clients_that_have_left(void)
     while (fixture.api->slow_read_count < FINDS_AT_ONCE) {
         uv_run(qvt_rpc_runtime_loop(runtime), UV_RUN_NOWAIT);
     }
+
+    /* The client disconnects while all of its finds wait. */
     (void)shutdown(client.fd, SHUT_RDWR);
     while (counters.connections_open > 0) {
         uv_run(qvt_rpc_runtime_loop(runtime), UV_RUN_NOWAIT);
         qvt_rpc_server_read_counters(server, &counters);
     }
+
     for (unsigned i = 0; i < FINDS_AT_ONCE; i++) {
         api_turn(fixture.api);
     }
     EXPECT_EQUAL(fixture.api->slow_read_count, 0);
     fixture_settle(&fixture);
+
     raw_client_end(&client, server, runtime);
     fixture_close(&fixture);
 }

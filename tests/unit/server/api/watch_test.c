@@ -16,9 +16,11 @@ static void a_watcher_walks_then_sees_changes(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
+
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RrrE");
     EXPECT_EQUAL(watch.revision, 2);
+
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
     EXPECT_TEXT(watch.events, "RrrEc");
     EXPECT_TEXT(watch.last_key, "c");
@@ -36,10 +38,12 @@ static void watchers_with_the_same_filter_share_the_encoding(void)
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &one, "", "Order", NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &two, "", "Order", NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &other, "", NULL, NULL), QVT_OK);
+
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     CU_ASSERT_PTR_NOT_NULL(one.last_blob);
     CU_ASSERT_PTR_EQUAL(one.last_blob, two.last_blob);
     CU_ASSERT_PTR_NOT_EQUAL(one.last_blob, other.last_blob);
+
     watcher_free(one.watcher);
     watcher_free(two.watcher);
     watcher_free(other.watcher);
@@ -52,6 +56,7 @@ static void a_full_sink_keeps_its_watcher_behind_and_loses_nothing(void)
     fixture_open(&fixture, NULL);
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RE");
+
     for (unsigned i = 0; i < 5; i++) {
         char version[16];
         snprintf(version, sizeof(version), "1.0.%u", i);
@@ -59,13 +64,16 @@ static void a_full_sink_keeps_its_watcher_behind_and_loses_nothing(void)
     }
     EXPECT_TEXT(watch.events, "REc");
     EXPECT_EQUAL(watch.revision, 1);
+
     watch.queued = 0;
     watcher_continue(watch.watcher);
     EXPECT_TEXT(watch.events, "REcccc");
+
     watch.queued = 0;
     watcher_continue(watch.watcher);
     EXPECT_TEXT(watch.events, "REccccc");
     EXPECT_EQUAL(watch.revision, 5);
+
     watcher_free(watch.watcher);
     fixture_close(&fixture);
 }
@@ -77,12 +85,14 @@ static void a_watcher_that_the_history_has_left_behind_walks_again(void)
     limits.history_changes = 3;
     fixture_open(&fixture, &limits);
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
+
     for (unsigned i = 0; i < 10; i++) {
         char id[16];
         snprintf(id, sizeof(id), "silo-%u", i);
         (void)fixture_register(&fixture, "", id, "", "");
     }
     EXPECT_TEXT(watch.events, "RE");
+
     watch.room = 100;
     watcher_continue(watch.watcher);
     EXPECT_TEXT(watch.events, "RERrrrrrrrrrrE");
@@ -97,8 +107,10 @@ static void what_changes_during_a_walk_comes_before_its_end(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
+
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "Rr");
+
     (void)fixture_register(&fixture, "", "a", "Order", "2.0.0");
     watch.room = 100;
     watcher_continue(watch.watcher);
@@ -114,8 +126,10 @@ static void a_silo_that_stops_matching_during_a_walk_is_removed(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
+
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", "Order", NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "Rr");
+
     (void)fixture_register(&fixture, "", "a", "Cart", "1.0.0");
     watch.room = 4;
     watcher_continue(watch.watcher);
@@ -131,13 +145,17 @@ static void a_filtered_watcher_is_told_what_left_its_filter_and_nothing_else(voi
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Cart", "1.0.0");
+
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", "Order", NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RrE");
+
     (void)fixture_register(&fixture, "", "b", "Cart", "2.0.0");
     EXPECT_TEXT(watch.events, "RrE");
+
     (void)fixture_register(&fixture, "", "a", "Cart", "1.0.0");
     EXPECT_TEXT(watch.events, "RrEc");
     EXPECT_TEXT(watch.last_key, "a");
+
     (void)fixture_register(&fixture, "", "a", "Cart", "2.0.0");
     EXPECT_TEXT(watch.events, "RrEc");
     watcher_free(watch.watcher);
@@ -152,12 +170,15 @@ static void a_quiet_watch_tells_progress_every_four_seconds(void)
     (void)fixture_unregister(&fixture, "", "a");
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RrE");
+
     fixture_advance_ms(&fixture, 3999);
     EXPECT_TEXT(watch.events, "RrE");
+
     watch.queued = 0;
     fixture_advance_ms(&fixture, 1);
     EXPECT_TEXT(watch.events, "RrEp");
     EXPECT_EQUAL(watch.revision, 2);
+
     watch.queued = 0;
     fixture_advance_ms(&fixture, 8000);
     EXPECT_TEXT(watch.events, "RrEppp");
@@ -171,12 +192,14 @@ static void what_a_filter_hides_does_not_delay_progress(void)
     fixture_open(&fixture, NULL);
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", "Order", NULL), QVT_OK);
     EXPECT_TEXT(watch.events, "RE");
+
     for (unsigned second = 1; second <= 9; second++) {
         char version[16];
         fixture_advance_ms(&fixture, 1000);
         snprintf(version, sizeof(version), "1.0.%u", second);
         (void)fixture_register(&fixture, "", "a", "Cart", version);
     }
+
     EXPECT_TEXT(watch.events, "REpp");
     EXPECT_EQUAL(watch.revision, 7);
     watcher_free(watch.watcher);
@@ -193,11 +216,13 @@ static void a_long_walk_lets_others_have_their_turn(void)
         snprintf(id, sizeof(id), "silo-%u", i);
         (void)fixture_register(&fixture, "", id, "", "");
     }
+
     EXPECT_EQUAL_FATAL(fake_watch_begin(&fixture, &watch, "", NULL, NULL), QVT_OK);
     api_turn(fixture.api);
     EXPECT_EQUAL(watch.event_count, 1000);
     api_turn(fixture.api);
     EXPECT_EQUAL(watch.event_count, 2000);
+
     fixture_settle(&fixture);
     EXPECT_EQUAL(watch.event_count, 1 + 2500 + 1);
     watcher_free(watch.watcher);
@@ -214,10 +239,12 @@ static void new_watchers_together_let_others_have_their_turn(void)
         snprintf(id, sizeof(id), "silo-%u", i);
         (void)fixture_register(&fixture, "", id, "", "");
     }
+
     for (unsigned i = 0; i < WATCHERS; i++) {
         watches[i] = (struct fake_watch){.room = FAKE_EVENTS_MAX};
         EXPECT_EQUAL_FATAL(fake_watch_begin(&fixture, &watches[i], "", NULL, NULL), QVT_OK);
     }
+
     size_t sent = 0;
     api_turn(fixture.api);
     for (unsigned i = 0; i < WATCHERS; i++) {
@@ -225,6 +252,7 @@ static void new_watchers_together_let_others_have_their_turn(void)
     }
     EXPECT_COMPARE(sent, >=, 1000);
     EXPECT_COMPARE(sent, <, 1000 + SILOS + 2);
+
     fixture_settle(&fixture);
     for (unsigned i = 0; i < WATCHERS; i++) {
         EXPECT_EQUAL(watches[i].event_count, 1 + SILOS + 1);
@@ -243,10 +271,12 @@ static void a_watcher_that_takes_nothing_for_a_minute_is_ended(void)
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &stalled, "", NULL, NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &slow, "", NULL, NULL), QVT_OK);
     slow.queued = 1000;
+
     for (unsigned second = 0; second < 80; second++) {
         fixture_advance_ms(&fixture, 1000);
         slow.queued--;
     }
+
     EXPECT_EQUAL(stalled.ended, 1);
     EXPECT_TEXT(stalled.error.reason, "WATCHER_STALLED");
     EXPECT_EQUAL(slow.ended, 0);
@@ -259,6 +289,7 @@ static void a_watcher_whose_queue_is_as_long_at_every_look_takes_something(void)
     struct fake_watch steady = {.room = 3};
     fixture_open(&fixture, NULL);
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &steady, "", NULL, NULL), QVT_OK);
+
     for (unsigned second = 0; second < 160; second++) {
         (void)fixture_register(&fixture, "", "a", "", "");
         (void)fixture_unregister(&fixture, "", "a");
@@ -270,6 +301,7 @@ static void a_watcher_whose_queue_is_as_long_at_every_look_takes_something(void)
         fixture_advance_ms(&fixture, 1000);
         EXPECT_EQUAL_FATAL(steady.ended, 0);
     }
+
     watcher_free(steady.watcher);
     fixture_close(&fixture);
 }
@@ -295,12 +327,15 @@ static void resuming_in_the_history_skips_the_walk(void)
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
+
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &first, "", NULL, &position), QVT_OK);
     EXPECT_TEXT(first.events, "cc");
+
     position.revision = 1;
     position.token = 12345;
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &again, "", NULL, &position), QVT_OK);
     EXPECT_TEXT(again.events, "RrrE");
+
     watcher_free(first.watcher);
     watcher_free(again.watcher);
     fixture_close(&fixture);
@@ -317,10 +352,12 @@ static void what_is_too_old_is_walked_though_nothing_changed_since(void)
     struct position first = *mirror_head(replica_mirror(cluster_find(fixture.api, "default")->replica));
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
+
     fixture_advance_ms(&fixture, limits.history_us / 1000);
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &young, "", NULL, &first), QVT_OK);
     EXPECT_TEXT(young.events, "cc");
     watcher_free(young.watcher);
+
     fixture_advance_ms(&fixture, 1);
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &old, "", NULL, &first), QVT_OK);
     EXPECT_TEXT(old.events, "RrrrE");
@@ -347,9 +384,11 @@ static void a_walk_that_is_broken_off_begins_again_whatever_was_seen_before_it(v
     fixture_open(&fixture, NULL);
     (void)fixture_register(&fixture, "", "a", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "b", "Order", "1.0.0");
+
     EXPECT_EQUAL_FATAL(fake_watch_start(&fixture, &watch, "", NULL, &third), QVT_OK);
     EXPECT_TEXT(watch.events, "Rr");
     (void)fixture_register(&fixture, "", "c", "Order", "1.0.0");
+
     struct cluster *cluster = cluster_find(fixture.api, "default");
     watch_stop_cluster(cluster); /* the mirror is loaded anew */
     watch.room = 100;

@@ -108,6 +108,7 @@ static void a_fault_names_the_flag_the_value_and_the_rule(void)
     expect_fault(parse("--bogus=1", NULL), "unknown flag --bogus; see qvtd --help");
     expect_fault(parse("extra", NULL), "unexpected argument \"extra\"; see qvtd --help");
     expect_fault(parse("--store", NULL), "--store needs a value (STORE)");
+
     expect_fault(parse("--log-level", "loud"), "--log-level: \"loud\" is not one of debug, info, warn, error");
     expect_fault(parse("--lease-ttl=15", NULL),
                  "--lease-ttl: \"15\" is not a duration such as 500ms, 10s, 1.5h, 1h30m or 7d");
@@ -117,7 +118,9 @@ static void a_fault_names_the_flag_the_value_and_the_rule(void)
     expect_fault(parse("--max-silos=99999999999999999999999", NULL),
                  "--max-silos: \"99999999999999999999999\" is not a whole number");
     expect_fault(parse("--max-message-bytes=1GiB", NULL), "--max-message-bytes: 1GiB is not within 1KiB and 64MiB");
+
     expect_fault(parse("--min-lease-ttl", "20m"), "--min-lease-ttl is above --max-lease-ttl");
+
     expect_fault(parse("--store=", NULL), "--store needs a value (STORE)");
     expect_fault(parse("--auth-file=", NULL), "--auth-file needs a value (FILE); to serve without identity, leave "
                                               "auth-file out: anyone may then do everything");
@@ -172,13 +175,16 @@ static void an_unknown_variable_is_told(void)
                                         "QVT_STABLE_SERVICE_HOST",
                                         "QVT_STABLE_SERVICE_PORT_GRPC",
                                         "QVT_STABLE_PORT_7070_TCP_ADDR"};
+
     environ = (char *[]){NULL};
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         setenv(known[i], "x", 1);
     }
+
     setenv("QVT_PORT", "tcp://10.0.0.1:7070", 1);
     flags_warn(&log);
     EXPECT_TEXT(warned, "");
+
     setenv("QVT_AUTHFILE", "/etc/qvt/auth", 1);
     flags_warn(&log);
     CU_ASSERT_PTR_NOT_NULL(strstr(warned, "name=QVT_AUTHFILE"));
@@ -251,6 +257,7 @@ static void every_number_has_a_member_of_its_own_with_room_for_it(void)
 {
     enum { NUMBERS_MIN = 60 };
     size_t numbers = 0;
+
     for (size_t i = 0; i < flag_count; i++) {
         const struct flag *flag = &flag_table[i];
         const void *member = (const char *)&settings + flag->offset;
@@ -258,6 +265,7 @@ static void every_number_has_a_member_of_its_own_with_room_for_it(void)
         for (size_t j = 0; j < i; j++) {
             EXPECT_COMPARE(flag_table[j].offset, !=, flag->offset);
         }
+
         if (flag->max > 0) {
             uint64_t number = flag->kind == FLAG_DURATION_US ? flag->max / 1000 : flag->max;
             bool is_time = flag->kind == FLAG_DURATION || flag->kind == FLAG_DURATION_US;
@@ -267,6 +275,7 @@ static void every_number_has_a_member_of_its_own_with_room_for_it(void)
             numbers++;
         }
     }
+
     EXPECT_COMPARE(numbers, >=, NUMBERS_MIN);
 }
 
@@ -274,11 +283,13 @@ static void beyond_loopback_needs_a_word(void)
 {
     struct settings asked = {.grpc_listen = "127.0.0.1:1", .http_listen = "localhost:1"};
     EXPECT_EQUAL(listening_check(&asked, &error), QVT_OK);
+
     asked.http_listen = "[::]:1";
     EXPECT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "--http-listen [::]:1"));
     asked.insecure = true;
     EXPECT_EQUAL(listening_check(&asked, &error), QVT_OK);
+
     asked = (struct settings){.grpc_listen = "10.0.0.1:1", .http_listen = "no address"};
     EXPECT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
     asked.tls.certificate_file = "server.pem";

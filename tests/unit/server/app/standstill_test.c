@@ -53,6 +53,7 @@ static void sockets_are_read_before_timers_when_the_process_was_stopped_in_a_cal
     EXPECT_EQUAL_FATAL(uv_loop_init(&loop), 0);
     EXPECT_EQUAL_FATAL(pipe(ends), 0);
     standstill_init(&standstill, &loop);
+
     uv_timer_init(&loop, &timer);
     uv_timer_start(&timer, on_timer, AWAKE_GAP_MS / 2, 0);
     uv_poll_init(&loop, &socket, ends[0]);
@@ -60,8 +61,10 @@ static void sockets_are_read_before_timers_when_the_process_was_stopped_in_a_cal
     uv_async_init(&loop, &async, stop_in_callback);
     async.data = &ends[1];
     uv_async_send(&async);
+
     uv_run(&loop, UV_RUN_DEFAULT);
     EXPECT_TEXT(order, "st");
+
     standstill_close(&standstill);
     uv_run(&loop, UV_RUN_DEFAULT);
     EXPECT_EQUAL(uv_loop_close(&loop), 0);

@@ -80,12 +80,15 @@ static void demand_decodes_by_the_schema(void)
         .has_no_older = true,
     };
     struct demand demand;
+
     world_init(&world);
     demand_init(&demand, world.replica, world.store, "one");
     demand_restart(&demand);
     world_advance_ms(&world, 250);
+
     demand_record(&demand, replica_mirror(world.replica), &question,
                   &(struct demand_report){.who.name = qvt_slice_text("web"), .finds = 3}, demand_now_us(&demand));
+
     expect_told(&demand.exchange, "Demand",
                 "since_us: 1769731200000000 lost_us: 1769731200000000 questions { actor_type: \"Order\" "
                 "version: \"1.0.0\" range: \"^1\" mode: COMPATIBILITY_MODE_MINOR fingerprint: 42 no_older: false "
@@ -153,11 +156,13 @@ static void calls_decode_by_the_schema(void)
                 .interval_us = 500},
     };
     struct calls calls;
+
     world_init(&world);
     calls_init(&calls, world.replica, world.store, "one");
     report_calls(&calls);
     EXPECT_EQUAL_FATAL(table_reserve(&calls.types, 1), QVT_OK);
     calls_add(&calls, &type);
+
     expect_told(&calls.exchange, "Calls",
                 "types { actor_type: \"Cart\" rollout: 4 target { ok: 1 bucket_0: 11 bucket_23: 12 } current { ok: 2 } "
                 "started_at_us: 1000 step: 2 interval_us: 500 suspicion: 77 doubted_target { ok: 3 } "

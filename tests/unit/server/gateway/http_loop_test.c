@@ -61,6 +61,7 @@ static void a_turn_of_the_loop_reads_only_a_part_of_a_large_body(void)
                          NULL, on_request, &loop, MHD_OPTION_END);
     CU_ASSERT_PTR_NOT_NULL_FATAL(daemon);
     EXPECT_EQUAL_FATAL(http_loop_start(&loop, &uv, daemon, NULL), QVT_OK);
+
     int client = send_request(daemon);
     http_loop_kick(&loop);
     while (!answered) {
@@ -68,8 +69,10 @@ static void a_turn_of_the_loop_reads_only_a_part_of_a_large_body(void)
         uv_run(&uv, UV_RUN_ONCE);
         EXPECT_COMPARE(pieces - before, <=, 2);
     }
+
     EXPECT_EQUAL(received, BODY_BYTES);
     EXPECT_COMPARE(pieces, >, 2);
+
     http_loop_stop(&loop, NULL);
     MHD_stop_daemon(daemon);
     close(client);

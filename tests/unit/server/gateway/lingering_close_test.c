@@ -67,14 +67,17 @@ static void a_stop_waits_for_an_answer_that_is_on_its_way(void)
     struct gateway *gateway = closing_gateway();
     connect_pair(&client, &server);
     EXPECT_EQUAL_FATAL(send(server, answer, sizeof(answer), 0), (ssize_t)sizeof(answer));
+
     stop(gateway, server);
     EXPECT_EQUAL_FATAL(gateway->lingering_sockets, 1);
     uv_run(&loop, UV_RUN_NOWAIT);
     CU_ASSERT_FALSE_FATAL(closed);
+
     for (ssize_t len = 1; len > 0; received += len > 0 ? (size_t)len : 0) {
         len = recv(client, answer, sizeof(answer), 0);
     }
     EXPECT_EQUAL(received, sizeof(answer));
+
     uv_run(&loop, UV_RUN_DEFAULT);
     CU_ASSERT(closed);
     EXPECT_EQUAL(uv_loop_close(&loop), 0);

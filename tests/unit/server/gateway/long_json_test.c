@@ -50,6 +50,7 @@ static void a_long_find_is_written_in_parts(void)
     static char ids[MANY][16];
     Quark__Version__V1__FindCompatibleSilosResponse response;
     quark__version__v1__find_compatible_silos_response__init(&response);
+
     for (size_t i = 0; i < MANY; i++) {
         (void)snprintf(ids[i], sizeof(ids[0]), "silo-%zu", i);
         quark__version__v1__compatible_silo__init(&silos[i]);
@@ -62,13 +63,17 @@ static void a_long_find_is_written_in_parts(void)
     response.silos = silo_list;
     response.dropped = dropped_list;
     response.other_version = 1;
+
     const struct json_message_type *type = &quark_version_v1_find_compatible_silos_response_json_type;
     EXPECT_EQUAL(write_in_parts(type, &response.base), 1);
+
     response.n_silos = MANY;
     unsigned parts = write_in_parts(type, &response.base);
     EXPECT_COMPARE(parts, >, 3);
+
     response.n_dropped = MANY;
     EXPECT_COMPARE(write_in_parts(type, &response.base), >, parts);
+
     response.n_silos = 3; /* short, before a long one */
     EXPECT_COMPARE(write_in_parts(type, &response.base), >, 1);
 }
@@ -103,6 +108,7 @@ static void a_long_map_is_written_at_once(void)
     Quark__Version__V1__ListSilosResponse response;
     quark__version__v1__silo_info__init(&silo);
     quark__version__v1__list_silos_response__init(&response);
+
     for (size_t i = 0; i < MANY; i++) {
         (void)snprintf(keys[i], sizeof(keys[0]), "label-%zu", i);
         quark__version__v1__silo_info__labels_entry__init(&labels[i]);
@@ -113,6 +119,7 @@ static void a_long_map_is_written_at_once(void)
     silo.labels = list;
     response.n_silos = 2;
     response.silos = silos;
+
     EXPECT_COMPARE(write_in_parts(&quark_version_v1_list_silos_response_json_type, &response.base), >, 0);
 }
 

@@ -85,12 +85,15 @@ static void the_loop_does_not_sleep_on_a_wish_made_right_before(void)
     uv_prepare_t prepare;
     uv_timer_t timer;
     open_loop();
+
     uv_prepare_init(&loop, &prepare);
     uv_timer_init(&loop, &timer);
     uv_prepare_start(&prepare, on_prepare);
     uv_timer_start(&timer, on_hour, 3600000, 0);
+
     uv_run(&loop, UV_RUN_ONCE);
     EXPECT_EQUAL(runs, 1);
+
     uv_close((uv_handle_t *)&prepare, NULL);
     uv_close((uv_handle_t *)&timer, NULL);
     close_loop();

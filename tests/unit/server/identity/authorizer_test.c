@@ -101,20 +101,24 @@ static void a_token_is_known_by_id_and_secret(void)
     struct made made = make_token();
     uint64_t caller = 0;
     refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
+
     use(authorizer, "x reader clusters=* token=$", &made);
     EXPECT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "x");
+
     char loose[sizeof made.text + 16];
     snprintf(loose, sizeof loose, "Bearer  %.*s ", (int)TOKEN_TEXT_LEN, made.text + 7);
     EXPECT_EQUAL(identify(authorizer, loose, NULL, &caller), QVT_OK);
     made.text[0] = 'b';
     EXPECT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+
     made.text[7 + TOKEN_TEXT_LEN - 1] ^= 1;
     refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     refused_for(authorizer, "", NULL, "TOKEN_MALFORMED");
     refused_for(authorizer, "Bearer", NULL, "TOKEN_MALFORMED");
     refused_for(authorizer, "Bearer ", NULL, "TOKEN_MALFORMED");
+
     EXPECT_EQUAL(authorizer_failures(authorizer, DENIAL_TOKEN_UNKNOWN), 2);
     EXPECT_EQUAL(authorizer_failures(authorizer, DENIAL_TOKEN_MISSING), 1);
     authorizer_free(authorizer);
@@ -165,16 +169,19 @@ static void a_caller_stays_who_he_is_while_his_proof_does(void)
     uint64_t other = 0;
     use(authorizer, "x reader clusters=* token=$", &first);
     EXPECT_EQUAL(identify(authorizer, first.text, NULL, &caller), QVT_OK);
+
     use(authorizer, "a reader clusters=* certificate=a\nz silo clusters=q silos=* token=$", &first);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "z");
     EXPECT_EQUAL(identify(authorizer, first.text, NULL, &again), QVT_OK);
     EXPECT_EQUAL(again, caller);
+
     use(authorizer, "x reader clusters=* token=$", &second);
     CU_ASSERT_PTR_NULL(authorizer_name(authorizer, caller));
     EXPECT_EQUAL(authorizer_admit_read(authorizer, caller, "reading", "", &error), QVT_UNAUTHENTICATED);
     EXPECT_TEXT(error.reason, "CREDENTIAL_REVOKED");
     EXPECT_EQUAL(identify(authorizer, second.text, NULL, &other), QVT_OK);
     EXPECT_COMPARE(other, !=, caller);
+
     use(authorizer, "x reader clusters=* token=$", &first);
     CU_ASSERT_PTR_NULL(authorizer_name(authorizer, caller));
     authorizer_free(authorizer);
@@ -217,23 +224,29 @@ static void grants_add_up_and_the_refusal_says_how_far_one_came(void)
         "x admin clusters=c,default",
         &made);
     EXPECT_EQUAL_FATAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+
     Quark__Version__V1__HeartbeatRequest beat;
     quark__version__v1__heartbeat_request__init(&beat);
     beat.cluster = cluster;
     beat.silo_id = silo_id;
+
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "ROLE_TOO_LOW");
+
     cluster[0] = 'b';
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "OK");
     memcpy(silo_id, "carts-1", 8);
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "OK");
     memcpy(silo_id, "other", 6);
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "SILO_NOT_ALLOWED");
+
     cluster[0] = 'c';
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "OK");
     cluster[0] = 'd';
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "CLUSTER_NOT_ALLOWED");
+
     cluster[0] = '\0';
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "OK");
+
     EXPECT_EQUAL(authorizer_admit_read(authorizer, caller, "this", NULL, &error), QVT_PERMISSION_DENIED);
     CU_ASSERT_FALSE(authorizer_reads_all(authorizer, caller));
     authorizer_free(authorizer);
@@ -300,8 +313,10 @@ static void who_fails_too_often_is_slowed_down_and_who_is_right_is_not(void)
     struct made made = make_token();
     uint64_t caller = 0;
     use(authorizer, "x admin clusters=* token=$", &made);
+
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     refused_for(authorizer, "Bearer x", NULL, "TOKEN_MALFORMED");
+
     EXPECT_EQUAL(identify(authorizer, NULL, NULL, &caller), QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(error.reason, "TOO_MANY_FAILURES");
     EXPECT_EQUAL(error.retry_delay_ms, 30000);
@@ -310,7 +325,9 @@ static void who_fails_too_often_is_slowed_down_and_who_is_right_is_not(void)
     EXPECT_EQUAL_FATAL(error.fact_count, 1);
     EXPECT_TEXT(error.facts[0].name, "cause");
     EXPECT_TEXT(error.facts[0].value, "TOKEN_MISSING");
+
     EXPECT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+
     virtual_clock_advance_ms(&virtual, 30000);
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     EXPECT_EQUAL(identify(authorizer, NULL, NULL, &caller), QVT_RESOURCE_EXHAUSTED);
@@ -325,15 +342,18 @@ static void nobody_is_refused_where_everybody_may_come(void)
     const qvt_rpc_peer_names known = {.common_name = "x.example"};
     struct authorizer_shown shown = {qvt_slice_text(made.text), &nobody, "10.0.0.1:5"};
     use(authorizer, "x admin clusters=* token=$\ny reader clusters=a certificate=x.example", &made);
+
     EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &shown)), "x");
     shown.authorization = qvt_slice_text("Bearer nonsense");
     for (int i = 0; i < 3; i++) {
         EXPECT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
     }
+
     shown.authorization = qvt_slice_make(NULL, 0);
     EXPECT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
     shown.names = &known;
     EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &shown)), "y");
+
     EXPECT_EQUAL(line_count, 0);
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     authorizer_free(authorizer);
@@ -345,13 +365,16 @@ static void one_line_a_second_tells_of_failures_and_of_no_secret(void)
     struct made made = make_token();
     use(authorizer, "x admin clusters=* token=$", &made);
     made.text[7 + TOKEN_TEXT_LEN - 1] ^= 1;
+
     for (int i = 0; i < 5; i++) {
         refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
     }
     EXPECT_EQUAL(line_count, 1);
+
     virtual_clock_advance_ms(&virtual, 1000);
     refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
     EXPECT_EQUAL(line_count, 2);
+
     EXPECT_EQUAL(buf_append_byte(&lines, 0), QVT_OK);
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)lines.data, "unlogged=4"));
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)lines.data, "credential=x"));

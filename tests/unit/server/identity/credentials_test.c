@@ -34,16 +34,19 @@ static void lines_become_credentials_with_grants_and_proofs(void)
                             TOKEN("02") " # two\r\n"
                                         "orders reader clusters=* certificate=orders.example\n"
                                         "board\treader\tclusters=a certificate=BOARD certificate=spiffe://x/board");
+
     CU_ASSERT_PTR_NOT_NULL_FATAL(read);
     EXPECT_EQUAL(read->count, 3);
     EXPECT_EQUAL(read->grant_count, 4);
     EXPECT_EQUAL(read->proof_count, 6);
+
     const struct proof *orders = credentials_token(read, 2);
     CU_ASSERT_PTR_NOT_NULL_FATAL(orders);
     EXPECT_TEXT(orders->credential->name, "orders");
     EXPECT_EQUAL(orders->credential->grant_count, 2);
     CU_ASSERT_PTR_EQUAL(orders->credential, credentials_token(read, 3)->credential);
     CU_ASSERT_PTR_EQUAL(orders->credential, credentials_certificate(read, "orders.EXAMPLE")->credential);
+
     EXPECT_TEXT(credentials_certificate(read, "spiffe://x/board")->credential->name, "board");
     CU_ASSERT_PTR_NULL(credentials_certificate(read, "spiffe://x/Board"));
     CU_ASSERT_PTR_NULL(credentials_certificate(read, "SPIFFE://x/board"));
@@ -113,20 +116,24 @@ static void what_is_wrong_is_told_with_line_and_rule(void)
 {
     refused("", "F:1: there is no credential in it");
     refused("# nothing\n\n", "F:1: there is no credential in it");
+
     refused("\na/b admin clusters=*" TOKEN("01"), "F:2: \"a/b\": a name is 1 to 64 of A-Z a-z 0-9 . _ @ -");
     refused("a", "F:1: a line is NAME ROLE clusters=LIST …: the role is missing");
     refused("a root clusters=*", "F:1: \"root\": a role is proxy, reader, silo, deployer or admin");
+
     refused("a admin" TOKEN("01"), "F:1: clusters= is missing: a list of names, or * for every cluster");
     refused("a admin clusters=" TOKEN("01"),
             "F:1: clusters: \"\": a cluster's name is 1 to 64 of A-Z a-z 0-9 . _ -, or * for every cluster");
     refused("a admin clusters=x,..,y",
             "F:1: clusters: \"..\": a cluster's name is 1 to 64 of A-Z a-z 0-9 . _ -, or * for every cluster");
     refused("a admin clusters=x clusters=y", "F:1: clusters= stands twice");
+
     refused("a silo clusters=x" TOKEN("01"),
             "F:1: silos= is missing: the role silo needs patterns of silo ids such as orders-*");
     refused("a silo clusters=x silos=a,", "F:1: silos: \"\": a pattern of silo ids is 1 to 128 bytes such as orders-*");
     refused("a proxy clusters=x silos=a" TOKEN("01"), "F:1: silos= is for the roles silo and deployer only, not proxy");
     refused("a admin clusters=x silos=a" TOKEN("01"), "F:1: silos= is for the roles silo and deployer only, not admin");
+
     refused("a silo clusters=x silos=a types=T types=U" TOKEN("01"), "F:1: types= stands twice");
     refused("a silo clusters=x silos=a types=T,,U" TOKEN("01"),
             "F:1: types: \"\": a pattern of actor types is 1 to 4096 bytes such as Order*");
@@ -134,6 +141,7 @@ static void what_is_wrong_is_told_with_line_and_rule(void)
             "F:1: types= is for the roles proxy, silo and deployer only, not reader");
     refused("a admin clusters=x services=s" TOKEN("01"),
             "F:1: services= is for the roles proxy, silo and deployer only, not admin");
+
     refused("a admin clusters=x password=1",
             "F:1: unknown word \"password\": clusters=, silos=, types=, services=, token= and "
             "certificate= are known");
@@ -141,6 +149,7 @@ static void what_is_wrong_is_told_with_line_and_rule(void)
             "F:1: token= is not sha256:ID:SALT:DIGEST as `qvtctl token new` prints it");
     refused("a admin clusters=x certificate=",
             "F:1: certificate= is 1 to 256 bytes: a name of the certificate's subject");
+
     refused("a admin clusters=x", "F:1: \"a\" has neither token= nor certificate=");
     refused("a admin clusters=x" TOKEN("01") "\nb admin clusters=x" TOKEN("01"),
             "F:2: the token stands twice, first on line 1");
@@ -164,6 +173,7 @@ static void a_secret_in_a_wrong_place_is_not_told(void)
                                         "a silo clusters=* silos=%s%s",
                                         "a silo clusters=* silos=a types=%s%s%s%s"};
     char line[512];
+
     FOR_EACH_ROW(i, LINES) {
         suite_label_row(LINES[i]);
         size_t len = 0;
@@ -173,6 +183,7 @@ static void a_secret_in_a_wrong_place_is_not_told(void)
                 (size_t)snprintf(line + len, sizeof(line) - len, "%.*s", is_place ? 99 : 1, is_place ? TOKEN_TEXT : at);
             at += is_place ? 1 : 0;
         }
+
         CU_ASSERT_PTR_NULL(parse(line));
         CU_ASSERT_PTR_NULL(strstr(error.message, "5ec2e7"));
     }
@@ -186,6 +197,7 @@ static void every_allocation_may_fail(void)
                                                                     "orders reader clusters=* certificate=other\n";
     unsigned long nth = 0;
     bool failed = true;
+
     while (failed) {
         struct credentials *read = NULL;
         char *copy = strdup(text);
@@ -193,6 +205,7 @@ static void every_allocation_may_fail(void)
         qvt_status status = credentials_parse(&read, "F", copy, &error);
         failed = alloc_failed();
         alloc_fail_at(0);
+
         EXPECT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
         EXPECT_EQUAL(read == NULL, failed);
         if (failed) {
@@ -200,6 +213,7 @@ static void every_allocation_may_fail(void)
         }
         credentials_free(read);
     }
+
     EXPECT_COMPARE(nth, >, 5);
 }
 

@@ -50,6 +50,7 @@ static void a_random_walk_agrees_with_the_definition(void)
     uint64_t seed = suite_seed();
     struct entropy source = entropy_seeded(&seed);
     size_t fitting = 0;
+
     for (int i = 0; i < 20000; i++) {
         char pattern[8];
         char text[12];
@@ -62,11 +63,13 @@ static void a_random_walk_agrees_with_the_definition(void)
         for (size_t j = 0; j < text_len; j++) {
             text[j] = "ab"[(random >> (32 + j)) % 2];
         }
+
         qvt_slice p = qvt_slice_make(pattern, pattern_len);
         qvt_slice t = qvt_slice_make(text, text_len);
         EXPECT_EQUAL(pattern_matches(p, t), fits_simply(p, t));
         fitting += pattern_matches(p, t) ? 1 : 0;
     }
+
     EXPECT_COMPARE(fitting, >, 100);
 }
 

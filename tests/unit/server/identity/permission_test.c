@@ -61,20 +61,24 @@ static void every_request_says_what_it_is_about(void)
         char bytes[MESSAGE_MAX];
     } message;
     char text[] = "text";
+
     for (size_t i = 0; i < METHODS; i++) {
         const qvt_rpc_method *method = &quark_version_v1_version_tracker_methods[i];
         enum permission_kind kind = permission_of(method)->kind;
         if (is_list_of_clusters(i)) {
             continue;
         }
+
         CU_ASSERT_TRUE(fill(&message.base, i, "cluster", text));
         CU_ASSERT_PTR_EQUAL(*permission_text_field(&message.base, "cluster"), text);
+
         bool is_report =
             strncmp(method->name, "Heartbeat", strlen("Heartbeat")) == 0 || strcmp(method->name, "ReportProxy") == 0;
         bool changes = kind != PERMISSION_READ && !is_report;
         EXPECT_EQUAL(fill(&message.base, i, "who", text), changes);
         EXPECT_EQUAL(permission_text_field(&message.base, "who") != NULL, changes);
         CU_ASSERT_TRUE(!changes || *permission_text_field(&message.base, "who") == text);
+
         if (kind == PERMISSION_OWN_SILO && i != QUARK_VERSION_V1_VERSION_TRACKER_REGISTER_SILO) {
             CU_ASSERT_TRUE(fill(&message.base, i, "silo_id", text));
             CU_ASSERT_PTR_EQUAL(permission_silo_id(&message.base), text);
@@ -134,6 +138,7 @@ static void only_operators_keep_a_new_silo_back(void)
     CU_ASSERT_PTR_NULL(permission->operators_field(&request.base));
     quark__version__v1__silo_info__init(&silo);
     request.silo = &silo;
+
     FOR_EACH_ROW(scheduling, THEIRS) {
         silo.scheduling = (Quark__Version__V1__Scheduling)scheduling;
         EXPECT_EQUAL(permission->operators_field(&request.base) != NULL, THEIRS[scheduling]);

@@ -42,11 +42,13 @@ static void a_newcomer_displaces_the_silo_at_its_address_in_the_same_change(void
 {
     scene_init(&scene);
     arrive("old", 1, "10.0.0.5", 5000, "1.0.0");
+
     arrive("new", 2, "10.0.0.5", 5000, "2.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "");
     EXPECT_TEXT(scene_find(&scene, "Order", "2.0.0"), "new");
     EXPECT_EQUAL(scene.last.change->put_count, 2);
     EXPECT_SLICE(image_key(scene.last.image), "new");
+
     const struct mirror_silo *old = scene_silo(&scene, "old");
     EXPECT_EQUAL(old->status, SILO_STATUS_ACTIVE);
     EXPECT_EQUAL(old->scheduling, SCHEDULING_DRAINING);
@@ -64,6 +66,7 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     arrive("new", 2, "host", 5000, "2.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "");
     CU_ASSERT_FALSE(conflict("old", &found));
+
     offer_again("old");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "old");
     EXPECT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_STAGED);
@@ -72,8 +75,10 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     CU_ASSERT(found.should_log);
     EXPECT_SLICE(found.other.id, "new");
     EXPECT_SLICE(mirror_shares_address(scene_silo(&scene, "new")), "old");
+
     offer_again("old");
     CU_ASSERT_PTR_NULL(scene.last.change);
+
     /* Another change of the record is no news. */
     (void)scene_update(&scene, "old", "scheduling", SCHEDULING_SCHEDULABLE);
     CU_ASSERT_FALSE(conflict("old", &found));
@@ -99,8 +104,10 @@ static void silos_that_share_an_address_on_purpose_stay(void)
     offer_again("a");
     arrive("c", 3, "proxy", 443, "1.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a b c");
+
     arrive("d", 4, "proxy", 444, "1.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a b c d");
+
     /* Once two of three are gone, the third may be gone as well. */
     (void)scene_unregister(&scene, "a");
     (void)scene_unregister(&scene, "b");
@@ -116,6 +123,7 @@ static void the_last_of_many_newcomers_is_offered(void)
     arrive("b", 2, "10.0.0.5", 5000, "1.0.0");
     arrive("c", 3, "10.0.0.5", 5000, "1.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "c");
+
     /* It leaves, and those before it still have not been heard. */
     (void)scene_unregister(&scene, "c");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "");
@@ -128,6 +136,7 @@ static void silos_of_one_batch_see_each_other(void)
     struct batch *batch;
     qvt_error error;
     scene_init(&scene);
+
     EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (int i = 0; i < 2; i++) {
         struct proposal proposal;
@@ -138,12 +147,14 @@ static void silos_of_one_batch_see_each_other(void)
         EXPECT_EQUAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &error), QVT_OK);
         proposal_deinit(&proposal);
     }
+
     size_t count;
     struct change *const *changes = batch_changes(batch, &count);
     for (size_t i = 0; i < count; i++) {
         EXPECT_EQUAL_FATAL(mirror_apply(scene.mirror, changes[i], scene.now_us), QVT_OK);
     }
     batch_free(batch);
+
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "new");
     scene_deinit(&scene);
 }
@@ -155,8 +166,10 @@ static void a_silo_that_moves_displaces_and_is_displaced_no_more(void)
     arrive("b", 2, "10.0.0.5", 5000, "1.0.0");
     arrive("c", 3, "10.0.0.5", 6000, "1.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "b c");
+
     (void)scene_update(&scene, "a", "port", 6000);
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a b");
+
     /* Whoever says anew which callers get it decides. */
     (void)scene_update(&scene, "c", "scheduling", SCHEDULING_DRAINING);
     offer_again("c");
@@ -173,20 +186,25 @@ static void a_process_that_comes_back_contests_the_id(void)
     arrive("s", 1, "10.0.0.1", 5000, "1.0.0");
     arrive("s", 2, "10.0.0.2", 5000, "1.0.0");
     CU_ASSERT_FALSE(conflict("s", &found));
+
     arrive("s", 3, "10.0.0.1", 5000, "1.0.0");
     CU_ASSERT_FATAL(conflict("s", &found));
     EXPECT_EQUAL(found.kind, MIRROR_CONFLICT_ID);
     CU_ASSERT(found.should_log);
     EXPECT_SLICE(found.silo->address, "10.0.0.1");
     EXPECT_SLICE(found.other.address, "10.0.0.2");
+
+    /* The conflict is logged again only after ten minutes. */
     for (uint8_t turn = 0; turn < 9; turn++) {
         scene.now_us += MINUTE_US;
         arrive("s", (uint8_t)(4 + turn), turn % 2 == 0 ? "10.0.0.2" : "10.0.0.1", 5000, "1.0.0");
         CU_ASSERT(conflict("s", &found) && !found.should_log);
     }
+
     scene.now_us += MINUTE_US;
     arrive("s", 20, "10.0.0.1", 5000, "1.0.0");
     CU_ASSERT(conflict("s", &found) && found.should_log);
+
     (void)scene_update(&scene, "s", "scheduling", SCHEDULING_CORDONED);
     CU_ASSERT_FALSE(conflict("s", &found));
     scene_deinit(&scene);
@@ -200,6 +218,7 @@ static void processes_at_one_address_are_told_apart_by_their_instance(void)
     arrive("s", 2, "10.0.0.1", 5000, "1.0.0");
     arrive("s", 3, "10.0.0.1", 5000, "1.0.0"); /* a process that crashes again and again */
     CU_ASSERT_FALSE(conflict("s", &found));
+
     arrive("s", 2, "10.0.0.2", 5000, "1.0.0");
     arrive("s", 3, "10.0.0.2", 5000, "1.0.0");
     CU_ASSERT(conflict("s", &found));
@@ -216,6 +235,7 @@ static void a_silo_that_is_deployed_anew_contests_nothing(void)
         CU_ASSERT_FALSE(conflict("s", &found));
         scene.now_us += 11 * MINUTE_US;
     }
+
     /* Who leaves before the next one comes is not superseded. */
     for (uint8_t i = 0; i < 4; i++) {
         (void)scene_unregister(&scene, "s");

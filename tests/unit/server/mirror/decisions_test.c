@@ -189,15 +189,18 @@ static void a_stop_comes_back_although_the_rollout_has_completed_since(void)
         {ACTION(ROLL_BACK), CHANGE_EVENT_ROLLOUT_ROLLED_BACK, "#1 ROLLED_BACK, step 0, current 1.0.0"},
         {ACTION(PAUSE), CHANGE_EVENT_ROLLOUT_PAUSED, "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%"},
     };
+
     FOR_EACH_ROW(i, STOPS) {
         suite_label_row(STOPS[i].expected);
         struct scene tracker, twin, store;
         begin(&tracker);
         start(&tracker, "Order", NULL, "2.0.0");
         copy(&store, &tracker);
+
         control(&tracker, STOPS[i].action);
         copy(&twin, &tracker);
         complete(&store);
+
         meet_both(&tracker, &twin, &store, false, false);
         scene_expect_rollout(&store, "Order", STOPS[i].expected);
         EXPECT_EQUAL(count_entries(&store, STOPS[i].event), 1);
@@ -230,10 +233,12 @@ static void an_approval_comes_back_only_for_its_own_step(void)
         struct scene tracker, store;
         begin_with_approvals(&tracker);
         copy(&store, &tracker);
+
         control(&tracker, ACTION(APPROVE));
         if (went_on) {
             control(&tracker, ACTION(ADVANCE));
         }
+
         meet(&tracker, &store, false);
         scene_expect_rollout(&store, "Order",
                              went_on ? "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 100%"
@@ -263,6 +268,7 @@ static void the_rollback_of_a_completed_rollout_comes_back(void)
     start(&tracker, "Order", NULL, "2.0.0");
     complete(&tracker);
     copy(&store, &tracker);
+
     control(&tracker, ACTION(ROLL_BACK));
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 1, current 1.0.0");
@@ -278,9 +284,11 @@ static void a_resume_wins_whichever_tracker_comes_first(void)
         begin(&all);
         start(&all, "Order", NULL, "2.0.0");
         was_emptied ? begin_empty(&store) : copy(&store, &all);
+
         control(&all, ACTION(PAUSE));
         copy(&paused, &all);
         control(&all, ACTION(RESUME));
+
         meet_both(&paused, &all, &store, round % 2 == 1, was_emptied);
         scene_expect_rollout(&store, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 10%");
         EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_PAUSED), 1);
@@ -296,9 +304,11 @@ static void a_new_start_wins_whichever_tracker_comes_first(void)
         begin(&all);
         start(&all, "Order", NULL, "2.0.0");
         copy(&store, &all);
+
         control(&all, ACTION(ROLL_BACK));
         copy(&rolled_back, &all);
         start(&all, "Order", NULL, "2.0.0");
+
         meet_both(&rolled_back, &all, &store, round == 1, false);
         scene_expect_rollout(&store, "Order", "#3 RUNNING, step 0, current 1.0.0, target 2.0.0 at 10%");
         scene_deinit(&store);
@@ -337,14 +347,17 @@ static void a_rollout_whose_number_was_given_again_gets_the_next_one(void)
     struct scene tracker, twin, store;
     begin(&tracker);
     copy(&store, &tracker);
+
     start(&tracker, "Order", NULL, "2.0.0");
     control(&tracker, ACTION(PAUSE));
     copy(&twin, &tracker);
     control(&twin, ACTION(ROLL_BACK));
     start(&store, "Cart", NULL, "3.0.0");
+
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#2 PAUSED, step 0, current 1.0.0, target 2.0.0 at 10%");
     EXPECT_EQUAL(mirror_type_state(store.mirror, qvt_slice_text("Order"))->placement.rollout, 2);
+
     meet(&twin, &store, false);
     scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 1.0.0");
     scene_expect_rollout(&store, "Cart", "#1 RUNNING, step 0, current 1.0.0, target 3.0.0 at 10%");
@@ -358,9 +371,11 @@ static void a_later_start_goes_on_from_the_version_before_a_lost_rollback(void)
     begin(&tracker);
     start(&tracker, "Order", "Cart", "2.0.0");
     copy(&store, &tracker);
+
     control(&tracker, ACTION(ROLL_BACK));
     complete(&store);
     start(&store, "Cart", NULL, "3.0.0");
+
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     scene_expect_rollout(&store, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 3.0.0 at 10%");
@@ -433,8 +448,10 @@ static void a_replacement_comes_back_with_the_target_of_each_type(void)
     EXPECT_EQUAL(scene_register(later(&tracker), "new", 2, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
     start_build(&tracker, "2.0.0");
     copy(&store, &tracker);
+
     EXPECT_EQUAL(scene_register(later(&tracker), "fix", 3, "Order=2.0.1 Cart=1.2.0"), QVT_OK);
     start_build(&tracker, "2.0.1");
+
     meet(&tracker, &store, false);
     EXPECT_EQUAL(rollout_state_of(mirror_rollout(store.mirror, 1)), ROLLOUT_STATE_REPLACED);
     scene_expect_rollout(&store, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 1.2.0 at 1%");
@@ -460,9 +477,11 @@ static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
     begin(&tracker);
     start(&tracker, "Order", NULL, "2.0.0");
     copy(&store, &tracker);
+
     complete(&tracker);
     start(&tracker, "Order", NULL, "3.0.0");
     control(&tracker, ACTION(ROLL_BACK));
+
     meet(&tracker, &store, false);
     scene_expect_rollout(&store, "Order", "#2 ROLLED_BACK, step 0, current 2.0.0");
     EXPECT_EQUAL(rollout_state_of(mirror_record_after(store.mirror, RECORD_KIND_ROLLOUT, qvt_slice_make(NULL, 0))),
@@ -479,13 +498,16 @@ static void a_policy_that_was_put_back_outlasts_a_fail_over(void)
     quark__version__v1__policy__init(&policy);
     policy.mode = (Quark__Version__V1__CompatibilityMode)COMPATIBILITY_MODE_MAJOR;
     request.policy = &policy;
+
     begin(&tracker);
     const struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = &request};
     EXPECT_EQUAL(scene_run(later(&tracker), &command), QVT_OK);
+
     begin_empty(&store);
     copy(&standby, &store);
     meet(&tracker, &store, true);
     meet(&store, &standby, false);
+
     CU_ASSERT_PTR_NOT_NULL(mirror_policy(standby.mirror, qvt_slice_text("")));
     scene_deinit(&standby);
 }
@@ -496,9 +518,11 @@ static void a_crash_counts_once_if_it_comes_back_with_its_rollout(void)
     begin(&tracker);
     EXPECT_EQUAL(scene_register(later(&tracker), "new", 2, "Order=2.0.0"), QVT_OK);
     copy(&store, &tracker);
+
     start(&tracker, "Order", NULL, "2.0.0");
     EXPECT_EQUAL(scene_register(later(&tracker), "new", 3, "Order=2.0.0"), QVT_OK);
     meet(&tracker, &store, false);
+
     for (uint8_t crashes = 1; crashes <= 2; crashes++) {
         EXPECT_EQUAL(scene_register(later(&store), "new", (uint8_t)(2 + crashes), "Order=2.0.0"), QVT_OK);
         const rollout_message *rollout =
@@ -516,16 +540,20 @@ static void decisions_outlast_a_second_loss_before_they_are_back(void)
     start(&tracker, "Order", NULL, "2.0.0");
     copy(&first, &tracker);
     copy(&second, &tracker);
+
     control(&tracker, ACTION(ROLL_BACK));
     drain(&tracker, false);
+
     EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, first.mirror, FAIL_OVER), QVT_OK);
     schedule(&first, SCHEDULING_CORDONED);
     decisions_on_change(&decisions, first.last.change);
+
     EXPECT_EQUAL(decisions_compare(&decisions, first.mirror, second.mirror, FAIL_OVER), QVT_OK);
     (void)put_back(&decisions, &second);
     scene_expect_rollout(&second, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     expect_silo(&second, "DRAINING ANNOUNCED");
     EXPECT_EQUAL(scene_silo(&second, "s")->operator_scheduling, SCHEDULING_CORDONED);
+
     decisions_deinit(&decisions);
     scene_deinit(&tracker);
     scene_deinit(&first);
@@ -541,12 +569,15 @@ static void cordons_come_back_unless_a_tracker_knows_a_later_uncordon(void)
         bool was_emptied = round >= 2;
         begin(&all);
         was_emptied ? begin_empty(&store) : copy(&store, &all);
+
         schedule(&all, round % 2 == 0 ? SCHEDULING_CORDONED : SCHEDULING_STAGED);
         copy(&cordoned, &all);
         copy(&twin, &all);
         schedule(&all, SCHEDULING_SCHEDULABLE);
+
         meet(&cordoned, &store, was_emptied);
         expect_silo(&store, round % 2 == 0 ? "CORDONED -" : "STAGED -");
+
         meet_both(&all, &twin, &store, false, was_emptied);
         register_as(&store, 1);
         expect_silo(&store, "SCHEDULABLE -");
@@ -562,9 +593,11 @@ static void a_cancel_wins_whichever_tracker_comes_first(void)
         bool was_emptied = round >= 2;
         begin(&all);
         was_emptied ? begin_empty(&store) : copy(&store, &all);
+
         drain(&all, false);
         copy(&draining, &all);
         cancel(&all);
+
         meet_both(&draining, &all, &store, round % 2 == 1, was_emptied);
         register_as(&store, 1);
         expect_silo(&store, round % 2 == 0 ? "SCHEDULABLE CANCELLED" : "SCHEDULABLE -");
@@ -593,6 +626,7 @@ static void a_drain_holds_for_the_next_registration_unless_it_names_another_inst
         {false, 1, "DRAINING ANNOUNCED"}, {false, 0, "DRAINING ANNOUNCED"}, {false, 3, "SCHEDULABLE LOST"},
         {true, 1, "SCHEDULABLE QUEUED"},  {true, 3, "SCHEDULABLE LOST"},
     };
+
     FOR_EACH_ROW(i, CASES) {
         struct scene store;
         lose_drain(&store, CASES[i].is_queued);
@@ -624,8 +658,10 @@ static void a_drain_comes_back_although_the_process_before_drains_too(void)
     begin(&tracker);
     drain(&tracker, false);
     copy(&store, &tracker);
+
     register_as(&tracker, 3);
     drain(&tracker, false);
+
     meet(&tracker, &store, false);
     register_as(&store, 3);
     expect_silo(&store, "DRAINING ANNOUNCED");
@@ -639,6 +675,7 @@ static void a_drain_whose_silo_has_not_come_back_delays_no_other(void)
         Quark__Version__V1__DrainSiloRequest request;
         lose_drain(&store, is_queued != 0);
         EXPECT_EQUAL(scene_register(&store, "other", 2, "Order=1.0.0"), QVT_OK);
+
         quark__version__v1__drain_silo_request__init(&request);
         request.silo_id = text("other");
         request.careful = request.force = true;
@@ -661,10 +698,12 @@ static void a_drain_is_lost_after_a_lease_time_and_not_before(void)
                                     0,
                                     mirror_drain(store.mirror, qvt_slice_text("s")).announced_revision};
     const struct command steps = {.kind = COMMAND_DRAIN_STEPS, .drain_steps = {&step, 1}};
+
     store.now_us += (int64_t)store.limits.lease_default_ms * 1000 - 1;
     EXPECT_EQUAL(scene_run(&store, &steps), QVT_OK);
     EXPECT_EQUAL(scene_run(&store, &end), QVT_OK);
     expect_silo(&store, "- ANNOUNCED");
+
     store.now_us++;
     EXPECT_EQUAL(scene_run(&store, &end), QVT_OK);
     register_as(&store, 1);
@@ -677,9 +716,11 @@ static void a_drain_that_waits_for_its_silo_can_be_cancelled_or_lost_again(void)
     struct scene store, twin, again;
     lose_drain(&store, false);
     copy(&twin, &store);
+
     cancel(&store);
     register_as(&store, 1);
     expect_silo(&store, "SCHEDULABLE CANCELLED");
+
     begin_empty(&again);
     meet(&twin, &again, true);
     register_as(&again, 1);
@@ -697,15 +738,19 @@ static void a_silo_is_ready_again_only_with_the_same_versions(void)
         quark__version__v1__check_silo_ready_request__init(&request);
         request.silo_id = text("s");
         const struct command ready = {.kind = COMMAND_CHECK_READY, .readiness_check = &request};
+
         begin(&tracker);
         EXPECT_EQUAL(scene_run(later(&tracker), &ready), QVT_OK);
+
         begin_empty(&store);
         EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, EMPTIED), QVT_OK);
         CU_ASSERT_FALSE(decisions_are_waiting(&decisions));
+
         EXPECT_EQUAL(scene_register(later(&store), "s", 1, is_same ? TYPES : "Order=2.0.0"), QVT_OK);
         decisions_on_change(&decisions, store.last.change);
         (void)put_back(&decisions, &store);
         EXPECT_EQUAL(scene_silo(&store, "s")->was_ready, is_same);
+
         decisions_deinit(&decisions);
         scene_deinit(&tracker);
         scene_deinit(&store);
@@ -723,16 +768,20 @@ static void many_cordons_come_back_in_several_changes(void)
     for (char silo_id[] = "silo1"; silo_id[4] <= '3'; silo_id[4]++) {
         EXPECT_EQUAL(scene_update(later(&tracker), silo_id, "scheduling", SCHEDULING_CORDONED), QVT_OK);
     }
+
+    /* The store is emptied, and a change has room for only one record. */
     scene_init(&store);
     mirror_free(store.mirror);
     store.seed++;
     store.limits.bulk_bytes = 1;
     EXPECT_EQUAL_FATAL(mirror_new(&store.mirror, &store.limits), QVT_OK);
     register_as(&store, 1);
+
     EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, EMPTIED), QVT_OK);
     EXPECT_EQUAL(put_back(&decisions, &store), 3);
     EXPECT_EQUAL(mirror_counts(store.mirror)->dead_cordoned, 3);
     EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_SILO_UPDATED), 3);
+
     decisions_deinit(&decisions);
     scene_deinit(&tracker);
     scene_deinit(&store);
@@ -749,16 +798,19 @@ static void a_comparison_without_memory_can_be_repeated(void)
         copy(&store, &tracker);
         control(&tracker, ACTION(ROLL_BACK));
         drain(&tracker, false);
+
         alloc_fail_at(nth);
         qvt_status status = decisions_compare(&decisions, tracker.mirror, store.mirror, FAIL_OVER);
         failed = alloc_failed();
         alloc_fail_at(0);
         EXPECT_EQUAL(status, failed ? QVT_NO_MEMORY : QVT_OK);
+
         EXPECT_EQUAL(decisions_compare(&decisions, tracker.mirror, store.mirror, FAIL_OVER), QVT_OK);
         (void)put_back(&decisions, &store);
         scene_expect_rollout(&store, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
         expect_silo(&store, "DRAINING ANNOUNCED");
         EXPECT_EQUAL(count_entries(&store, CHANGE_EVENT_ROLLOUT_ROLLED_BACK), 1);
+
         decisions_deinit(&decisions);
         scene_deinit(&tracker);
         scene_deinit(&store);

@@ -35,15 +35,18 @@ static void a_position_resumes_while_its_next_change_is_kept(void)
     limits.history_changes = 3;
     scene_init(&scene);
     restart(&scene, &limits);
+
     struct position seen[6];
     for (int i = 0; i < 6; i++) {
         (void)scene_register(&scene, "a", (uint8_t)(i + 1), "");
         seen[i] = *mirror_head(scene.mirror);
     }
+
     EXPECT_EQUAL(mirror_history_first(scene.mirror), 4);
     EXPECT_EQUAL(mirror_resume(scene.mirror, &seen[1]), RESUME_WALK);
     EXPECT_EQUAL(mirror_resume(scene.mirror, &seen[2]), RESUME_LIVE);
     EXPECT_EQUAL(mirror_resume(scene.mirror, &seen[5]), RESUME_LIVE);
+
     seen[3].token ^= 1;
     EXPECT_EQUAL(mirror_resume(scene.mirror, &seen[3]), RESUME_LOST);
     scene_deinit(&scene);
@@ -54,11 +57,13 @@ static void history_is_bounded_by_age_and_bytes(void)
     struct scene scene;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     scene_init(&scene);
+
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
     scene.now_us += limits.history_us + 1;
     (void)scene_register(&scene, "c", 1, "");
     EXPECT_EQUAL(mirror_history_first(scene.mirror), 3);
+
     limits.history_bytes = 2000;
     restart(&scene, &limits);
     for (uint8_t i = 1; i < 60; i++) {
@@ -115,10 +120,12 @@ static void a_walk_visits_records_in_order_and_changed_ones_again(void)
     (void)scene_register(&scene, "b", 1, "");
     (void)scene_register(&scene, "c", 1, "");
     (void)scene_update(&scene, "a", "port", 1);
+
     EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &cursor), QVT_OK);
     EXPECT_EQUAL(mirror_walk_position(cursor)->revision, 4);
     walk(cursor, seen, 1);
     EXPECT_TEXT(seen, "b");
+
     (void)scene_update(&scene, "b", "port", 1);
     (void)scene_update(&scene, "c", "port", 1);
     walk(cursor, seen, 10);
@@ -136,17 +143,21 @@ static void a_walk_tells_of_records_deleted_after_it_began(void)
     scene_init(&scene);
     set_policy(&scene, "P");
     set_policy(&scene, "Q");
+
     EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &early), QVT_OK);
     delete_policy(&scene, "P");
     EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &late), QVT_OK);
     (void)scene_register(&scene, "a", 1, "");
     set_policy(&scene, "P");
+
     walk(late, seen, 10);
     EXPECT_TEXT(seen, "Q a P");
     mirror_walk_end(late);
+
     walk(early, seen, 10);
     EXPECT_TEXT(seen, "Q -P a P");
     mirror_walk_end(early);
+
     EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &late), QVT_OK);
     walk(late, seen, 10);
     EXPECT_TEXT(seen, "Q a P");
@@ -163,10 +174,12 @@ static void expiry_makes_many_silos_dead_in_one_change(void)
     (void)scene_register(&scene, "b", 1, "Order=1");
     (void)scene_register(&scene, "c", 1, "Order=1");
     (void)scene_unregister(&scene, "c");
+
     EXPECT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
     EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_EXPIRED);
     EXPECT_EQUAL(scene.last.change->put_count, 2);
     EXPECT_EQUAL(mirror_counts(scene.mirror)->silos_by_status[SILO_STATUS_DEAD], 3);
+
     EXPECT_EQUAL(run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
@@ -193,11 +206,13 @@ static void bulk_changes_stop_at_their_limits(void)
     limits.bulk_silos = 2;
     scene_init(&scene);
     restart(&scene, &limits);
+
     for (size_t i = 0; i < 3; i++) {
         (void)scene_register(&scene, ids[i], 1, "");
     }
     (void)run_conditions(&scene, COMMAND_EXPIRE, ids, 3, true);
     EXPECT_EQUAL(scene.last.change->put_count, 2);
+
     limits.bulk_silos = 100;
     limits.bulk_bytes = 1;
     restart(&scene, &limits);
@@ -228,15 +243,19 @@ static void bulk_changes_are_never_longer_than_their_bytes(void)
         (void)scene_register(&scene, ids[i], 1, "Order=1.0.0 Cart=1.0.0 Invoice=1.0.0");
     }
     limits.bulk_bytes = (uint32_t)(3 * image_size_bytes(scene_silo(&scene, "a")->image));
+
     restart(&scene, &limits);
     for (size_t i = 0; i < 4; i++) {
         (void)scene_register(&scene, ids[i], 1, "Order=1.0.0 Cart=1.0.0 Invoice=1.0.0");
     }
+
     (void)run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 4, true);
     EXPECT_EQUAL(scene.last.change->put_count, 2);
     EXPECT_COMPARE(bytes_of(scene.last.change), <=, limits.bulk_bytes);
+
     (void)run_conditions(&scene, COMMAND_SET_HEALTH, ids, 4, true);
     EXPECT_EQUAL(scene.last.change->put_count, 2);
+
     (void)run_conditions(&scene, COMMAND_EXPIRE, ids, 4, true);
     EXPECT_EQUAL(scene.last.change->put_count, 2);
     EXPECT_COMPARE(bytes_of(scene.last.change), <=, limits.bulk_bytes);
@@ -250,15 +269,19 @@ static void suspect_and_unhealthy_are_committed_facts(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1");
     (void)scene_register(&scene, "b", 1, "Order=1");
+
     EXPECT_EQUAL(run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 1, true), QVT_OK);
     EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_SUSPECT);
     EXPECT_TEXT(scene_find(&scene, "Order", ""), "b");
     EXPECT_EQUAL(mirror_counts(scene.mirror)->suspect, 1);
+
     (void)run_conditions(&scene, COMMAND_SET_SUSPECT, ids, 1, false);
     EXPECT_EQUAL(mirror_counts(scene.mirror)->suspect, 0);
+
     EXPECT_EQUAL(run_conditions(&scene, COMMAND_SET_HEALTH, ids, 2, true), QVT_OK);
     EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_HEALTH);
     EXPECT_EQUAL(mirror_counts(scene.mirror)->unhealthy, 2);
+
     (void)scene_register(&scene, "a", 2, "Order=1");
     CU_ASSERT_FALSE(scene_silo(&scene, "a")->unhealthy);
     scene_deinit(&scene);
@@ -277,23 +300,29 @@ static void dead_records_go_after_seven_days_and_oldest_first_above_a_thousand(v
     limits.dead_silos = 2;
     scene_init(&scene);
     restart(&scene, &limits);
+
     static const char *const ids[] = {"a", "b", "c"};
     for (size_t i = 0; i < 3; i++) {
         (void)scene_register(&scene, ids[i], 1, "Order=1");
         (void)scene_unregister(&scene, ids[i]);
     }
     uint64_t last = scene_silo(&scene, "c")->incarnation;
+
     EXPECT_EQUAL(purge(&scene), QVT_OK);
     EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_PURGED);
     EXPECT_EQUAL(scene.last.change->delete_count, 1);
     EXPECT_SLICE(scene.last.change->previous_types[0], "Order");
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "a"));
+
     EXPECT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
+
     scene.now_us += limits.dead_us;
     EXPECT_EQUAL(purge(&scene), QVT_OK);
     EXPECT_EQUAL(mirror_counts(scene.mirror)->silos, 0);
     EXPECT_EQUAL(mirror_counts(scene.mirror)->actor_types, 0);
+
+    /* The clock steps back. The next incarnation is still above the purged ones. */
     scene.now_us -= 2 * limits.dead_us;
     (void)scene_register(&scene, "a", 1, "");
     EXPECT_EQUAL(scene_silo(&scene, "a")->incarnation, last + 1);
@@ -321,20 +350,26 @@ static void a_dead_silo_stays_on_record_until_operators_lift_what_they_set(void)
     scene_init(&scene);
     restart(&scene, &limits);
     given_dead_cordoned(&scene, ids, 2);
+
     (void)scene_register(&scene, "x", 1, "");
     CU_ASSERT_FALSE(mirror_must_purge(scene.mirror, scene.now_us + 2 * limits.dead_us));
     (void)scene_unregister(&scene, "x");
     CU_ASSERT_TRUE(mirror_must_purge(scene.mirror, scene.now_us));
+
     scene.now_us += 2 * limits.dead_us;
     EXPECT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "x"));
     EXPECT_EQUAL(mirror_counts(scene.mirror)->dead_cordoned, 2);
+
     (void)scene_register(&scene, "a", 2, "");
     EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_CORDONED);
+
     (void)scene_update(&scene, "b", "scheduling", SCHEDULING_SCHEDULABLE);
     CU_ASSERT_TRUE(mirror_must_purge(scene.mirror, scene.now_us));
     EXPECT_EQUAL(purge(&scene), QVT_OK);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "b"));
+
+    /* Above their own limit, the cordoned silo that died first is purged. */
     (void)scene_unregister(&scene, "a");
     given_dead_cordoned(&scene, ids + 1, 2);
     CU_ASSERT_TRUE(mirror_must_purge(scene.mirror, scene.now_us));
@@ -352,11 +387,13 @@ static void a_pause_is_one_change_with_its_suspects(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
+
     EXPECT_EQUAL(run_conditions(&scene, COMMAND_PAUSE_EXPIRY, ids, 1, true), QVT_OK);
     CU_ASSERT_TRUE(mirror_counts(scene.mirror)->expiry_paused);
     EXPECT_EQUAL(mirror_counts(scene.mirror)->expiry_paused_since_us, scene.now_us);
     CU_ASSERT_TRUE(scene_silo(&scene, "a")->suspect);
     CU_ASSERT_FALSE(scene_silo(&scene, "b")->suspect);
+
     EXPECT_EQUAL(run_conditions(&scene, COMMAND_RESUME_EXPIRY, ids, 0, true), QVT_OK);
     CU_ASSERT_FALSE(mirror_counts(scene.mirror)->expiry_paused);
     scene_deinit(&scene);
@@ -375,6 +412,7 @@ static void a_change_reads_back_as_it_was_written(void)
     given.request.request_id = text("r-1");
     struct command command = command_register(&given);
     EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
+
     EXPECT_EQUAL(change_encode(scene.last.change, CHANGE_FOR_STORE, &bytes), QVT_OK);
     EXPECT_EQUAL_FATAL(change_decode(&read, buf_slice(&bytes)), QVT_OK);
     EXPECT_EQUAL(change_encode(read, CHANGE_FOR_STORE, &again), QVT_OK);
@@ -383,6 +421,8 @@ static void a_change_reads_back_as_it_was_written(void)
     EXPECT_COMPARE(read->request_hash, !=, 0);
     EXPECT_EQUAL(read->request_hash, scene.last.change->request_hash);
     change_unref(read);
+
+    /* A truncated change must not crash the decoder. */
     for (size_t len = 0; len < bytes.len; len++) {
         qvt_status status = change_decode(&read, qvt_slice_make(bytes.data, len));
         CU_ASSERT(status == QVT_OK || status == QVT_DATA_LOSS);
@@ -390,6 +430,7 @@ static void a_change_reads_back_as_it_was_written(void)
             change_unref(read);
         }
     }
+
     buf_deinit(&bytes);
     buf_deinit(&again);
     scene_deinit(&scene);
@@ -401,20 +442,24 @@ static void an_encoded_change_is_the_contracts_message(void)
     qvt_blob *encoded;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.2.3");
+
     EXPECT_EQUAL(change_encoded(scene.last.change, &encoded), QVT_OK);
     qvt_slice bytes = qvt_blob_slice(encoded);
     Quark__Version__V1__Change *change = quark__version__v1__change__unpack(NULL, bytes.len, bytes.data);
     CU_ASSERT_PTR_NOT_NULL_FATAL(change);
+
     EXPECT_EQUAL(change->position->revision, 1);
     EXPECT_EQUAL(change->position->token, mirror_head(scene.mirror)->token);
     EXPECT_EQUAL(change->event, QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_SILO_REGISTERED);
     EXPECT_EQUAL(change->time->seconds, scene.now_us / 1000000);
     EXPECT_EQUAL_FATAL(change->n_puts, 1);
+
     EXPECT_EQUAL(change->puts[0]->value_case, QUARK__VERSION__V1__RECORD__VALUE_SILO);
     EXPECT_TEXT(change->puts[0]->silo->silo_id, "a");
     EXPECT_TEXT(change->puts[0]->silo->actor_type_versions[0]->value->version, "1.2.3");
     EXPECT_EQUAL(change->puts[0]->silo->lease_ttl->seconds, 15);
     EXPECT_EQUAL(change->puts[0]->silo->mod_revision, 1);
+
     quark__version__v1__change__free_unpacked(change, NULL);
     scene_deinit(&scene);
 }

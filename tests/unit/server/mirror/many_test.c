@@ -117,6 +117,7 @@ static void groups_and_order_follow_every_change(void)
 {
     scene_init(&scene);
     scene.limits.silos = IDS;
+
     for (unsigned i = 0; i < STEPS; i++) {
         change_something();
         if (i % 500 == 0) {
@@ -125,6 +126,7 @@ static void groups_and_order_follow_every_change(void)
             check_groups("B");
         }
     }
+
     EXPECT_COMPARE(mirror_group_count(scene.mirror, qvt_slice_text("A")), <, 50);
     EXPECT_COMPARE(mirror_candidate_count(scene.mirror, qvt_slice_text("A")), >, 1000);
     scene_deinit(&scene);
@@ -159,6 +161,7 @@ static void changes_without_memory_lose_no_silo(void)
 {
     scene_init(&scene);
     scene.limits.silos = IDS;
+
     for (unsigned i = 0; i < STEPS; i++) {
         register_without_memory();
         if (i % 300 == 0) {
@@ -167,6 +170,7 @@ static void changes_without_memory_lose_no_silo(void)
             check_groups("B");
         }
     }
+
     EXPECT_COMPARE(mirror_candidate_count(scene.mirror, qvt_slice_text("A")), >, 500);
     scene_deinit(&scene);
 }
@@ -178,14 +182,17 @@ static void a_pin_keeps_silos_as_they_were(void)
     scene_init(&scene);
     EXPECT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
     const struct mirror_silo *before = scene_silo(&scene, "a");
+
     EXPECT_EQUAL_FATAL(mirror_read_view_new(&first, scene.mirror), QVT_OK);
     EXPECT_EQUAL(scene_register(&scene, "a", 2, "A=2.0.0"), QVT_OK);
     const struct mirror_silo *after = scene_silo(&scene, "a");
     EXPECT_EQUAL_FATAL(mirror_read_view_new(&second, scene.mirror), QVT_OK);
     EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
+
     CU_ASSERT_FALSE(mirror_silo_is_current(before));
     CU_ASSERT_TRUE(qvt_slice_equal(before->id, qvt_slice_text("a")));
     EXPECT_COMPARE(before->incarnation, <, after->incarnation);
+
     mirror_read_view_free(first);
     EXPECT_EQUAL(after->status, SILO_STATUS_ACTIVE);
     CU_ASSERT_TRUE(qvt_slice_equal(after->id, qvt_slice_text("a")));

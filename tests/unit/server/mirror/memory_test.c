@@ -56,8 +56,10 @@ static void registering_survives_every_failing_allocation(void)
     given_label(&given, "k", "v");
     given.request.request_id = text("r-1");
     struct command command = command_register(&given);
+
     sweep(&scene, &command);
     EXPECT_TEXT(scene_find(&scene, "C", "3"), "a");
+
     given_silo(&given, "a");
     given_types(&given, "A=1 D=2 E=3");
     sweep(&scene, &command);
@@ -74,6 +76,7 @@ static void homes_come_and_go_with_every_failing_allocation(void)
     given_homed(&given, "a");
     const struct command command = command_register(&given);
     sweep(&scene, &command);
+
     EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     given_silo(&given, "b");
     given_types(&given, "A=1");
@@ -89,10 +92,12 @@ static void bulk_commands_survive_every_failing_allocation(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "A=1");
     (void)scene_register(&scene, "b", 1, "A=1");
+
     struct silo_condition conditions[] = {{qvt_slice_text("a"), scene_silo(&scene, "a")->incarnation, true},
                                           {qvt_slice_text("b"), scene_silo(&scene, "b")->incarnation, true}};
     struct command command = {.kind = COMMAND_EXPIRE, .conditions = {conditions, 2}};
     sweep(&scene, &command);
+
     EXPECT_EQUAL(mirror_walk_begin(scene.mirror, &walk), QVT_OK);
     scene.now_us += scene.limits.dead_us;
     command = (struct command){.kind = COMMAND_PURGE};
@@ -110,16 +115,20 @@ static void rollouts_survive_every_failing_allocation(void)
     const struct command begin = {.kind = COMMAND_START_ROLLOUT, .start_rollout = &start.request};
     const struct command advance = {.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = &control};
     scene_begin_rollouts(&scene, &start, 2);
+
     sweep(&scene, &begin);
     scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
+
     quark__version__v1__control_rollout_request__init(&control);
     control.actor_type = text("Order");
     control.action = ACTION(ADVANCE);
     sweep(&scene, &advance);
     scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 5%");
+
     start.rollout.target_version = text("2.0.1");
     start.request.replace = start.rollout.whole_build = true;
     sweep(&scene, &begin);
+
     struct given_silo given;
     given_silo(&given, "new");
     given_types(&given, "Order=2.0.1 Voucher=1.0.0");
@@ -140,8 +149,10 @@ static void a_cordoned_newcomer_survives_every_failing_allocation(void)
     set.policy = &policy;
     policy.other_contents = QUARK__VERSION__V1__OTHER_CONTENTS__OTHER_CONTENTS_CORDON;
     const struct command command = {.kind = COMMAND_SET_POLICY, .set_policy = &set};
+
     scene_init(&scene);
     sweep(&scene, &command);
+
     for (uint64_t fingerprint = 1; fingerprint <= 2; fingerprint++) {
         given_silo(&given, fingerprint == 1 ? "a" : "b");
         given_types(&given, "A=1");
@@ -152,6 +163,7 @@ static void a_cordoned_newcomer_survives_every_failing_allocation(void)
         const struct command registration = command_register(&given);
         sweep(&scene, &registration);
     }
+
     EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     EXPECT_EQUAL(scene_silo(&scene, "b")->scheduling, SCHEDULING_CORDONED);
     scene_deinit(&scene);
@@ -165,6 +177,7 @@ static void reading_a_change_survives_every_failing_allocation(void)
     (void)scene_register(&scene, "a", 1, "A=1 B=2");
     (void)scene_versions(&scene, "a", "A=2");
     EXPECT_EQUAL(change_encode(scene.last.change, CHANGE_FOR_STORE, &bytes), QVT_OK);
+
     qvt_status status = QVT_NO_MEMORY;
     for (unsigned long nth = 1; status != QVT_OK; nth++) {
         struct change *change = NULL;
@@ -174,6 +187,7 @@ static void reading_a_change_survives_every_failing_allocation(void)
         alloc_fail_at(0);
         change_unref(change);
     }
+
     buf_deinit(&bytes);
     scene_deinit(&scene);
 }

@@ -112,6 +112,7 @@ static void a_rollback_that_came_back_after_a_step_outlasts_a_second_fail_over(v
     scene_deinit(&store);
     take_a_step_late(&store);
     put_back_after((struct store_loss){.was_emptied = false});
+
     struct mirror *knows_rollback = store.mirror;
     store.mirror = tracker.mirror;
     tracker.mirror = knows_rollback;
@@ -277,6 +278,7 @@ static void a_start_by_hand_ends_the_rejection_only_for_its_types(void)
     scene_init(&store);
     store.now_us += 60 * SECOND_US;
     add_silo(&store, "old", "Cart=5.0.0 Order=1.0.0");
+
     given_start(&start, "2.0.0", "Order");
     EXPECT_EQUAL(scene_start(later(&store), &start), QVT_OK);
     put_back();
@@ -294,6 +296,7 @@ static void a_lost_start_leaves_a_rejection_that_its_tracker_never_knew(void)
     tracker.now_us += 60 * SECOND_US;
     deploy(&tracker, "a");
     deploy(&tracker, "next");
+
     put_back();
     end_expecting(
         (struct expected_service){.first_rollout = ROLLOUT_STATE_ROLLED_BACK, .bad_build = STANDING_REJECTED});
@@ -305,6 +308,7 @@ static void a_lost_start_leaves_a_rejection_that_its_tracker_never_knew(void)
     EXPECT_EQUAL(scene_set_steps(&tracker, "", 1000), QVT_OK);
     add_silo(&tracker, "old", "Order=1.0.0");
     add_silo(&tracker, "fix", "Order=3.0.0");
+
     put_back();
     end_expecting_order((struct expected_versions){.current = "1.0.0", .target = "3.0.0", .rejected = "2.0.0"});
 }

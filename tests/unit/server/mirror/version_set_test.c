@@ -28,6 +28,7 @@ static void silos_share_a_set_although_their_records_differ_in_other_things(void
     const struct version_set *set = join_set("a", "Order=1.0.0", "Shop", "");
     CU_ASSERT(join_set("b", "Order=1.0.0", "Shop", "") == set);
     CU_ASSERT(join_set("c", "Order=1.0.0", "Other", "") == set);
+
     /* The silo that made the set leaves, and one with other bytes takes its place. */
     CU_ASSERT(join_set("a", "Order=2.0.0", "Shop", "") != set);
     CU_ASSERT(join_set("d", "Order=1.0.0", "Shop", "") == set);

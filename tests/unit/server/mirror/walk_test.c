@@ -272,6 +272,7 @@ static void whatever_happens_the_mirror_stays_consistent(void)
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.history_changes = 50;
     limits.dead_silos = 2;
+
     memset(&model, 0, sizeof model);
     scene_init(&model.scene);
     mirror_free(model.scene.mirror);
@@ -281,12 +282,14 @@ static void whatever_happens_the_mirror_stays_consistent(void)
     for (size_t i = 0; i < WATCHERS; i++) {
         restart_watcher(&model, &model.watchers[i]);
     }
+
     for (int step = 0; step < STEPS; step++) {
         act(&model);
         check_log(&model);
         check_silos(&model);
         check_index(&model);
         check_order(&model);
+
         struct watcher *watcher = &model.watchers[roll(&model, WATCHERS)];
         watch(&model, watcher, roll(&model, 8));
         if (roll(&model, 50) == 0) {
@@ -296,6 +299,7 @@ static void whatever_happens_the_mirror_stays_consistent(void)
             restart_watcher(&model, watcher);
         }
     }
+
     for (size_t i = 0; i < WATCHERS; i++) {
         mirror_walk_end(model.watchers[i].walk);
     }
@@ -309,6 +313,7 @@ static void a_loaded_mirror_is_the_same(void)
     struct mirror *loaded;
     struct mirror_walk *walk;
     struct mirror_step step;
+
     memset(&model, 0, sizeof model);
     scene_init(&model.scene);
     model.dice_state = suite_seed();
@@ -316,6 +321,7 @@ static void a_loaded_mirror_is_the_same(void)
     for (int i = 0; i < 500; i++) {
         act(&model);
     }
+
     EXPECT_EQUAL_FATAL(mirror_new(&loaded, &model.scene.limits), QVT_OK);
     EXPECT_EQUAL_FATAL(mirror_walk_begin(model.scene.mirror, &walk), QVT_OK);
     struct image *images[KEYS];
@@ -324,6 +330,7 @@ static void a_loaded_mirror_is_the_same(void)
         images[count++] = step.image;
     }
     mirror_walk_end(walk);
+
     for (size_t i = count; i-- > 0;) {
         EXPECT_EQUAL(mirror_load_record(loaded, images[i]), QVT_OK);
     }
@@ -332,6 +339,7 @@ static void a_loaded_mirror_is_the_same(void)
         EXPECT_EQUAL(mirror_load_change(loaded, mirror_change(model.scene.mirror, r)), QVT_OK);
     }
     EXPECT_EQUAL(mirror_load_end(loaded, mirror_head(model.scene.mirror)), QVT_OK);
+
     EXPECT_EQUAL(memcmp(mirror_counts(loaded), mirror_counts(model.scene.mirror), sizeof(struct mirror_counts)), 0);
     EXPECT_EQUAL(mirror_history_first(loaded), first);
     EXPECT_EQUAL_FATAL(mirror_walk_begin(loaded, &walk), QVT_OK);
@@ -342,6 +350,8 @@ static void a_loaded_mirror_is_the_same(void)
         EXPECT_COMPARE(i, <, count);
     }
     mirror_walk_end(walk);
+
+    /* The loaded mirror goes on with higher incarnations. */
     struct mirror *original = model.scene.mirror;
     model.scene.mirror = loaded;
     (void)scene_register(&model.scene, "fresh", 1, "");
@@ -408,16 +418,21 @@ static void names_that_an_earlier_version_took_stay_valid(void)
     scene_init(&scene);
     load_dead_as(scene.mirror, "\"old\"", 0, scene.now_us);
     EXPECT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
+
     EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"us\"", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "silo.region_id");
     EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-2 "), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "silo.zone_id");
+
     EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-1 "), QVT_OK);
     EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-1 "), QVT_OK);
+
     EXPECT_EQUAL(scene_versions(&scene, "\"old\"", "\"A\"=1.0.0"), QVT_OK);
     EXPECT_EQUAL(scene_versions(&scene, "\"old\"", "\"B\"=1.0.0"), QVT_INVALID_ARGUMENT);
+
     EXPECT_EQUAL(scene_register(&scene, "new", 0, "\"A\"=1.0.0"), QVT_OK);
     EXPECT_EQUAL(scene_register(&scene, "new", 0, "\"B\"=1.0.0"), QVT_INVALID_ARGUMENT);
+
     EXPECT_EQUAL(register_named(&scene, "\"new\"", "", ""), QVT_INVALID_ARGUMENT);
     EXPECT_EQUAL(register_named(&scene, "newer", "\"eu\"", ""), QVT_INVALID_ARGUMENT);
     scene_deinit(&scene);
@@ -432,8 +447,10 @@ static void a_silo_that_registers_again_keeps_its_names_without_a_record(void)
     given.silo.address = text("a");
     given.silo.region_id = text("\"eu\"");
     given_types(&given, "\"A\"=1.0.0");
+
     struct command command = command_register(&given);
     EXPECT_EQUAL(scene_run(&scene, &command), QVT_INVALID_ARGUMENT);
+
     given_held(&given, (uint64_t)scene.now_us, "0123456789abcdef0123456789abcdef");
     EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     scene_deinit(&scene);
@@ -450,10 +467,12 @@ static void of_many_dead_silos_the_first_to_die_is_purged_first(void)
     mirror_free(scene.mirror);
     scene.limits.dead_silos = DEAD - 1;
     EXPECT_EQUAL_FATAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
+
     for (int i = 0; i < DEAD; i++) {
         load_dead(scene.mirror, i, scene.now_us - DEAD + (int64_t)(i + 1) * STEP % DEAD);
     }
     EXPECT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
+
     EXPECT_EQUAL(scene_run(&scene, &purge), QVT_OK);
     EXPECT_EQUAL(mirror_counts(scene.mirror)->silos, DEAD - 1);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "s49999"));

@@ -96,11 +96,14 @@ static void the_incarnation_of_another_silo_is_never_shared(void)
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
     uint64_t taken = incarnation_of(&scene, "b");
+
     EXPECT_EQUAL(register_held_by(&scene, "c", taken), QVT_OK);
     EXPECT_EQUAL(incarnation_of(&scene, "c"), taken + 1);
+
     EXPECT_EQUAL(register_held_by(&scene, "a", taken), QVT_OK);
     EXPECT_EQUAL(incarnation_of(&scene, "a"), taken + 2);
     EXPECT_EQUAL(incarnation_of(&scene, "b"), taken);
+
     (void)scene_register(&scene, "b", 2, "");
     EXPECT_EQUAL(register_held_by(&scene, "d", taken), QVT_OK);
     EXPECT_EQUAL(incarnation_of(&scene, "d"), taken);
@@ -116,6 +119,7 @@ static void two_silos_of_one_batch_never_share_an_incarnation(void)
     struct mirror_silo silos[2];
     scene_init(&scene);
     EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
+
     for (size_t i = 0; i < 2; i++) {
         given_silo(&given[i], i == 0 ? "a" : "b");
         given_held(&given[i], 77, elsewhere);
@@ -124,8 +128,10 @@ static void two_silos_of_one_batch_never_share_an_incarnation(void)
         CU_ASSERT_PTR_NOT_NULL_FATAL(image_silo(proposals[i].image));
         silos[i] = *image_silo(proposals[i].image);
     }
+
     EXPECT_EQUAL(silos[0].incarnation, 77);
     EXPECT_EQUAL(silos[1].incarnation, (uint64_t)scene.now_us);
+
     proposal_deinit(&proposals[0]);
     proposal_deinit(&proposals[1]);
     batch_free(batch);
@@ -138,10 +144,12 @@ static void rule_4_same_instance_stays_the_same(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0");
     uint64_t first = incarnation_of(&scene, "a");
+
     EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
     EXPECT_EQUAL(scene_revision(&scene), 1);
     CU_ASSERT_PTR_NULL(scene.last.change);
     CU_ASSERT_PTR_NOT_NULL(scene.last.image);
+
     EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.1.0"), QVT_OK);
     EXPECT_EQUAL(scene_revision(&scene), 2);
     EXPECT_EQUAL(incarnation_of(&scene, "a"), first);
@@ -167,9 +175,11 @@ static void rule_5_without_instance_the_current_one_is_meant(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0");
     uint64_t first = incarnation_of(&scene, "a");
+
     EXPECT_EQUAL(scene_register(&scene, "a", 0, "Order=1.1.0"), QVT_OK);
     EXPECT_EQUAL(incarnation_of(&scene, "a"), first);
     EXPECT_EQUAL(scene_silo(&scene, "a")->instance_id.len, 16);
+
     (void)scene_unregister(&scene, "a");
     EXPECT_EQUAL(scene_register(&scene, "a", 0, "Order=1.1.0"), QVT_OK);
     EXPECT_EQUAL(incarnation_of(&scene, "a"), first + 1);
@@ -249,13 +259,16 @@ static void cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnati
                 {SCHEDULING_STAGED, SCHEDULING_STAGED},
                 {SCHEDULING_DRAINING, SCHEDULING_SCHEDULABLE},
                 {SCHEDULING_SCHEDULABLE, SCHEDULING_SCHEDULABLE}};
+
     FOR_EACH_ROW(i, rows) {
         struct scene scene;
         scene_init(&scene);
         (void)scene_register(&scene, "a", 1, "");
         (void)scene_update(&scene, "a", "scheduling", (int)rows[i].before);
+
         (void)scene_register(&scene, "a", 1, "Order=1.0.0");
         EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, rows[i].before);
+
         (void)scene_register(&scene, "a", 2, "");
         EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, rows[i].after);
         scene_deinit(&scene);
@@ -265,24 +278,32 @@ static void cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnati
 static void what_operators_set_outlives_a_drain_and_the_restart_after_it(void)
 {
     static const enum proto_scheduling schedulings[] = {SCHEDULING_CORDONED, SCHEDULING_STAGED};
+
     FOR_EACH_ROW(i, schedulings) {
         struct scene scene;
         scene_init(&scene);
         (void)scene_register(&scene, "a", 1, "");
         (void)scene_update(&scene, "a", "scheduling", (int)schedulings[i]);
+
         EXPECT_EQUAL(scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
         EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
         EXPECT_EQUAL(scene_silo(&scene, "a")->operator_scheduling, schedulings[i]);
+
         (void)scene_register(&scene, "a", 1, "Order=1.0.0");
         EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
+
         (void)scene_update(&scene, "a", "status", SILO_STATUS_SHUTTING_DOWN);
         (void)scene_unregister(&scene, "a");
         EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
         (void)scene_register(&scene, "a", 2, "");
         EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
+
+        /* A new process replaces the silo while it drains. */
         (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
         (void)scene_register(&scene, "a", 3, "");
         EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, schedulings[i]);
+
+        /* Operators make the silo schedulable while it drains. */
         (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
         (void)scene_update(&scene, "a", "scheduling", SCHEDULING_SCHEDULABLE);
         (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
@@ -310,6 +331,7 @@ static void a_first_registration_may_come_staged_or_cordoned_and_never_draining(
                                                     {SCHEDULING_DRAINING, SCHEDULING_SCHEDULABLE}};
     struct scene scene;
     scene_init(&scene);
+
     FOR_EACH_ROW(i, rows) {
         const char id[] = {(char)('a' + i), 0};
         register_scheduling(&scene, id, 1, (int)rows[i][0]);
@@ -323,10 +345,13 @@ static void only_draining_is_heard_from_a_silo_that_runs_and_nothing_from_a_new_
     struct scene scene;
     scene_init(&scene);
     register_scheduling(&scene, "a", 1, SCHEDULING_SCHEDULABLE);
+
     register_scheduling(&scene, "a", 1, SCHEDULING_CORDONED);
     EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
+
     register_scheduling(&scene, "a", 1, SCHEDULING_DRAINING);
     EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
+
     register_scheduling(&scene, "a", 2, SCHEDULING_DRAINING);
     EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     register_scheduling(&scene, "a", 3, SCHEDULING_STAGED);
@@ -342,6 +367,7 @@ static void a_silo_that_drains_goes_on_draining_when_the_store_was_lost(void)
     given_silo(&given, "a");
     given_held(&given, 77, elsewhere);
     given.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
+
     EXPECT_EQUAL(run(&scene, &given), QVT_OK);
     EXPECT_EQUAL(incarnation_of(&scene, "a"), 77);
     EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_DRAINING);
@@ -360,10 +386,12 @@ static void lease_is_clamped_and_fifteen_seconds_by_default(void)
                 {600000, 600000},
                 {600001, 600000},
                 {INT64_C(9000000000000000), 600000}};
+
     struct scene scene;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     EXPECT_EQUAL(scene_silo(&scene, "a")->lease_ttl_ms, 15000);
+
     FOR_EACH_ROW(i, rows) {
         struct given_silo given;
         given_silo(&given, "a");
@@ -400,36 +428,45 @@ static void bad_fields_are_refused_by_name(void)
     struct given_silo given;
     scene_init(&scene);
     memset(long_id, 'x', 129);
+
     static const char *const ids[] = {"", ".", "..", "a\nb", "\xff", long_id};
     FOR_EACH_ROW(i, ids) {
         suite_label_row(ids[i]);
         given_silo(&given, ids[i]);
         expect_field(&scene, &given, "silo.silo_id");
     }
+
     given_silo(&given, "a");
     given.silo.port = 0;
     expect_field(&scene, &given, "silo.port");
     given.silo.port = 65536;
     expect_field(&scene, &given, "silo.port");
+
     given_silo(&given, "a");
     given.silo.address = text("");
     expect_field(&scene, &given, "silo.address");
+
     given_silo(&given, "a");
     given.silo.status = (Quark__Version__V1__SiloStatus)9;
     expect_field(&scene, &given, "silo.status");
+
     given_silo(&given, "a");
     given_types(&given, "Order=1.x");
     expect_field(&scene, &given, "silo.actor_type_versions[Order].version");
     CU_ASSERT_PTR_NOT_NULL(strstr(scene.error.message, "1.x"));
+
     given_silo(&given, "a");
     given_lease(&given, -1000);
     expect_field(&scene, &given, "silo.lease_ttl");
+
     given_silo(&given, "a");
     given_label(&given, "", "v");
     expect_field(&scene, &given, "silo.labels");
+
     given_silo(&given, "a");
     given.request.silo = NULL;
     expect_field(&scene, &given, "silo");
+
     EXPECT_EQUAL(scene_revision(&scene), 0);
     scene_deinit(&scene);
 }
@@ -440,6 +477,7 @@ static void odd_ids_are_kept_as_they_are(void)
     struct scene scene;
     scene_init(&scene);
     memset(id128, 'y', 128);
+
     static const char *const ids[] = {"10.0.0.1:5000", "a/b", "with space", "grün", id128, "..."};
     FOR_EACH_ROW(i, ids) {
         suite_label_row(ids[i]);
@@ -461,16 +499,20 @@ static void limits_refuse_the_one_too_many(void)
     scene.limits.silo_types = 2;
     scene.limits.labels = 1;
     EXPECT_EQUAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
+
     EXPECT_EQUAL(scene_register(&scene, "a", 1, "A=1 B=1"), QVT_OK);
     EXPECT_EQUAL(scene_register(&scene, "b", 1, ""), QVT_OK);
     EXPECT_EQUAL(scene_register(&scene, "c", 1, ""), QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(scene.error.reason, "TOO_MANY_SILOS");
+
     EXPECT_EQUAL(scene_register(&scene, "a", 2, "A=1 B=1"), QVT_OK);
     (void)scene_unregister(&scene, "a");
     EXPECT_EQUAL(scene_register(&scene, "c", 1, ""), QVT_OK);
     EXPECT_EQUAL(scene_register(&scene, "a", 1, ""), QVT_RESOURCE_EXHAUSTED);
+
     (void)scene_unregister(&scene, "c");
     EXPECT_EQUAL(scene_register(&scene, "a", 1, ""), QVT_OK);
+
     EXPECT_EQUAL(scene_register(&scene, "b", 1, "A=1 B=1 C=1"), QVT_INVALID_ARGUMENT);
     struct given_silo given;
     given_silo(&given, "b");
@@ -485,8 +527,10 @@ static void the_first_registration_creates_the_cluster_at_revision_1(void)
     struct scene scene;
     scene_init(&scene);
     EXPECT_TEXT(mirror_head(scene.mirror)->store_id, "");
+
     (void)scene_unregister(&scene, "nobody");
     EXPECT_EQUAL(scene_revision(&scene), 0);
+
     (void)scene_register(&scene, "a", 1, "");
     EXPECT_EQUAL(scene_revision(&scene), 1);
     EXPECT_EQUAL(strlen(mirror_head(scene.mirror)->store_id), STORE_ID_LEN);

@@ -16,14 +16,18 @@ static void a_batch_that_lacks_upgrades_names_the_command_that_allows_them(void)
     EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     draft_init(&draft, batch, scene.now_us, &scene.entropy, &scene.error);
     qvt_error_clear(&scene.error);
+
     EXPECT_EQUAL(draft_put(&draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("a"), NULL), QVT_OK);
+
     batch_limit_format(batch, RECORD_FORMAT_SILOS);
     EXPECT_EQUAL(draft_put(&draft, RECORD_KIND_DRAIN, RECORD_FIELD_DRAIN, qvt_slice_text("b"), NULL),
                  QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "STORE_FORMAT");
     CU_ASSERT_PTR_NOT_NULL(strstr(scene.error.message, "qvtctl store upgrade --yes"));
+
     EXPECT_EQUAL(draft_put(&draft, RECORD_KIND_POLICY, RECORD_FIELD_POLICY, qvt_slice_text("c"), NULL), QVT_OK);
     EXPECT_EQUAL(draft.change.put_count, 2);
+
     draft_deinit(&draft);
     batch_free(batch);
     scene_deinit(&scene);

@@ -66,10 +66,12 @@ static void if_match_that_differs_is_aborted_with_the_current_etag(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     copy_etag(&scene, "a", etag);
+
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.if_match = etag;
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
+
     update.silo.port = 7000;
     EXPECT_EQUAL(run_update(&scene, &update), QVT_ABORTED);
     EXPECT_TEXT(scene.error.reason, "ETAG_MISMATCH");
@@ -86,11 +88,13 @@ static void a_repeated_request_id_changes_nothing_and_answers_as_before(void)
     struct update update;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
+
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.request_id = text("r-1");
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     struct position first = scene.last.position;
+
     (void)scene_update(&scene, "a", "port", 7000);
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
@@ -111,10 +115,12 @@ static void a_request_is_known_longer_than_its_change_is_kept(void)
     mirror_free(scene.mirror);
     EXPECT_EQUAL_FATAL(mirror_new(&scene.mirror, &limits), QVT_OK);
     (void)scene_register(&scene, "a", 1, "");
+
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.request_id = text("r-1");
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
+
     (void)scene_update(&scene, "a", "port", 7000);
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
@@ -132,13 +138,16 @@ static void a_request_whose_change_is_kept_is_known(void)
     mirror_free(scene.mirror);
     EXPECT_EQUAL_FATAL(mirror_new(&scene.mirror, &limits), QVT_OK);
     (void)scene_register(&scene, "a", 1, "");
+
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.request_id = text("r-1");
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
+
     scene.now_us += limits.history_us / 2;
     (void)scene_update(&scene, "a", "port", 7000);
     EXPECT_EQUAL(mirror_history_first(scene.mirror), 1);
+
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     EXPECT_EQUAL(scene_silo(&scene, "a")->port, 7000);
@@ -152,10 +161,12 @@ static void a_request_id_of_another_record_is_refused(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_register(&scene, "b", 1, "");
+
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.request_id = text("r-1");
     (void)run_update(&scene, &update);
+
     update.request.silo_id = text("b");
     EXPECT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "request_id");
@@ -209,11 +220,13 @@ static void a_request_id_of_another_write_on_the_same_record_is_refused(void)
     static const char *const ids[] = {"r-0", "r-1", "r-2", "r-3", "r-4", "r-5", "r-6"};
     struct scene scene;
     scene_init(&scene);
+
     FOR_EACH_ROW(i, ids) {
         given_writes(&first, text(ids[i]));
         EXPECT_EQUAL(scene_run(&scene, &first.commands[i]), QVT_OK);
         CU_ASSERT_PTR_NOT_NULL(scene.last.change);
         uint64_t revision = scene_revision(&scene);
+
         given_writes(&again, text(ids[i]));
         for (size_t k = 0; k < 7; k++) {
             EXPECT_EQUAL(scene_run(&scene, &again.commands[k]), k == i ? QVT_OK : QVT_INVALID_ARGUMENT);
@@ -229,6 +242,7 @@ static void a_repeat_may_list_its_maps_in_another_order(void)
     struct scene scene;
     struct given_silo given;
     scene_init(&scene);
+
     for (int i = 0; i < 2; i++) {
         given_silo(&given, "a");
         given_label(&given, i == 0 ? "rack" : "disk", i == 0 ? "7" : "x");
@@ -239,6 +253,7 @@ static void a_repeat_may_list_its_maps_in_another_order(void)
         struct command command = command_register(&given);
         EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     }
+
     EXPECT_EQUAL(scene_revision(&scene), 1);
     scene_deinit(&scene);
 }
@@ -249,12 +264,14 @@ static void who_why_and_request_id_are_in_the_change(void)
     struct update update;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
+
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.request_id = text("r-1");
     update.request.who = text("ada");
     update.request.why = text("moved");
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
+
     EXPECT_SLICE(scene.last.change->who, "ada");
     EXPECT_SLICE(scene.last.change->why, "moved");
     EXPECT_SLICE(scene.last.change->request_id, "r-1");
@@ -270,6 +287,7 @@ static void an_older_incarnation_is_superseded_in_every_write(void)
     (void)scene_register(&scene, "a", 1, "");
     uint64_t old = scene_silo(&scene, "a")->incarnation;
     (void)scene_register(&scene, "a", 2, "");
+
     given_update(&update, "a", "port");
     update.silo.port = 6000;
     update.request.incarnation = old;
@@ -321,6 +339,7 @@ static void a_dead_incarnation_leaves_once_and_is_final(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_unregister(&scene, "a");
+
     FOR_EACH_ROW(i, paths) {
         suite_label_row(paths[i]);
         given_update(&update, "a", paths[i]);
@@ -330,6 +349,7 @@ static void a_dead_incarnation_leaves_once_and_is_final(void)
         update.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
         expect_expired(&scene, &update);
     }
+
     given_update(&update, "a", "status");
     update.silo.status = QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
     update.silo.port = 9;
@@ -347,6 +367,7 @@ static void operators_cordon_and_stage_a_silo_id_that_is_dead(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_unregister(&scene, "a");
+
     FOR_EACH_ROW(i, choices) {
         EXPECT_EQUAL(scene_update(&scene, "a", "scheduling", (int)choices[i]), QVT_OK);
         EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_UPDATED);
@@ -361,6 +382,7 @@ static void only_masked_fields_change(void)
     struct update update;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0");
+
     given_update(&update, "a", "address");
     update.silo.address = text("10.9.9.9");
     update.silo.port = 1;
@@ -368,6 +390,7 @@ static void only_masked_fields_change(void)
     EXPECT_SLICE(scene_silo(&scene, "a")->address, "10.9.9.9");
     EXPECT_EQUAL(scene_silo(&scene, "a")->port, 5000);
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a");
+
     given_update(&update, "a", "incarnation");
     EXPECT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "update_mask");
@@ -380,12 +403,14 @@ static void values_of_another_silo_are_refused(void)
     struct update update;
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "");
+
     given_update(&update, "a", "port");
     update.silo.silo_id = text("b");
     update.silo.port = 1;
     EXPECT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "silo.silo_id");
     EXPECT_EQUAL(scene_silo(&scene, "a")->port, 5000);
+
     update.silo.silo_id = text("a");
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     EXPECT_EQUAL(scene_silo(&scene, "a")->port, 1);
@@ -400,6 +425,7 @@ static void without_mask_what_is_set_changes(void)
     (void)scene_register(&scene, "a", 1, "");
     given_update(&update, "a", "");
     EXPECT_EQUAL(run_update(&scene, &update), QVT_INVALID_ARGUMENT);
+
     update.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_CORDONED;
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_CORDONED);
@@ -415,10 +441,12 @@ static void one_update_ends_a_draining_silo_and_lifts_its_cordon(void)
     (void)scene_register(&scene, "a", 1, "");
     (void)scene_update(&scene, "a", "scheduling", SCHEDULING_CORDONED);
     (void)scene_update(&scene, "a", "scheduling", SCHEDULING_DRAINING);
+
     given_update(&update, "a", "");
     update.silo.status = QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
     update.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
+
     EXPECT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
     EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_SCHEDULABLE);
     scene_deinit(&scene);
@@ -432,10 +460,12 @@ static void a_silo_with_the_longest_record_allowed_can_leave(void)
     (void)scene_register(&scene, "a", 1, "Order=1.0.0");
     size_t bytes = image_value(scene_silo(&scene, "a")->image).len;
     scene_deinit(&scene);
+
     scene_init(&scene);
     mirror_free(scene.mirror);
     scene.limits.registration_bytes = (uint32_t)bytes;
     EXPECT_EQUAL_FATAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
+
     EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
     EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     EXPECT_EQUAL(scene_silo(&scene, "a")->status, SILO_STATUS_DEAD);
@@ -448,6 +478,7 @@ static void labels_are_replaced_and_can_be_emptied(void)
     struct given_silo given;
     struct update update;
     scene_init(&scene);
+
     given_silo(&given, "a");
     given_label(&given, "rack", "7");
     given_label(&given, "disk", "");
@@ -456,6 +487,7 @@ static void labels_are_replaced_and_can_be_emptied(void)
     CU_ASSERT_TRUE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack=7")));
     CU_ASSERT_TRUE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("disk")));
     CU_ASSERT_FALSE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack=8")));
+
     given_update(&update, "a", "labels");
     EXPECT_EQUAL(run_update(&scene, &update), QVT_OK);
     CU_ASSERT_FALSE(mirror_silo_has_label(scene_silo(&scene, "a"), qvt_slice_text("rack")));
@@ -481,8 +513,10 @@ static void unregistering_is_final_once_and_harmless_again(void)
     EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     EXPECT_EQUAL(scene.last.change->event, CHANGE_EVENT_SILO_LEFT);
     EXPECT_TEXT(scene_find(&scene, "Order", ""), "");
+
     EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
+
     EXPECT_EQUAL(scene_unregister(&scene, "nobody"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.image);
     EXPECT_EQUAL(scene_revision(&scene), 2);
@@ -495,6 +529,7 @@ static void versions_are_replaced_and_everything_else_untouched(void)
     scene_init(&scene);
     (void)scene_register(&scene, "a", 1, "Order=1.0.0 Cart=1.0.0");
     (void)scene_update(&scene, "a", "scheduling", SCHEDULING_STAGED);
+
     EXPECT_EQUAL(scene_versions(&scene, "a", "Order=2.0.0"), QVT_OK);
     EXPECT_EQUAL(scene_silo(&scene, "a")->scheduling, SCHEDULING_STAGED);
     EXPECT_EQUAL(scene_silo(&scene, "a")->type_count, 1);
@@ -502,8 +537,10 @@ static void versions_are_replaced_and_everything_else_untouched(void)
     EXPECT_EQUAL(mirror_counts(scene.mirror)->actor_types, 1);
     EXPECT_EQUAL(scene.last.change->previous_type_count, 2);
     EXPECT_SLICE(scene.last.change->previous_types[0], "Cart");
+
     EXPECT_EQUAL(scene_versions(&scene, "nobody", "Order=2.0.0"), QVT_NOT_FOUND);
     EXPECT_TEXT(scene.error.reason, "SILO_NOT_FOUND");
+
     (void)scene_unregister(&scene, "a");
     EXPECT_EQUAL(scene_versions(&scene, "a", "Order=2.0.0"), QVT_NOT_FOUND);
     EXPECT_TEXT(scene.error.reason, "LEASE_EXPIRED");
@@ -549,17 +586,21 @@ static void a_types_own_policy_rules_over_the_clusters_default(void)
     scene_init(&scene);
     CU_ASSERT_PTR_NULL(mirror_policy_for(scene.mirror, qvt_slice_text("Order"), &rules));
     EXPECT_EQUAL(rules.mode, COMPATIBILITY_MODE_STRICT);
+
     EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "", ""), QVT_OK);
     EXPECT_EQUAL(scene_revision(&scene), 1);
     EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MINOR);
     EXPECT_EQUAL(rules_of(&scene, "Order").min_ready, 2);
+
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^1.2", ""), QVT_OK);
     EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_RANGE);
     EXPECT_SLICE(rules_of(&scene, "Order").range, "^1.2");
     EXPECT_EQUAL(rules_of(&scene, "Cart").mode, COMPATIBILITY_MODE_MINOR);
     EXPECT_EQUAL(mirror_counts(scene.mirror)->policies, 2);
+
     EXPECT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
     EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MINOR);
+
     EXPECT_EQUAL(delete_policy(&scene, "Order"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
@@ -572,6 +613,7 @@ static void what_a_types_policy_leaves_open_follows_the_clusters_default(void)
     scene_init(&scene);
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_UNSPECIFIED, "", ""), QVT_OK);
     EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_STRICT);
+
     EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MAJOR, "", ""), QVT_OK);
     EXPECT_EQUAL(rules_of(&scene, "Order").mode, COMPATIBILITY_MODE_MAJOR);
     const struct mirror_policy *policy = mirror_policy_for(scene.mirror, qvt_slice_text("Order"), &rules);
@@ -605,10 +647,12 @@ static void policies_are_checked_and_etag_guarded(void)
     EXPECT_TEXT(scene.error.field, "policy.mode");
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^x^", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.range");
+
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", "1.0000000000000000"), QVT_ABORTED);
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", ""), QVT_OK);
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_PATCH, "", ""), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
+
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_MAJOR, "", "1.0000000000000000"), QVT_ABORTED);
     EXPECT_TEXT(scene.error.reason, "ETAG_MISMATCH");
     EXPECT_EQUAL(mirror_policy(scene.mirror, qvt_slice_text("Order"))->rules.mode, COMPATIBILITY_MODE_PATCH);
@@ -624,6 +668,7 @@ static void the_mode_range_needs_a_range_of_its_own_or_inherited(void)
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "policy.range");
     EXPECT_EQUAL(scene_revision(&scene), 0);
+
     EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "^1", ""), QVT_OK);
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_OK);
     EXPECT_SLICE(rules_of(&scene, "Order").range, "^1");
@@ -637,11 +682,13 @@ static void a_range_that_others_inherit_stays(void)
     EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
     EXPECT_EQUAL(set_policy(&scene, "Cart", COMPATIBILITY_MODE_MINOR, "", ""), QVT_OK);
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "", ""), QVT_OK);
+
     EXPECT_EQUAL(delete_policy(&scene, ""), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "RANGE_INHERITED");
     EXPECT_TEXT(scene.error.facts[0].value, "Order");
     EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "", ""), QVT_FAILED_PRECONDITION);
     EXPECT_EQUAL(scene_revision(&scene), 3);
+
     EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_MINOR, "^2", ""), QVT_OK);
     EXPECT_EQUAL(set_policy(&scene, "Order", COMPATIBILITY_MODE_RANGE, "^3", ""), QVT_OK);
     EXPECT_EQUAL(delete_policy(&scene, ""), QVT_OK);
@@ -659,6 +706,7 @@ static void a_range_inherited_within_one_batch_stays(void)
     Quark__Version__V1__Policy policy;
     scene_init(&scene);
     EXPECT_EQUAL(set_policy(&scene, "", COMPATIBILITY_MODE_UNSPECIFIED, "^1", ""), QVT_OK);
+
     quark__version__v1__set_policy_request__init(&set);
     quark__version__v1__delete_policy_request__init(&delete);
     quark__version__v1__policy__init(&policy);
@@ -667,12 +715,14 @@ static void a_range_inherited_within_one_batch_stays(void)
     policy.mode = QUARK__VERSION__V1__COMPATIBILITY_MODE__COMPATIBILITY_MODE_RANGE;
     const struct command commands[] = {{.kind = COMMAND_SET_POLICY, .set_policy = &set},
                                        {.kind = COMMAND_DELETE_POLICY, .delete_policy = &delete}};
+
     EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (size_t i = 0; i < 2; i++) {
         EXPECT_EQUAL(batch_propose(batch, &commands[i], scene.now_us, &scene.entropy, &proposal, &scene.error),
                      i == 0 ? QVT_OK : QVT_FAILED_PRECONDITION);
         proposal_deinit(&proposal);
     }
+
     batch_free(batch);
     scene_deinit(&scene);
 }

@@ -48,11 +48,13 @@ static void records_that_were_just_encoded_are_not_parsed(void)
     struct start start;
     scene_begin_rollouts(&scene, &start, 3);
     scene_register_many(&scene, "new", 2, "Order=2.0.0");
+
     parsed = 0;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     EXPECT_EQUAL(scene_update(&scene, "new1", "scheduling", SCHEDULING_DRAINING), QVT_OK);
+
     scene_expect_rollout(&scene, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     expect_message_encodes_as_value(mirror_last_rollout(scene.mirror, owner_type(qvt_slice_text("Order"))));
     expect_message_encodes_as_value(mirror_type_state(scene.mirror, qvt_slice_text("Order"))->image);
@@ -69,9 +71,11 @@ static void record_from_the_store_is_parsed_once_and_keeps_unknown_fields(void)
     EXPECT_EQUAL(wire_put_text(&value, ROLLED_BACK_VERSIONS, qvt_slice_text("2.0.0")), QVT_OK);
     EXPECT_EQUAL(wire_put_text(&value, ROLLED_BACK_VERSIONS, qvt_slice_text("3.0.0")), QVT_OK);
     EXPECT_EQUAL(wire_put_text(&value, UNKNOWN, qvt_slice_text("of a newer tracker")), QVT_OK);
+
     parsed = 0;
     struct image *image = read_image(RECORD_KIND_ACTOR_TYPE, buf_slice(&value));
     buf_deinit(&value);
+
     expect_message_encodes_as_value(image);
     EXPECT_EQUAL(parsed, 1);
     image_unref(image);
@@ -85,6 +89,7 @@ static void record_of_homes_keeps_its_slots(void)
         slots[i] = (struct home_slot){.holder = 1 + i % 5, .term = 7, .is_pinned = i == 31};
     }
     EXPECT_EQUAL(home_block_write(&value, slots), QVT_OK);
+
     struct image *image = read_image(RECORD_KIND_HOMES, buf_slice(&value));
     image_homes(image, kept);
     for (uint32_t i = 0; i < HOME_BLOCK_SLOTS; i++) {
@@ -100,6 +105,7 @@ static void mirror_refuses_damaged_records(void)
                                      RECORD_KIND_DRAIN,  RECORD_KIND_ACTOR_TYPE, RECORD_KIND_HOMES};
     struct scene scene;
     scene_init(&scene);
+
     FOR_EACH_ROW(i, kinds) {
         struct image *image = read_image(kinds[i], qvt_slice_text("\x0a\x7f"));
         EXPECT_EQUAL(mirror_load_record(scene.mirror, image), QVT_DATA_LOSS);

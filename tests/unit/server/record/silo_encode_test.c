@@ -89,6 +89,7 @@ static void every_field_is_written_as_protobuf_c_does(void)
     full.state_schema = &schema;
     full.homed = QUARK__VERSION__V1__HOMED__HOMED_CONTINUE;
     plain.version = text("1");
+
     for (size_t i = 0; i < 2; i++) {
         quark__version__v1__silo_info__actor_type_versions_entry__init(&entries[i]);
         entries[i].key = text(i == 0 ? "A" : "B");
@@ -98,6 +99,7 @@ static void every_field_is_written_as_protobuf_c_does(void)
     label.value = long_text;
     Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry *versions[] = {&entries[0], &entries[1]};
     Quark__Version__V1__SiloInfo__LabelsEntry *labels[] = {&label};
+
     asked.silo_id = text("silo");
     asked.address = text("10.0.0.1");
     asked.port = 65535;
@@ -161,6 +163,7 @@ static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
     struct buf out = BUF_INIT;
     struct image *image;
     const struct image_origin origin = {.revision = 1};
+
     /* Fields of later versions, 30 and 99, stay; so does the region, which no patch replaces. */
     put(&old, SILO_INFO_FIELD_SILO_ID, "s");
     EXPECT_EQUAL(wire_put_varint(&old, SILO_INFO_FIELD_PORT, 1), QVT_OK);
@@ -171,6 +174,7 @@ static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
     put(&old, SILO_INFO_FIELD_ETAG, "old");
     put(&old, 30, "new version's");
     put(&old, 99, "new version's");
+
     put(&expected, SILO_INFO_FIELD_SILO_ID, "s");
     put(&expected, SILO_INFO_FIELD_ADDRESS, "10.0.0.1");
     EXPECT_EQUAL(wire_put_varint(&expected, SILO_INFO_FIELD_PORT, 1), QVT_OK);
@@ -179,6 +183,7 @@ static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
     put(&expected, SILO_INFO_FIELD_ETAG, "7.x");
     put(&expected, 30, "new version's");
     put(&expected, 99, "new version's");
+
     const struct silo_patch patch = {.fields = SILO_PATCH_ADDRESS | SILO_PATCH_SUSPECT | SILO_PATCH_LABELS,
                                      .address = qvt_slice_text("10.0.0.1"),
                                      .port = 2};
@@ -186,6 +191,7 @@ static void a_patch_replaces_adds_and_removes_in_order_and_keeps_the_rest(void)
         image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text("s"), buf_slice(&old), origin), QVT_OK);
     EXPECT_EQUAL(silo_patch_encode(image, &patch, 7, "7.x", &out), QVT_OK);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&out), buf_slice(&expected)));
+
     image_unref(image);
     buf_deinit(&old);
     buf_deinit(&expected);
@@ -223,12 +229,14 @@ static void a_registration_cannot_set_what_is_output_only(void)
     quark__version__v1__health__init(&health);
     asked.silo_id = text("s");
     encode(&asked, &plain);
+
     asked.incarnation = asked.mod_revision = 5;
     asked.displaced_by = asked.shares_address_with = asked.etag = text("other");
     asked.lease_over = true;
     asked.health = &health;
     encode(&asked, &bytes);
     CU_ASSERT_TRUE(qvt_slice_equal(buf_slice(&bytes), buf_slice(&plain)));
+
     buf_deinit(&plain);
     buf_deinit(&bytes);
 }

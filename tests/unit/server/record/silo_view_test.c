@@ -143,6 +143,7 @@ static void the_view_of_a_record_says_what_was_encoded(void)
     static struct texts texts;
     struct buf bytes = BUF_INIT;
     dice_state = suite_seed();
+
     for (int i = 0; i < SILOS; i++) {
         struct image *image;
         roll_asked(&given, &texts);
@@ -150,14 +151,18 @@ static void the_view_of_a_record_says_what_was_encoded(void)
         const struct image_origin origin = {.revision = silo.mod_revision, .time_us = (int64_t)roll(1000000)};
         EXPECT_EQUAL_FATAL(map_collect_labels(&silo.labels, &given.silo), QVT_OK);
         EXPECT_EQUAL_FATAL(map_collect_versions(&silo.versions, &given.silo), QVT_OK);
+
         buf_clear(&bytes);
         EXPECT_EQUAL_FATAL(new_silo_encode(&silo, &bytes), QVT_OK);
         EXPECT_EQUAL_FATAL(image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text(given.silo.silo_id),
                                      buf_slice(&bytes), origin),
                            QVT_OK);
+
+        /* The view must not point into the bytes that the image was made from. */
         memset(bytes.data, 0xff, bytes.len);
         CU_ASSERT_PTR_NOT_NULL_FATAL(image_silo(image));
         expect_view(image_silo(image), &silo);
+
         image_unref(image);
         map_deinit(&silo.labels);
         map_deinit(&silo.versions);

@@ -27,9 +27,11 @@ static void those_who_were_answered_are_waited_for(void)
     struct append_delay delay = {0};
     append_delay_begin(&delay, 30, 20, MOST, SLOW_US, NOW_US);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
+
     come(&delay, 29);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US + APPEND_DELAY_MAX_US - 1));
     EXPECT_EQUAL(delay.until_us, NOW_US + APPEND_DELAY_MAX_US);
+
     come(&delay, 1);
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + 10));
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + 20));
@@ -58,10 +60,12 @@ static void wait_for_which_nobody_came_costs_the_next_appends_theirs(void)
     append_delay_begin(&delay, 2, 1, MOST, SLOW_US, NOW_US);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + APPEND_DELAY_MAX_US));
+
     for (unsigned i = 0; i < APPEND_DELAY_SKIPS; i++) {
         append_delay_begin(&delay, 2, 1, MOST, SLOW_US, NOW_US);
         CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US));
     }
+
     append_delay_begin(&delay, 2, 1, MOST, SLOW_US, NOW_US);
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
 }

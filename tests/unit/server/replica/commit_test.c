@@ -87,6 +87,7 @@ static void commands_of_one_turn_share_one_append(void)
         submit(i);
     }
     EXPECT_EQUAL(pair.answers, 0);
+
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 1);
     EXPECT_EQUAL(pair.answers, 20);
@@ -101,12 +102,15 @@ static void an_append_has_at_most_a_hundred_changes_and_one_is_in_flight(void)
     for (int i = 0; i < 250; i++) {
         submit(i);
     }
+
     replica_turn(pair.replica);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 1);
     EXPECT_EQUAL(pair.held.last_change_count, 100);
+
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 100);
+
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_PASS);
     replica_turn(pair.replica);
@@ -126,18 +130,23 @@ static void the_next_append_waits_a_moment_for_those_just_answered(void)
     replica_turn(pair.replica);
     virtual_clock_advance_ms(&pair.world.clock, 1);
     held_store_release(&pair.held, HELD_PASS);
+
     submit(2);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 1);
     EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us + 1000);
+
     submit(3);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.last_change_count, 2);
+
+    /* Fewer callers return this time, so the wait ends after a millisecond. */
     virtual_clock_advance_ms(&pair.world.clock, 1);
     held_store_release(&pair.held, HELD_PASS);
     submit(4);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 2);
+
     virtual_clock_advance_ms(&pair.world.clock, 1);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 3);
@@ -154,6 +163,7 @@ static void the_mirror_does_not_show_what_is_not_committed(void)
     replica_turn(pair.replica);
     EXPECT_EQUAL(revision(pair.replica), 0);
     CU_ASSERT_PTR_NULL(mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0")));
+
     held_store_release(&pair.held, HELD_PASS);
     CU_ASSERT_PTR_NOT_NULL(mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0")));
     end_pair();
@@ -165,15 +175,18 @@ static void a_conflict_applies_what_was_missed_and_proposes_again(void)
     pair.held.holding = true;
     submit(0);
     replica_turn(pair.replica);
+
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 0);
     EXPECT_EQUAL(revision(pair.replica), 1);
+
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 1);
     EXPECT_EQUAL(revision(pair.replica), 2);
     EXPECT_EQUAL(revision(pair.world.replica), 2);
+
     while (held_store_tell(&pair.held)) {}
     EXPECT_EQUAL(revision(pair.replica), 2);
     end_pair();
@@ -200,12 +213,14 @@ static void a_failed_append_applies_nothing_and_says_why(void)
     submit(0);
     submit(1);
     pair.given[1].silo.port = 0;
+
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_FAIL_FULL);
     EXPECT_EQUAL(pair.answers, 2);
     EXPECT_EQUAL(pair.status[0], QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(pair.error.reason, "STORE_FULL");
     EXPECT_EQUAL(revision(pair.replica), 0);
+
     submit(2);
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_PASS);
@@ -233,6 +248,7 @@ static void a_refusal_where_the_store_is_shared_speaks_of_the_head(void)
     pair.held.base.shared = true;
     pair.held.holding = true;
     EXPECT_EQUAL(world_register(&pair.world, "s0", 1, 15000), QVT_OK);
+
     Quark__Version__V1__UpdateSiloRequest request;
     quark__version__v1__update_silo_request__init(&request);
     quark__version__v1__silo_info__init(&pair.given[0].silo);
@@ -240,10 +256,12 @@ static void a_refusal_where_the_store_is_shared_speaks_of_the_head(void)
     request.silo = &pair.given[0].silo;
     pair.given[0].silo.port = 5000;
     struct command command = {.kind = COMMAND_UPDATE_SILO, .update_silo = &request};
+
     replica_submit(pair.replica, &command, on_outcome, &numbers[0]);
     replica_turn(pair.replica);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.answers, 0);
+
     CU_ASSERT_TRUE(held_store_tell(&pair.held));
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.answers, 1);
@@ -258,10 +276,12 @@ static void news_that_do_not_come_are_fetched(void)
     pair.held.base.shared = true;
     pair.held.holding = true;
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
+
     submit(0);
     pair.given[0].silo.port = 0;
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.answers, 0);
+
     (void)world_beat(&pair.world, "other", -1);
     virtual_clock_advance_ms(&pair.world.clock, 2000);
     EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us);
@@ -288,10 +308,12 @@ static void a_linearisable_read_does_not_take_an_emptied_store_for_the_past(void
     submit(0);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.answers, 1);
+
     pair.held.base.shared = true;
     pair.held.holding = true;
     submit(1);
     replica_turn(pair.replica);
+
     pair.held.emptied = true;
     pair.held.heads = 0;
     replica_sync(pair.replica, NULL, on_synced, &synced);
@@ -300,11 +322,13 @@ static void a_linearisable_read_does_not_take_an_emptied_store_for_the_past(void
     }
     CU_ASSERT_FALSE(synced);
     EXPECT_EQUAL(pair.held.heads, 1);
+
     pair.held.emptied = false;
     virtual_clock_advance_ms(&pair.world.clock, 1000);
     replica_turn(pair.replica);
     replica_turn(pair.replica);
     CU_ASSERT_TRUE(synced);
+
     held_store_release(&pair.held, HELD_PASS);
     end_pair();
 }
@@ -316,11 +340,13 @@ static void a_linearisable_read_does_not_fail_when_news_do_not_come(void)
     pair.held.base.shared = true;
     pair.held.holding = true;
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
+
     replica_sync(pair.replica, NULL, on_synced, &synced);
     for (int i = 0; i < 20 && !synced; i++) {
         replica_turn(pair.replica);
         virtual_clock_advance_ms(&pair.world.clock, 100);
     }
+
     CU_ASSERT_TRUE(synced);
     EXPECT_EQUAL(revision(pair.replica), 1);
     end_pair();
@@ -339,13 +365,16 @@ static void a_read_waits_two_seconds_for_a_position_that_does_not_come(void)
     given_pair(true);
     submit(0);
     replica_turn(pair.replica);
+
     pair.held.base.shared = true;
     struct position ahead = *mirror_head(replica_mirror(pair.replica));
     ahead.revision += 1000;
     replica_sync(pair.replica, &ahead, on_sync_refused, &is_refused);
+
     virtual_clock_advance_ms(&pair.world.clock, 1999);
     replica_turn(pair.replica);
     CU_ASSERT_FALSE(is_refused);
+
     virtual_clock_advance_ms(&pair.world.clock, 1);
     EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us);
     replica_turn(pair.replica);
@@ -362,12 +391,15 @@ static void an_uncertain_append_is_told_and_its_repetition_is_safe(void)
         submit(0);
         pair.given[0].request.request_id = text("r-1");
         replica_turn(pair.replica);
+
         held_store_release(&pair.held, fates[i]);
         EXPECT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
         EXPECT_TEXT(pair.error.reason, "UNCERTAIN");
+
         pair.held.holding = false;
         replica_turn(pair.replica);
         EXPECT_EQUAL(replica_ready(pair.replica, NULL), QVT_OK);
+
         struct command command = command_register(&pair.given[0]);
         replica_submit(pair.replica, &command, on_outcome, &numbers[0]);
         replica_turn(pair.replica);
@@ -400,20 +432,24 @@ static void a_silo_that_registers_again_before_its_lease_ends_does_not_expire(vo
         given_pair(true);
         submit(0);
         replica_turn(pair.replica);
+
         pair.held.holding = true;
         submit(1);
         replica_turn(pair.replica);
+
         virtual_clock_advance_ms(&pair.world.clock, 14000);
         submit(0);
         pair.given[0].silo.port = port;
         virtual_clock_advance_ms(&pair.world.clock, 2000);
         replica_turn(pair.replica);
+
         held_store_release(&pair.held, HELD_PASS);
         pair.held.holding = false;
         for (int i = 0; i < 5; i++) {
             virtual_clock_advance_ms(&pair.world.clock, 1);
             replica_turn(pair.replica);
         }
+
         EXPECT_EQUAL(pair.answers, 3);
         EXPECT_EQUAL(pair.status[0], QVT_OK);
         const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
@@ -447,16 +483,19 @@ static void a_silo_expires_whose_registration_is_heard_of_late(void)
     pair.held.base.shared = true;
     pair.held.holding = true;
     EXPECT_EQUAL(world_register(&pair.world, "s0", 1, 2000), QVT_OK);
+
     virtual_clock_advance_ms(&pair.world.clock, 2400);
     for (int i = 0; i < 3; i++) {
         replica_turn(pair.replica);
     }
+
     CU_ASSERT_TRUE(held_store_tell(&pair.held));
     pair.held.holding = false;
     for (int i = 0; i < 10; i++) {
         virtual_clock_advance_ms(&pair.world.clock, 500);
         replica_turn(pair.replica);
     }
+
     const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
     EXPECT_EQUAL(silo->status, SILO_STATUS_DEAD);
     end_pair();
@@ -467,18 +506,21 @@ static void silos_that_expired_long_ago_do_not_prolong_a_pause(void)
 {
     char id[16];
     given_pair(true);
+
     for (int i = 0; i < 20; i++) {
         snprintf(id, sizeof id, "old%d", i);
         EXPECT_EQUAL(world_register(&pair.world, id, 1, 60000), QVT_OK);
         world_advance_ms(&pair.world, 61000);
         EXPECT_EQUAL(world_silo(&pair.world, id)->status, SILO_STATUS_DEAD);
     }
+
     for (int i = 0; i < 10; i++) {
         snprintf(id, sizeof id, "s%d", i);
         EXPECT_EQUAL(world_register(&pair.world, id, 1, 60000), QVT_OK);
     }
     world_advance_ms(&pair.world, 61000);
     CU_ASSERT_TRUE(world_counts(&pair.world)->expiry_paused);
+
     beat_all(10);
     for (int i = 0; i < 5; i++) {
         virtual_clock_advance_ms(&pair.world.clock, 500);
@@ -495,6 +537,7 @@ static void a_clock_put_forward_keeps_history_and_requests(void)
     EXPECT_EQUAL(world_register(&world, "a", 1, 600000), QVT_OK);
     set_scheduling(&world, SCHEDULING_CORDONED, "x");
     set_scheduling(&world, SCHEDULING_SCHEDULABLE, "y");
+
     world.clock.wall_us += 2 * world.limits.history_us;
     EXPECT_EQUAL(world_register(&world, "b", 1, 600000), QVT_OK);
     set_scheduling(&world, SCHEDULING_CORDONED, "x");
@@ -509,6 +552,7 @@ static void a_replica_that_is_not_loaded_answers_warming_up_and_tries_again(void
     submit(0);
     EXPECT_EQUAL(pair.answers, 1);
     EXPECT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
+
     pair.held.loads_fail = false;
     EXPECT_COMPARE(replica_deadline_us(pair.replica), >, pair.world.clock.monotonic_us);
     virtual_clock_advance_ms(&pair.world.clock, 1000);
@@ -531,10 +575,12 @@ static void closing_answers_what_waits_and_waits_for_what_flies(void)
     submit(0);
     replica_turn(pair.replica);
     submit(1);
+
     replica_close(pair.replica, on_closed, &closed);
     EXPECT_EQUAL(pair.answers, 1);
     EXPECT_EQUAL(pair.status[1], QVT_UNAVAILABLE);
     CU_ASSERT_FALSE(closed);
+
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 2);
     EXPECT_EQUAL(pair.status[0], QVT_OK);
@@ -560,6 +606,7 @@ static void a_replica_may_be_closed_in_an_answer(void)
         replica_submit(pair.replica, &command, close_in_outcome, &numbers[0]);
         submit(1);
         replica_turn(pair.replica);
+
         held_store_release(&pair.held, fates[i]);
         EXPECT_EQUAL(pair.answers, 2);
         CU_ASSERT_TRUE(pair.closed);
@@ -573,9 +620,11 @@ static void a_conflict_while_closing_is_answered(void)
     pair.held.holding = true;
     submit(0);
     replica_turn(pair.replica);
+
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
     replica_close(pair.replica, on_closed, &pair.closed);
     held_store_release(&pair.held, HELD_PASS);
+
     EXPECT_EQUAL(pair.answers, 1);
     EXPECT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
     CU_ASSERT_TRUE(pair.closed);
@@ -595,14 +644,17 @@ static void a_heartbeat_refused_while_closing_is_answered(void)
     Quark__Version__V1__HeartbeatRequest request;
     quark__version__v1__heartbeat_request__init(&request);
     request.silo_id = text("unknown");
+
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
     submit(0);
     replica_turn(pair.replica);
+
     replica_close(pair.replica, on_closed, &pair.closed);
     replica_heartbeat(pair.replica, &request, on_late_beat, &answers);
     EXPECT_EQUAL(answers, 1);
+
     held_store_release(&pair.held, HELD_PASS);
     CU_ASSERT_TRUE(pair.closed);
     world_deinit(&pair.world);
@@ -615,23 +667,28 @@ static void an_emptied_store_that_takes_no_write_is_left_alone_for_a_moment(void
     pair.held.base.shared = true;
     submit(0);
     replica_turn(pair.replica);
+
     pair.held.emptied = true;
     pair.held.holding = true;
     pair.held.appends = 0;
     virtual_clock_advance_ms(&pair.world.clock, 1000);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 1);
+
     submit(1);
     held_store_release(&pair.held, HELD_FAIL_FULL);
     EXPECT_EQUAL(pair.status[1], QVT_RESOURCE_EXHAUSTED);
+
     for (int i = 0; i < 10; i++) {
         replica_turn(pair.replica);
     }
     EXPECT_EQUAL(pair.held.appends, 1);
     EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us + 1000000);
+
     virtual_clock_advance_ms(&pair.world.clock, 1000);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 2);
+
     pair.held.emptied = false;
     held_store_release(&pair.held, HELD_PASS);
     end_pair();
@@ -642,16 +699,19 @@ static void a_renewal_in_time_beats_an_expiry_on_its_way(void)
     given_pair(true);
     submit(0);
     replica_turn(pair.replica);
+
     pair.held.holding = true;
     virtual_clock_advance_ms(&pair.world.clock, 15000);
     replica_turn(pair.replica);
     CU_ASSERT_TRUE(held_store_waits(&pair.held));
     EXPECT_EQUAL(pair.held.last_change_count, 2);
+
     EXPECT_EQUAL(world_beat(&pair.world, "s0", -1), QVT_OK);
     held_store_release(&pair.held, HELD_PASS);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.last_change_count, 1);
     held_store_release(&pair.held, HELD_PASS);
+
     const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
     EXPECT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
     end_pair();
@@ -685,10 +745,12 @@ static void a_deleted_cluster_is_forgotten_at_once(void)
     given_pair(true);
     submit(0);
     replica_turn(pair.replica);
+
     pair.held.holding = true;
     ask_deletion();
     replica_turn(pair.replica);
     pair.woken = false;
+
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 2);
     for (int i = 0; i < 3 && pair.woken; i++) {

@@ -48,6 +48,7 @@ static void a_deleted_cluster_is_empty_at_once_and_freed_later(void)
     EXPECT_EQUAL(world_counts(&world)->silos, 0);
     CU_ASSERT_PTR_NULL(world_silo(&world, "s0"));
     CU_ASSERT_TRUE(replica_is_freeing_silos(world.replica));
+
     world_settle(&world);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
     EXPECT_EQUAL(replica_lease_count(world.replica), 0);
@@ -61,9 +62,11 @@ static void silos_register_again_while_the_old_ones_are_freed(void)
     delete_cluster();
     replica_turn(world.replica);
     CU_ASSERT_TRUE(replica_is_freeing_silos(world.replica));
+
     EXPECT_EQUAL(world_register(&world, "s7", 2, 15000), QVT_OK);
     world_settle(&world);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
+
     EXPECT_EQUAL(world_counts(&world)->silos, 1);
     EXPECT_EQUAL(replica_lease_count(world.replica), 1);
     EXPECT_COMPARE(world_silo(&world, "s7")->incarnation, >, before);
@@ -81,8 +84,10 @@ static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
     uint64_t before = world_silo(&world, "s7")->incarnation;
     char store_id[64];
     (void)snprintf(store_id, sizeof(store_id), "%s", mirror_head(replica_mirror(world.replica))->store_id);
+
     EXPECT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
     delete_cluster();
+
     given_silo(&given, "s7");
     given_instance(&given, 1);
     given_held(&given, before, store_id);
@@ -91,6 +96,7 @@ static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
     world_settle(&world);
     EXPECT_EQUAL_FATAL(world.status, QVT_OK);
     EXPECT_EQUAL(world_silo(&world, "s7")->incarnation, before);
+
     mirror_read_view_free(pin);
     world_advance_ms(&world, 5000);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
@@ -105,9 +111,11 @@ static void a_long_read_keeps_the_silos_of_the_deleted_cluster(void)
     const struct mirror_silo **silos = NULL;
     size_t count = 0;
     given_silos();
+
     EXPECT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
     EXPECT_EQUAL_FATAL(mirror_all_silos(replica_mirror(world.replica), qvt_slice_make(NULL, 0), &silos, &count),
                        QVT_OK);
+
     delete_cluster();
     world_advance_ms(&world, 5000);
     EXPECT_EQUAL_FATAL(count, SILOS);
@@ -115,6 +123,7 @@ static void a_long_read_keeps_the_silos_of_the_deleted_cluster(void)
     for (size_t i = 0; i < count; i++) {
         EXPECT_EQUAL(silos[i]->type_count, 1);
     }
+
     mirror_read_view_free(pin);
     world_advance_ms(&world, 5000);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));

@@ -60,6 +60,7 @@ static void among_slow_silos_a_dead_one_expires(void)
 {
     struct world world;
     given_cluster(&world, 20);
+
     for (int second = 0; second < 120; second++) {
         world_advance_ms(&world, 1000);
         for (int i = 0; i < 20; i++) {
@@ -68,6 +69,7 @@ static void among_slow_silos_a_dead_one_expires(void)
             }
         }
     }
+
     EXPECT_EQUAL(world_silo(&world, name(0))->status, SILO_STATUS_DEAD);
     EXPECT_EQUAL(dead(&world), 1);
     world_deinit(&world);
@@ -94,9 +96,11 @@ static void silos_that_were_judged_together_expire_in_several_changes(void)
         EXPECT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
     }
     run_for(&world, 50, 50, 2 * WINDOW_MS);
+
     run_for(&world, 50, 43, 20000);
     EXPECT_EQUAL(dead(&world), 7);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
+
     run_for(&world, 50, 30, 20000); /* others are judged anew */
     EXPECT_EQUAL(dead(&world), 7);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
@@ -108,6 +112,7 @@ static void ten_with_five_killed_expiry_pauses_and_only_they_are_suspect(void)
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
+
     run_for(&world, 10, 5, 60000);
     EXPECT_EQUAL(dead(&world), 0);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
@@ -125,6 +130,7 @@ static void the_pause_ends_when_they_come_back(void)
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 60000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
+
     run_for(&world, 10, 8, 20000);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
     EXPECT_EQUAL(dead(&world), 2);
@@ -156,8 +162,10 @@ static void silos_that_nobody_heard_since_the_start_are_not_offered_beside_other
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
+
     world_advance_ms(&world, 5000);
     world_restart(&world);
+
     for (int i = 5; i < 10; i++) {
         EXPECT_EQUAL(world_unregister(&world, name(i)), QVT_OK);
         EXPECT_EQUAL(world_register(&world, name(i), 2, 15000), QVT_OK);
@@ -168,6 +176,7 @@ static void silos_that_nobody_heard_since_the_start_are_not_offered_beside_other
             EXPECT_EQUAL(world_beat(&world, name(i), -1), QVT_OK);
         }
     }
+
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     EXPECT_EQUAL(dead(&world), 0);
     EXPECT_EQUAL(offered(&world), 5);
@@ -189,21 +198,25 @@ static void a_pause_that_an_operator_ends_does_not_begin_again(void)
     Quark__Version__V1__ResumeExpiryRequest request;
     const struct command command = {.kind = COMMAND_RESUME_ON_REQUEST, .resume_expiry = &request};
     quark__version__v1__resume_expiry_request__init(&request);
+
     given_cluster(&world, 9);
     run_for(&world, 9, 9, 2 * WINDOW_MS);
     run_for(&world, 9, 6, 17000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
+
     const struct replica_options options = {
         .store = world.store, .cluster = "default", .entropy = &world.entropy, .limits = world.limits};
     EXPECT_EQUAL_FATAL(replica_new(&asked, &options), QVT_OK);
     replica_submit(asked, &command, on_outcome, &status);
     replica_turn(asked);
     EXPECT_EQUAL(status, QVT_OK);
+
     run_for(&world, 9, 6, 1000);
     EXPECT_EQUAL(dead(&world), 3);
     run_for(&world, 9, 6, 2 * WINDOW_MS);
     EXPECT_EQUAL(dead(&world), 3);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
+
     replica_close(asked, NULL, NULL);
     world_deinit(&world);
 }
@@ -215,6 +228,7 @@ static void after_ten_minutes_the_lapsed_expire(void)
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 600000);
     EXPECT_EQUAL(dead(&world), 0);
+
     run_for(&world, 10, 5, 30000);
     EXPECT_EQUAL(dead(&world), 5);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
@@ -229,6 +243,7 @@ static void a_wall_clock_put_forward_does_not_end_the_pause(void)
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 60000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
+
     world.clock.wall_us += INT64_C(900) * 1000000;
     run_for(&world, 10, 5, 5000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
@@ -255,6 +270,7 @@ static void a_tracker_that_starts_in_a_pause_counts_what_has_passed(void)
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 300000);
+
     world_restart(&world);
     run_for(&world, 10, 5, 200000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
@@ -290,12 +306,14 @@ static void planned_leaves_of_all_never_pause(void)
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
+
     for (int i = 0; i < 5; i++) {
         EXPECT_EQUAL(world_update_status(&world, name(i), SILO_STATUS_SHUTTING_DOWN), QVT_OK);
     }
     for (int i = 5; i < 10; i++) {
         EXPECT_EQUAL(world_unregister(&world, name(i)), QVT_OK);
     }
+
     run_for(&world, 10, 0, 20000);
     EXPECT_EQUAL(dead(&world), 10);
     CU_ASSERT_PTR_NULL(strstr(world.events, "EXPIRY_PAUSED"));
@@ -309,11 +327,14 @@ static void silos_that_expired_count_in_their_window_until_they_register_again(v
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 8, 20000);
     EXPECT_EQUAL(dead(&world), 2);
+
     run_for(&world, 10, 7, 16000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     EXPECT_EQUAL(dead(&world), 2);
+
     run_for(&world, 10, 7, 60000);
     EXPECT_EQUAL(world_counts(&world)->suspect, 1);
+
     EXPECT_EQUAL(world_register(&world, name(9), 2, 15000), QVT_OK);
     run_for(&world, 10, 7, 1000);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
@@ -330,8 +351,10 @@ static void a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_take
     for (int i = 0; i < 40; i++) {
         EXPECT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
     }
+
     run_for(&world, 40, 40, 2 * WINDOW_MS);
     run_for(&world, 40, 20, 10000);
+
     world_restart(&world);
     run_for(&world, 40, 20, 10000);
     EXPECT_EQUAL(dead(&world), 0);
@@ -358,12 +381,14 @@ static void silos_that_came_within_the_window_are_not_expected_after_a_restart_e
         struct world world;
         given_cluster(&world, 10);
         run_for(&world, 10, 10, 2 * WINDOW_MS);
+
         for (int i = 10; i < 30; i++) {
             EXPECT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
         }
         if (restarts == 1) {
             world_restart(&world);
         }
+
         run_for(&world, 30, 22, 20000);
         EXPECT_EQUAL(dead(&world), 8);
         CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
@@ -380,6 +405,7 @@ static void the_rule_needs_three_and_more_than_fifteen_percent(void)
     } rows[] = {{10, 2, LAPSE_EXPIRE}, {3, 3, LAPSE_PAUSE},     {20, 3, LAPSE_EXPIRE},
                 {19, 3, LAPSE_PAUSE},  {100, 15, LAPSE_EXPIRE}, {100, 16, LAPSE_PAUSE}};
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
+
     FOR_EACH_ROW(i, rows) {
         struct lapse_counts scene = {.expected = rows[i].expected, .lapsed = rows[i].lapsed};
         EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), rows[i].verdict);

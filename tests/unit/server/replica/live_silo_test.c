@@ -11,8 +11,10 @@ static void a_silo_that_another_replica_hears_is_not_suspect_before_its_lease_wa
     struct live_silo *live;
     live_silos_init(&live_silos, 1, true);
     EXPECT_EQUAL_FATAL(live_silos_add(&live_silos, 7, qvt_slice_text("a"), 15000, 0, &live), QVT_OK);
+
     CU_ASSERT_PTR_NULL(live_silos_take_late(&live_silos, 8500000));
     CU_ASSERT_PTR_EQUAL(live_silos_take_late(&live_silos, 9000000), live);
+
     live->heard_here = true;
     live_silo_record_heartbeat(&live_silos, live, 10000000, 1);
     live_silo_learn(&live_silos, live, 10000000 + 500);

@@ -17,11 +17,14 @@ static void a_silo_expires_when_its_lease_is_over_and_not_before(void)
     struct world world;
     world_init(&world);
     EXPECT_EQUAL(world_register(&world, "a", 1, 15000), QVT_OK);
+
     world_advance_ms(&world, 14999);
     EXPECT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
+
     world_advance_ms(&world, 1);
     EXPECT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_DEAD);
     EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_SUSPECT SILO_EXPIRED");
+
     EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "LEASE_EXPIRED");
     world_deinit(&world);
@@ -56,11 +59,13 @@ static void heartbeats_keep_a_silo_alive_without_touching_the_log(void)
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
+
     for (int i = 0; i < 1000; i++) {
         world_advance_ms(&world, 5000);
         EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
         EXPECT_EQUAL(world.remaining_ms, 15000);
     }
+
     EXPECT_EQUAL(world.changes, 1);
     EXPECT_EQUAL(world_silo(&world, "a")->type_count, 1);
     world_deinit(&world);
@@ -111,12 +116,15 @@ static void three_renewals_in_time_clear_suspect(void)
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
+
     world_advance_ms(&world, 13000);
     CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
+
     (void)world_beat(&world, "a", -1);
     world_advance_ms(&world, 5000);
     (void)world_beat(&world, "a", -1);
     CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
+
     world_advance_ms(&world, 5000);
     (void)world_beat(&world, "a", -1);
     CU_ASSERT_FALSE(world_silo(&world, "a")->suspect);
@@ -131,6 +139,7 @@ static void a_restart_is_no_renewal(void)
     (void)world_register(&world, "a", 1, 15000);
     world_advance_ms(&world, 13000);
     CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
+
     world_restart(&world);
     for (int renewals = 0; renewals < 3; renewals++) {
         CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
@@ -146,14 +155,17 @@ static void a_score_below_fifty_is_unhealthy_at_once_and_clears_after_three_good
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
+
     world_advance_ms(&world, 5000);
     (void)world_beat(&world, "a", 84);
     EXPECT_EQUAL(world_silo(&world, "a")->unhealthy, (0.6 * 16 + 40 < 50));
+
     for (int i = 0; i < 3; i++) {
         CU_ASSERT_TRUE(world_silo(&world, "a")->unhealthy);
         world_advance_ms(&world, 5000);
         (void)world_beat(&world, "a", 10);
     }
+
     CU_ASSERT_FALSE(world_silo(&world, "a")->unhealthy);
     EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_HEALTH SILO_HEALTH");
     world_deinit(&world);
@@ -184,6 +196,7 @@ static void many_silos_expire_in_one_change_of_a_thousand(void)
         snprintf(id, sizeof id, "s%d", i);
         EXPECT_EQUAL(world_register(&world, id, 1, 15000), QVT_OK);
     }
+
     world.changes = 0;
     world_advance_ms(&world, 15000);
     EXPECT_EQUAL(world_counts(&world)->silos_by_status[SILO_STATUS_DEAD], 1500);
@@ -212,8 +225,10 @@ static void a_superseded_heartbeat_is_refused(void)
     (void)world_register(&world, "a", 1, 15000);
     uint64_t old = world_silo(&world, "a")->incarnation;
     (void)world_register(&world, "a", 2, 15000);
+
     EXPECT_EQUAL(world_beat(&world, "nobody", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "SILO_NOT_FOUND");
+
     EXPECT_COMPARE(old, <, world_silo(&world, "a")->incarnation);
     world_advance_ms(&world, 10000);
     EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
@@ -240,9 +255,11 @@ static void volatile_facts_are_appended_to_the_record(void)
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
+
     world_advance_ms(&world, 3000);
     (void)world_beat(&world, "a", 50);
     world_advance_ms(&world, 1000);
+
     Quark__Version__V1__SiloInfo *info = get(&world, "a");
     EXPECT_TEXT(info->silo_id, "a");
     EXPECT_EQUAL(info->lease_remaining_ms, 14000);
@@ -267,11 +284,13 @@ static void the_last_heartbeat_is_one_that_was_heard_or_the_registration(void)
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
     EXPECT_EQUAL(last_heartbeat(&world, "a"), world.clock.wall_us / 1000000);
+
     world_advance_ms(&world, 3000);
     world_restart(&world);
     EXPECT_EQUAL(last_heartbeat(&world, "a"), -1);
     world_advance_ms(&world, 10000);
     EXPECT_EQUAL(last_heartbeat(&world, "a"), -1);
+
     (void)world_beat(&world, "a", -1);
     EXPECT_EQUAL(last_heartbeat(&world, "a"), world.clock.wall_us / 1000000);
     world_deinit(&world);
@@ -312,13 +331,16 @@ static void the_seven_days_count_from_death_whatever_operators_set_meanwhile(voi
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
     (void)world_unregister(&world, "a");
+
     world_advance_ms(&world, INT64_C(6) * 86400 * 1000);
     EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
     EXPECT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
     CU_ASSERT_PTR_NOT_NULL(world_silo(&world, "a"));
+
     world_restart(&world);
     world_advance_ms(&world, INT64_C(86400) * 1000 - 120000);
     CU_ASSERT_PTR_NOT_NULL(world_silo(&world, "a"));
+
     world_advance_ms(&world, 180001);
     CU_ASSERT_PTR_NULL(world_silo(&world, "a"));
     world_deinit(&world);
@@ -348,12 +370,14 @@ static void who_died_first_goes_first_after_a_restart_too(void)
     for (const char *const *id = (const char *const[]){"a", "b", "c", NULL}; *id != NULL; id++) {
         (void)world_register(&world, *id, 1, 15000);
     }
+
     (void)world_unregister(&world, "a");
     world_advance_ms(&world, 1000);
     (void)world_unregister(&world, "b");
     EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
     EXPECT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
     world_restart(&world);
+
     (void)world_unregister(&world, "c");
     CU_ASSERT_PTR_NULL(world_silo(&world, "a"));
     CU_ASSERT_PTR_NOT_NULL(world_silo(&world, "b"));
@@ -368,11 +392,13 @@ static void the_record_says_since_when_a_silo_is_dead(void)
     (void)world_register(&world, "a", 1, 15000);
     int64_t died_us = world.clock.wall_us;
     (void)world_unregister(&world, "a");
+
     world_advance_ms(&world, 5000);
     EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
     Quark__Version__V1__SiloInfo *info = get(&world, "a");
     EXPECT_EQUAL(info->dead_since->seconds, died_us / 1000000);
     quark__version__v1__silo_info__free_unpacked(info, NULL);
+
     (void)world_register(&world, "a", 2, 15000);
     info = get(&world, "a");
     CU_ASSERT_PTR_NULL(info->dead_since);

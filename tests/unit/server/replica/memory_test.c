@@ -22,10 +22,12 @@ static void writes_are_answered_and_possible_afterwards(void)
         struct world world;
         world_init(&world);
         EXPECT_EQUAL(world_register(&world, "a", 1, 2000), QVT_OK);
+
         alloc_fail_at(nth);
         (void)register_b(&world);
         failed = alloc_failed();
         alloc_fail_at(0);
+
         world_advance_ms(&world, 1200);
         EXPECT_EQUAL(world_register(&world, "b", 1, 2000), QVT_OK);
         EXPECT_EQUAL(world_beat(&world, "b", -1), QVT_OK);
@@ -41,11 +43,13 @@ static void heartbeats_are_answered_and_possible_afterwards(void)
         struct world world;
         world_init(&world);
         EXPECT_EQUAL(world_register(&world, "a", 1, 2000), QVT_OK);
+
         alloc_fail_at(nth);
         qvt_status status = world_beat(&world, "a", 99);
         failed = alloc_failed();
         alloc_fail_at(0);
         CU_ASSERT(status == QVT_OK || status == QVT_NO_MEMORY || status == QVT_UNAVAILABLE);
+
         world_advance_ms(&world, 1100);
         EXPECT_EQUAL(world_beat(&world, "a", 99), QVT_OK);
         CU_ASSERT_TRUE(world_silo(&world, "a")->unhealthy);
@@ -61,10 +65,12 @@ static void silos_expire_in_the_end(void)
         world_init(&world);
         EXPECT_EQUAL(world_register(&world, "a", 1, 2000), QVT_OK);
         EXPECT_EQUAL(world_register(&world, "b", 1, 2000), QVT_OK);
+
         alloc_fail_at(nth);
         world_advance_ms(&world, 2000);
         failed = alloc_failed();
         alloc_fail_at(0);
+
         world_advance_ms(&world, 6000);
         EXPECT_EQUAL(world_counts(&world)->silos_by_status[SILO_STATUS_DEAD], 2);
         world_deinit(&world);
@@ -77,15 +83,18 @@ static void a_second_replica_loads_in_the_end(void)
     struct world world;
     world_init(&world);
     EXPECT_EQUAL(world_register(&world, "a", 1, 2000), QVT_OK);
+
     for (unsigned long nth = 1; failed; nth++) {
         struct replica *replica = NULL;
         struct replica_options options = {
             .store = world.store, .cluster = "default", .entropy = &world.entropy, .limits = world.limits};
+
         alloc_fail_at(nth);
         qvt_status status = replica_new(&replica, &options);
         failed = alloc_failed();
         alloc_fail_at(0);
         EXPECT_EQUAL(status, (replica == NULL ? QVT_NO_MEMORY : QVT_OK));
+
         if (status == QVT_OK) {
             world.clock.monotonic_us += 1000000;
             replica_turn(replica);

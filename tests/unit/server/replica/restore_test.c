@@ -175,8 +175,10 @@ static void a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted(
         } else if (deleted == CLUSTER) {
             delete_cluster(&scene.anew);
         }
+
         lose_again(&scene, &third);
         turn_for_2_s(&scene);
+
         CU_ASSERT_TRUE(
             position_equal(mirror_head(replica_mirror(scene.replica)), mirror_head(replica_mirror(third.replica))));
         EXPECT_EQUAL(mode_of(third.replica),
@@ -228,6 +230,7 @@ static void the_view_follows_policies_of_the_new_history(void)
     const struct mirror *view = replica_view(scene.replica);
     CU_ASSERT_PTR_NOT_EQUAL_FATAL(view, replica_mirror(scene.replica));
     EXPECT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_PATCH);
+
     set_mode(&scene.anew, COMPATIBILITY_MODE_MAJOR);
     EXPECT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_MAJOR);
     delete_mode(&scene.anew);
@@ -268,12 +271,14 @@ static void an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied
     scene_begin(&scene, 5 * HOUR_US);
     const struct mirror_silo *silo = world_silo(&scene.lost, "s");
     let_go(&scene, HELD_PASS);
+
     given_silo(&given, "s");
     given_instance(&given, 1);
     given_held(&given, silo->incarnation, mirror_head(replica_mirror(scene.lost.replica))->store_id);
     command = command_register(&given);
     replica_submit(scene.replica, &command, world_on_outcome, &scene.lost);
     replica_turn(scene.replica);
+
     EXPECT_EQUAL(scene.lost.status, QVT_OK);
     silo = mirror_silo(replica_mirror(scene.replica), qvt_slice_text("s"));
     CU_ASSERT_PTR_NOT_NULL_FATAL(silo);
@@ -287,10 +292,12 @@ static void steps_wait_until_all_trackers_had_time_to_put_back(void)
     const struct command step = {.kind = COMMAND_MOVE_ROLLOUT, .move_rollout = {.number = 1}};
     scene_begin(&scene, 0);
     CU_ASSERT_FALSE(replica_may_step(scene.replica));
+
     replica_submit(scene.replica, &step, world_on_outcome, &scene.lost);
     let_go(&scene, HELD_PASS);
     EXPECT_EQUAL(scene.lost.status, QVT_UNAVAILABLE);
     CU_ASSERT_FALSE(replica_may_step(scene.replica));
+
     turn_for_2_s(&scene);
     CU_ASSERT_TRUE(replica_may_step(scene.replica));
     replica_submit(scene.replica, &step, world_on_outcome, &scene.lost);
@@ -305,6 +312,7 @@ static void steps_wait_during_and_after_a_silence_of_the_store(void)
     scene_begin(&scene, 0);
     let_go(&scene, HELD_PASS);
     turn_for_2_s(&scene);
+
     virtual_clock_advance_ms(&scene.lost.clock, 3000);
     CU_ASSERT_FALSE(replica_may_step(scene.replica));
     turn_for_2_s(&scene);
@@ -351,8 +359,10 @@ static void a_tracker_tells_of_its_callers_at_once_after_a_load(void)
     const int64_t now_us = scene.lost.clock.monotonic_us;
     drains_init(&drains, &(struct acks_source){.look = see_no_callers}, &(struct drains_gate){.data = NULL},
                 scene.replica, &scene.held.base, "one");
+
     drains_turn(&drains, now_us);
     EXPECT_COMPARE(acks_deadline_us(&drains.acks), >, now_us);
+
     drains_on_change(&drains, NULL);
     EXPECT_COMPARE(acks_deadline_us(&drains.acks), <=, now_us);
     drains_deinit(&drains);

@@ -284,6 +284,7 @@ void leases_end_when_the_next_lapse_says(void)
     grant(2, 2000);
     int64_t now_us = store_monotonic_us(scene.store);
     EXPECT_EQUAL(store_next_lapse_us(log_one), now_us + 2000000);
+
     EXPECT_EQUAL(renew(log_one, 2, 9000), 9000);
     size_t asked = 0;
     while (lapsed(8).count == 0 && asked < 10) {
@@ -293,6 +294,7 @@ void leases_end_when_the_next_lapse_says(void)
         scene_advance_ms(&scene, log_one, (next_us - store_monotonic_us(scene.store)) / 1000);
         asked++;
     }
+
     EXPECT_EQUAL(store_monotonic_us(scene.store), now_us + 5000000);
     EXPECT_EQUAL(lapsed(8).incarnations[0], 1);
     EXPECT_COMPARE(store_next_lapse_us(log_one), >, store_monotonic_us(scene.store));
@@ -406,6 +408,7 @@ void a_commit_ends_leases_after_its_grants(void)
     const uint64_t ends[] = {7, 8, 77};
     begin();
     grant(7, 2000);
+
     struct position next = head;
     struct appended answer;
     struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "v");
@@ -418,10 +421,12 @@ void a_commit_ends_leases_after_its_grants(void)
                                  .end_count = 3,
                                  .keep_from = 1};
     scene_append(&scene, log_one, &asked, &answer);
+
     EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     EXPECT_EQUAL(renew(log_one, 7, 2000), 0);
     EXPECT_EQUAL(renew(log_one, 8, 2000), 0);
     EXPECT_EQUAL(renew(log_one, 9, 2000), 2000);
+
     appended_deinit(&answer);
     change_unref(change);
     end();

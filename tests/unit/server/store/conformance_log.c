@@ -83,10 +83,12 @@ void an_append_moves_the_head_and_keeps_records_and_history(void)
     struct position seen;
     struct loaded loaded;
     begin();
+
     put(log_one, &head, "a", "1");
     put(log_one, &head, "b", "2");
     EXPECT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
     CU_ASSERT_TRUE(position_equal(&seen, &head));
+
     restart();
     scene_load(&scene, log_one, &loaded);
     CU_ASSERT_TRUE(position_equal(&loaded.head, &head));
@@ -95,6 +97,7 @@ void an_append_moves_the_head_and_keeps_records_and_history(void)
     EXPECT_EQUAL(loaded.history[0]->position.revision, 1);
     CU_ASSERT_TRUE(position_equal(&loaded.history[1]->position, &head));
     EXPECT_EQUAL(loaded.history[1]->previous_token, loaded.history[0]->position.token);
+
     loaded_deinit(&loaded);
     end();
 }
@@ -105,9 +108,11 @@ void positions_and_origins_come_back_bit_by_bit(void)
     struct position none = {.revision = 0};
     struct loaded loaded;
     begin();
+
     head.token = UINT64_MAX;
     struct change *change = scene_put(&scene, &head, 77, "key", "value");
     commit(log_one, &none, change_ref(change));
+
     restart();
     scene_load(&scene, log_one, &loaded);
     CU_ASSERT_TRUE(position_equal(&loaded.head, &head));
@@ -117,6 +122,7 @@ void positions_and_origins_come_back_bit_by_bit(void)
     EXPECT_EQUAL(image_origin(loaded.records[0]).revision, head.revision);
     EXPECT_EQUAL(image_origin(loaded.records[0]).time_us, change->time_us);
     EXPECT_EQUAL(loaded.history[0]->previous_token, UINT64_MAX);
+
     change_unref(change);
     loaded_deinit(&loaded);
     end();
@@ -161,10 +167,12 @@ void an_append_on_an_old_head_conflicts_with_what_was_missed(void)
     old = head;
     put(log_one, &head, "a", "2");
     put(log_one, &head, "a", "3");
+
     struct position mine = old;
     struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "a", "mine");
     struct store_append append = {.expected = &old, .changes = &change, .change_count = 1};
     scene_append(&scene, log_one, &append, &answer);
+
     EXPECT_EQUAL(answer.outcome, STORE_CONFLICT);
     EXPECT_EQUAL_FATAL(answer.missed_count, 2);
     EXPECT_EQUAL(answer.missed[0]->previous_token, old.token);
@@ -172,6 +180,7 @@ void an_append_on_an_old_head_conflicts_with_what_was_missed(void)
     CU_ASSERT_TRUE(position_equal(&answer.missed[1]->position, &head));
     EXPECT_SLICE(image_value(answer.missed[1]->puts[0]), "3");
     expect_value(log_one, "a", "3");
+
     appended_deinit(&answer);
     change_unref(change);
     end();
@@ -184,9 +193,11 @@ void an_append_on_another_history_conflicts_with_nothing(void)
     struct appended answer;
     begin();
     put(log_one, &head, "a", "1");
+
     other = head;
     other.token ^= 1;
     put(log_one, &head, "a", "2");
+
     struct position mine = other;
     struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "a", "mine");
     struct store_append append = {.expected = &other, .changes = &change, .change_count = 1};
@@ -194,12 +205,15 @@ void an_append_on_another_history_conflicts_with_nothing(void)
     EXPECT_EQUAL(answer.outcome, STORE_CONFLICT);
     EXPECT_EQUAL(answer.missed_count, 0);
     appended_deinit(&answer);
+
     other = head;
     other.store_id[0] = other.store_id[0] == 'f' ? 'e' : 'f';
     EXPECT_EQUAL(scene_commit(&scene, log_one, &other, &change, 1), STORE_CONFLICT);
+
     other = head;
     other.token ^= 1;
     EXPECT_EQUAL(scene_commit(&scene, log_one, &other, &change, 1), STORE_CONFLICT);
+
     expect_value(log_one, "a", "2");
     change_unref(change);
     end();
@@ -232,6 +246,7 @@ void a_change_with_many_records_is_applied_whole(void)
     static const char *const keys[3] = {"x", "y", "z"};
     begin();
     put(log_one, &head, "old", "1");
+
     for (size_t i = 0; i < 3; i++) {
         EXPECT_EQUAL(image_new(&puts[i], RECORD_KIND_POLICY, 4, qvt_slice_text(keys[i]), qvt_slice_text("1"),
                                (struct image_origin){head.revision + 1, 5}),
@@ -240,6 +255,7 @@ void a_change_with_many_records_is_applied_whole(void)
     struct change_key gone = {RECORD_KIND_POLICY, qvt_slice_text("old")};
     struct position before = head;
     commit(log_one, &before, scene_change(&scene, &head, puts, 3, &gone, 1));
+
     restart();
     struct loaded loaded;
     scene_load(&scene, log_one, &loaded);
@@ -247,6 +263,7 @@ void a_change_with_many_records_is_applied_whole(void)
     CU_ASSERT_PTR_NULL(loaded_value(&loaded, RECORD_KIND_POLICY, "old"));
     EXPECT_EQUAL(loaded.history[1]->put_count, 3);
     EXPECT_EQUAL(loaded.history[1]->delete_count, 1);
+
     loaded_deinit(&loaded);
     for (size_t i = 0; i < 3; i++) {
         image_unref(puts[i]);
@@ -322,14 +339,17 @@ void a_forgotten_log_leaves_nothing_and_may_begin_anew(void)
     begin();
     put(log_one, &old, "a", "1");
     put(log_one, &old, "b", "1");
+
     struct position wrong = old;
     wrong.token++;
     EXPECT_EQUAL(forget(&wrong), 2);
     expect_value(log_one, "a", "1");
+
     EXPECT_EQUAL(forget(&old), 0);
     scene_names(&scene, names, sizeof names);
     EXPECT_TEXT(names, "");
     expect_value(log_one, "a", NULL);
+
     put(log_one, &head, "b", "2");
     restart();
     expect_value(log_one, "a", NULL);
@@ -426,9 +446,11 @@ void other_logs_are_told_every_change_once_and_in_order(void)
     struct loaded loaded;
     begin();
     put(log_one, &head, "a", "1");
+
     EXPECT_EQUAL_FATAL(store_open_log(scene.store, "one", on_changes, &listener, &other), QVT_OK);
     scene_load(&scene, other, &loaded);
     EXPECT_EQUAL(loaded.head.revision, 1);
+
     for (int i = 0; i < 5; i++) {
         struct position before = head;
         struct change *changes[2] = {scene_put(&scene, &head, RECORD_KIND_POLICY, "a", "2"),
@@ -437,12 +459,15 @@ void other_logs_are_told_every_change_once_and_in_order(void)
         change_unref(changes[0]);
         change_unref(changes[1]);
     }
+
     scene_wait_count(&scene, &listener.count, 10);
     EXPECT_EQUAL(listener.count, 10);
     EXPECT_EQUAL(listener.last, head.revision);
     CU_ASSERT_TRUE(listener.in_order);
+
     put(other, &head, "a", "own");
     EXPECT_EQUAL(listener.count, 10);
+
     loaded_deinit(&loaded);
     store_close_log(other);
     end();
@@ -492,9 +517,11 @@ void a_log_may_be_closed_from_its_own_callbacks(void)
     struct position head = none;
     struct loaded loaded;
     begin();
+
     closers[0].log = scene_log(&scene, "one");
     store_load(closers[0].log, close_on_load, &closers[0]);
     scene_wait(&scene, &closers[0].done);
+
     EXPECT_EQUAL_FATAL(store_open_log(scene.store, "one", close_on_changes, &closers[1], &closers[1].log), QVT_OK);
     scene_load(&scene, closers[1].log, &loaded);
     struct change *change = scene_put(&scene, &head, RECORD_KIND_POLICY, "a", "1");
@@ -503,6 +530,7 @@ void a_log_may_be_closed_from_its_own_callbacks(void)
     store_append(log_one, &append, close_on_append, &closers[2]);
     scene_wait(&scene, &closers[2].done);
     scene_wait(&scene, &closers[1].done);
+
     log_one = scene_log(&scene, "one");
     loaded_deinit(&loaded);
     change_unref(change);
@@ -646,8 +674,10 @@ void running_out_of_memory_applies_nothing(void)
         puts("not on Redis: hiredis itself ends the process when it is out of memory");
         return;
     }
+
     begin();
     put(log_one, &head, "a", "1");
+
     for (unsigned long nth = 1; !committed; nth++) {
         struct position next = head;
         struct position seen;
@@ -659,11 +689,13 @@ void running_out_of_memory_applies_nothing(void)
                                       .grants = &grant,
                                       .grant_count = 1,
                                       .keep_from = 1};
+
         alloc_fail_at(nth);
         store_append(log_one, &append, on_raw_append, &answer);
         scene_wait(&scene, &answer.done);
         committed = !alloc_failed();
         alloc_fail_at(0);
+
         EXPECT_EQUAL(answer.outcome, committed ? STORE_APPENDED : STORE_FAILED);
         EXPECT_EQUAL(scene_head(&scene, log_one, &seen), QVT_OK);
         CU_ASSERT_TRUE(position_equal(&seen, committed ? &next : &head));

@@ -40,11 +40,13 @@ static void a_random_walk_agrees_with_a_plain_list(void)
     for (size_t i = 0; i < MODEL_LEASES; i++) {
         model[i] = 0;
     }
+
     for (int step = 0; step < 20000; step++) {
         uint64_t random = entropy_u64(&source);
         uint64_t incarnation = (random >> 8) % MODEL_LEASES;
         uint32_t ttl_ms = 1 + (uint32_t)(random >> 20) % 3000;
         int64_t end_us = now_us + (int64_t)ttl_ms * 1000;
+
         switch (random % 8) {
         case 0:
             EXPECT_EQUAL_FATAL(leases_reserve(&leases, 1), QVT_OK);
@@ -61,10 +63,12 @@ static void a_random_walk_agrees_with_a_plain_list(void)
             model[incarnation] = model[incarnation] == 0 ? 0 : end_us;
             break;
         }
+
         if (step % 7 == 0) {
             expect_model(&leases, now_us);
         }
     }
+
     leases_deinit(&leases);
 }
 

@@ -82,6 +82,7 @@ static void every_address_of_a_name_is_tried(void)
     const struct redis_conn_options options = {.loop = &loop, .url = &url, .name = "test", .timeout_ms = 5000};
     EXPECT_EQUAL_FATAL(uv_loop_init(&loop), 0);
     EXPECT_EQUAL_FATAL(redis_conn_new(&attempts.conn, &options), QVT_OK);
+
     while (!attempts.up && attempts.failed < 6) {
         unsigned failed = attempts.failed;
         redis_conn_wait(attempts.conn, &attempts.waiter);
@@ -89,8 +90,10 @@ static void every_address_of_a_name_is_tried(void)
             (void)uv_run(&loop, UV_RUN_ONCE);
         }
     }
+
     CU_ASSERT_TRUE(attempts.up);
     EXPECT_EQUAL(attempts.failed, 2);
+
     redis_conn_close(attempts.conn, on_closed, &attempts.closed);
     while (!attempts.closed) {
         (void)uv_run(&loop, UV_RUN_ONCE);

@@ -275,9 +275,11 @@ static void a_clock_that_steps_back_does_not_hide_what_another_replica_renews(vo
     while (store_lease_remaining_ms(other, 7) == 0) {
         scene_tick(&scene, other);
     }
+
     scene.clock.wall_us -= INT64_C(3600) * 1000000;
     scene_tick(&scene, other);
     EXPECT_EQUAL(store_lease_remaining_ms(other, 7), 4000);
+
     scene_advance_ms(&scene, other, 2500);
     grant(7, 4000);
     scene_advance_ms(&scene, other, 1000);
@@ -285,6 +287,7 @@ static void a_clock_that_steps_back_does_not_hide_what_another_replica_renews(vo
         scene_tick(&scene, other);
     }
     EXPECT_EQUAL(store_lease_remaining_ms(other, 7), 3000);
+
     store_close_log(other);
     end();
 }
@@ -306,19 +309,23 @@ static void a_turn_left_by_a_loser_makes_others_wait_until_it_is_over(void)
     char turn[64];
     (void)snprintf(turn, sizeof turn, "another 3 %lld", (long long)scene.clock.wall_us + 20000);
     (void)redis_child_ask("HSET", "{qvt:one}:records", "turn", turn, NULL);
+
     struct position next = head;
     struct appended answer;
     struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "w");
     struct store_append asked = {.expected = &head, .changes = &change, .change_count = 1};
     scene_append_start(log_one, &asked, &answer);
+
     for (int i = 0; i < 20; i++) {
         CU_ASSERT_FALSE(answer.done);
         (void)uv_run(&scene.loop, UV_RUN_ONCE);
     }
+
     (void)redis_child_ask("HDEL", "{qvt:one}:records", "turn", NULL);
     scene_wait(&scene, &answer.done);
     EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     head = next;
+
     appended_deinit(&answer);
     change_unref(change);
     end();
@@ -332,22 +339,26 @@ static void anothers_turn_is_over_by_the_monotonic_clock(void)
     char turn[64];
     (void)snprintf(turn, sizeof turn, "another 3 %lld", (long long)scene.clock.wall_us + 20000);
     (void)redis_child_ask("HSET", "{qvt:one}:records", "turn", turn, NULL);
+
     struct position old = head;
     old.token ^= 1;
     struct position next = old;
     struct appended answer;
     struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "w");
     struct store_append asked = {.expected = &old, .changes = &change, .change_count = 1};
+
     int64_t until_us = INT64_MIN;
     scene_append_start(log_one, &asked, &answer);
     while (!answer.done) {
         (void)uv_run(&scene.loop, UV_RUN_ONCE);
         until_us = store_turn_us(log_one) > until_us ? store_turn_us(log_one) : until_us;
     }
+
     int64_t now_us = store_monotonic_us(scene.store);
     EXPECT_COMPARE(until_us, >, now_us);
     EXPECT_COMPARE(until_us, <=, now_us + 21000);
     EXPECT_EQUAL(answer.outcome, STORE_CONFLICT);
+
     appended_deinit(&answer);
     change_unref(change);
     end();
@@ -374,21 +385,25 @@ static void a_reset_needs_the_head_it_saw_and_forgets_the_history(void)
     begin();
     grant(7, 2000);
     grant(8, 2000);
+
     struct position wrong = head;
     wrong.token ^= 1;
     store_reset(log_one, &wrong, store_id, on_reset, &answer);
     scene_wait(&scene, &answer.done);
     CU_ASSERT_TRUE(position_equal(&answer.head, &head));
+
     answer.done = false;
     store_reset(log_one, &head, store_id, on_reset, &answer);
     scene_wait(&scene, &answer.done);
     EXPECT_TEXT(answer.head.store_id, store_id);
     EXPECT_EQUAL(answer.head.revision, head.revision);
     EXPECT_EQUAL(answer.head.token, head.token);
+
     scene_load(&scene, log_one, &loaded);
     EXPECT_EQUAL(loaded.history_count, 0);
     EXPECT_EQUAL(loaded.record_count, 1);
     loaded_deinit(&loaded);
+
     head = answer.head;
     grant(9, 2000);
     end();

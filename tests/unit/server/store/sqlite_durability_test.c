@@ -96,6 +96,7 @@ static void what_was_acknowledged_is_there_after_kill_9(void)
     qvt_error error;
     begin();
     scene_stop(&scene);
+
     for (unsigned round = 0; round < KILL_ROUNDS; round++) {
         int out;
         pid_t pid = child_start("append", scene.path, &out);
@@ -103,6 +104,7 @@ static void what_was_acknowledged_is_there_after_kill_9(void)
         EXPECT_EQUAL(kill(pid, SIGKILL), 0);
         (void)read_acks(out, SIZE_MAX, last);
         EXPECT_EQUAL(child_finish(pid, out, ignored, sizeof ignored), -SIGKILL);
+
         EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
         for (unsigned i = 0; i < CHILD_CLUSTERS; i++) {
             expect_acknowledged(i, &last[i]);
@@ -163,6 +165,7 @@ static void a_full_disk_is_resource_exhausted_and_applies_nothing(void)
     begin();
     struct store_log *log = scene_log(&scene, "c");
     append_big(log, &head, &answer);
+
     for (int64_t room = 0; room < 120000; room += 3001) {
         faulty_disk.log_room = room;
         append_big(log, &head, &answer);
@@ -175,10 +178,12 @@ static void a_full_disk_is_resource_exhausted_and_applies_nothing(void)
         }
         expect_head(log, &head);
     }
+
     EXPECT_COMPARE(head.revision, >, 5);
     EXPECT_COMPARE(refused, >, 5);
     append_big(log, &head, &answer);
     EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
+
     store_close_log(log);
     scene_stop(&scene);
     EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
@@ -235,15 +240,18 @@ static void a_file_that_may_not_grow_is_resource_exhausted_and_applies_nothing(v
     begin();
     struct store_log *log = scene_log(&scene, "c");
     append_big(log, &head, &answer);
+
     (void)signal(SIGXFSZ, SIG_IGN);
     limit_files(64 * 1024);
     append_big(log, &head, &answer);
     while (answer.outcome == STORE_APPENDED) {
         append_big(log, &head, &answer);
     }
+
     EXPECT_EQUAL(answer.outcome, STORE_FAILED);
     EXPECT_EQUAL(answer.error.status, QVT_RESOURCE_EXHAUSTED);
     CU_ASSERT_PTR_NOT_NULL(strstr(answer.error.message, "may not grow"));
+
     limit_files(RLIM_INFINITY);
     expect_head(log, &head);
     append_big(log, &head, &answer);
@@ -260,15 +268,18 @@ static void what_a_full_disk_refused_is_not_there_after_a_crash(void)
     begin();
     struct store_log *log = scene_log(&scene, "c");
     append_big(log, &head, &answer);
+
     faulty_disk.log_room = 30000;
     append_big(log, &head, &answer);
     EXPECT_EQUAL(answer.outcome, STORE_FAILED);
+
     /* The files as a crash at this moment leaves them. */
     copy_file("", ".copy");
     copy_file("-wal", ".copy-wal");
     faulty_disk_repair();
     store_close_log(log);
     scene_stop(&scene);
+
     move_file(".copy", "");
     move_file(".copy-wal", "-wal");
     EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
@@ -286,6 +297,7 @@ static void a_checkpoint_on_a_full_disk_is_tried_again(void)
     struct store_log *log = scene_log(&scene, "c");
     faulty_disk_repair();
     faulty_disk.file_room = 0;
+
     for (int i = 0; i < 600; i++) {
         append_big(log, &head, &answer);
         EXPECT_EQUAL_FATAL(answer.outcome, STORE_APPENDED);
@@ -293,6 +305,7 @@ static void a_checkpoint_on_a_full_disk_is_tried_again(void)
     }
     EXPECT_EQUAL(faulty_disk.file_writes, 0);
     EXPECT_COMPARE(faulty_disk.refusals, >, 0);
+
     faulty_disk.file_room = DISK_ROOMY;
     for (int i = 0; i < 600 && faulty_disk.file_writes == 0; i++) {
         append_big(log, &head, &answer);
@@ -349,6 +362,7 @@ static void appends_that_wait_share_one_commit(void)
     struct appended answers[GROUP_CLUSTERS];
     begin();
     faulty_disk_repair();
+
     for (unsigned i = 0; i < GROUP_CLUSTERS; i++) {
         char name[8];
         struct position head = {.revision = 0};
@@ -359,6 +373,7 @@ static void appends_that_wait_share_one_commit(void)
         scene_append_start(logs[i], &appends[i], &answers[i]);
         CU_ASSERT_FALSE(answers[i].done);
     }
+
     for (unsigned i = 0; i < GROUP_CLUSTERS; i++) {
         scene_wait(&scene, &answers[i].done);
         EXPECT_EQUAL(answers[i].outcome, STORE_APPENDED);
@@ -366,6 +381,7 @@ static void appends_that_wait_share_one_commit(void)
         change_unref(changes[i]);
         store_close_log(logs[i]);
     }
+
     EXPECT_COMPARE(faulty_disk.log_syncs, >=, 1);
     EXPECT_COMPARE(faulty_disk.log_syncs, <=, 4);
     end();
@@ -381,6 +397,7 @@ static void a_conflict_in_a_group_does_not_harm_the_others(void)
     struct appended answers[3];
     begin();
     struct store_log *logs[3] = {scene_log(&scene, "same"), scene_log(&scene, "same"), scene_log(&scene, "other")};
+
     for (unsigned i = 0; i < 3; i++) {
         changes[i] = scene_put(&scene, &heads[i], RECORD_KIND_POLICY, "k", "v");
         appends[i] = (struct store_append){.expected = &none, .changes = &changes[i], .change_count = 1};
@@ -389,11 +406,13 @@ static void a_conflict_in_a_group_does_not_harm_the_others(void)
     for (unsigned i = 0; i < 3; i++) {
         scene_wait(&scene, &answers[i].done);
     }
+
     EXPECT_EQUAL(answers[0].outcome, STORE_APPENDED);
     EXPECT_EQUAL(answers[1].outcome, STORE_CONFLICT);
     EXPECT_EQUAL_FATAL(answers[1].missed_count, 1);
     CU_ASSERT_TRUE(position_equal(&answers[1].missed[0]->position, &heads[0]));
     EXPECT_EQUAL(answers[2].outcome, STORE_APPENDED);
+
     for (unsigned i = 0; i < 3; i++) {
         appended_deinit(&answers[i]);
         change_unref(changes[i]);
@@ -419,6 +438,7 @@ static void no_renewal_is_confirmed_while_the_end_of_the_lease_is_written(void)
     struct appended answer;
     begin();
     struct store_log *log = scene_log(&scene, "c");
+
     struct position before = head;
     struct change *change = scene_put(&scene, &head, RECORD_KIND_POLICY, "k", "v");
     struct store_append grant = {.expected = &before, .changes = &change, .change_count = 1};
@@ -427,6 +447,7 @@ static void no_renewal_is_confirmed_while_the_end_of_the_lease_is_written(void)
     scene_append(&scene, log, &grant, &answer);
     appended_deinit(&answer);
     change_unref(change);
+
     virtual_clock_advance_ms(&scene.clock, 1000);
     before = head;
     change = scene_put(&scene, &head, RECORD_KIND_POLICY, "k", "dead");
@@ -434,10 +455,12 @@ static void no_renewal_is_confirmed_while_the_end_of_the_lease_is_written(void)
     expire.lapsed = &over;
     expire.lapsed_count = 1;
     scene_append_start(log, &expire, &answer);
+
     store_renew(log, &lease, on_renew, &remaining);
     EXPECT_EQUAL(remaining, 0);
     scene_wait(&scene, &answer.done);
     EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
+
     appended_deinit(&answer);
     change_unref(change);
     store_close_log(log);

@@ -193,19 +193,23 @@ static void a_file_of_another_program_is_refused_untouched(void)
     begin();
     scene_stop(&scene);
     QVT_ASSERT(unlink(scene.path) == 0);
+
     execute("CREATE TABLE t (x); INSERT INTO t VALUES (1)");
     expect_refusal(QVT_FAILED_PRECONDITION, "is not a qvt store");
     execute("PRAGMA journal_mode = WAL; PRAGMA application_id = 12345");
     expect_refusal(QVT_FAILED_PRECONDITION, "is not a qvt store");
+
     struct buf text = BUF_INIT;
     for (int i = 0; i < 300; i++) {
         QVT_ASSERT(buf_append_text(&text, "this is no database\n") == QVT_OK);
     }
     write_file(scene.path, &text);
     expect_refusal(QVT_FAILED_PRECONDITION, "is not a qvt store");
+
     text.len = 20;
     write_file(scene.path, &text);
     expect_refusal(QVT_FAILED_PRECONDITION, "is not a qvt store");
+
     buf_deinit(&text);
     end();
 }
@@ -287,10 +291,12 @@ static void a_damaged_file_is_data_loss(void)
         append_one("a", &head);
     }
     scene_stop(&scene);
+
     read_file(scene.path, &content);
     EXPECT_COMPARE_FATAL(content.len, >, 16384);
     memset(content.data + 8192, 0xa5, content.len - 8192);
     write_file(scene.path, &content);
+
     qvt_status status = scene_start(&scene, &error);
     if (status == QVT_OK) {
         struct store_log *log = scene_log(&scene, "c");
@@ -299,6 +305,7 @@ static void a_damaged_file_is_data_loss(void)
         status = loaded.status;
         error = loaded.error;
     }
+
     EXPECT_EQUAL(status, QVT_DATA_LOSS);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "damaged"));
     buf_deinit(&content);
@@ -312,16 +319,19 @@ static void an_older_copy_put_back_goes_on_under_other_tokens(void)
     struct position head = {.revision = 0};
     struct position restored;
     begin();
+
     append_one("a", &head);
     scene_stop(&scene);
     read_file(scene.path, &copy);
     restored = head;
+
     EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
     append_one("lost", &head);
     append_one("lost", &head);
     scene_stop(&scene);
     write_file(scene.path, &copy);
     EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+
     struct store_log *log = scene_log(&scene, "c");
     struct position mine = head;
     struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "b", "value");
@@ -332,11 +342,13 @@ static void an_older_copy_put_back_goes_on_under_other_tokens(void)
     EXPECT_EQUAL(answer.missed_count, 0);
     appended_deinit(&answer);
     change_unref(change);
+
     append_one("b", &restored);
     append_one("b", &restored);
     EXPECT_EQUAL(restored.revision, head.revision);
     EXPECT_TEXT(restored.store_id, head.store_id);
     CU_ASSERT_FALSE(position_equal(&restored, &head));
+
     store_close_log(log);
     buf_deinit(&copy);
     end();
@@ -351,16 +363,20 @@ static void a_log_of_another_kind_is_left_alone(void)
     begin();
     append_one("a", &head);
     scene_stop(&scene);
+
     execute("INSERT INTO logs SELECT id + 1, name, 1, store_id, 9, 9, 0, 1 FROM logs;"
             "INSERT INTO logs SELECT id + 2, 'other', 1, store_id, 9, 9, 0, 1 FROM logs WHERE kind = 0");
     EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+
     append_one("b", &head);
     scene_names(&scene, names, sizeof names);
     EXPECT_TEXT(names, "c");
+
     struct store_log *log = scene_log(&scene, "c");
     scene_load(&scene, log, &loaded);
     CU_ASSERT_TRUE(position_equal(&loaded.head, &head));
     EXPECT_EQUAL(loaded.record_count, 2);
+
     loaded_deinit(&loaded);
     store_close_log(log);
     end();

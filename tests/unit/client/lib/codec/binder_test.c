@@ -153,6 +153,7 @@ static void silos_are_equal_exactly_if_their_bytes_are(void)
 {
     unsigned differing = 0;
     begin();
+
     for (unsigned round = 0; round < ROUNDS; round++) {
         const qvt_silo_info one = random_silo();
         qvt_silo_info other = one;
@@ -164,6 +165,7 @@ static void silos_are_equal_exactly_if_their_bytes_are(void)
         buf_deinit(&a);
         buf_deinit(&b);
     }
+
     EXPECT_COMPARE(differing, >, 0);
     EXPECT_COMPARE(differing, <, ROUNDS);
     arena_deinit(&source);
@@ -261,8 +263,10 @@ static void numbers_have_the_encoding_of_protobuf(void)
     const struct numbers sent = {-2, 300, -1, 1.5, 2};
     struct numbers got;
     struct buf wire = BUF_INIT;
+
     EXPECT_EQUAL(binder_append(&wire, 1, &number_fields, &sent, NULL), QVT_OK);
     CU_ASSERT(qvt_slice_equal(buf_slice(&wire), expected));
+
     EXPECT_EQUAL(decode_numbers(expected, &got), QVT_OK);
     EXPECT_EQUAL(got.int32, -2);
     EXPECT_EQUAL(got.uint32, 300);
@@ -314,6 +318,7 @@ static void every_failing_allocation_is_a_status(void)
     const qvt_silo_info sent = {
         .silo_id = "s", .labels = labels, .label_count = 3, .versions = versions, .version_count = 2};
     struct buf wire = BUF_INIT;
+
     unsigned long nth = 0;
     do {
         buf_deinit(&wire);
@@ -322,6 +327,7 @@ static void every_failing_allocation_is_a_status(void)
         EXPECT_EQUAL(status, alloc_failed() ? QVT_NO_MEMORY : QVT_OK);
     } while (alloc_failed());
     alloc_fail_at(0);
+
     qvt_status status = QVT_NO_MEMORY;
     for (size_t cap = 0; status == QVT_NO_MEMORY && cap < 10000; cap += 8) {
         struct arena arena;

@@ -44,6 +44,7 @@ static void answer_cut_anywhere_is_an_error_or_a_shorter_answer(void)
                                                  {.actor_type = "Cart", .version = "1.0.0"}};
     struct buf wire = BUF_INIT;
     answer_capabilities(&wire, "silo-1", versions, 2);
+
     for (size_t len = 0; len <= wire.len; len++) {
         const qvt_actor_version *found;
         size_t count;
@@ -51,12 +52,14 @@ static void answer_cut_anywhere_is_an_error_or_a_shorter_answer(void)
         /* An exact copy, so that a sanitizer sees a read behind the end. */
         struct buf cut = BUF_INIT;
         EXPECT_EQUAL_FATAL(buf_append(&cut, wire.data, len), QVT_OK);
+
         arena_init(&arena, 1 << 20);
         qvt_status status = decode_capabilities(buf_slice(&cut), &arena, &found, &count, NULL);
         CU_ASSERT(status == QVT_INTERNAL || (status == QVT_OK && count == (len == wire.len ? 2 : 0)));
         arena_deinit(&arena);
         buf_deinit(&cut);
     }
+
     buf_deinit(&wire);
 }
 

@@ -143,6 +143,7 @@ static void watcher_of_the_local_tracker_sees_every_option_of_a_silo(void)
     struct watcher watcher = {.options = &silo};
     qvt_client *client = NULL;
     qvt_watch *watch;
+
     EXPECT_COMPARE_FATAL(silo_fields.row_count, <=, sizeof texts / sizeof texts[0]);
     for (size_t i = 0; i < silo_fields.row_count; i++) {
         if (silo_fields.rows[i].option != 0) {
@@ -152,15 +153,18 @@ static void watcher_of_the_local_tracker_sees_every_option_of_a_silo(void)
     silo.labels = &label;
     silo.versions = &version;
     silo.label_count = silo.version_count = 1;
+
     watching.on_record = on_record;
     watching.on_walk_end = on_walk_end;
     watching.data = &watcher;
     EXPECT_EQUAL_FATAL(sem_init(&watcher.walked, 0, 0), 0);
+
     EXPECT_EQUAL_FATAL(qvt_client_new(&client, &options, NULL), QVT_OK);
     CU_ASSERT_FATAL(qvt_client_is_local(client));
     EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_client_watch(&watch, client, &watching, NULL), QVT_OK);
     EXPECT_EQUAL(sem_wait(&watcher.walked), 0);
+
     qvt_client_free(client);
     sem_destroy(&watcher.walked);
     CU_ASSERT(watcher.saw_them);

@@ -77,10 +77,12 @@ static void record_of_a_policy_shows_every_field_and_its_defaults(void)
     struct buf wire = BUF_INIT;
     answer_watch_policy(&wire, "Order");
     EXPECT_EQUAL_FATAL(decode(&wire), QVT_OK);
+
     EXPECT_EQUAL(message.record.kind, QVT_RECORD_POLICY);
     CU_ASSERT_PTR_NULL(message.record.silo);
     const qvt_policy *policy = message.record.policy;
     CU_ASSERT_PTR_NOT_NULL_FATAL(policy);
+
     EXPECT_TEXT(policy->actor_type, "Order");
     EXPECT_TEXT(policy->range, "^2.1");
     EXPECT_TEXT(policy->ramp_target_version, "2.2.0");
@@ -146,6 +148,7 @@ static void change_shows_its_step_its_puts_and_its_deletes(void)
     struct buf wire = BUF_INIT;
     answer_watch_change(&wire, STORE, 9, "a", "b");
     EXPECT_EQUAL_FATAL(decode(&wire), QVT_OK);
+
     const qvt_change *change = &message.change;
     EXPECT_EQUAL(message.event, WATCH_CHANGE);
     CU_ASSERT(message.has_position);
@@ -160,6 +163,7 @@ static void change_shows_its_step_its_puts_and_its_deletes(void)
     EXPECT_TEXT(change->who, "ops");
     EXPECT_TEXT(change->why, "test");
     EXPECT_TEXT(change->request_id, "r-1");
+
     EXPECT_EQUAL_FATAL(change->put_count, 1);
     expect_silo(change->puts[0].silo, "a");
     EXPECT_EQUAL_FATAL(change->delete_count, 1);

@@ -67,8 +67,10 @@ static void finds_count_for_10_minutes(void)
         EXPECT_EQUAL(finds_of(&asking.demand, "app"), minutes);
         virtual_clock_advance_ms(&asking.clock, 60000);
     }
+
     virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000);
     EXPECT_EQUAL(finds_of(&asking.demand, "web"), 0);
+
     asking_ask(&asking, "late Cart 1.0.0");
     EXPECT_EQUAL(asking.demand.callers.count, 1); /* the others are forgotten */
     EXPECT_EQUAL(asking.demand.types.count, 1);
@@ -104,6 +106,7 @@ static void one_caller_leaves_room_for_the_others(void)
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0");
     asking_flood(&asking, "flood Order 1.1.#; flood Type# 1.0.0", 6000);
+
     asking_ask(&asking, "web Order 0.9.0; web Typo 1.0.0");
     EXPECT_EQUAL(finds_of(&asking.demand, "web"), 2);
     uint64_t in_rest =
@@ -118,9 +121,11 @@ static void many_callers_leave_room_for_offered_versions_and_other_types(void)
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0 Cart=1.0.0");
     asking_wait(&asking);
+
     asking_ask(&asking, "early Order 0.8.0");
     asking_flood(&asking, "flood-# Order 1.1.#; flood-# Type# 1.0.0", 8000);
     asking_ask(&asking, "early Order 0.8.0; web Order 1.0.0; web Order; web Cart 0.9.0");
+
     EXPECT_EQUAL(finds_of(&asking.demand, "early"), 2);
     EXPECT_EQUAL(finds_of(&asking.demand, "web"), 3);
     CU_ASSERT_TRUE(has_rest(&asking.demand, "Order") && has_rest(&asking.demand, ""));
@@ -145,6 +150,7 @@ static void a_type_that_no_silo_may_have_is_not_kept(void)
     demand_record(&asking.demand, asking.scene.mirror, &question,
                   &(struct demand_report){.who.name = qvt_slice_text("web"), .finds = 1},
                   demand_now_us(&asking.demand));
+
     CU_ASSERT_TRUE(has_rest(&asking.demand, ""));
     EXPECT_COMPARE(told_bytes(&asking.demand), <, 100);
     asking_close(&asking);
@@ -155,12 +161,15 @@ static void a_clock_that_is_set_begins_anew(void)
     asking_open(&asking);
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
+
     asking.clock.wall_us += INT64_C(86400000000);
     EXPECT_EQUAL(finds_of(&asking.demand, "web"), 0);
     CU_ASSERT_FALSE(demand_is_known(&asking.demand, demand_now_us(&asking.demand)));
+
     asking_ask(&asking, "web Order 1.0.0");
     asking_wait(&asking);
     CU_ASSERT_TRUE(demand_is_known(&asking.demand, demand_now_us(&asking.demand)));
+
     asking.clock.wall_us -= INT64_C(2 * 86400000000);
     CU_ASSERT_FALSE(demand_is_known(&asking.demand, demand_now_us(&asking.demand)));
     asking_close(&asking);
@@ -187,8 +196,10 @@ static void trackers_tell_each_other_what_they_counted(void)
     asking_open(&asking);
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0; web Order 1.0.0; ? Cart 1.0.0 MINOR");
+
     demand_init(&late, NULL, asking.store, "two");
     CU_ASSERT_FALSE(demand_is_known(&late, demand_now_us(&late)));
+
     tell(&asking.demand, &late);
     CU_ASSERT_TRUE(demand_is_known(&late, demand_now_us(&late)));
     EXPECT_EQUAL(finds_of(&late, "web"), 2);
@@ -213,8 +224,10 @@ static void a_flood_at_another_tracker_concerns_only_its_type(void)
     asking_register(&asking, "a Order=1.0.0 Cart=1.0.0");
     demand_init(&second, NULL, asking.store, "two");
     asking_wait(&asking);
+
     asking_flood(&asking, "flood Order 1.1.#", 2000);
     tell(&asking.demand, &second);
+
     CU_ASSERT_TRUE(has_rest(&second, "Order"));
     CU_ASSERT_FALSE(has_rest(&second, "Cart"));
     CU_ASSERT_TRUE(demand_is_known(&second, demand_now_us(&second)));
@@ -273,6 +286,7 @@ static void finds_of_others_are_not_told_again(void)
     asking_open(&asking);
     demand_init(&second, NULL, asking.store, "two");
     asking_ask(&asking, "web Order 1.0.0");
+
     tell(&asking.demand, &second);
     tell(&second, &asking.demand);
     EXPECT_EQUAL(finds_of(&asking.demand, "web"), 1);
@@ -287,15 +301,19 @@ static void a_tracker_that_nobody_asks_forgets_what_others_told(void)
     struct buf value = BUF_INIT;
     asking_open(&asking);
     demand_init(&idle, NULL, asking.store, "two");
+
     asking_ask(&asking, "web-1 Order 1.0.0");
     tell(&asking.demand, &idle);
+
     virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000 + 10000);
     asking_ask(&asking, "web-2 Order 2.0.0");
     tell(&asking.demand, &idle);
+
     EXPECT_EQUAL(write_told(&idle, &value), QVT_OK);
     EXPECT_EQUAL(idle.callers.count, 1);
     EXPECT_EQUAL(idle.types.count, 1);
     EXPECT_EQUAL(finds_of(&idle, "web-2"), 1);
+
     buf_deinit(&value);
     demand_deinit(&idle);
     asking_close(&asking);
@@ -309,9 +327,11 @@ static void an_unchanged_demand_is_told_once_in_a_window(void)
     EXPECT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
     size_t len = value.len;
     EXPECT_COMPARE(len, !=, 0);
+
     asking_ask(&asking, "web Order 1.0.0");
     EXPECT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
     EXPECT_EQUAL(value.len, len);
+
     asking_ask(&asking, "web Order 2.0.0");
     EXPECT_EQUAL(write_told(&asking.demand, &value), QVT_OK);
     EXPECT_COMPARE(value.len, >, 2 * len);

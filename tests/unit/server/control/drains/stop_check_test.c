@@ -137,6 +137,7 @@ static void a_question_that_keeps_too_few_silos_is_told(void)
         /* nobody could serve the question before either */
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 3.0.0", "b", "SAFE"},
     };
+
     FOR_EACH_ROW(i, EXAMPLES) {
         expect_example(&EXAMPLES[i], true);
     }
@@ -153,6 +154,7 @@ static void callers_that_stop_too_do_not_count(void)
         {"a Order=1.0.0; b Order=1.0.0", "a Order 1.0.0; b Order 1.0.0", "a b",
          "DEGRADED: DEGRADED Order (0 of 2 silos left) assumed"},
     };
+
     FOR_EACH_ROW(i, EXAMPLES) {
         expect_example(&EXAMPLES[i], true);
     }
@@ -180,6 +182,7 @@ static void an_unknown_demand_makes_every_version_count(void)
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 1.0.0", "a",
          "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web"},
     };
+
     FOR_EACH_ROW(i, EXAMPLES) {
         expect_example(&EXAMPLES[i], false);
     }
@@ -191,10 +194,12 @@ static void silos_that_take_no_calls_do_not_count_as_left(void)
     asking_register(&asking, "a Order=1.0.0; b Order=1.0.0; c Order=1.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
+
     EXPECT_EQUAL(scene_update(&asking.scene, "b", "scheduling", SCHEDULING_CORDONED), QVT_OK);
     EXPECT_EQUAL(scene_update(&asking.scene, "c", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
+
     EXPECT_EQUAL(scene_update(&asking.scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
@@ -207,6 +212,7 @@ static void callers_that_died_do_not_count(void)
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0; web Cart=1.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
+
     EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     asking.scene.now_us = demand_now_us(&asking.demand);
     EXPECT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
@@ -230,11 +236,13 @@ static void finds_that_found_no_room_keep_the_last_silo_of_each_version(void)
     asking_open(&asking);
     asking_register(&asking, "a Order=1.2.0; b Order=2.0.0; c Order=2.0.0; d Order=2.0.0; e Cart=1.0.0; f Cart=2.0.0");
     asking_wait(&asking);
+
     asking_flood(&asking, "? Order 7.0.#", 2000);
     asking_ask(&asking, "? Order 1.0.0 MINOR");
     EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.2.0 (0 of 1 silos left) assumed rest");
     EXPECT_TEXT(stop("b"), "SAFE");
     EXPECT_TEXT(stop("e"), "SAFE");
+
     asking_wait(&asking);
     EXPECT_TEXT(stop("a"), "SAFE");
     asking_close(&asking);
@@ -248,6 +256,7 @@ static void questions_of_more_than_10_minutes_ago_do_not_count(void)
     virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000 - 10000);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
+
     virtual_clock_advance_ms(&asking.clock, 10000);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "SAFE");
     asking_close(&asking);
@@ -268,10 +277,12 @@ static void other_policies_and_more_silos_are_taken_into_account(void)
         {qvt_slice_text("Order"), {.version = &version, .status = SILO_STATUS_ACTIVE}},
         {qvt_slice_text("Order"), {.version = &version, .status = SILO_STATUS_ACTIVE}},
     };
+
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
+
     EXPECT_TEXT(judge((struct stop_plan){.policies = &lax, .policy_count = 1}, "a"), "SAFE");
     EXPECT_TEXT(judge((struct stop_plan){.policies = both, .policy_count = 2}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
@@ -337,9 +348,11 @@ static void what_if_questions_follow_the_shares(void)
     const struct stop_plan with_share = {.shares = &share, .share_count = 1};
     begin_rollout(100, 2);
     EXPECT_TEXT(judge(with_share, ALL_OLD), "DEGRADED: DEGRADED Order 2.0.0 (2 of 2 silos left) half");
+
     share.basis_points = 5000;
     EXPECT_TEXT(judge(with_share, ""), "SAFE");
     EXPECT_TEXT(judge(with_share, ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-target");
+
     const struct semver *current = mirror_type_state(asking.scene.mirror, share.actor_type)->placement.current;
     const struct stop_added added = {share.actor_type, {.version = current, .status = SILO_STATUS_ACTIVE}};
     EXPECT_TEXT(judge((struct stop_plan){.added = &added, .added_count = 1}, ALL_OLD),
@@ -378,12 +391,15 @@ static void the_last_old_silo_may_make_room_for_the_last_step(void)
     for (size_t i = 0; i < sizeof REPLACED / sizeof REPLACED[0]; i++) {
         EXPECT_EQUAL(scene_unregister(&asking.scene, REPLACED[i]), QVT_OK);
     }
+
     EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) to-target");
     pass_step();
     EXPECT_TEXT(stop("old6"), "DEGRADED: DEGRADED Order 1.0.0 (0 of 1 silos left) half");
+
     EXPECT_EQUAL(scene_control(&asking.scene, "Order", ACTION(PAUSE)), QVT_OK);
     EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) to-target");
     asking_close(&asking);
+
     begin_rollout(100, 5);
     pass_step();
     EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-target");
@@ -422,6 +438,7 @@ static void a_silo_is_needed_if_no_other_version_serves_a_caller(void)
     asking_register(&asking, "a Order=1.0.0; b Order=1.0.0; c Order=1.0.0; d Order=1.1.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0 MINOR; a Order 1.0.0");
+
     EXPECT_TEXT(judge(plan, "a"), "SAFE");
     EXPECT_TEXT(judge(plan, "b"), "SAFE, needed");
     EXPECT_TEXT(judge(plan, "d"), "SAFE, last of version");

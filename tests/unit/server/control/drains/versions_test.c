@@ -65,6 +65,7 @@ static void a_version_is_retirable_only_when_nobody_needs_it(void)
         /* a version is spelled as its silos spell it */
         {"a Order=1.0.0", "web Order 1; app Order 1.0.0+b7", "1.0.0 CURRENT 1 app*1 web*1"},
     };
+
     FOR_EACH_ROW(i, EXAMPLES) {
         suite_label_row(EXAMPLES[i].silos);
         asking_open(&asking);
@@ -123,10 +124,13 @@ static void a_caller_is_in_trouble_until_it_gets_a_silo_dies_or_stops_asking(voi
     asking_ask(&asking, "web Order 1.0.0; app Order 1.0.0; job Order 1.1.0; fine Order 2.0.0; app Typo");
     EXPECT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 3);
     EXPECT_EQUAL(count_unserved(EMPTY_REASON_UNKNOWN_TYPE), 1);
+
     asking_register(&asking, "b Order=1.1.0");
     EXPECT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 2);
+
     EXPECT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
     EXPECT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 1);
+
     virtual_clock_advance_ms(&asking.clock, 60000);
     EXPECT_EQUAL(count_unserved(EMPTY_REASON_NO_COMPATIBLE_VERSION), 0);
     asking_close(&asking);
@@ -137,12 +141,14 @@ static void of_many_callers_those_who_ask_most_are_shown(void)
     enum { MANY = 1000 };
     static char names[MANY][8];
     struct question_caller callers[MANY];
+
     for (size_t orders = 0; orders < 3; orders++) {
         for (size_t i = 0; i < MANY; i++) {
             size_t number = orders == 0 ? i : orders == 1 ? MANY - 1 - i : i * 389 % MANY;
             (void)snprintf(names[number], sizeof(names[0]), "c%03zu", number);
             callers[i] = (struct question_caller){.name = qvt_slice_text(names[number]), .finds = 1 + number / 300};
         }
+
         EXPECT_EQUAL(question_callers_rank(callers, MANY), QUESTION_CALLERS_SHOWN);
         for (size_t i = 0; i < QUESTION_CALLERS_SHOWN; i++) {
             EXPECT_SLICE(callers[i].name, names[900 + i]); /* 900 to 999 ask 4 times */

@@ -70,9 +70,11 @@ static void a_state_is_read_with_all_its_versions(void)
     state.rolled_back_versions = rolled_back, state.n_rolled_back_versions = 2;
     state.mod_revision = 1, state.etag = text("e");
     scene_init(&scene);
+
     EXPECT_EQUAL(put_state(&scene, &state), QVT_OK);
     const struct mirror_type_state *read = state_of(&scene, "Order");
     CU_ASSERT_PTR_NOT_NULL_FATAL(read);
+
     EXPECT_SLICE(read->actor_type, "Order");
     EXPECT_SLICE(read->current_version, "1.4");
     EXPECT_SLICE(read->target_version, "2.0.0-rc.1");
@@ -83,6 +85,7 @@ static void a_state_is_read_with_all_its_versions(void)
     EXPECT_EQUAL(read->placement.state_floor, 3);
     EXPECT_EQUAL(read->placement.current->part[1], 4);
     EXPECT_SLICE(read->placement.target->prerelease, "rc.1");
+
     CU_ASSERT(was_rolled_back(&scene, "Order", "1.5.0") && was_rolled_back(&scene, "Order", "1.6.0-rc.1"));
     CU_ASSERT_FALSE(was_rolled_back(&scene, "Order", "1.6.0"));
     CU_ASSERT_FALSE(was_rolled_back(&scene, "Cart", "1.5.0"));
@@ -97,11 +100,14 @@ static void a_state_is_replaced_and_deleted(void)
     quark__version__v1__actor_type_state__init(&state);
     state.actor_type = text("Order"), state.current_version = text("1.4");
     scene_init(&scene);
+
     EXPECT_EQUAL(put_state(&scene, &state), QVT_OK);
     CU_ASSERT_PTR_NULL(state_of(&scene, "Order")->placement.target);
+
     state.current_version = text("2.0");
     EXPECT_EQUAL(put_state(&scene, &state), QVT_OK);
     EXPECT_SLICE(state_of(&scene, "Order")->current_version, "2.0");
+
     EXPECT_EQUAL(apply(&scene, "Order", NULL), QVT_OK);
     CU_ASSERT_PTR_NULL(state_of(&scene, "Order"));
     scene_deinit(&scene);
@@ -141,10 +147,12 @@ static void a_type_that_had_no_silos_gets_the_size_of_its_rollout_again(void)
     struct start start;
     scene_begin_rollouts(&scene, &start, 2);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+
     EXPECT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
     EXPECT_EQUAL(scene_unregister(&scene, "old2"), QVT_OK);
     EXPECT_EQUAL(scene_run(&scene, &shares), QVT_OK);
     EXPECT_EQUAL(mirror_type_size(scene.mirror, state_of(&scene, "Order")), 0);
+
     EXPECT_EQUAL(scene_register(&scene, "old1", 1, "Order=1.0.0"), QVT_OK);
     EXPECT_EQUAL(scene_register(&scene, "new1", 1, "Order=2.0.0"), QVT_OK);
     EXPECT_EQUAL(scene_run(&scene, &shares), QVT_OK);

@@ -38,16 +38,21 @@ static void ready_silo_stays_ready_with_one_change(void)
     struct scene scene;
     scene_init(&scene);
     EXPECT_EQUAL(check_ready(&scene, "a"), QVT_NOT_FOUND);
+
     EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK);
     EXPECT_EQUAL(check_ready(&scene, "a"), QVT_OK);
     CU_ASSERT_TRUE(scene_silo(&scene, "a")->was_ready);
+
     EXPECT_EQUAL(check_ready(&scene, "a"), QVT_OK);
     EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=1.0.0"), QVT_OK); /* the same process again */
     EXPECT_EQUAL(scene_revision(&scene), 2);
+
     EXPECT_EQUAL(scene_register(&scene, "a", 2, "Order=1.0.0"), QVT_OK);
     CU_ASSERT_TRUE(scene_silo(&scene, "a")->was_ready);
+
     EXPECT_EQUAL(scene_register(&scene, "a", 3, "Order=1.0.1"), QVT_OK);
     CU_ASSERT_FALSE(scene_silo(&scene, "a")->was_ready);
+
     EXPECT_EQUAL(scene_unregister(&scene, "a"), QVT_OK);
     EXPECT_EQUAL(check_ready(&scene, "a"), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "NOT_READY");
@@ -60,12 +65,15 @@ static void deployment_waits_until_a_step_needs_its_silos(void)
     struct start start;
     scene_begin_rollouts(&scene, &start, 6);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK); /* 1 %, which needs 2 silos */
+
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
     EXPECT_EQUAL(check_ready(&scene, "new1"), QVT_OK);
+
     scene_register_many(&scene, "next", 1, "Order=2.0.0");
     EXPECT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
     EXPECT_EQUAL(check_ready(&scene, "new1"), QVT_OK);
     EXPECT_EQUAL(check_ready(&scene, "old1"), QVT_OK);
+
     for (int i = 0; i < 3; i++) {
         EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_OK);
     }
@@ -73,8 +81,10 @@ static void deployment_waits_until_a_step_needs_its_silos(void)
     EXPECT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
     EXPECT_EQUAL(check_ready(&scene, "next1"), QVT_OK);
+
     scene_register_many(&scene, "third", 1, "Order=2.0.1");
     EXPECT_EQUAL(check_ready(&scene, "third1"), QVT_FAILED_PRECONDITION);
+
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     EXPECT_EQUAL(check_ready(&scene, "next1"), QVT_FAILED_PRECONDITION);
     EXPECT_EQUAL(check_ready(&scene, "third1"), QVT_OK);
@@ -91,17 +101,22 @@ static void nobody_is_let_in_while_the_share_cannot_follow(void)
     given_step(&start, 1000, 60);
     given_step(&start, 10000, 60);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
     EXPECT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_OK); /* the step itself needs it */
+
     scene_register_many(&scene, "next", 2, "Order=2.0.0");
     scene_move(&scene, "Order", NULL);
     EXPECT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
+
     evidence.lacks_reports = false;
     type.verdict.is_silent = true;
     EXPECT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
+
     type.verdict.is_silent = false;
     evidence.holds_steps = true;
     EXPECT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_FAILED_PRECONDITION);
+
     evidence.holds_steps = false;
     EXPECT_EQUAL(check_ready_with(&scene, "next1", &evidence), QVT_OK);
     scene_deinit(&scene);
@@ -115,9 +130,11 @@ static void nobody_is_let_in_while_silos_return_to_an_emptied_store(void)
     struct rollout_evidence evidence = {.may_lack_silos = true, .types = &type};
     scene_begin_rollouts(&scene, &start, 6);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
     EXPECT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_FAILED_PRECONDITION);
     EXPECT_EQUAL(check_ready_with(&scene, "old1", &evidence), QVT_OK);
+
     evidence.may_lack_silos = false;
     EXPECT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_OK);
     scene_deinit(&scene);
@@ -133,6 +150,7 @@ static void silos_of_a_frozen_or_rolled_back_version_are_not_ready(void)
     scene_move(&scene, "Order", &decision);
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
     EXPECT_EQUAL(check_ready(&scene, "new1"), QVT_FAILED_PRECONDITION);
+
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     EXPECT_EQUAL(check_ready(&scene, "new1"), QVT_FAILED_PRECONDITION);
     scene_deinit(&scene);
@@ -148,12 +166,15 @@ static void rollout_that_would_strand_actors_needs_one_way(void)
     scene_register_schema(&scene, "old", "1.0.0", 1, 1);
     scene_register_schema(&scene, "new", "2.0.0", 2, 2);
     given_step(&start, 10000, 0);
+
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "STATE_UNREADABLE");
+
     start.rollout.one_way = true;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "#1 COMPLETED, step 0, current 2.0.0, state floor 2");
+
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "STATE_UNREADABLE");
     scene_deinit(&scene);
@@ -166,12 +187,15 @@ static void target_whose_states_turn_out_unreadable_gets_no_actors(void)
     scene_begin_rollouts(&scene, &start, 0);
     scene_register_schema(&scene, "old", "1.0.0", 1, 1);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+
     scene_register_schema(&scene, "new", "2.0.0", 2, 2);
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "#1 FROZEN, step 0, current 1.0.0, target 2.0.0 at 0%");
+
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_FAILED_PRECONDITION);
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 FROZEN, step 0, current 1.0.0, target 2.0.0 at 0%");
+
     scene_register_schema(&scene, "new", "2.0.0", 2, 1); /* it was mended */
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
@@ -196,15 +220,19 @@ static void orphaned_type_gets_the_highest_version_that_may_be_current(void)
     scene_register_many(&scene, "bad", 1, "Order=3.0.0");
     scene_register_many(&scene, "good", 1, "Order=1.5.0");
     scene_register_many(&scene, "low", 1, "Order=1.2.0");
+
     start.rollout.target_version = text("3.0.0");
     start.type[0].from_version = text("1.0.0");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
+
     start.rollout.target_version = text("2.0.0");
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+
     change_current(&scene);
     CU_ASSERT_PTR_NULL(scene.last.change); /* a silo offers it still */
+
     EXPECT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
     change_current(&scene);
     scene_expect_rollout(&scene, "Order", "#3 RUNNING, step 0, current 1.5.0, target 2.0.0 at 1%");
@@ -254,6 +282,7 @@ static void eligible_silos_are_counted_through_every_change(void)
     uint64_t seed = suite_seed();
     struct entropy random = entropy_seeded(&seed);
     scene_init(&scene);
+
     for (int i = 0; i < 2000; i++) {
         char id[8];
         uint64_t choice = entropy_u64(&random);
@@ -273,11 +302,13 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
     given_start(&start, "2.0.0", "Cart");
     start.type[0].from_version = text("1.0.0");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK); /* stays open */
+
     given_start(&start, "2.0.0", "Order");
     for (int i = 0; i < 102; i++) {
         EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
         EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     }
+
     unsigned count = 0;
     struct image *image = mirror_record_after(scene.mirror, RECORD_KIND_ROLLOUT, qvt_slice_text(""));
     snprintf(id, sizeof id, "%020d", 1);
@@ -286,6 +317,7 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
         image = mirror_record_after(scene.mirror, RECORD_KIND_ROLLOUT, image_key(image));
     }
     EXPECT_EQUAL(count, 101);
+
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#206 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     scene_deinit(&scene);

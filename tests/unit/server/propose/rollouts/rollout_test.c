@@ -14,14 +14,18 @@ static void current_version_is_that_of_most_silos_unless_it_is_named(void)
     scene_begin_rollouts(&scene, &start, 3);
     scene_register_many(&scene, "older", 2, "Order=0.9.0");
     scene_register_many(&scene, "new", 4, "Order=2.0.0");
+
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
+
     given_start(&start, "3.0.0", "Order");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "ROLLOUT_OPEN");
+
     given_start(&start, "2.0.0", "Cart");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "rollout.actor_types[0].actor_type");
+
     scene_register_many(&scene, "cart", 1, "Cart=2.0.0");
     start.type[0].from_version = text("1.5");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
@@ -50,9 +54,11 @@ static void bad_requests_name_the_field_and_change_nothing(void)
         {"rollout.steps[0].time", "2.0.0", "Order", "", {10000}, INT64_MAX, 0},
         {"rollout.on_bad_version", "2.0.0", "Order", "", {0}, 0, 3},
     };
+
     struct scene scene;
     struct start start;
     scene_begin_rollouts(&scene, &start, 1);
+
     FOR_EACH_ROW(i, TABLE) {
         given_start(&start, TABLE[i].target, TABLE[i].type);
         start.type[0].from_version = text(TABLE[i].from);
@@ -63,6 +69,7 @@ static void bad_requests_name_the_field_and_change_nothing(void)
         EXPECT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
         EXPECT_TEXT(scene.error.field, TABLE[i].field);
     }
+
     start.request.rollout = NULL;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     EXPECT_EQUAL(scene_revision(&scene), 1);
@@ -76,8 +83,10 @@ static void one_refused_type_refuses_the_whole_rollout(void)
     scene_begin_rollouts(&scene, &start, 1);
     start.rollout.n_actor_types = 2;
     start.type[1].actor_type = text("ORDER");
+
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "rollout.actor_types[1].actor_type");
+
     start.type[1].actor_type = text("Order");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "rollout.actor_types[1].actor_type");
@@ -93,6 +102,7 @@ static void repeated_request_gets_the_same_rollout(void)
     start.request.request_id = text("r-1");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     uint64_t revision = scene.last.position.revision;
+
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
     EXPECT_EQUAL(scene.last.position.revision, revision);
@@ -113,12 +123,16 @@ static void steps_are_taken_once_and_the_last_one_completes(void)
     given_step(&start, 10000, 10);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     struct command late = {.kind = COMMAND_MOVE_ROLLOUT, .move_rollout = {1, scene_revision(&scene)}};
+
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 100%");
+
     EXPECT_EQUAL(scene_run(&scene, &late), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
+
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "#1 COMPLETED, step 1, current 2.0.0");
+
     scene_move(&scene, "Order", NULL);
     CU_ASSERT_PTR_NULL(scene.last.change);
     scene_deinit(&scene);
@@ -131,8 +145,10 @@ static void silos_are_counted_again_when_a_tracker_asks_for_the_next_step(void)
     scene_begin_rollouts(&scene, &start, 3);
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
+
     scene_register_many(&scene, "newer", 1, "Order=2.0.0");
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 5%");
@@ -145,20 +161,25 @@ static void operators_pause_resume_advance_and_roll_back(void)
     struct start start;
     scene_begin_rollouts(&scene, &start, 1);
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_NOT_FOUND);
+
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     EXPECT_EQUAL(scene_control(&scene, "Order", 0), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "action");
+
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 PAUSED, step 0, current 1.0.0, target 2.0.0 at 1%");
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(PAUSE)), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
+
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(RESUME)), QVT_OK);
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 RUNNING, step 1, current 1.0.0, target 2.0.0 at 5%");
+
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 ROLLED_BACK, step 1, current 1.0.0");
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "ROLLOUT_CLOSED");
+
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     /* the rollback took the number 2 */
     scene_expect_rollout(&scene, "Order", "#3 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
@@ -174,11 +195,13 @@ static void completed_rollout_can_be_rolled_back_until_the_next_one(void)
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ADVANCE)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 COMPLETED, step 0, current 2.0.0");
+
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#1 ROLLED_BACK, step 0, current 1.0.0");
     const struct semver two = {.part = {2}};
     const struct mirror_type_state *state = mirror_type_state(scene.mirror, qvt_slice_text("Order"));
     CU_ASSERT_TRUE(mirror_type_was_rolled_back(state, &two));
+
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     state = mirror_type_state(scene.mirror, qvt_slice_text("Order"));
     CU_ASSERT_FALSE(mirror_type_was_rolled_back(state, &two));
@@ -192,12 +215,14 @@ static void worse_target_freezes_the_rollout_with_its_numbers(void)
     const struct comparison decision = {.verdict = COMPARISON_SLOWER, .slow_above_ms = 64};
     scene_begin_rollouts(&scene, &start, 1);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+
     scene_move(&scene, "Order", &decision);
     scene_expect_rollout(&scene, "Order", "#1 FROZEN, step 0, current 1.0.0, target 2.0.0 at 1%");
     const Quark__Version__V1__Rollout *rollout = image_message(scene.last.image);
     CU_ASSERT_PTR_NOT_NULL_FATAL(rollout->decision);
     EXPECT_EQUAL(rollout->decision->slow_above_ms, 64);
     EXPECT_TEXT(rollout->decision->actor_type, "Order");
+
     EXPECT_EQUAL(scene_control(&scene, "Order", ACTION(ROLL_BACK)), QVT_OK);
     start.rollout.on_bad_version = QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
@@ -226,6 +251,7 @@ static void only_the_last_step_below_100_percent_waits_for_votes_and_for_30_minu
     scene_begin_rollouts(&scene, &start, 1);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     rollout_message rollout = *(const rollout_message *)image_message(scene.last.image);
+
     for (rollout.step = 0; rollout.step < rollout.n_steps; rollout.step++) {
         rollout.require_comparison = rollout.skipped = false;
         CU_ASSERT_FALSE(lacks_votes(&scene, &rollout, 0));

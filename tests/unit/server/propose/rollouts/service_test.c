@@ -135,13 +135,16 @@ static void a_new_build_gets_its_rollout_in_the_change_of_its_first_silo(void)
 {
     begin();
     expect_builds("proven a: 1024 slots");
+
     uint64_t revision = scene_revision(&scene);
     add("b", 1, 1);
     EXPECT_EQUAL(scene_revision(&scene), revision + 1);
     expect_builds("proven a: 972 slots, untried target b: 52 slots");
     EXPECT_EQUAL(last_rollout()->n_steps, 4);
+
     control(ACTION(ADVANCE), 3);
     expect_builds("proven a: 819 slots, untried target b: 205 slots");
+
     control(ACTION(ADVANCE), 1);
     expect_builds("proven b: 204 slots, proven a: 820 slots");
     scene_deinit(&scene);
@@ -153,14 +156,18 @@ static void a_finding_keeps_the_limit_of_load_and_a_rollback_by_hand_does_not(vo
     add("b", 1, 10);
     control(ACTION(ADVANCE), 3);
     end("a", 2, 10);
+
     freeze();
     expect_builds("proven a: 204 slots, rejected b: 820 slots");
     EXPECT_EQUAL(orders()->builds[1]->first_rank, 0);
     CU_ASSERT_FALSE(is_ready("b1"));
+
     control(ACTION(ROLL_BACK), 1);
     expect_builds("proven a: 1024 slots, rejected b: 0 slots");
+
     control(ACTION(ROLL_BACK), 1);
     CU_ASSERT_PTR_NULL(scene.last.change);
+
     end("a", 1, 1);
     expect_builds("proven a: 0 slots, rejected b: 1024 slots");
     scene_deinit(&scene);
@@ -183,8 +190,10 @@ static void a_build_that_has_lost_no_silo_carries_all_that_it_carried(void)
     add("a", 1, 2);
     add("b", 1, 8);
     expect_builds("proven a: 972 slots, untried target b: 52 slots");
+
     end("a", 2, 2);
     expect_builds("proven a: 256 slots, untried target b: 768 slots");
+
     add("a", 2, 2);
     freeze();
     catch_up(NULL);
@@ -199,8 +208,10 @@ static void silos_that_stop_before_their_successors_start_keep_the_size(void)
     begin();
     end("a", 5, 10);
     catch_up(NULL);
+
     add("b", 1, 4);
     expect_builds("proven a: 819 slots, untried target b: 205 slots");
+
     CU_ASSERT_FATAL(mirror_owner_lineup(&lineup, scene.mirror, owner_service(qvt_slice_text("orders"))));
     EXPECT_EQUAL(shares_needed(lineup.size, 10000), 8);
     build_tick(lineup.builds, &lineup, MINUTE_US);
@@ -208,6 +219,7 @@ static void silos_that_stop_before_their_successors_start_keep_the_size(void)
     build_tick(lineup.builds, &lineup, MINUTE_US);
     build_tick(lineup.builds, &lineup, MINUTE_US);
     CU_ASSERT_FALSE(lineup_has_shrunk(&lineup));
+
     build_tick(lineup.builds, &lineup, MINUTE_US);
     CU_ASSERT(lineup_has_shrunk(&lineup));
     scene_deinit(&scene);
@@ -224,13 +236,16 @@ static void begin_with_standby(void)
 static void a_standby_gets_only_what_the_current_build_cannot_carry(void)
 {
     begin_with_standby();
+
     end("a", 1, 1);
     catch_up(NULL);
     add("a", 1, 1);
     end("b", 6, 10);
     expect_builds("proven b: 1024 slots, proven a: 0 slots");
+
     end("b", 5, 5);
     expect_builds("proven b: 819 slots, proven a: 205 slots");
+
     add("a", 11, 12);
     expect_builds("proven b: 256 slots, proven a: 768 slots");
     scene_deinit(&scene);
@@ -250,13 +265,16 @@ static void the_rejection_of_the_current_build_pauses_a_later_rollout(void)
 {
     begin_with_standby();
     add("c", 1, 2);
+
     EXPECT_EQUAL(reject("x"), QVT_INVALID_ARGUMENT);
     EXPECT_EQUAL(reject("b"), QVT_OK);
     expect_builds("proven a: 972 slots, untried target c: 52 slots, rejected b: 0 slots");
     EXPECT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_PAUSED);
     EXPECT_TEXT(last_rollout()->from_build->build_id, "a");
+
     EXPECT_EQUAL(reject("b"), QVT_OK);
     CU_ASSERT_PTR_NULL(scene.last.change);
+
     EXPECT_EQUAL(reject("c"), QVT_OK);
     EXPECT_EQUAL((int)last_rollout()->state, ROLLOUT_STATE_ROLLED_BACK);
     EXPECT_EQUAL(orders()->rollout, 0);
@@ -288,19 +306,24 @@ static void a_skip_is_for_one_build_and_waits_for_half_an_hour(void)
 {
     begin();
     EXPECT_EQUAL(skip(""), QVT_OK);
+
     scene.now_us += 30 * MINUTE_US;
     add("b", 1, 1);
     CU_ASSERT_FALSE(last_rollout()->skipped);
+
     EXPECT_EQUAL(skip("fix"), QVT_OK);
     add("c", 1, 1);
     CU_ASSERT_FALSE(last_rollout()->skipped);
+
     control(ACTION(PAUSE), 1);
     scene.now_us += 29 * MINUTE_US;
     add("fix", 1, 1);
     EXPECT_EQUAL(rollout_step_us(last_rollout()), 0);
     CU_ASSERT_PTR_NULL(orders()->skip);
+
     EXPECT_EQUAL(scene_control_build(&scene, "orders", BUILD_ACTION_WITHDRAW_SKIP, ""), QVT_OK);
     EXPECT_EQUAL(rollout_step_us(last_rollout()), 2 * MINUTE_US);
+
     freeze();
     EXPECT_EQUAL(skip("fix"), QVT_FAILED_PRECONDITION);
     scene_deinit(&scene);
@@ -312,14 +335,17 @@ static void only_a_start_by_hand_tries_a_rejected_build_again(void)
     begin();
     add("b", 1, 1);
     freeze();
+
     add("b", 2, 2);
     catch_up(NULL);
     expect_builds("proven a: 1024 slots, rejected b: 0 slots");
+
     given_start(&start, "c", "orders");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
     given_start(&start, "b", "orders");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     expect_builds("proven a: 972 slots, untried target b: 52 slots");
+
     end("b", 1, 2);
     catch_up("b");
     EXPECT_COMPARE(orders()->rollout, !=, 0);
@@ -333,9 +359,11 @@ static void an_undone_build_starts_again_with_its_next_silo(void)
     end("b", 1, 1);
     catch_up(NULL);
     expect_builds("proven a: 1024 slots, untried target b: 0 slots");
+
     catch_up("b");
     expect_builds("proven a: 1024 slots, untried b: 0 slots");
     CU_ASSERT(last_rollout()->undone);
+
     add("b", 2, 2);
     expect_builds("proven a: 972 slots, untried target b: 52 slots");
     scene_deinit(&scene);
@@ -347,10 +375,13 @@ static void a_revert_is_ready_at_once_and_becomes_current_when_the_other_build_i
     add("b", 1, 10);
     control(ACTION(ADVANCE), 4);
     end("a", 1, 10);
+
     add("a", 11, 19);
     CU_ASSERT(is_ready("a11"));
+
     end("b", 2, 10);
     expect_builds("proven b: 102 slots, proven a: 922 slots");
+
     end("b", 1, 1);
     catch_up("b");
     expect_builds("proven a: 1024 slots, untried b: 0 slots");
@@ -362,9 +393,11 @@ static void of_the_builds_that_waited_behind_a_pause_only_the_last_one_starts(vo
     begin();
     add("b", 1, 1);
     control(ACTION(PAUSE), 1);
+
     add("c", 1, 1);
     add("d", 1, 1);
     CU_ASSERT_FALSE(is_ready("d1"));
+
     control(ACTION(RESUME), 1);
     catch_up(NULL);
     EXPECT_TEXT(last_rollout()->target_build->build_id, "d");
@@ -376,14 +409,17 @@ static void build_ids_of_single_silos_replace_a_rollout_three_times(void)
 {
     char name[16];
     begin();
+
     for (int i = 0; i < 120; i++) {
         snprintf(name, sizeof name, "pod%d-", i);
         add(name, 1, 1);
     }
+
     EXPECT_EQUAL(last_rollout()->number, 4);
     EXPECT_EQUAL(orders()->n_builds, LINEUP_BUILDS_MAX);
     EXPECT_EQUAL(orders()->builds[0]->slots, 972);
     CU_ASSERT_FALSE(is_ready("pod119-1"));
+
     scene.now_us += 11 * MINUTE_US;
     catch_up(NULL);
     EXPECT_EQUAL(last_rollout()->number, 5);
@@ -414,8 +450,10 @@ static void a_service_has_no_effect_beside_an_older_orleans_package(void)
     given_label(&given, "orleans.silo", "S127.0.0.1:1:1");
     const struct command command = command_register(&given);
     EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
+
     add("b", 1, 1);
     CU_ASSERT_FALSE(mirror_has_services(scene.mirror));
+
     end("old", 1, 1);
     catch_up(NULL);
     expect_builds("proven b: 1024 slots");
@@ -440,8 +478,10 @@ static void after_a_loss_of_data_the_build_with_the_most_silos_is_current(void)
     come_back("a1", "a", 2, earlier + 2);
     come_back("a2", "a", 3, earlier + 3);
     come_back("a3", "a", 4, earlier + 4);
+
     expect_builds("proven b: 256 slots, proven a: 768 slots");
     CU_ASSERT(is_ready("b1") && is_ready("a1"));
+
     scene.now_us += 10 * MINUTE_US;
     catch_up(NULL);
     expect_builds("proven a: 972 slots, untried target b: 52 slots");
@@ -458,12 +498,14 @@ static void a_lost_service_also_settles_if_its_record_is_made_later(void)
     given_instance(&given, 1);
     given_held(&given, (uint64_t)(scene.now_us - 10 * MINUTE_US), "0123456789abcdef0123456789abcdef");
     const struct command command = command_register(&given);
+
     EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     batch_set_recovering(batch);
     EXPECT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &scene.error), QVT_OK);
     EXPECT_EQUAL(mirror_apply(scene.mirror, proposal.change, scene.now_us), QVT_OK);
     proposal_deinit(&proposal);
     batch_free(batch);
+
     catch_up(NULL);
     CU_ASSERT(orders()->settling);
     scene_deinit(&scene);
@@ -478,17 +520,20 @@ static void the_changes_of_one_batch_see_each_others_silos(void)
     name_silo(&given[0], "b1", "b", "Order=1.0.0");
     name_silo(&given[1], "b2", "b", "Order=1.0.0");
     name_silo(&given[2], "b1", "a", "Order=1.0.0");
+
     EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (size_t i = 0; i < 3; i++) {
         const struct command command = command_register(&given[i]);
         EXPECT_EQUAL_FATAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposals[i], &scene.error),
                            QVT_OK);
     }
+
     for (size_t i = 0; i < 3; i++) {
         EXPECT_EQUAL(mirror_apply(scene.mirror, proposals[i].change, scene.now_us), QVT_OK);
         proposal_deinit(&proposals[i]);
     }
     batch_free(batch);
+
     EXPECT_EQUAL(last_rollout()->number, 1);
     expect_builds("proven a: 972 slots, untried target b: 52 slots");
     scene_deinit(&scene);
@@ -498,11 +543,13 @@ static void a_build_is_its_id_together_with_its_versions(void)
 {
     begin();
     CU_ASSERT(is_ready("a1") && is_ready("a2"));
+
     add_typed("a1", "a", "Order=0.9.0 Voucher=1.0.0");
     expect_builds("proven a: 972 slots, untried target a: 52 slots");
     CU_ASSERT_FALSE(scene_silo(&scene, "a1")->was_ready);
     EXPECT_TEXT(last_rollout()->actor_types[0]->from_version, "1.0.0");
     EXPECT_TEXT(last_rollout()->actor_types[1]->from_version, "");
+
     EXPECT_EQUAL(scene_versions(&scene, "a2", "Order=0.9.0 Voucher=1.0.0"), QVT_OK);
     CU_ASSERT_FALSE(scene_silo(&scene, "a2")->was_ready);
     scene_deinit(&scene);

@@ -160,12 +160,14 @@ static void a_rejection_stays_in_each_order_of_return(void)
 {
     static const char *const ORDERS[] = {"a1 b1 b2", "b1 b2 a1", "b3 a2 b1", "b1 b3 a2", "b3 a1",
                                          "b9 a1",    "a9 b1",    "b9 a9 b1", "a9 b9 a1", "a1 b9 b8"};
+
     FOR_EACH_ROW(i, ORDERS) {
         suite_label_row(ORDERS[i]);
         begin_with_lost_rollback();
         each(join, ORDERS[i]);
         EXPECT_TEXT(standings(), "settling: proven a, rejected b");
         EXPECT_EQUAL(orders()->builds[1]->slots, 0);
+
         pass(MINUTE_US);
         EXPECT_TEXT(standings(), "proven a, rejected b");
         CU_ASSERT(orders()->builds[1]->absolute);
@@ -181,11 +183,13 @@ static void a_build_that_a_finding_has_rejected_takes_no_overflow_while_silos_re
     request.actor_type = text("orders");
     request.action = ACTION(FREEZE);
     request.why = text("errors");
+
     begin();
     EXPECT_EQUAL(
         scene_run(&scene, &(const struct command){.kind = COMMAND_CONTROL_ROLLOUT, .control_rollout = &request}),
         QVT_OK);
     beat("b1");
+
     lose_store();
     each(join, "b1 b2 b3 a1");
     EXPECT_TEXT(standings(), "settling: proven a, rejected b");
@@ -213,10 +217,12 @@ static void a_larger_target_begins_again_and_its_ready_silos_stay_ready(void)
     control(ACTION(ADVANCE), 2);
     CU_ASSERT(is_ready("b1"));
     beat("b1");
+
     lose_store();
     each(join, "b1 b2 b3 a1");
     EXPECT_TEXT(standings(), "settling: proven a, untried b");
     CU_ASSERT(is_ready("b1") && !is_ready("b2"));
+
     pass(MINUTE_US);
     EXPECT_TEXT(standings(), "proven a, target b");
     end();
@@ -228,9 +234,11 @@ static void a_paused_or_replaced_target_gets_no_rollout(void)
     join("c1");
     control(ACTION(PAUSE), 1);
     each(beat, "b1 c1");
+
     lose_store();
     each(join, "b2 b1 c1 a1");
     pass(MINUTE_US);
+
     EXPECT_EQUAL(orders()->rollout, 0);
     EXPECT_EQUAL(orders()->n_builds, 3);
     CU_ASSERT(!orders()->settling);
@@ -242,19 +250,23 @@ static void a_paused_or_replaced_target_gets_no_rollout(void)
 static void a_later_completion_wins_over_a_rejection_and_over_a_larger_standby(void)
 {
     static const char *const ORDERS[] = {"a1 a2 b2", "b2 a2 a1", "b1 a1 a2", "a2 a1 b1"};
+
     FOR_EACH_ROW(i, ORDERS) {
         suite_label_row(ORDERS[i]);
         begin();
         control(ACTION(ROLL_BACK), 1);
         each(beat, "a1 b1");
+
         struct start start;
         given_start(&start, "b", "orders");
         EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
         control(ACTION(ADVANCE), 4);
         each(beat, "a2 b2");
+
         lose_store();
         each(join, ORDERS[i]);
         pass(MINUTE_US);
+
         EXPECT_TEXT(standings(), "proven b, proven a");
         end();
     }
@@ -267,6 +279,7 @@ static void a_rollback_after_the_completion_wins_over_it(void)
     each(beat, "a1 b1 b2");
     control(ACTION(ROLL_BACK), 1);
     beat("a2");
+
     lose_store();
     each(join, "b1 a2 a1 b2");
     pass(MINUTE_US);
@@ -278,10 +291,12 @@ static void a_second_loss_keeps_the_rejection(void)
 {
     begin_with_lost_rollback();
     each(join, "b9 b1");
+
     lose_store();
     each(join, "b1 b9 a2");
     pass(MINUTE_US);
     beat("b9");
+
     lose_store();
     join("b9");
     EXPECT_TEXT(standings(), "settling: proven a, rejected b");
@@ -329,10 +344,12 @@ static void silos_without_a_service_stay_the_current_build(void)
     join("b1");
     control(ACTION(ROLL_BACK), 1);
     beat("b1");
+
     lose_store();
     join("b1");
     scene_register_many(&scene, "old", 1, "Order=1.0.0");
     pass(MINUTE_US);
+
     EXPECT_TEXT(standings(), "proven unnamed, rejected b");
     EXPECT_EQUAL(orders()->builds[1]->slots, 0);
     end();
@@ -342,14 +359,18 @@ static void a_malformed_claim_is_refused_and_one_of_another_build_is_ignored(voi
 {
     begin_with_lost_rollback();
     Quark__Version__V1__ClaimedBuild **builds = process_of("b1")->answer->claim->builds;
+
     builds[1]->key = 0;
     EXPECT_EQUAL(try_join("b1"), QVT_INVALID_ARGUMENT);
+
     builds[1]->key = 7;
     builds[0]->build_id[0] = '\n';
     EXPECT_EQUAL(try_join("b1"), QVT_INVALID_ARGUMENT);
+
     process_of("b2")->answer->claim->builds[0]->standing = QUARK__VERSION__V1__CLAIMED__CLAIMED_UNSPECIFIED;
     EXPECT_EQUAL(try_join("b2"), QVT_INVALID_ARGUMENT);
     EXPECT_EQUAL(scene_revision(&scene), 0);
+
     builds[0]->build_id[0] = 'a';
     join("b1");
     EXPECT_TEXT(standings(), "settling: proven b");

@@ -87,20 +87,24 @@ static void types_join_in_the_change_of_the_first_registration_each_with_its_tar
 {
     begin_by_hand(true);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+
     uint64_t revision = scene_revision(&scene);
     add("new1", NEW_BUILD);
     EXPECT_EQUAL(scene_revision(&scene), revision + 1);
     expect_types(1, "Order 1.0.0 to 2.0.0, Cart 1.4.0 to 1.5.0, Voucher none to 2.0.0");
     scene_expect_rollout(&scene, "Cart", "#1 RUNNING, step 0, current 1.4.0, target 1.5.0 at 1%");
     scene_expect_rollout(&scene, "Voucher", "#1 RUNNING, step 0, current none, target 2.0.0 at 100%");
+
     EXPECT_EQUAL(check_ready("new1"), QVT_OK);
     add("new2", NEW_BUILD);
     EXPECT_EQUAL(check_ready("new2"), QVT_FAILED_PRECONDITION);
+
     scene_register_many(&scene, "new", 4, NEW_BUILD);
     scene_move(&scene, "Order", NULL);
     scene_move(&scene, "Order", NULL);
     scene_expect_rollout(&scene, "Cart", "#1 COMPLETED, step 1, current 1.5.0");
     expect_current("Voucher", "2.0.0");
+
     control(ACTION(ROLL_BACK));
     expect_current("Cart", "1.4.0");
     expect_current("Voucher", "");
@@ -138,12 +142,14 @@ static void a_repeated_start_changes_nothing_until_the_rollout_is_rolled_back(vo
     start.rollout.n_actor_types = 2;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     expect_types(1, "Order 1.0.0 to 2.0.0, Voucher none to 2.0.0");
+
     for (int step = 0; step <= 2; step++) {
         EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
         CU_ASSERT_PTR_NULL(scene.last.change);
         CU_ASSERT_PTR_EQUAL(scene.last.image, mirror_rollout(scene.mirror, 1));
         control(step < 2 ? ACTION(ADVANCE) : ACTION(ROLL_BACK));
     }
+
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_expect_rollout(&scene, "Order", "#3 RUNNING, step 0, current 1.0.0, target 2.0.0 at 1%");
     scene_deinit(&scene);
@@ -158,6 +164,7 @@ static void a_first_deployment_needs_no_rollout_but_a_mistyped_name_is_refused(v
         EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
         CU_ASSERT(scene.last.change == NULL && scene.last.image == NULL);
     }
+
     start.type[1].actor_type = text("cart");
     start.rollout.n_actor_types = 2;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_INVALID_ARGUMENT);
@@ -172,20 +179,24 @@ static void a_replacement_by_hand_frees_the_types_that_it_does_not_take(void)
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     EXPECT_EQUAL(check_ready("new1"), QVT_OK);
     control(ACTION(PAUSE));
+
     start.rollout.target_version = text("2.0.1");
     start.rollout.one_way = true;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
+
     start.request.replace = true;
     start.request.request_id = text("once");
     for (int i = 0; i < 2; i++) {
         EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
         CU_ASSERT_PTR_EQUAL(scene.last.image, mirror_rollout(scene.mirror, 2));
     }
+
     scene_expect_rollout(&scene, "Order", "#2 RUNNING, step 0, current 1.0.0, target 2.0.1 at 1%");
     scene_expect_rollout(&scene, "Cart", "#1 REPLACED, step 0, current 1.4.0");
     EXPECT_EQUAL(rollout_at(1)->replaced_by, 2);
     EXPECT_EQUAL(check_ready("new1"), QVT_FAILED_PRECONDITION);
     EXPECT_EQUAL(scene_control(&scene, "Cart", ACTION(ROLL_BACK)), QVT_FAILED_PRECONDITION);
+
     start.request.request_id = text("");
     start.rollout.target_version = text("2.0.2");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
@@ -200,11 +211,13 @@ static void the_new_target_must_read_the_states_of_the_replaced_one(void)
     scene_register_schema(&scene, "new", "2.0.0", 2, 2);
     given_start(&start, "2.0.0", "Order");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
+
     scene_register_schema(&scene, "fix", "2.0.1", 1, 1);
     start.rollout.target_version = text("2.0.1");
     start.request.replace = true;
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_FAILED_PRECONDITION);
     EXPECT_TEXT(scene.error.reason, "STATE_UNREADABLE");
+
     start.rollout.target_version = text("2.0.2");
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
     scene_register_schema(&scene, "late", "2.0.2", 1, 1);
@@ -236,17 +249,21 @@ static void a_higher_version_starts_one_rollout_and_a_lower_one_none(void)
     begin_with_steps();
     expect_current("Order", "1.0.0");
     EXPECT_EQUAL(scene_set_steps(&scene, "Order", 500), QVT_OK);
+
     add("older", "Order=0.9.0 Cart=0.9.0");
     expect_nothing_new(1);
+
     for (uint8_t process = 1; process <= 3; process++) {
         EXPECT_EQUAL(scene_register(&scene, "new", process, "Order=2.0.0 Cart=2.0.0 Audit=1.1.0 New=2.0.0"), QVT_OK);
         expect_types(1, "Order 1.0.0 to 2.0.0, Audit 1.0.0 to 1.1.0, Cart 1.0.0 to 2.0.0, New none to 2.0.0");
     }
     scene_expect_rollout(&scene, "Cart", "#1 RUNNING, step 0, current 1.0.0, target 2.0.0 at 5%");
     CU_ASSERT(rollout_at(1)->automatic);
+
     control(ACTION(ROLL_BACK));
     add("again", "Order=2.0.0 Cart=2.0.0 Audit=1.1.0 New=2.0.0");
     expect_nothing_new(3);
+
     add("fix", "Order=2.0.1 Cart=2.0.1 Audit=1.1.0 New=2.0.0");
     expect_types(3, "Cart 1.0.0 to 2.0.1, Order 1.0.0 to 2.0.1, Audit 1.0.0 to 1.1.0, New none to 2.0.0");
     EXPECT_EQUAL(check_ready("fix"), QVT_OK);
@@ -259,6 +276,7 @@ static void only_types_with_steps_and_only_schedulable_silos_count(void)
     scene_init(&scene);
     add("old", "Order=1.0.0 Cart=1.0.0");
     EXPECT_EQUAL(scene_set_steps(&scene, "Order", 100), QVT_OK);
+
     given_silo(&given, "new");
     given_types(&given, "Order=2.0.0 Cart=2.0.0");
     given.silo.scheduling = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_STAGED;
@@ -266,6 +284,7 @@ static void only_types_with_steps_and_only_schedulable_silos_count(void)
     EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     expect_nothing_new(1);
     expect_current("Order", "1.0.0");
+
     EXPECT_EQUAL(scene_update(&scene, "new", "scheduling", SCHEDULING_SCHEDULABLE), QVT_OK);
     expect_types(1, "Order 1.0.0 to 2.0.0");
     CU_ASSERT_PTR_NULL(mirror_type_state(scene.mirror, qvt_slice_text("Cart")));
@@ -278,9 +297,11 @@ static void the_next_release_replaces_an_open_rollout_and_a_frozen_target_counts
     begin_with_steps();
     add("a", "Order=2.0.0 Cart=1.1.0");
     control(ACTION(ADVANCE));
+
     add("b", "Order=2.0.1 Cart=1.1.0");
     expect_types(2, "Order 1.0.0 to 2.0.1, Cart 1.0.0 to 1.1.0");
     scene_expect_rollout(&scene, "Cart", "#2 RUNNING, step 0, current 1.0.0, target 1.1.0 at 1%");
+
     scene_move(&scene, "Order", &finding);
     add("c", "Order=2.0.2 Cart=1.1.0");
     const struct placement_state *order = &mirror_type_state(scene.mirror, qvt_slice_text("Order"))->placement;
@@ -288,6 +309,7 @@ static void the_next_release_replaces_an_open_rollout_and_a_frozen_target_counts
     EXPECT_EQUAL_FATAL(order->rolled_back_count, 1);
     EXPECT_EQUAL(check_ready("b"), QVT_FAILED_PRECONDITION);
     CU_ASSERT_PTR_NOT_NULL(strstr(scene.error.message, "2.0.1 was rolled back"));
+
     EXPECT_EQUAL(scene_register(&scene, "a", 1, "Order=2.0.0 Cart=1.1.0"), QVT_OK);
     control(ACTION(ROLL_BACK));
     expect_nothing_new(5);
@@ -300,10 +322,12 @@ static void a_replaced_version_that_takes_the_overflow_starts_nothing_and_is_not
     begin_with_steps();
     scene_register_many(&scene, "new", 3, "Order=2.0.0");
     add("fix", "Order=2.0.1");
+
     EXPECT_EQUAL(scene_unregister(&scene, "old1"), QVT_OK);
     EXPECT_EQUAL(scene_unregister(&scene, "old2"), QVT_OK);
     EXPECT_EQUAL(scene_unregister(&scene, "old3"), QVT_OK);
     control(ACTION(ROLL_BACK));
+
     EXPECT_EQUAL(scene_run(&scene, &shares), QVT_OK);
     EXPECT_EQUAL(mirror_type_state(scene.mirror, qvt_slice_text("Order"))->placement.rollout, PLACEMENT_OVERFLOW);
     EXPECT_EQUAL(check_ready("new1"), QVT_FAILED_PRECONDITION);
@@ -318,6 +342,7 @@ static void a_later_release_of_another_type_does_not_skip_the_steps_that_have_pa
     add("a", "Cart=1.0.0 Order=1.0.0");
     add("b", "Cart=1.0.0 Order=2.0.0");
     control(ACTION(ADVANCE));
+
     add("c", "Cart=2.0.0 Order=2.0.0");
     EXPECT_EQUAL(rollout_at(1)->replaced_by, 2);
     EXPECT_EQUAL(rollout_at(2)->step, 0);
@@ -333,6 +358,7 @@ static void a_release_waits_behind_a_paused_rollout(void)
     control(ACTION(PAUSE));
     add("b", "Order=2.0.1 Cart=2.0.1");
     expect_nothing_new(2);
+
     control(ACTION(ROLL_BACK));
     catch_up();
     expect_types(3, "Cart 1.0.0 to 2.0.1, Order 1.0.0 to 2.0.1");
@@ -411,6 +437,7 @@ static void a_higher_version_gets_no_actors_while_the_current_one_may_be_lost(vo
     EXPECT_EQUAL(scene_set_steps(&scene, "", 100), QVT_OK);
     add("old", "Order=1.0.0 Lib=1.0.0");
     CU_ASSERT_PTR_NULL(mirror_type_state(scene.mirror, qvt_slice_text("Order")));
+
     scene_register_many(&scene, "new", 2, "Order=1.1.0 Lib=1.0.0");
     expect_current("Order", "1.0.0");
     CU_ASSERT_PTR_NULL(mirror_type_state(scene.mirror, qvt_slice_text("Order"))->placement.target);
