@@ -31,7 +31,7 @@ static void a_very_short_duration_is_not_0(void)
     EXPECT_EQUAL(ms, 1);
 }
 
-static void anything_else_is_no_duration(void)
+static void invalid_durations_are_refused(void)
 {
     static const char *const cases[] = {"",      " ",   "s",    "-1s",   "+1s",     "1x",
                                         "1ss",   "1.s", "1e3",  "0x10",  "1.2.s",   "1h30",
@@ -61,7 +61,7 @@ static void shares_are_read_and_shown_in_percent(void)
     }
 }
 
-static void anything_else_is_no_share(void)
+static void invalid_shares_are_refused(void)
 {
     static const char *const cases[] = {"",    "%",   "-1%",  "100.01%", "101",       "0.005%",
                                         "5%%", "5.%", "0,5%", "1 0%",    "4294967296"};
@@ -73,5 +73,5 @@ static void anything_else_is_no_share(void)
 }
 
 SUITE_MAIN("base/amount", SUITE_CASE(durations_are_read_as_people_and_other_tools_write_them),
-           SUITE_CASE(a_very_short_duration_is_not_0), SUITE_CASE(anything_else_is_no_duration),
-           SUITE_CASE(shares_are_read_and_shown_in_percent), SUITE_CASE(anything_else_is_no_share))
+           SUITE_CASE(a_very_short_duration_is_not_0), SUITE_CASE(invalid_durations_are_refused),
+           SUITE_CASE(shares_are_read_and_shown_in_percent), SUITE_CASE(invalid_shares_are_refused))

@@ -65,7 +65,7 @@ static void url_safe_alphabet_is_read_where_it_is_allowed(void)
     }
 }
 
-static void every_byte_survives(void)
+static void every_byte_survives_a_round_trip(void)
 {
     uint8_t bytes[256];
     for (size_t i = 0; i < sizeof(bytes); i++) {
@@ -82,7 +82,7 @@ static void every_byte_survives(void)
     }
 }
 
-static void what_is_not_base64_leaves_the_output_alone(void)
+static void invalid_base64_leaves_the_output_unchanged(void)
 {
     const char *const bad[] = {"Z",    "Zm9vY", "Zm9v=", "Z===",     "=",     "==",       "====",    "Zg=",
                                "Z g=", "Zm-_",  "=Zg=",  "Zg==Zg==", "Zm 9v", "Zm9v====", "Zm9\xc3", "Zm9v\n"};
@@ -96,7 +96,7 @@ static void what_is_not_base64_leaves_the_output_alone(void)
     buf_deinit(&out);
 }
 
-static void without_memory_both_say_so(void)
+static void encoding_and_decoding_report_out_of_memory(void)
 {
     struct buf out = BUF_INIT;
     alloc_fail_at(1);
@@ -108,5 +108,6 @@ static void without_memory_both_say_so(void)
 }
 
 SUITE_MAIN("base/base64", SUITE_CASE(encodes_with_and_without_padding), SUITE_CASE(decodes_with_and_without_padding),
-           SUITE_CASE(url_safe_alphabet_is_read_where_it_is_allowed), SUITE_CASE(every_byte_survives),
-           SUITE_CASE(what_is_not_base64_leaves_the_output_alone), SUITE_CASE(without_memory_both_say_so))
+           SUITE_CASE(url_safe_alphabet_is_read_where_it_is_allowed), SUITE_CASE(every_byte_survives_a_round_trip),
+           SUITE_CASE(invalid_base64_leaves_the_output_unchanged),
+           SUITE_CASE(encoding_and_decoding_report_out_of_memory))

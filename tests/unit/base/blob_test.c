@@ -32,7 +32,7 @@ static void empty_blob_is_a_blob(void)
     qvt_blob_unref(blob);
 }
 
-static void bytes_live_until_the_last_reference_goes(void)
+static void bytes_live_until_the_last_reference_is_released(void)
 {
     qvt_blob *blob = NULL;
     EXPECT_EQUAL_FATAL(qvt_blob_copy(&blob, qvt_slice_text("shared")), QVT_OK);
@@ -56,5 +56,5 @@ static void out_of_memory_is_a_status(void)
 }
 
 SUITE_MAIN("base/blob", SUITE_CASE(copy_holds_the_bytes), SUITE_CASE(new_blob_is_written_before_it_is_shared),
-           SUITE_CASE(empty_blob_is_a_blob), SUITE_CASE(bytes_live_until_the_last_reference_goes),
+           SUITE_CASE(empty_blob_is_a_blob), SUITE_CASE(bytes_live_until_the_last_reference_is_released),
            SUITE_CASE(out_of_memory_is_a_status))

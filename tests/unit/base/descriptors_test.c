@@ -49,10 +49,10 @@ static int prepare_with_few(void)
     return setrlimit(RLIMIT_NOFILE, &few) == 0 && descriptors_prepare() == QVT_UNAVAILABLE ? 0 : 1;
 }
 
-static void too_few_are_unavailable(void)
+static void too_low_a_limit_of_descriptors_is_reported_as_unavailable(void)
 {
     EXPECT_EQUAL(in_a_child(prepare_with_few), 0);
 }
 
 SUITE_MAIN("base/descriptors", SUITE_CASE(closed_standard_streams_are_opened_and_nothing_else),
-           SUITE_CASE(too_few_are_unavailable))
+           SUITE_CASE(too_low_a_limit_of_descriptors_is_reported_as_unavailable))

@@ -16,7 +16,7 @@ static void value_falls_into_the_first_bucket_that_is_not_below_it(void)
     }
 }
 
-static void what_is_above_all_bounds_is_counted(void)
+static void value_above_all_bounds_falls_into_the_last_bucket(void)
 {
     struct histogram histogram = {.sum = 0};
     histogram_add(&histogram, &histogram_sizes, UINT64_MAX);
@@ -34,4 +34,4 @@ static void bounds_ascend(void)
 }
 
 SUITE_MAIN("base/histogram", SUITE_CASE(value_falls_into_the_first_bucket_that_is_not_below_it),
-           SUITE_CASE(what_is_above_all_bounds_is_counted), SUITE_CASE(bounds_ascend))
+           SUITE_CASE(value_above_all_bounds_falls_into_the_last_bucket), SUITE_CASE(bounds_ascend))

@@ -29,7 +29,7 @@ static void blanks_at_the_ends_are_encoded(void)
     }
 }
 
-static void every_byte_survives(void)
+static void every_byte_survives_a_round_trip(void)
 {
     for (unsigned i = 0; i < 256; i++) {
         uint8_t byte = (uint8_t)i;
@@ -43,7 +43,7 @@ static void every_byte_survives(void)
     }
 }
 
-static void decoding_takes_anything(void)
+static void decoding_accepts_malformed_escapes(void)
 {
     static const struct {
         const char *text;
@@ -85,7 +85,7 @@ static void urls_are_decoded_strictly(void)
     }
 }
 
-static void without_memory_both_say_so(void)
+static void encoding_and_decoding_report_out_of_memory(void)
 {
     struct buf out = BUF_INIT;
     alloc_fail_at(1);
@@ -96,6 +96,6 @@ static void without_memory_both_say_so(void)
 }
 
 SUITE_MAIN("base/percent", SUITE_CASE(only_printable_ascii_but_percent_stays),
-           SUITE_CASE(blanks_at_the_ends_are_encoded), SUITE_CASE(every_byte_survives),
-           SUITE_CASE(decoding_takes_anything), SUITE_CASE(urls_are_decoded_strictly),
-           SUITE_CASE(without_memory_both_say_so))
+           SUITE_CASE(blanks_at_the_ends_are_encoded), SUITE_CASE(every_byte_survives_a_round_trip),
+           SUITE_CASE(decoding_accepts_malformed_escapes), SUITE_CASE(urls_are_decoded_strictly),
+           SUITE_CASE(encoding_and_decoding_report_out_of_memory))

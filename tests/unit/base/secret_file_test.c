@@ -60,7 +60,7 @@ static void empty_and_long_lines_are_refused_and_wiped(void)
     }
 }
 
-static void a_password_that_looks_odd_is_kept_and_told(void)
+static void a_password_with_blanks_quotes_or_a_comment_gets_a_warning(void)
 {
     static const char *const odd[] = {" pw", "pw ", "pw\xc2\xa0", "\"pw\"", "'pw'", "# the password"};
     FOR_EACH_ROW(i, odd) {
@@ -70,7 +70,7 @@ static void a_password_that_looks_odd_is_kept_and_told(void)
     CU_ASSERT(secret_file_doubt("p w") == NULL && secret_file_doubt("\"") == NULL && secret_file_doubt("pw#") == NULL);
 }
 
-static void what_cannot_be_read_says_why(void)
+static void an_unreadable_file_is_refused_with_the_cause(void)
 {
     char out[CAP] = "before";
     EXPECT_EQUAL(secret_file_read(out, CAP, "/nonexistent/secret"), QVT_UNAVAILABLE);
@@ -82,4 +82,5 @@ static void what_cannot_be_read_says_why(void)
 SUITE_MAIN("base/secret_file", SUITE_CASE(only_the_first_line_is_the_secret),
            SUITE_CASE(byte_order_marks_and_utf16_are_no_part_of_the_secret),
            SUITE_CASE(empty_and_long_lines_are_refused_and_wiped),
-           SUITE_CASE(a_password_that_looks_odd_is_kept_and_told), SUITE_CASE(what_cannot_be_read_says_why))
+           SUITE_CASE(a_password_with_blanks_quotes_or_a_comment_gets_a_warning),
+           SUITE_CASE(an_unreadable_file_is_refused_with_the_cause))

@@ -42,7 +42,7 @@ static void http_codes_are_those_of_google_rpc_code(void)
     }
 }
 
-static void value_outside_the_list_still_has_words(void)
+static void unknown_status_still_has_a_text_a_name_and_codes(void)
 {
     int outside = 99;
     qvt_status status;
@@ -55,4 +55,5 @@ static void value_outside_the_list_still_has_words(void)
 
 SUITE_MAIN("base/status", SUITE_CASE(values_0_to_16_are_grpcs_own), SUITE_CASE(code_outside_grpcs_list_is_unknown),
            SUITE_CASE(out_of_memory_travels_as_resource_exhausted), SUITE_CASE(names_are_grpcs),
-           SUITE_CASE(http_codes_are_those_of_google_rpc_code), SUITE_CASE(value_outside_the_list_still_has_words))
+           SUITE_CASE(http_codes_are_those_of_google_rpc_code),
+           SUITE_CASE(unknown_status_still_has_a_text_a_name_and_codes))

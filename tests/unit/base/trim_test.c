@@ -13,7 +13,7 @@ static void expect_value(const char *text, const char *expected)
     EXPECT_TEXT(trim_value(copy), expected);
 }
 
-static void blanks_line_ends_and_marks_at_the_ends_are_no_value(void)
+static void blanks_line_ends_and_marks_at_the_ends_are_removed(void)
 {
     expect_value(" \t10.0.0.5\r\n", "10.0.0.5");
     expect_value("\xef\xbb\xbf\xc2\xa0"
@@ -23,7 +23,7 @@ static void blanks_line_ends_and_marks_at_the_ends_are_no_value(void)
     expect_value(" \r\n ", "");
 }
 
-static void quotes_around_a_value_are_none_of_it(void)
+static void quotes_around_a_value_are_removed(void)
 {
     expect_value("\"memory\"", "memory");
     expect_value(" 'memory' ", "memory");
@@ -35,7 +35,7 @@ static void quotes_around_a_value_are_none_of_it(void)
     expect_value("\"a\", \"b\"", "\"a\", \"b\"");
 }
 
-static void a_list_is_cut_at_commas_and_blanks(void)
+static void a_list_is_split_at_commas_and_blanks(void)
 {
     static const char *const lists[] = {"a:1,b:2",      " a:1, b:2 ",       "a:1\tb:2\r\n",        ",,a:1 , ,b:2,",
                                         "\"a:1, b:2\"", "\"a:1\", \"b:2\"", "\357\273\277a:1,b:2", "a:1; b:2;"};
@@ -58,7 +58,7 @@ static void a_list_fills_no_more_than_there_is_room(void)
     EXPECT_EQUAL(trim_list(empty, out, 2), 0);
 }
 
-static void a_switch_has_several_words(void)
+static void a_switch_has_several_spellings(void)
 {
     bool on = false;
     CU_ASSERT(trim_read_switch("True", &on) && on);
@@ -96,6 +96,6 @@ static void texts_without_a_token_stay_whole(void)
 }
 
 SUITE_MAIN("base/trim", SUITE_CASE(a_token_is_found_in_what_people_copy), SUITE_CASE(texts_without_a_token_stay_whole),
-           SUITE_CASE(a_switch_has_several_words), SUITE_CASE(blanks_line_ends_and_marks_at_the_ends_are_no_value),
-           SUITE_CASE(quotes_around_a_value_are_none_of_it), SUITE_CASE(a_list_is_cut_at_commas_and_blanks),
+           SUITE_CASE(a_switch_has_several_spellings), SUITE_CASE(blanks_line_ends_and_marks_at_the_ends_are_removed),
+           SUITE_CASE(quotes_around_a_value_are_removed), SUITE_CASE(a_list_is_split_at_commas_and_blanks),
            SUITE_CASE(a_list_fills_no_more_than_there_is_room))

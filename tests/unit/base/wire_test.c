@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "tests/support/suite.h"
 
-static void fields_read_back_as_written_and_cut_ones_are_none(void)
+static void fields_read_back_as_written_and_truncated_ones_are_refused(void)
 {
     struct buf bytes = BUF_INIT;
     struct wire_field field;
@@ -104,7 +104,7 @@ static void of_a_number_over_64_bits_the_lower_64_count(void)
     EXPECT_EQUAL(rest.len, 0);
 }
 
-static void what_is_no_field_is_refused(void)
+static void malformed_fields_are_refused(void)
 {
     static const struct {
         const char *bytes;
@@ -146,7 +146,7 @@ static qvt_status put_message(struct buf *out)
     return wire_close(out, offset);
 }
 
-static void writers_report_that_memory_is_out(void)
+static void writers_report_out_of_memory(void)
 {
     unsigned long nth = 1;
     do {
@@ -171,8 +171,8 @@ static void time_that_overflows_by_its_nanos_is_zero(void)
     }
 }
 
-SUITE_MAIN("base/wire", SUITE_CASE(fields_read_back_as_written_and_cut_ones_are_none),
+SUITE_MAIN("base/wire", SUITE_CASE(fields_read_back_as_written_and_truncated_ones_are_refused),
            SUITE_CASE(an_opened_message_gets_its_length_when_it_is_closed),
            SUITE_CASE(every_wire_type_but_groups_is_read), SUITE_CASE(of_a_number_over_64_bits_the_lower_64_count),
-           SUITE_CASE(what_is_no_field_is_refused), SUITE_CASE(writers_report_that_memory_is_out),
+           SUITE_CASE(malformed_fields_are_refused), SUITE_CASE(writers_report_out_of_memory),
            SUITE_CASE(time_that_overflows_by_its_nanos_is_zero))

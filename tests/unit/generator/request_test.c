@@ -61,7 +61,7 @@ static bool is_taken(const struct sample *sample)
     return taken;
 }
 
-static void sound_request_is_taken(void)
+static void valid_request_is_accepted(void)
 {
     struct sample sample;
     init(&sample);
@@ -102,7 +102,7 @@ static void missing_names_are_refused(void)
     CU_ASSERT_FALSE(is_taken(&sample));
 }
 
-static void file_names_and_packages_cannot_leave_their_place(void)
+static void invalid_file_names_and_packages_are_refused(void)
 {
     static char names[][12] = {"a*/b.proto", "a\"b.proto", "a\nb.proto", ""};
     static char packages[][8] = {".a", "a.", "a..b", "a-b", "1"};
@@ -172,7 +172,7 @@ static void types_nest_up_to_the_limit(void)
     CU_ASSERT_FALSE(is_taken_with_depth(65));
 }
 
-SUITE_MAIN("generator/request", SUITE_CASE(sound_request_is_taken), SUITE_CASE(garbage_is_refused),
+SUITE_MAIN("generator/request", SUITE_CASE(valid_request_is_accepted), SUITE_CASE(garbage_is_refused),
            SUITE_CASE(names_that_are_no_identifiers_are_refused), SUITE_CASE(missing_names_are_refused),
-           SUITE_CASE(file_names_and_packages_cannot_leave_their_place),
-           SUITE_CASE(numbers_outside_their_range_are_refused), SUITE_CASE(types_nest_up_to_the_limit))
+           SUITE_CASE(invalid_file_names_and_packages_are_refused), SUITE_CASE(numbers_outside_their_range_are_refused),
+           SUITE_CASE(types_nest_up_to_the_limit))

@@ -43,7 +43,7 @@ static void expect_comment(const char *text, const char *comment)
     buf_deinit(&out);
 }
 
-static void comments_cannot_be_left(void)
+static void text_cannot_end_its_comment(void)
 {
     expect_comment("", "");
     expect_comment("one", "  /* one */\n");
@@ -54,4 +54,4 @@ static void comments_cannot_be_left(void)
 }
 
 SUITE_MAIN("generator/text", SUITE_CASE(c_literals_hold_any_bytes), SUITE_CASE(c_literals_hold_no_trigraph),
-           SUITE_CASE(json_literals_are_escaped), SUITE_CASE(comments_cannot_be_left))
+           SUITE_CASE(json_literals_are_escaped), SUITE_CASE(text_cannot_end_its_comment))

@@ -347,7 +347,7 @@ static void memory_that_is_refused_is_resource_exhausted(void)
     }
 }
 
-static void text_cut_anywhere_is_refused(void)
+static void text_truncated_anywhere_is_refused(void)
 {
     for (size_t len = 0; len + 1 < sizeof(rich) - 1; len++) {
         struct harness harness;
@@ -389,4 +389,4 @@ SUITE_MAIN("json/reader", SUITE_CASE(both_spellings_are_read_and_lower_camel_cas
            SUITE_CASE(messages_nest_64_deep), SUITE_CASE(brackets_beyond_the_budget_are_refused),
            SUITE_CASE(any_holds_a_known_type), SUITE_CASE(field_masks_are_read_in_both_spellings),
            SUITE_CASE(map_keys_are_text_of_their_type), SUITE_CASE(memory_that_is_refused_is_resource_exhausted),
-           SUITE_CASE(text_cut_anywhere_is_refused), SUITE_CASE(every_allocation_may_fail))
+           SUITE_CASE(text_truncated_anywhere_is_refused), SUITE_CASE(every_allocation_may_fail))

@@ -71,7 +71,7 @@ static void segments_are_decoded_after_the_split(void)
     expect_tracker(JSON_VERB_GET, "/v1/%73ilos/%25", "GetSilo silo_id=%");
 }
 
-static void another_verb_is_told_from_an_unknown_path(void)
+static void wrong_verb_is_distinguished_from_an_unknown_path(void)
 {
     expect_tracker(JSON_VERB_PUT, "/v1/silos", "UNIMPLEMENTED 5");
     expect_tracker(JSON_VERB_COUNT, "/v1/silos/a", "UNIMPLEMENTED 25");
@@ -168,8 +168,9 @@ static void a_walk_ends_with_the_first_failure(void)
 }
 
 SUITE_MAIN("json/route", SUITE_CASE(verb_and_path_name_a_method), SUITE_CASE(a_query_is_no_part_of_the_path),
-           SUITE_CASE(segments_are_decoded_after_the_split), SUITE_CASE(another_verb_is_told_from_an_unknown_path),
-           SUITE_CASE(empty_segments_match_nothing), SUITE_CASE(very_many_segments_are_no_path),
-           SUITE_CASE(bad_encoding_is_an_invalid_argument), SUITE_CASE(a_literal_is_preferred_to_a_capture),
-           SUITE_CASE(verbs_are_upper_case), SUITE_CASE(every_allocation_may_fail),
-           SUITE_CASE(queries_are_walked_in_order_and_decoded), SUITE_CASE(a_walk_ends_with_the_first_failure))
+           SUITE_CASE(segments_are_decoded_after_the_split),
+           SUITE_CASE(wrong_verb_is_distinguished_from_an_unknown_path), SUITE_CASE(empty_segments_match_nothing),
+           SUITE_CASE(very_many_segments_are_no_path), SUITE_CASE(bad_encoding_is_an_invalid_argument),
+           SUITE_CASE(a_literal_is_preferred_to_a_capture), SUITE_CASE(verbs_are_upper_case),
+           SUITE_CASE(every_allocation_may_fail), SUITE_CASE(queries_are_walked_in_order_and_decoded),
+           SUITE_CASE(a_walk_ends_with_the_first_failure))

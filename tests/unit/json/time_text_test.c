@@ -58,7 +58,7 @@ static void offsets_are_read(void)
     CU_ASSERT_FALSE(time_text_read_timestamp("0001-01-01T00:00:00+01:00", &seconds, &nanos));
 }
 
-static void what_is_no_rfc_3339_is_refused(void)
+static void text_that_is_not_rfc_3339_is_refused(void)
 {
     static const char *const bad[] = {
         "",
@@ -145,5 +145,5 @@ static void impossible_durations_are_refused(void)
 
 SUITE_MAIN("json/time_text", SUITE_CASE(timestamps_have_0_3_6_or_9_digits_of_a_second),
            SUITE_CASE(timestamps_reach_from_year_1_to_9999), SUITE_CASE(leap_days_are_those_of_the_gregorian_calendar),
-           SUITE_CASE(offsets_are_read), SUITE_CASE(what_is_no_rfc_3339_is_refused),
+           SUITE_CASE(offsets_are_read), SUITE_CASE(text_that_is_not_rfc_3339_is_refused),
            SUITE_CASE(durations_are_seconds_with_a_sign_for_both_parts), SUITE_CASE(impossible_durations_are_refused))

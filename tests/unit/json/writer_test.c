@@ -140,7 +140,7 @@ static void expect_refused(const struct json_message_type *type, const ProtobufC
     buf_deinit(&sheet.out);
 }
 
-static void what_json_cannot_express_is_refused(void)
+static void values_that_json_cannot_express_are_refused(void)
 {
     Google__Protobuf__Timestamp time;
     google__protobuf__timestamp__init(&time);
@@ -183,4 +183,4 @@ static void the_first_failure_sticks(void)
 SUITE_MAIN("json/writer", SUITE_CASE(strings_are_escaped), SUITE_CASE(text_that_is_not_utf8_is_not_written),
            SUITE_CASE(reals_are_short_and_exact), SUITE_CASE(commas_stand_between_values_only),
            SUITE_CASE(empty_lists_are_written_when_asked), SUITE_CASE(a_map_without_value_has_an_empty_one),
-           SUITE_CASE(what_json_cannot_express_is_refused), SUITE_CASE(the_first_failure_sticks))
+           SUITE_CASE(values_that_json_cannot_express_are_refused), SUITE_CASE(the_first_failure_sticks))

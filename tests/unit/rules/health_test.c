@@ -17,7 +17,7 @@ static void the_score_weighs_processor_memory_and_latency(void)
     EXPECT_NEAR(health_make(-1, NAN, -1).score, 100, 1e-9);
 }
 
-static void a_bad_score_marks_at_once_and_good_ones_in_a_row_clear(void)
+static void a_bad_score_marks_a_silo_unhealthy_at_once_and_good_scores_in_a_row_clear_it(void)
 {
     const struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     const struct health good = health_make(0, 0, 0);
@@ -35,4 +35,4 @@ static void a_bad_score_marks_at_once_and_good_ones_in_a_row_clear(void)
 }
 
 SUITE_MAIN("rules/health", SUITE_CASE(the_score_weighs_processor_memory_and_latency),
-           SUITE_CASE(a_bad_score_marks_at_once_and_good_ones_in_a_row_clear))
+           SUITE_CASE(a_bad_score_marks_a_silo_unhealthy_at_once_and_good_scores_in_a_row_clear_it))

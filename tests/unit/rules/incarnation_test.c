@@ -85,7 +85,7 @@ static uint64_t number_of_unknown(const struct incarnation_request *claim)
     return got.number;
 }
 
-static void an_unknown_silo_keeps_only_what_another_history_gave(void)
+static void an_unknown_silo_keeps_only_an_incarnation_from_another_history(void)
 {
     struct incarnation_request claim = claim_of(ours, 40);
     EXPECT_EQUAL(number_of_unknown(&claim), NEW);
@@ -147,7 +147,7 @@ static void a_status_only_moves_forward(void)
     EXPECT_EQUAL(got.status, SILO_STATUS_JOINING);
 }
 
-static void what_operators_set_outlives_a_drain(void)
+static void scheduling_set_by_operators_survives_a_drain(void)
 {
     struct incarnation drained;
     struct incarnation next;
@@ -169,7 +169,7 @@ static void what_operators_set_outlives_a_drain(void)
     EXPECT_EQUAL(next.scheduling, SCHEDULING_SCHEDULABLE);
 }
 
-static void a_deployer_may_mark_only_a_silo_that_was_never_seen(void)
+static void only_the_first_registration_of_a_silo_may_stage_it(void)
 {
     struct incarnation got;
     struct incarnation_request claim = claim_of(theirs, 0);
@@ -220,10 +220,10 @@ static void an_update_never_moves_a_status_back(void)
 }
 
 SUITE_MAIN("rules/incarnation", SUITE_CASE(a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits),
-           SUITE_CASE(an_unknown_silo_keeps_only_what_another_history_gave),
+           SUITE_CASE(an_unknown_silo_keeps_only_an_incarnation_from_another_history),
            SUITE_CASE(a_new_number_is_above_all_given_ones_and_not_behind_the_clock),
            SUITE_CASE(a_held_number_may_be_an_hour_ahead_of_the_clock),
            SUITE_CASE(a_silo_registers_again_after_the_clock_was_set_back), SUITE_CASE(a_status_only_moves_forward),
-           SUITE_CASE(what_operators_set_outlives_a_drain),
-           SUITE_CASE(a_deployer_may_mark_only_a_silo_that_was_never_seen),
+           SUITE_CASE(scheduling_set_by_operators_survives_a_drain),
+           SUITE_CASE(only_the_first_registration_of_a_silo_may_stage_it),
            SUITE_CASE(only_the_current_incarnation_speaks_for_a_silo), SUITE_CASE(an_update_never_moves_a_status_back))

@@ -62,7 +62,7 @@ static void request_overrides_the_policy(void)
     EXPECT_EQUAL(request.selector, SELECTOR_MINIMUM);
 }
 
-static void policy_fills_what_the_request_leaves_open(void)
+static void policy_fills_the_fields_that_the_request_does_not_set(void)
 {
     struct semver wanted = given_version("1.0.0");
     struct placement_question request = {.version = &wanted};
@@ -72,7 +72,7 @@ static void policy_fills_what_the_request_leaves_open(void)
     EXPECT_EQUAL(request.selector, SELECTOR_CLOSEST);
 }
 
-static void range_of_the_request_beats_mode_and_range_of_the_policy(void)
+static void range_of_the_request_overrides_mode_and_range_of_the_policy(void)
 {
     struct range mine = given_range("^1");
     struct range theirs = given_range("^2");
@@ -121,7 +121,7 @@ static void range_with_another_mode_in_one_request_is_refused(void)
     EXPECT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_OK);
 }
 
-static void range_mode_with_a_range_nowhere_is_refused(void)
+static void range_mode_of_a_policy_is_refused_without_any_range(void)
 {
     struct semver wanted = given_version("1.0.0");
     struct placement_question request = {.version = &wanted};
@@ -173,7 +173,7 @@ static bool combine_no_older(struct placement_request request, struct placement_
     return asked.question.no_older;
 }
 
-static void no_older_of_the_request_rules_over_the_policys(void)
+static void no_older_of_the_request_overrides_the_policy(void)
 {
     const struct placement_rules rules[] = {{.has_no_older = true, .no_older = false},
                                             {.has_no_older = true, .no_older = true}};
@@ -184,14 +184,14 @@ static void no_older_of_the_request_rules_over_the_policys(void)
     }
 }
 
-SUITE_MAIN("rules/placement_combine", SUITE_CASE(no_older_of_the_request_rules_over_the_policys),
+SUITE_MAIN("rules/placement_combine", SUITE_CASE(no_older_of_the_request_overrides_the_policy),
            SUITE_CASE(range_mode_needs_a_range), SUITE_CASE(closest_needs_a_version), SUITE_CASE(ramp_is_refused),
            SUITE_CASE(values_outside_the_enums_are_refused), SUITE_CASE(request_overrides_the_policy),
-           SUITE_CASE(policy_fills_what_the_request_leaves_open),
-           SUITE_CASE(range_of_the_request_beats_mode_and_range_of_the_policy),
+           SUITE_CASE(policy_fills_the_fields_that_the_request_does_not_set),
+           SUITE_CASE(range_of_the_request_overrides_mode_and_range_of_the_policy),
            SUITE_CASE(range_of_the_policy_serves_only_the_mode_range),
            SUITE_CASE(mode_of_the_policy_does_not_touch_a_request_without_version),
            SUITE_CASE(range_with_another_mode_in_one_request_is_refused),
-           SUITE_CASE(range_mode_with_a_range_nowhere_is_refused),
+           SUITE_CASE(range_mode_of_a_policy_is_refused_without_any_range),
            SUITE_CASE(closest_of_the_policy_is_all_for_a_request_without_version),
            SUITE_CASE(ramp_of_0_percent_offers_its_prerelease_to_nobody))

@@ -16,7 +16,7 @@ static void versions_scene(struct scene *scene)
     }
 }
 
-static void strict_takes_equal_versions_only(void)
+static void strict_matches_equal_versions_only(void)
 {
     struct scene scene;
     versions_scene(&scene);
@@ -33,28 +33,28 @@ static void strict_is_the_default_for_a_version(void)
     EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_UNSPECIFIED), "1.2.3");
 }
 
-static void patch_takes_the_same_major_and_minor(void)
+static void patch_matches_the_same_major_and_minor(void)
 {
     struct scene scene;
     versions_scene(&scene);
     EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_PATCH), "1.2.3 1.2.4 1.2.0");
 }
 
-static void minor_takes_the_same_major(void)
+static void minor_matches_the_same_major(void)
 {
     struct scene scene;
     versions_scene(&scene);
     EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_MINOR), "1.2.3 1.2.4 1.3.0 1.2.0 1.0.0");
 }
 
-static void major_takes_everything(void)
+static void major_matches_every_version(void)
 {
     struct scene scene;
     versions_scene(&scene);
     EXPECT_TEXT(scene_find(&scene, "1.2.3", COMPATIBILITY_MODE_MAJOR), "1.2.3 1.2.4 1.3.0 2.0.0 1.2.0 1.0.0 0.9.0");
 }
 
-static void backward_takes_the_same_major_from_the_version_up(void)
+static void backward_matches_the_same_major_from_the_version_up(void)
 {
     struct scene scene;
     versions_scene(&scene);
@@ -72,7 +72,7 @@ static void zero_major_is_special_in_the_caret_only(void)
     EXPECT_TEXT(scene_find_range(&scene, "^0.1.0"), "a");
 }
 
-static void range_takes_what_it_contains(void)
+static void range_matches_the_versions_that_it_contains(void)
 {
     struct scene scene;
     versions_scene(&scene);
@@ -105,7 +105,7 @@ static void range_without_a_version_applies_in_any_mode(void)
     }
 }
 
-static void other_modes_do_not_look_at_a_range_beside_a_version(void)
+static void other_modes_ignore_a_range_beside_a_version(void)
 {
     struct scene scene;
     versions_scene(&scene);
@@ -265,7 +265,7 @@ static void no_older_rules_out_older_versions_beside_every_mode(void)
     EXPECT_TEXT(scene_ask(&scene, &question), "major newer equal older");
 }
 
-static void version_out_of_the_mode_is_dropped_for_that_before_its_prerelease(void)
+static void incompatible_prerelease_is_dropped_for_its_version(void)
 {
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "a", "2.0.0-a");
@@ -273,18 +273,17 @@ static void version_out_of_the_mode_is_dropped_for_that_before_its_prerelease(vo
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
 }
 
-SUITE_MAIN("rules/placement_match", SUITE_CASE(strict_takes_equal_versions_only),
-           SUITE_CASE(strict_is_the_default_for_a_version), SUITE_CASE(patch_takes_the_same_major_and_minor),
-           SUITE_CASE(minor_takes_the_same_major), SUITE_CASE(major_takes_everything),
-           SUITE_CASE(backward_takes_the_same_major_from_the_version_up),
-           SUITE_CASE(zero_major_is_special_in_the_caret_only), SUITE_CASE(range_takes_what_it_contains),
+SUITE_MAIN("rules/placement_match", SUITE_CASE(strict_matches_equal_versions_only),
+           SUITE_CASE(strict_is_the_default_for_a_version), SUITE_CASE(patch_matches_the_same_major_and_minor),
+           SUITE_CASE(minor_matches_the_same_major), SUITE_CASE(major_matches_every_version),
+           SUITE_CASE(backward_matches_the_same_major_from_the_version_up),
+           SUITE_CASE(zero_major_is_special_in_the_caret_only), SUITE_CASE(range_matches_the_versions_that_it_contains),
            SUITE_CASE(range_decides_even_for_an_equal_version), SUITE_CASE(range_without_a_version_applies_in_any_mode),
-           SUITE_CASE(other_modes_do_not_look_at_a_range_beside_a_version),
-           SUITE_CASE(without_a_version_no_mode_applies),
+           SUITE_CASE(other_modes_ignore_a_range_beside_a_version), SUITE_CASE(without_a_version_no_mode_applies),
            SUITE_CASE(fingerprints_must_match_under_strict_when_both_carry_one),
            SUITE_CASE(fingerprints_do_not_matter_in_other_modes),
            SUITE_CASE(equal_precedence_is_compatible_in_every_mode_but_range),
            SUITE_CASE(prereleases_are_offered_to_callers_that_name_one),
            SUITE_CASE(prerelease_that_a_ramp_names_is_offered_like_a_release),
            SUITE_CASE(no_older_rules_out_older_versions_beside_every_mode),
-           SUITE_CASE(version_out_of_the_mode_is_dropped_for_that_before_its_prerelease))
+           SUITE_CASE(incompatible_prerelease_is_dropped_for_its_version))

@@ -33,7 +33,7 @@ static struct placement_rules everything(enum proto_compatibility_mode mode, enu
     };
 }
 
-static void what_a_type_leaves_open_comes_from_the_clusters_default(void)
+static void keys_that_a_type_does_not_set_come_from_the_clusters_default(void)
 {
     const struct placement_rules general = everything(COMPATIBILITY_MODE_MAJOR, SELECTOR_LATEST, "^2", 5, "2.0.0-rc.1");
     struct placement_rules own = {.selector = SELECTOR_MINIMUM};
@@ -53,7 +53,7 @@ static void what_a_type_leaves_open_comes_from_the_clusters_default(void)
     EXPECT_SLICE(rules.range, "^2");
 }
 
-static void what_a_type_sets_stays(void)
+static void keys_that_a_type_sets_override_the_clusters_default(void)
 {
     const struct placement_rules general = everything(COMPATIBILITY_MODE_MAJOR, SELECTOR_LATEST, "^2", 5, "2.0.0-rc.1");
     const struct placement_rules own = everything(COMPATIBILITY_MODE_PATCH, SELECTOR_CLOSEST, "^3", 0, "3.0.0");
@@ -92,5 +92,6 @@ static void no_older_is_inherited_unless_it_is_set(void)
 
 SUITE_MAIN("rules/placement_rules", SUITE_CASE(no_older_is_inherited_unless_it_is_set),
            SUITE_CASE(without_any_policy_the_built_in_rules_hold),
-           SUITE_CASE(what_a_type_leaves_open_comes_from_the_clusters_default), SUITE_CASE(what_a_type_sets_stays),
+           SUITE_CASE(keys_that_a_type_does_not_set_come_from_the_clusters_default),
+           SUITE_CASE(keys_that_a_type_sets_override_the_clusters_default),
            SUITE_CASE(a_range_without_mode_asks_for_the_mode_range))

@@ -103,7 +103,7 @@ static void best_match_is_equal_then_least_above_then_greatest_below(void)
     EXPECT_TEXT(scene_find(&scene, "1.5.0", COMPATIBILITY_MODE_MAJOR), "equal above far-above below far-below");
 }
 
-static void ties_go_by_silo_id_in_byte_order(void)
+static void ties_are_broken_by_silo_id_in_byte_order(void)
 {
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "b", "1.0.0+1");
@@ -176,7 +176,7 @@ static void selectors_choose_among_compatible_silos(void)
     EXPECT_TEXT(scene_ask(&scene, &question), "old");
 }
 
-static void selected_version_is_one_of_a_silo_not_suspect_if_any(void)
+static void selectors_prefer_a_version_with_a_silo_that_is_not_suspect(void)
 {
     struct scene scene;
     selector_scene(&scene);
@@ -199,7 +199,7 @@ static void unhealthy_silos_still_choose_the_version(void)
     EXPECT_TEXT(scene_select(&scene, NULL, SELECTOR_LATEST), "new");
 }
 
-static void limit_keeps_the_best(void)
+static void limit_keeps_the_best_silos(void)
 {
     struct scene scene;
     selector_scene(&scene);
@@ -222,7 +222,7 @@ static enum proto_empty_reason why_empty(struct scene *scene, const char *versio
     return scene->empty;
 }
 
-static void no_silo_at_all_is_an_unknown_type(void)
+static void empty_reason_is_unknown_type_without_any_silo(void)
 {
     struct scene scene = {.count = 0};
     EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_UNKNOWN_TYPE);
@@ -230,7 +230,7 @@ static void no_silo_at_all_is_an_unknown_type(void)
     EXPECT_EQUAL(scene.empty, EMPTY_REASON_UNKNOWN_TYPE);
 }
 
-static void only_other_versions_is_no_compatible_version(void)
+static void empty_reason_is_no_compatible_version_if_silos_have_only_other_versions(void)
 {
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "a", "2.0.0");
@@ -240,7 +240,7 @@ static void only_other_versions_is_no_compatible_version(void)
     EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NO_COMPATIBLE_VERSION);
 }
 
-static void every_compatible_silo_draining_is_all_draining(void)
+static void empty_reason_is_all_draining_if_every_compatible_silo_drains(void)
 {
     struct scene scene = {.count = 0};
     (void)scene_add(&scene, "other", "2.0.0");
@@ -252,7 +252,7 @@ static void every_compatible_silo_draining_is_all_draining(void)
     EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DRAINING);
 }
 
-static void every_compatible_silo_staged_is_all_staged(void)
+static void empty_reason_is_all_staged_if_every_compatible_silo_is_staged(void)
 {
     struct scene scene = {.count = 0};
     scene_add(&scene, "a", "1.1.0")->scheduling = SCHEDULING_STAGED;
@@ -262,7 +262,7 @@ static void every_compatible_silo_staged_is_all_staged(void)
     EXPECT_EQUAL(scene.empty, EMPTY_REASON_ALL_STAGED);
 }
 
-static void every_compatible_silo_dead_is_all_dead(void)
+static void empty_reason_is_all_dead_if_every_compatible_silo_is_dead(void)
 {
     struct scene scene = {.count = 0};
     scene_add(&scene, "a", "1.1.0")->status = SILO_STATUS_DEAD;
@@ -270,7 +270,7 @@ static void every_compatible_silo_dead_is_all_dead(void)
     EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_ALL_DEAD);
 }
 
-static void every_silo_dead_is_all_dead_whatever_their_versions(void)
+static void empty_reason_is_all_dead_if_every_silo_of_any_version_is_dead(void)
 {
     struct scene scene = {.count = 0};
     scene_add(&scene, "a", "2.0.0")->status = SILO_STATUS_DEAD;
@@ -282,7 +282,7 @@ static void every_silo_dead_is_all_dead_whatever_their_versions(void)
     EXPECT_EQUAL(why_empty(&scene, "1.0.0"), EMPTY_REASON_NO_COMPATIBLE_VERSION);
 }
 
-static void a_mixture_is_none_eligible(void)
+static void empty_reason_is_none_eligible_in_all_other_cases(void)
 {
     struct scene scene = {.count = 0};
     scene_add(&scene, "a", "1.1.0")->scheduling = SCHEDULING_STAGED;
@@ -300,14 +300,17 @@ SUITE_MAIN("rules/placement", SUITE_CASE(active_and_schedulable_is_eligible),
            SUITE_CASE(staged_silo_still_has_to_be_compatible), SUITE_CASE(unhealthy_silos_come_last),
            SUITE_CASE(suspect_silos_are_offered_only_if_no_other_can_serve),
            SUITE_CASE(best_match_is_equal_then_least_above_then_greatest_below),
-           SUITE_CASE(ties_go_by_silo_id_in_byte_order), SUITE_CASE(all_keeps_every_version),
+           SUITE_CASE(ties_are_broken_by_silo_id_in_byte_order), SUITE_CASE(all_keeps_every_version),
            SUITE_CASE(latest_keeps_only_the_newest_version),
 
            SUITE_CASE(minimum_keeps_only_the_oldest_version), SUITE_CASE(closest_keeps_only_the_best_match),
            SUITE_CASE(selectors_choose_among_compatible_silos),
-           SUITE_CASE(selected_version_is_one_of_a_silo_not_suspect_if_any),
-           SUITE_CASE(unhealthy_silos_still_choose_the_version), SUITE_CASE(limit_keeps_the_best),
-           SUITE_CASE(no_silo_at_all_is_an_unknown_type), SUITE_CASE(only_other_versions_is_no_compatible_version),
-           SUITE_CASE(every_compatible_silo_draining_is_all_draining),
-           SUITE_CASE(every_compatible_silo_staged_is_all_staged), SUITE_CASE(every_compatible_silo_dead_is_all_dead),
-           SUITE_CASE(every_silo_dead_is_all_dead_whatever_their_versions), SUITE_CASE(a_mixture_is_none_eligible))
+           SUITE_CASE(selectors_prefer_a_version_with_a_silo_that_is_not_suspect),
+           SUITE_CASE(unhealthy_silos_still_choose_the_version), SUITE_CASE(limit_keeps_the_best_silos),
+           SUITE_CASE(empty_reason_is_unknown_type_without_any_silo),
+           SUITE_CASE(empty_reason_is_no_compatible_version_if_silos_have_only_other_versions),
+           SUITE_CASE(empty_reason_is_all_draining_if_every_compatible_silo_drains),
+           SUITE_CASE(empty_reason_is_all_staged_if_every_compatible_silo_is_staged),
+           SUITE_CASE(empty_reason_is_all_dead_if_every_compatible_silo_is_dead),
+           SUITE_CASE(empty_reason_is_all_dead_if_every_silo_of_any_version_is_dead),
+           SUITE_CASE(empty_reason_is_none_eligible_in_all_other_cases))

@@ -52,7 +52,7 @@ static void expect_refused(const char *text, const char *rule)
     EXPECT_TEXT(why, rule);
 }
 
-static void operators_bound_with_and_without_blanks(void)
+static void operators_are_parsed_with_and_without_blanks(void)
 {
     static const struct row rows[] = {
         {"1.2.3", "1.2.3 1.2.3+b", "1.2.2 1.2.4 1.2.3-a"},
@@ -99,7 +99,7 @@ static void missing_parts_and_x_are_wildcards(void)
     EXPECT_ROWS(rows);
 }
 
-static void operators_with_wildcards_take_or_leave_the_whole_block(void)
+static void operators_with_wildcards_include_or_exclude_all_matching_versions(void)
 {
     static const struct row rows[] = {
         {">1", "2.0.0", "1.9.9"},           {">1.2", "1.3.0", "1.2.9"},  {">=1.2", "1.2.0", "1.1.9"},
@@ -248,7 +248,7 @@ static void comparators_without_a_fourth_number_see_versions_with_one(void)
     EXPECT_ROWS(rows);
 }
 
-static void anything_else_is_refused_with_its_rule(void)
+static void invalid_range_is_refused_with_the_broken_rule(void)
 {
     const char *shape = "a comparator must be an optional operator and a version, * or x";
     expect_refused("blah", shape);
@@ -288,7 +288,7 @@ static void anything_else_is_refused_with_its_rule(void)
     expect_refused(">1.4294967295", "a range's upper bound must not exceed 4294967295");
 }
 
-static void limits_hold_exactly(void)
+static void limits_of_length_and_comparators_hold_exactly(void)
 {
     char text[RANGE_TEXT_MAX + 2];
     struct range range;
@@ -320,13 +320,14 @@ static void covers_tells_out_of_bounds_from_unnamed_prerelease(void)
     CU_ASSERT_FALSE(range_covers(&range, &outside));
 }
 
-SUITE_MAIN("rules/range", SUITE_CASE(operators_bound_with_and_without_blanks),
+SUITE_MAIN("rules/range", SUITE_CASE(operators_are_parsed_with_and_without_blanks),
            SUITE_CASE(missing_parts_and_x_are_wildcards),
-           SUITE_CASE(operators_with_wildcards_take_or_leave_the_whole_block), SUITE_CASE(tilde_keeps_the_minor),
-           SUITE_CASE(caret_keeps_the_first_part_that_is_not_zero), SUITE_CASE(hyphen_includes_both_ends),
-           SUITE_CASE(alternatives_are_joined_by_two_bars),
+           SUITE_CASE(operators_with_wildcards_include_or_exclude_all_matching_versions),
+           SUITE_CASE(tilde_keeps_the_minor), SUITE_CASE(caret_keeps_the_first_part_that_is_not_zero),
+           SUITE_CASE(hyphen_includes_both_ends), SUITE_CASE(alternatives_are_joined_by_two_bars),
            SUITE_CASE(prerelease_needs_a_comparator_that_names_its_numbers),
            SUITE_CASE(fourth_number_is_allowed_after_an_operator_only),
            SUITE_CASE(comparators_without_a_fourth_number_see_versions_with_one),
-           SUITE_CASE(anything_else_is_refused_with_its_rule), SUITE_CASE(limits_hold_exactly),
+           SUITE_CASE(invalid_range_is_refused_with_the_broken_rule),
+           SUITE_CASE(limits_of_length_and_comparators_hold_exactly),
            SUITE_CASE(covers_tells_out_of_bounds_from_unnamed_prerelease))

@@ -121,7 +121,7 @@ static void each_slot_of_a_rollout_has_silos_of_its_version_however_many_there_a
     free(routes);
 }
 
-static void a_slot_with_a_home_has_its_living_holder_or_none(void)
+static void a_slot_with_a_home_is_routed_only_to_its_living_holder(void)
 {
     static struct route_home homes[ROLLOUT_SLOTS] = {{0, true}, {1, false}, {2, false}};
     given_silos();
@@ -178,4 +178,4 @@ SUITE_MAIN("rules/routes", SUITE_CASE(the_pick_of_a_slot_is_its_route), SUITE_CA
            SUITE_CASE(the_order_of_the_candidates_does_not_matter),
            SUITE_CASE(an_unhealthy_silo_is_last_in_every_route),
            SUITE_CASE(each_slot_of_a_rollout_has_silos_of_its_version_however_many_there_are),
-           SUITE_CASE(a_slot_with_a_home_has_its_living_holder_or_none))
+           SUITE_CASE(a_slot_with_a_home_is_routed_only_to_its_living_holder))

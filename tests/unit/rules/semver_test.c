@@ -62,7 +62,7 @@ static void prerelease_is_kept_and_build_is_dropped(void)
     EXPECT_SLICE(given_version("1.0.0-0a.00a").prerelease, "0a.00a");
 }
 
-static void anything_else_is_refused_with_its_rule(void)
+static void invalid_version_is_refused_with_the_broken_rule(void)
 {
     expect_refused("", "a version must not be empty");
 
@@ -119,7 +119,7 @@ static void versions_as_people_type_them_are_equal_to_the_plain_ones(void)
     EXPECT_EQUAL(compare("1.0.0-rc.010", "1.0.0-rc.9"), 1);
 }
 
-static void blanks_around_a_version_do_not_count(void)
+static void blanks_around_a_version_are_ignored(void)
 {
     EXPECT_EQUAL(compare("1.2.3\r\n", "1.2.3"), 0);
     expect_texts(" 1.2.3\r\n", "", "1.2.3", "");
@@ -145,7 +145,7 @@ static void nul_inside_is_refused(void)
     EXPECT_EQUAL(semver_parse(&version, qvt_slice_make(NULL, 0), &why), QVT_INVALID_ARGUMENT);
 }
 
-static void longer_than_128_bytes_is_refused(void)
+static void version_longer_than_128_bytes_is_refused(void)
 {
     char text[130];
     struct semver version;
@@ -209,7 +209,7 @@ static void fourth_part_orders_after_the_third(void)
     EXPECT_EQUAL(compare("1", "1.0.0.0"), 0);
 }
 
-static void build_metadata_never_orders(void)
+static void build_metadata_does_not_affect_the_order(void)
 {
     EXPECT_EQUAL(compare("1.0.0+a", "1.0.0+b"), 0);
     EXPECT_EQUAL(compare("1.0.0-x+a", "1.0.0-x"), 0);
@@ -265,10 +265,11 @@ static void order_is_total_over_random_versions(void)
 }
 
 SUITE_MAIN("rules/semver", SUITE_CASE(one_to_four_parts_are_read_and_missing_ones_are_zero),
-           SUITE_CASE(prerelease_is_kept_and_build_is_dropped), SUITE_CASE(anything_else_is_refused_with_its_rule),
+           SUITE_CASE(prerelease_is_kept_and_build_is_dropped),
+           SUITE_CASE(invalid_version_is_refused_with_the_broken_rule),
            SUITE_CASE(versions_as_people_type_them_are_equal_to_the_plain_ones),
-           SUITE_CASE(blanks_around_a_version_do_not_count), SUITE_CASE(typed_text_of_the_same_version_is_kept),
-           SUITE_CASE(nul_inside_is_refused), SUITE_CASE(longer_than_128_bytes_is_refused),
+           SUITE_CASE(blanks_around_a_version_are_ignored), SUITE_CASE(typed_text_of_the_same_version_is_kept),
+           SUITE_CASE(nul_inside_is_refused), SUITE_CASE(version_longer_than_128_bytes_is_refused),
            SUITE_CASE(order_is_semver_precedence), SUITE_CASE(fourth_part_orders_after_the_third),
-           SUITE_CASE(build_metadata_never_orders), SUITE_CASE(same_numbers_ignore_the_prerelease),
+           SUITE_CASE(build_metadata_does_not_affect_the_order), SUITE_CASE(same_numbers_ignore_the_prerelease),
            SUITE_CASE(order_is_total_over_random_versions))

@@ -25,7 +25,7 @@ static void name_or_prefix_matches_and_nothing_else(void)
     CU_ASSERT(!watch_names_nothing(names));
 }
 
-static void silo_is_deleted_for_a_watch_that_it_no_longer_concerns(void)
+static void silo_is_reported_as_deleted_when_it_stops_matching_a_watch(void)
 {
     qvt_slice types[] = {TEXT("Order")}, silos[] = {TEXT("a")};
     const struct watch_names all[WATCH_NAME_KINDS] = {{NULL, 0}}, names[WATCH_NAME_KINDS] = {{types, 1}, {silos, 1}};
@@ -103,6 +103,6 @@ static void message_names_its_field_once(void)
 }
 
 SUITE_MAIN("rules/watch_names", SUITE_CASE(name_or_prefix_matches_and_nothing_else),
-           SUITE_CASE(silo_is_deleted_for_a_watch_that_it_no_longer_concerns),
+           SUITE_CASE(silo_is_reported_as_deleted_when_it_stops_matching_a_watch),
            SUITE_CASE(bad_name_is_refused_with_its_list), SUITE_CASE(more_names_than_4096_are_refused),
            SUITE_CASE(only_silos_with_types_show_capabilities), SUITE_CASE(message_names_its_field_once))

@@ -164,7 +164,7 @@ static void actor_used_since_it_was_seen_idle_stays(void)
     qvt_activity_free(activity);
 }
 
-static void off_is_nothing(void)
+static void functions_do_nothing_if_activity_is_off(void)
 {
     qvt_actor *actor = actor_of(NULL, "Order", "1");
     qvt_activity_totals totals;
@@ -186,7 +186,7 @@ static void off_is_nothing(void)
     qvt_activity_free(NULL);
 }
 
-static void full_mailbox_holds_its_senders_back(void)
+static void full_mailbox_refuses_further_messages(void)
 {
     int messages[5];
     void *taken;
@@ -333,7 +333,7 @@ static void run_storm(unsigned actors, unsigned events)
     qvt_activity_free(storm.activity);
 }
 
-static void storm_leaves_every_counter_at_0(void)
+static void many_concurrent_events_leave_every_counter_at_0(void)
 {
     bool is_large = getenv("QVT_STORM") != NULL;
     run_storm(is_large ? 100000 : ACTORS, is_large ? 100000 : EVENTS / 10);
@@ -343,6 +343,6 @@ SUITE_MAIN("client/activity", SUITE_CASE(score_is_the_formula), SUITE_CASE(count
            SUITE_CASE(same_type_and_id_is_the_same_actor), SUITE_CASE(actors_move_by_score_queue_and_calls_ascending),
            SUITE_CASE(clean_up_forgets_only_who_is_idle_and_released),
            SUITE_CASE(child_of_a_fork_cleans_though_its_parent_was_cleaning),
-           SUITE_CASE(actor_used_since_it_was_seen_idle_stays), SUITE_CASE(off_is_nothing),
-           SUITE_CASE(full_mailbox_holds_its_senders_back), SUITE_CASE(each_senders_messages_come_once_and_in_order),
-           SUITE_CASE(storm_leaves_every_counter_at_0))
+           SUITE_CASE(actor_used_since_it_was_seen_idle_stays), SUITE_CASE(functions_do_nothing_if_activity_is_off),
+           SUITE_CASE(full_mailbox_refuses_further_messages), SUITE_CASE(each_senders_messages_come_once_and_in_order),
+           SUITE_CASE(many_concurrent_events_leave_every_counter_at_0))

@@ -76,7 +76,7 @@ static void writes_end_in_the_order_in_which_they_were_called(void)
     qvt_client_free(client);
 }
 
-static void questions_give_their_result_to_the_callback(void)
+static void reads_give_their_result_to_the_callback(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_client *client = start();
@@ -208,7 +208,7 @@ static void thousands_of_queued_writes_may_fail_at_once(void)
     qvt_client_free(client);
 }
 
-static void what_cannot_begin_never_calls_back(void)
+static void call_that_cannot_start_never_calls_back(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_silo_options silo = a_silo();
@@ -280,7 +280,7 @@ static void begin_after_the_end(void *data, qvt_find_result *result, const qvt_e
     note(error);
 }
 
-static void freeing_cancels_what_is_under_way_and_begins_nothing_new(void)
+static void freeing_cancels_pending_calls_and_starts_no_new_ones(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     at_hand = start();
@@ -368,11 +368,11 @@ static void callback_may_free_its_client(void)
 }
 
 SUITE_MAIN("client/async", SUITE_CASE(writes_end_in_the_order_in_which_they_were_called),
-           SUITE_CASE(questions_give_their_result_to_the_callback), SUITE_CASE(deadline_of_a_call_ends_it),
+           SUITE_CASE(reads_give_their_result_to_the_callback), SUITE_CASE(deadline_of_a_call_ends_it),
            SUITE_CASE(deadline_of_a_call_counts_from_the_call),
            SUITE_CASE(deadline_of_a_write_ends_it_while_an_earlier_one_is_under_way),
-           SUITE_CASE(thousands_of_queued_writes_may_fail_at_once), SUITE_CASE(what_cannot_begin_never_calls_back),
+           SUITE_CASE(thousands_of_queued_writes_may_fail_at_once), SUITE_CASE(call_that_cannot_start_never_calls_back),
            SUITE_CASE(callback_may_begin_the_next_call), SUITE_CASE(callback_that_would_block_is_refused),
-           SUITE_CASE(freeing_cancels_what_is_under_way_and_begins_nothing_new),
+           SUITE_CASE(freeing_cancels_pending_calls_and_starts_no_new_ones),
            SUITE_CASE(freeing_cancels_writes_that_wait_and_still_unregisters),
            SUITE_CASE(freeing_gives_up_a_registration_without_answer), SUITE_CASE(callback_may_free_its_client))

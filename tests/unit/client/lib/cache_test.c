@@ -199,7 +199,7 @@ static size_t count_prepared(qvt_client *client, const qvt_find_request *request
     }
 }
 
-static void other_text_at_the_same_address_is_another_question(void)
+static void changed_text_in_the_same_buffer_is_another_request(void)
 {
     char text[16];
     qvt_client *client = connect_to(serve_changes, 5);
@@ -283,7 +283,7 @@ static void find_begun_after_an_acknowledgement_uses_no_older_state(void)
     qvt_client_free(client);
 }
 
-static void linearizable_finds_and_positions_not_reached_are_the_trackers(void)
+static void linearizable_finds_and_finds_ahead_of_the_snapshot_ask_the_tracker(void)
 {
     qvt_client *client = connect_to(serve_changes, 5);
     await_local(client, "Order");
@@ -311,7 +311,7 @@ static void linearizable_finds_and_positions_not_reached_are_the_trackers(void)
     qvt_client_free(client);
 }
 
-static void refused_finds_are_refused_here(void)
+static void invalid_finds_are_refused_without_asking_the_tracker(void)
 {
     qvt_error error;
     qvt_find_result *result;
@@ -466,7 +466,7 @@ static void demand_has_explained_finds_too(void)
 }
 
 /* The tracker ends a watch that reports such a caller. */
-static void caller_that_is_not_utf8_is_the_trackers_to_refuse(void)
+static void find_whose_caller_is_not_utf8_asks_the_tracker(void)
 {
     qvt_client *client = connect_to(serve_changes, 5);
     qvt_find_request request = ask_for("Order");
@@ -496,7 +496,7 @@ static void serve_and_break(struct fake_call *call)
     }
 }
 
-static void answers_go_on_with_their_age_when_the_tracker_is_gone(void)
+static void cached_answers_have_an_age_while_the_tracker_is_unreachable(void)
 {
     char version[32];
     qvt_answer answer = {.is_aged = false};
@@ -694,7 +694,7 @@ static void *find_until_it_is_over(void *data)
     return NULL;
 }
 
-static void finds_go_on_while_the_snapshot_goes_away(void)
+static void concurrent_finds_go_on_while_the_snapshot_is_dropped(void)
 {
     for (unsigned i = 0; i < REFUSALS; i++) {
         pthread_t threads[2];
@@ -797,7 +797,7 @@ static void *read_on(void *data)
     return NULL;
 }
 
-static void readers_see_each_state_whole_while_changes_storm(void)
+static void readers_see_consistent_snapshots_during_many_changes(void)
 {
     pthread_t threads[READERS];
     qvt_client *client = connect_to(serve_changes, STORM_CHANGES);
@@ -819,7 +819,7 @@ static void readers_see_each_state_whole_while_changes_storm(void)
 }
 
 /* The leak checker looks at what they leave behind. */
-static void a_thousand_lives_leave_nothing_behind(void)
+static void a_thousand_clients_leak_no_memory(void)
 {
     for (unsigned i = 0; i < LIVES; i++) {
         char version[32];
@@ -863,24 +863,25 @@ static void forked_child_is_refused(void)
 }
 
 SUITE_MAIN("client/lib/cache", SUITE_CASE(first_find_of_a_type_asks_the_tracker_and_later_ones_do_not),
-           SUITE_CASE(other_text_at_the_same_address_is_another_question),
+           SUITE_CASE(changed_text_in_the_same_buffer_is_another_request),
            SUITE_CASE(request_of_the_first_size_is_read_only_to_its_end),
            SUITE_CASE(another_type_is_watched_beside_the_first),
            SUITE_CASE(types_of_the_options_are_watched_from_the_start),
            SUITE_CASE(find_begun_after_an_acknowledgement_uses_no_older_state),
-           SUITE_CASE(linearizable_finds_and_positions_not_reached_are_the_trackers),
-           SUITE_CASE(refused_finds_are_refused_here), SUITE_CASE(snapshot_comes_when_the_caller_is_admitted),
+           SUITE_CASE(linearizable_finds_and_finds_ahead_of_the_snapshot_ask_the_tracker),
+           SUITE_CASE(invalid_finds_are_refused_without_asking_the_tracker),
+           SUITE_CASE(snapshot_comes_when_the_caller_is_admitted),
            SUITE_CASE(capabilities_of_a_silo_that_is_watched_come_from_the_snapshot),
            SUITE_CASE(results_outlive_snapshots_and_client), SUITE_CASE(demand_is_reported_on_the_watch),
            SUITE_CASE(demand_says_what_was_asked_and_by_whom), SUITE_CASE(demand_has_explained_finds_too),
-           SUITE_CASE(silo_that_finds_watches_itself_too),
-           SUITE_CASE(caller_that_is_not_utf8_is_the_trackers_to_refuse),
-           SUITE_CASE(answers_go_on_with_their_age_when_the_tracker_is_gone),
+           SUITE_CASE(silo_that_finds_watches_itself_too), SUITE_CASE(find_whose_caller_is_not_utf8_asks_the_tracker),
+           SUITE_CASE(cached_answers_have_an_age_while_the_tracker_is_unreachable),
            SUITE_CASE(another_store_with_all_silos_is_shown_at_once),
            SUITE_CASE(lost_silos_stay_for_one_ttl_and_changes_act_at_once),
-           SUITE_CASE(tracker_without_watch_is_asked_each_time), SUITE_CASE(finds_go_on_while_the_snapshot_goes_away),
+           SUITE_CASE(tracker_without_watch_is_asked_each_time),
+           SUITE_CASE(concurrent_finds_go_on_while_the_snapshot_is_dropped),
            SUITE_CASE(first_pick_waits_for_the_snapshot_if_the_tracker_is_too_old),
            SUITE_CASE(pick_never_gives_the_plain_answer_of_an_old_tracker),
            SUITE_CASE(callbacks_get_local_answers_and_may_find),
-           SUITE_CASE(readers_see_each_state_whole_while_changes_storm),
-           SUITE_CASE(a_thousand_lives_leave_nothing_behind), SUITE_CASE(forked_child_is_refused))
+           SUITE_CASE(readers_see_consistent_snapshots_during_many_changes),
+           SUITE_CASE(a_thousand_clients_leak_no_memory), SUITE_CASE(forked_child_is_refused))

@@ -185,7 +185,7 @@ static void types_that_the_silo_does_not_serve_are_not_reported(void)
     end();
 }
 
-static void names_without_end_do_not_fill_the_memory(void)
+static void type_names_over_the_limit_share_one_counter(void)
 {
     begin();
     char name[16];
@@ -413,6 +413,6 @@ SUITE_MAIN("client/call_counts", SUITE_CASE(each_report_has_the_calls_since_the_
            SUITE_CASE(actors_that_the_library_does_not_know_are_left_out),
            SUITE_CASE(call_is_in_the_first_bucket_above_its_latency),
            SUITE_CASE(types_that_the_silo_does_not_serve_are_not_reported),
-           SUITE_CASE(names_without_end_do_not_fill_the_memory),
+           SUITE_CASE(type_names_over_the_limit_share_one_counter),
            SUITE_CASE(each_call_is_reported_once_while_threads_count),
            SUITE_CASE(mailbox_counts_the_messages_that_are_handled))

@@ -42,7 +42,7 @@ static void registration_sends_silo_and_versions_and_keeps_what_was_granted(void
     qvt_client_free(client);
 }
 
-static void heartbeats_come_by_themselves(void)
+static void heartbeats_are_sent_automatically(void)
 {
     qvt_client *client = start_registered();
     pthread_mutex_lock(&tracker.lock);
@@ -87,7 +87,7 @@ static void lost_silo_keeps_trying_while_registration_fails(void)
     qvt_client_free(client);
 }
 
-static void passing_faults_of_heartbeats_keep_the_silo_registered(void)
+static void transient_heartbeat_errors_keep_the_silo_registered(void)
 {
     qvt_client *client = start_registered();
     pthread_mutex_lock(&tracker.lock);
@@ -101,7 +101,7 @@ static void passing_faults_of_heartbeats_keep_the_silo_registered(void)
     qvt_client_free(client);
 }
 
-static void silent_endpoint_is_left(void)
+static void client_fails_over_from_an_endpoint_that_answers_no_heartbeat(void)
 {
     unsigned before = fake_rpc_left_endpoints();
     qvt_client *client = start_registered();
@@ -126,7 +126,7 @@ static void superseded_silo_stops(void)
     EXPECT_EQUAL(tracker.registers, 1);
 }
 
-static void free_unregisters(void)
+static void freeing_the_client_unregisters_its_silo(void)
 {
     qvt_client *client = start_registered();
     qvt_client_free(client);
@@ -162,7 +162,7 @@ static void local_version_needs_no_network(void)
     qvt_client_free(client);
 }
 
-static void new_versions_replace_the_old_also_when_registered_anew(void)
+static void new_versions_replace_the_old_ones_also_in_a_later_registration(void)
 {
     static const qvt_actor_version later = {.actor_type = "Order", .version = "3.0.0"};
     char version[QVT_VERSION_MAX + 1];
@@ -257,7 +257,7 @@ static void empty_find_is_ok_and_has_a_reason(void)
     qvt_client_free(client);
 }
 
-static void capabilities_of_one_silo_are_sorted_and_whole(void)
+static void capabilities_of_one_silo_are_sorted_and_complete(void)
 {
     qvt_capabilities *capabilities = NULL;
     qvt_client *client = start_registered();
@@ -306,7 +306,7 @@ static void list_of_capabilities_joins_all_pages(void)
     qvt_client_free(client);
 }
 
-static void refusal_reaches_the_caller_and_the_client(void)
+static void refusal_is_returned_and_kept_as_the_last_error(void)
 {
     qvt_error error, last;
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
@@ -325,7 +325,7 @@ static void refusal_reaches_the_caller_and_the_client(void)
     qvt_client_free(client);
 }
 
-static void call_options_set_deadline_and_waiting(void)
+static void call_options_set_the_timeout_and_fail_fast(void)
 {
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
@@ -360,7 +360,7 @@ static void know_two_endpoints(qvt_client_options *options)
     options->endpoint_count = 2;
 }
 
-static void endpoint_that_leaves_a_patient_call_without_answer_is_left(void)
+static void client_fails_over_after_a_long_timeout_but_not_after_a_short_one(void)
 {
     unsigned before = fake_rpc_left_endpoints();
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
@@ -403,7 +403,7 @@ static qvt_status find_failing(unsigned failing, const char *reason, void (*adju
     return status;
 }
 
-static void question_whose_connection_breaks_is_asked_again(void)
+static void find_whose_connection_breaks_is_retried(void)
 {
     unsigned asked;
     EXPECT_EQUAL(find_failing(2, NULL, NULL, false, &asked), QVT_OK);
@@ -414,7 +414,7 @@ static void question_whose_connection_breaks_is_asked_again(void)
     EXPECT_EQUAL(asked, 1);
 }
 
-static void tracker_that_comes_or_goes_is_left_for_another(void)
+static void client_fails_over_from_a_tracker_that_starts_stops_or_is_behind(void)
 {
     unsigned asked, before = fake_rpc_left_endpoints();
     EXPECT_EQUAL(find_failing(1, "WARMING_UP", know_two_endpoints, false, &asked), QVT_OK);
@@ -429,7 +429,7 @@ static void tracker_that_comes_or_goes_is_left_for_another(void)
     EXPECT_EQUAL(fake_rpc_left_endpoints(), before + 3);
 }
 
-static void tracker_is_left_after_a_find_only_if_the_answer_has_an_age(void)
+static void client_fails_over_after_a_find_only_if_the_answer_has_an_age(void)
 {
     const unsigned before = fake_rpc_left_endpoints();
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
@@ -448,7 +448,7 @@ static void tracker_is_left_after_a_find_only_if_the_answer_has_an_age(void)
     qvt_client_free(client);
 }
 
-static void write_goes_to_the_other_trackers_within_its_time(void)
+static void write_is_retried_on_other_trackers_within_its_timeout(void)
 {
     const unsigned before = fake_rpc_left_endpoints();
     qvt_silo_options silo = a_silo();
@@ -471,7 +471,7 @@ static void write_goes_to_the_other_trackers_within_its_time(void)
     qvt_client_free(client);
 }
 
-static void slow_answer_is_taken_although_the_call_was_repeated(void)
+static void slow_answer_is_accepted_although_the_call_was_retried(void)
 {
     qvt_silo_options silo = a_silo();
     qvt_client *client = tracker_connect(NULL);
@@ -487,7 +487,7 @@ static void keep_status(void *data, qvt_find_result *result, const qvt_error *er
     qvt_find_result_free(result);
 }
 
-static void free_cancels_what_is_under_way(void)
+static void free_cancels_pending_calls(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
@@ -599,23 +599,25 @@ static void bad_options_are_refused_with_the_field(void)
 }
 
 SUITE_MAIN("client", SUITE_CASE(registration_sends_silo_and_versions_and_keeps_what_was_granted),
-           SUITE_CASE(heartbeats_come_by_themselves),
+           SUITE_CASE(heartbeats_are_sent_automatically),
            SUITE_CASE(lost_silo_is_registered_anew_with_the_incarnation_it_held),
            SUITE_CASE(lost_silo_keeps_trying_while_registration_fails),
-           SUITE_CASE(passing_faults_of_heartbeats_keep_the_silo_registered), SUITE_CASE(silent_endpoint_is_left),
-           SUITE_CASE(superseded_silo_stops), SUITE_CASE(free_unregisters),
+           SUITE_CASE(transient_heartbeat_errors_keep_the_silo_registered),
+           SUITE_CASE(client_fails_over_from_an_endpoint_that_answers_no_heartbeat), SUITE_CASE(superseded_silo_stops),
+           SUITE_CASE(freeing_the_client_unregisters_its_silo),
            SUITE_CASE(unregistering_ends_heartbeats_and_local_versions), SUITE_CASE(local_version_needs_no_network),
-           SUITE_CASE(new_versions_replace_the_old_also_when_registered_anew),
+           SUITE_CASE(new_versions_replace_the_old_ones_also_in_a_later_registration),
            SUITE_CASE(refused_versions_change_nothing), SUITE_CASE(versions_without_a_silo_are_refused),
            SUITE_CASE(second_silo_on_one_client_is_refused), SUITE_CASE(find_shows_every_member_of_the_answer),
-           SUITE_CASE(empty_find_is_ok_and_has_a_reason), SUITE_CASE(capabilities_of_one_silo_are_sorted_and_whole),
+           SUITE_CASE(empty_find_is_ok_and_has_a_reason), SUITE_CASE(capabilities_of_one_silo_are_sorted_and_complete),
            SUITE_CASE(answer_without_the_silo_is_an_error), SUITE_CASE(list_of_capabilities_joins_all_pages),
-           SUITE_CASE(refusal_reaches_the_caller_and_the_client), SUITE_CASE(call_options_set_deadline_and_waiting),
-           SUITE_CASE(endpoint_that_leaves_a_patient_call_without_answer_is_left),
-           SUITE_CASE(question_whose_connection_breaks_is_asked_again),
-           SUITE_CASE(slow_answer_is_taken_although_the_call_was_repeated),
-           SUITE_CASE(write_goes_to_the_other_trackers_within_its_time),
-           SUITE_CASE(tracker_that_comes_or_goes_is_left_for_another),
-           SUITE_CASE(tracker_is_left_after_a_find_only_if_the_answer_has_an_age),
-           SUITE_CASE(free_cancels_what_is_under_way), SUITE_CASE(threads_share_a_client),
+           SUITE_CASE(refusal_is_returned_and_kept_as_the_last_error),
+           SUITE_CASE(call_options_set_the_timeout_and_fail_fast),
+           SUITE_CASE(client_fails_over_after_a_long_timeout_but_not_after_a_short_one),
+           SUITE_CASE(find_whose_connection_breaks_is_retried),
+           SUITE_CASE(slow_answer_is_accepted_although_the_call_was_retried),
+           SUITE_CASE(write_is_retried_on_other_trackers_within_its_timeout),
+           SUITE_CASE(client_fails_over_from_a_tracker_that_starts_stops_or_is_behind),
+           SUITE_CASE(client_fails_over_after_a_find_only_if_the_answer_has_an_age),
+           SUITE_CASE(free_cancels_pending_calls), SUITE_CASE(threads_share_a_client),
            SUITE_CASE(callbacks_that_call_the_library_are_refused), SUITE_CASE(bad_options_are_refused_with_the_field))

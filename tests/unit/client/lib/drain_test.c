@@ -127,7 +127,7 @@ static void await_text(const char *text, const char *expected)
     pthread_mutex_unlock(&tracker.lock);
 }
 
-static void drained_silo_empties_itself_and_stays(void)
+static void drained_silo_empties_itself_and_stays_registered(void)
 {
     struct scene scene;
     begin(&scene, false);
@@ -155,7 +155,7 @@ static void drained_silo_empties_itself_and_stays(void)
     EXPECT_EQUAL(tracker.unregisters, 1);
 }
 
-static void cancelled_drain_lets_the_silo_work_again(void)
+static void cancelled_drain_makes_the_silo_active_again(void)
 {
     struct scene scene;
     begin(&scene, true);
@@ -183,7 +183,7 @@ static void cancelled_drain_lets_the_silo_work_again(void)
     EXPECT_TEXT(order, "0 1 0 1 2 0 1 2 ");
 }
 
-static void silo_that_is_stopped_while_it_drains_leaves(void)
+static void silo_that_is_stopped_while_it_drains_saves_its_actors_and_unregisters(void)
 {
     struct scene scene;
     qvt_silo_report report;
@@ -203,7 +203,7 @@ static void silo_that_is_stopped_while_it_drains_leaves(void)
     end(&scene);
 }
 
-static void silo_that_is_stopped_while_it_returns_saves_the_rest(void)
+static void silo_that_is_stopped_after_a_cancelled_drain_saves_the_remaining_actors(void)
 {
     struct scene scene;
     qvt_silo_report report;
@@ -226,7 +226,7 @@ static void silo_that_is_stopped_while_it_returns_saves_the_rest(void)
     end(&scene);
 }
 
-SUITE_MAIN("client/drain", SUITE_CASE(drained_silo_empties_itself_and_stays),
-           SUITE_CASE(cancelled_drain_lets_the_silo_work_again),
-           SUITE_CASE(silo_that_is_stopped_while_it_drains_leaves),
-           SUITE_CASE(silo_that_is_stopped_while_it_returns_saves_the_rest))
+SUITE_MAIN("client/drain", SUITE_CASE(drained_silo_empties_itself_and_stays_registered),
+           SUITE_CASE(cancelled_drain_makes_the_silo_active_again),
+           SUITE_CASE(silo_that_is_stopped_while_it_drains_saves_its_actors_and_unregisters),
+           SUITE_CASE(silo_that_is_stopped_after_a_cancelled_drain_saves_the_remaining_actors))

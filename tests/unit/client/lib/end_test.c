@@ -106,7 +106,7 @@ static void *live_and_end(void *data)
     return (void *)failures;
 }
 
-static void clients_end_beside_each_other(void)
+static void clients_are_freed_concurrently(void)
 {
     pthread_t threads[THREADS];
     common = (qvt_client_options)QVT_CLIENT_OPTIONS_INIT;
@@ -124,4 +124,4 @@ static void clients_end_beside_each_other(void)
 }
 
 SUITE_MAIN("client/end", SUITE_CASE(free_ends_the_calls_that_other_threads_wait_for),
-           SUITE_CASE(clients_end_beside_each_other))
+           SUITE_CASE(clients_are_freed_concurrently))

@@ -98,7 +98,7 @@ static void free_while_a_callback_begins(void)
     EXPECT_EQUAL(closed_as, QVT_CANCELLED);
 }
 
-static void what_a_callback_begins_then_is_cancelled(void)
+static void call_that_a_callback_starts_during_free_is_cancelled(void)
 {
     at_hand = tracker_connect(NULL);
     free_while_a_callback_begins();
@@ -110,7 +110,7 @@ static void make_local(qvt_client_options *options)
     options->endpoint_count = 0;
 }
 
-static void and_so_it_is_with_the_local_tracker(void)
+static void call_that_a_callback_starts_during_free_is_cancelled_with_the_local_tracker(void)
 {
     at_hand = tracker_connect(make_local);
     CU_ASSERT_TRUE_FATAL(qvt_client_is_local(at_hand));
@@ -134,7 +134,7 @@ static void close_in_time(void *data, const qvt_position *position)
     tracker_count(&ends);
 }
 
-static void watch_that_a_callback_closes_then_is_closed_once(void)
+static void watch_that_a_callback_closes_during_free_is_closed_once(void)
 {
     qvt_watch_options options = QVT_WATCH_OPTIONS_INIT;
     ends = closes = 0;
@@ -233,6 +233,7 @@ static void client_that_is_to_cache_may_be_freed_at_once(void)
 }
 
 SUITE_MAIN("client/free", SUITE_CASE(client_that_is_to_cache_may_be_freed_at_once),
-           SUITE_CASE(what_a_callback_begins_then_is_cancelled), SUITE_CASE(and_so_it_is_with_the_local_tracker),
-           SUITE_CASE(watch_that_a_callback_closes_then_is_closed_once),
+           SUITE_CASE(call_that_a_callback_starts_during_free_is_cancelled),
+           SUITE_CASE(call_that_a_callback_starts_during_free_is_cancelled_with_the_local_tracker),
+           SUITE_CASE(watch_that_a_callback_closes_during_free_is_closed_once),
            SUITE_CASE(watch_that_ends_with_the_client_may_close_another))

@@ -304,7 +304,7 @@ static void barred_target_is_pinged_until_the_tracker_knows_that_it_answers(void
     scene_end();
 }
 
-static void target_that_answers_but_takes_no_packets_rests_longer_and_longer(void)
+static void target_that_answers_but_takes_no_packets_gets_a_growing_backoff(void)
 {
     static const struct home_links none, failed = {1, {{S, T, MOVE_FAILURE_NO_PROGRESS}}};
     scene_begin(QVT_WITHOUT_LEASE_CONTINUE, NULL);
@@ -417,7 +417,7 @@ SUITE_MAIN("client/lib/host", SUITE_CASE(target_gets_state_then_messages_then_ti
            SUITE_CASE(silo_that_closes_saves_each_actor_once),
            SUITE_CASE(actors_go_on_while_the_target_does_not_answer), SUITE_CASE(slot_without_actors_needs_no_answer),
            SUITE_CASE(barred_target_is_pinged_until_the_tracker_knows_that_it_answers),
-           SUITE_CASE(target_that_answers_but_takes_no_packets_rests_longer_and_longer),
+           SUITE_CASE(target_that_answers_but_takes_no_packets_gets_a_growing_backoff),
            SUITE_CASE(move_is_given_up_if_no_thread_saves),
            SUITE_CASE(message_has_travelled_only_if_the_target_can_have_all_packets),
            SUITE_CASE(operator_lets_an_actor_whose_save_fails_start_from_storage),

@@ -30,7 +30,7 @@ static void lease_is_held_from_the_registration_on(void)
     EXPECT_EQUAL(tracker.leases_lost, 0);
 }
 
-static void silent_tracker_loses_the_lease_after_a_ttl_and_its_answer_brings_it_back(void)
+static void lease_is_lost_after_a_ttl_without_answers_and_held_again_after_an_answer(void)
 {
     const int64_t began_us = monotonic_us();
     qvt_client *client = tracker_connect_silo(NULL);
@@ -64,7 +64,7 @@ static void answers_that_confirm_nothing_do_not_keep_the_lease(void)
     qvt_client_free(client);
 }
 
-static void lost_silo_tells_of_its_lease_before_it_registers_anew(void)
+static void silo_that_the_tracker_lost_reports_its_lost_lease_and_registers_again(void)
 {
     qvt_client *client = tracker_connect_silo(NULL);
     pthread_mutex_lock(&tracker.lock);
@@ -86,7 +86,7 @@ static void on_registered_late(void *data, const qvt_error *error)
     tracker_count(data);
 }
 
-static void registration_whose_answer_took_longer_than_the_lease_grants_none(void)
+static void registration_whose_answer_took_longer_than_the_ttl_grants_no_lease(void)
 {
     qvt_silo_options silo = a_silo();
     unsigned ends = 0;
@@ -140,7 +140,7 @@ static qvt_client *connect_calmly(void)
     return client;
 }
 
-static void endpoint_that_cannot_confirm_half_of_the_lease_is_left_for_another(void)
+static void client_fails_over_from_an_endpoint_that_cannot_confirm_half_of_the_lease(void)
 {
     unsigned before = fake_rpc_left_endpoints();
     qvt_client *client = connect_calmly();
@@ -151,7 +151,7 @@ static void endpoint_that_cannot_confirm_half_of_the_lease_is_left_for_another(v
     qvt_client_free(client);
 }
 
-static void endpoint_that_refuses_heartbeats_is_left_for_another(void)
+static void client_fails_over_from_an_endpoint_that_refuses_heartbeats(void)
 {
     unsigned before = fake_rpc_left_endpoints();
     qvt_client *client = tracker_connect_silo(NULL);
@@ -199,7 +199,7 @@ static void trackers_that_are_cut_from_the_store_are_tried_once_and_then_seldom(
     EXPECT_EQUAL(count_moves(NULL), 3);
 }
 
-static void heartbeats_report_health_as_long_as_there_is_one(void)
+static void heartbeats_report_health_until_it_is_cleared(void)
 {
     qvt_health health = {37.5, 50, 2};
     qvt_client *client = tracker_connect(NULL);
@@ -216,13 +216,13 @@ static void heartbeats_report_health_as_long_as_there_is_one(void)
 }
 
 SUITE_MAIN("client/lease", SUITE_CASE(lease_is_held_from_the_registration_on),
-           SUITE_CASE(silent_tracker_loses_the_lease_after_a_ttl_and_its_answer_brings_it_back),
+           SUITE_CASE(lease_is_lost_after_a_ttl_without_answers_and_held_again_after_an_answer),
            SUITE_CASE(answers_that_confirm_nothing_do_not_keep_the_lease),
-           SUITE_CASE(lost_silo_tells_of_its_lease_before_it_registers_anew),
-           SUITE_CASE(registration_whose_answer_took_longer_than_the_lease_grants_none),
+           SUITE_CASE(silo_that_the_tracker_lost_reports_its_lost_lease_and_registers_again),
+           SUITE_CASE(registration_whose_answer_took_longer_than_the_ttl_grants_no_lease),
            SUITE_CASE(superseded_silo_has_lost_its_lease_for_good), SUITE_CASE(unregistering_loses_no_lease),
-           SUITE_CASE(endpoint_that_cannot_confirm_half_of_the_lease_is_left_for_another),
-           SUITE_CASE(endpoint_that_refuses_heartbeats_is_left_for_another),
+           SUITE_CASE(client_fails_over_from_an_endpoint_that_cannot_confirm_half_of_the_lease),
+           SUITE_CASE(client_fails_over_from_an_endpoint_that_refuses_heartbeats),
            SUITE_CASE(refused_heartbeat_is_repeated_at_once_on_new_connections_and_then_after_a_pause),
            SUITE_CASE(trackers_that_are_cut_from_the_store_are_tried_once_and_then_seldom),
-           SUITE_CASE(heartbeats_report_health_as_long_as_there_is_one))
+           SUITE_CASE(heartbeats_report_health_until_it_is_cleared))

@@ -156,7 +156,7 @@ static void signal_empties_the_silo_coldest_actor_first(void)
     qvt_activity_free(activity);
 }
 
-static void no_more_than_so_many_actors_are_deactivated_at_once(void)
+static void concurrent_deactivations_are_limited(void)
 {
     struct scene scene;
     qvt_activity *activity;
@@ -189,7 +189,7 @@ static void no_more_than_so_many_actors_are_deactivated_at_once(void)
     qvt_activity_free(activity);
 }
 
-static void deadline_ends_what_does_not_end_by_itself(void)
+static void deadline_ends_the_wait_for_a_deactivation_that_hangs(void)
 {
     struct scene scene;
     qvt_activity *activity;
@@ -485,7 +485,7 @@ static void refused_registration_fails_the_start(void)
     EXPECT_TEXT(error.field, "silo");
 }
 
-static void tracker_out_of_reach_is_waited_for(void)
+static void start_waits_for_an_unreachable_tracker(void)
 {
     struct scene scene;
     prepare(&scene);
@@ -500,7 +500,7 @@ static void tracker_out_of_reach_is_waited_for(void)
     qvt_silo_free(silo);
 }
 
-static void lost_lease_stops_delivery_where_that_is_wished(void)
+static void lost_lease_stops_delivery_if_the_option_is_set(void)
 {
     struct scene scene;
     prepare(&scene);
@@ -765,16 +765,16 @@ static void process_forked_while_a_library_is_loaded_can_read_the_types(void)
 
 SUITE_MAIN("client/life", SUITE_CASE(types_of_a_library_loaded_in_an_outage_are_registered_after_it),
            SUITE_CASE(declared_types_are_registered_and_the_silo_becomes_active),
-           SUITE_CASE(signal_empties_the_silo_coldest_actor_first),
-           SUITE_CASE(no_more_than_so_many_actors_are_deactivated_at_once),
-           SUITE_CASE(deadline_ends_what_does_not_end_by_itself),
+           SUITE_CASE(signal_empties_the_silo_coldest_actor_first), SUITE_CASE(concurrent_deactivations_are_limited),
+           SUITE_CASE(deadline_ends_the_wait_for_a_deactivation_that_hangs),
            SUITE_CASE(superseded_silo_ends_and_writes_nothing_more), SUITE_CASE(refused_registration_fails_the_start),
            SUITE_CASE(superseded_silo_hands_back_each_actor_once),
            SUITE_CASE(silo_is_freed_though_a_deactivation_never_ends),
            SUITE_CASE(warm_up_that_never_ends_does_not_keep_the_silo),
            SUITE_CASE(deactivate_that_blocks_outlives_the_silo), SUITE_CASE(second_signal_ends_the_wait_for_actors),
            SUITE_CASE(silo_that_must_be_alone_waits_for_the_lease_of_its_predecessor),
-           SUITE_CASE(tracker_out_of_reach_is_waited_for), SUITE_CASE(lost_lease_stops_delivery_where_that_is_wished),
+           SUITE_CASE(start_waits_for_an_unreachable_tracker),
+           SUITE_CASE(lost_lease_stops_delivery_if_the_option_is_set),
            SUITE_CASE(lease_that_is_over_stops_delivery_before_the_loop_notices),
            SUITE_CASE(signals_belong_to_one_silo_or_to_the_application),
            SUITE_CASE(last_types_go_with_the_library_that_declared_them),

@@ -123,7 +123,7 @@ static qvt_status pull(struct buf *out)
     return status;
 }
 
-static void watch_out_of_memory_says_so(void)
+static void watch_reports_out_of_memory(void)
 {
     struct buf request = registration(1), answer = BUF_INIT;
     qvt_error error;
@@ -170,4 +170,4 @@ static void unreadable_requests_are_refused(void)
 }
 
 SUITE_MAIN("client/local_memory", SUITE_CASE(calls_out_of_memory_change_nothing),
-           SUITE_CASE(watch_out_of_memory_says_so), SUITE_CASE(unreadable_requests_are_refused))
+           SUITE_CASE(watch_reports_out_of_memory), SUITE_CASE(unreadable_requests_are_refused))

@@ -50,7 +50,7 @@ static void heartbeat(struct local_cluster *cluster, const char *silo_id)
     buf_deinit(&answer);
 }
 
-static void a_newcomer_displaces_the_silo_at_its_address_until_that_is_heard(void)
+static void a_newcomer_displaces_the_silo_at_its_address_until_its_next_heartbeat(void)
 {
     struct local_cluster *cluster;
     EXPECT_EQUAL_FATAL(local_cluster_open(&cluster, "address"), QVT_OK);
@@ -90,7 +90,7 @@ static void set_variable(const char *name, const char *value)
     EXPECT_EQUAL_FATAL(value != NULL ? setenv(name, value, 1) : unsetenv(name), 0);
 }
 
-static void the_variables_name_the_service_and_extend_the_build(void)
+static void environment_variables_name_the_service_and_extend_the_build(void)
 {
     static const struct {
         const char *service, *build_id, *service_variable, *build_variable, *recorded_service, *recorded_build;
@@ -190,8 +190,8 @@ static void blanks_around_a_service_get_a_warning(void)
     EXPECT_EQUAL(warnings_for_service(" shop"), 1);
 }
 
-SUITE_MAIN("client/local_register", SUITE_CASE(the_variables_name_the_service_and_extend_the_build),
+SUITE_MAIN("client/local_register", SUITE_CASE(environment_variables_name_the_service_and_extend_the_build),
            SUITE_CASE(blanks_around_a_service_get_a_warning),
            SUITE_CASE(only_a_silo_with_a_service_may_leave_out_a_version),
            SUITE_CASE(the_incarnation_of_another_silo_is_never_shared),
-           SUITE_CASE(a_newcomer_displaces_the_silo_at_its_address_until_that_is_heard))
+           SUITE_CASE(a_newcomer_displaces_the_silo_at_its_address_until_its_next_heartbeat))

@@ -175,7 +175,7 @@ static void tell_states(qvt_client_options *options)
 }
 
 /* Both have a live loop: the heartbeat of the first one hears it. */
-static void second_client_with_a_silo_id_supersedes_the_first(void)
+static void second_client_with_the_same_silo_id_supersedes_the_first(void)
 {
     qvt_error error;
     qvt_client *first = connect_to(NULL, tell_states), *second = connect_to(NULL, NULL);
@@ -353,7 +353,7 @@ static void watch_waits_for_the_cluster_walks_and_goes_on(void)
     qvt_client_free(client);
 }
 
-static void watch_resumes_within_the_history_and_walks_after_another(void)
+static void watch_resumes_within_the_history_and_walks_after_a_position_of_another_history(void)
 {
     qvt_client *client = connect_to(NULL, NULL);
     EXPECT_EQUAL(enter(client, "silo-1", "1.0.0", NULL), QVT_OK);
@@ -384,7 +384,7 @@ static void watch_resumes_within_the_history_and_walks_after_another(void)
     qvt_client_free(client);
 }
 
-static void watch_by_type_hears_a_silo_go_that_no_longer_has_it(void)
+static void watch_by_type_reports_the_removal_of_a_silo_that_drops_the_type(void)
 {
     qvt_actor_version cart = {.actor_type = "Cart", .version = "1.0.0"};
     qvt_client *client = connect_to(NULL, NULL);
@@ -517,7 +517,7 @@ static void only_a_thousand_dead_silos_are_kept(void)
     qvt_client_free(client);
 }
 
-static void silo_lives_and_leaves_without_a_server(void)
+static void silo_starts_and_stops_without_a_server(void)
 {
     qvt_silo *silo = NULL;
     qvt_silo_report report;
@@ -565,7 +565,7 @@ static void on_done(void *data, const qvt_error *error)
 }
 
 /* A registration that is carried out and not answered yet is undone too. */
-static void free_ends_what_is_under_way(void)
+static void free_ends_pending_registrations(void)
 {
     qvt_actor_version order = {.actor_type = "Order", .version = "1.0.0"};
     qvt_silo_options silo = QVT_SILO_OPTIONS_INIT;
@@ -602,7 +602,7 @@ static void *live(void *data)
     return NULL;
 }
 
-static void threads_come_and_go_with_clients_of_their_own(void)
+static void threads_create_and_free_their_own_clients_concurrently(void)
 {
     enum { THREADS = 8 };
     pthread_t threads[THREADS];
@@ -661,14 +661,14 @@ static void child_of_a_fork_has_a_cluster_of_its_own(void)
 SUITE_MAIN("client/lib/local", SUITE_CASE(without_endpoints_the_local_tracker_answers),
            SUITE_CASE(clients_of_one_cluster_share_it_until_the_last_is_gone),
            SUITE_CASE(bad_cluster_is_refused_as_by_a_tracker),
-           SUITE_CASE(second_client_with_a_silo_id_supersedes_the_first),
+           SUITE_CASE(second_client_with_the_same_silo_id_supersedes_the_first),
            SUITE_CASE(superseded_client_may_be_freed_at_once),
            SUITE_CASE(watch_waits_for_the_cluster_walks_and_goes_on),
-           SUITE_CASE(watch_resumes_within_the_history_and_walks_after_another),
-           SUITE_CASE(watch_by_type_hears_a_silo_go_that_no_longer_has_it),
+           SUITE_CASE(watch_resumes_within_the_history_and_walks_after_a_position_of_another_history),
+           SUITE_CASE(watch_by_type_reports_the_removal_of_a_silo_that_drops_the_type),
            SUITE_CASE(bad_filter_ends_the_watch_for_good), SUITE_CASE(watch_that_falls_behind_the_history_walks_again),
            SUITE_CASE(bad_health_is_committed_at_once_and_cleared_after_three_renewals),
            SUITE_CASE(snapshot_follows_the_local_tracker), SUITE_CASE(only_a_thousand_dead_silos_are_kept),
-           SUITE_CASE(silo_lives_and_leaves_without_a_server), SUITE_CASE(free_ends_what_is_under_way),
-           SUITE_CASE(threads_come_and_go_with_clients_of_their_own),
+           SUITE_CASE(silo_starts_and_stops_without_a_server), SUITE_CASE(free_ends_pending_registrations),
+           SUITE_CASE(threads_create_and_free_their_own_clients_concurrently),
            SUITE_CASE(child_of_a_fork_has_a_cluster_of_its_own))

@@ -131,7 +131,7 @@ static void copy_proves_nothing(void)
     (void)unlink(path);
 }
 
-static void file_that_is_cut_off_proves_nothing(void)
+static void truncated_file_proves_nothing(void)
 {
     char text[1024];
     make_file(path, "", 0);
@@ -143,7 +143,7 @@ static void file_that_is_cut_off_proves_nothing(void)
     (void)unlink(path);
 }
 
-static void other_file_is_refused_and_left_alone(void)
+static void other_file_is_refused_and_not_modified(void)
 {
     const uint8_t id[INSTANCE_ID_BYTES] = {1};
     struct lock_file file;
@@ -166,4 +166,4 @@ static void other_file_is_refused_and_left_alone(void)
 SUITE_MAIN("lock file", SUITE_CASE(proof_is_kept_until_the_tracker_has_it),
            SUITE_CASE(forked_child_keeps_the_lock_and_the_file_as_they_are),
            SUITE_CASE(lock_that_was_held_is_taken_later), SUITE_CASE(copy_proves_nothing),
-           SUITE_CASE(file_that_is_cut_off_proves_nothing), SUITE_CASE(other_file_is_refused_and_left_alone))
+           SUITE_CASE(truncated_file_proves_nothing), SUITE_CASE(other_file_is_refused_and_not_modified))

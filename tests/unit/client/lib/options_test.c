@@ -23,7 +23,7 @@ struct newer {
     uint64_t third;
 };
 
-static void older_struct_keeps_the_defaults_of_what_it_lacks(void)
+static void older_struct_gets_the_defaults_of_the_members_that_it_lacks(void)
 {
     struct known known = {sizeof known, 1, 2};
     struct old given = {sizeof given, 10};
@@ -51,7 +51,7 @@ static void no_struct_means_the_defaults(void)
     EXPECT_EQUAL(known.second, 2);
 }
 
-static void size_that_is_none_is_refused(void)
+static void invalid_size_is_refused(void)
 {
     struct known known = {sizeof known, 1, 2};
     struct known given = {0, 10, 20};
@@ -61,6 +61,6 @@ static void size_that_is_none_is_refused(void)
     EXPECT_EQUAL(known.first, 1);
 }
 
-SUITE_MAIN("client/options", SUITE_CASE(older_struct_keeps_the_defaults_of_what_it_lacks),
+SUITE_MAIN("client/options", SUITE_CASE(older_struct_gets_the_defaults_of_the_members_that_it_lacks),
            SUITE_CASE(newer_struct_is_read_when_it_asks_for_nothing_unknown), SUITE_CASE(no_struct_means_the_defaults),
-           SUITE_CASE(size_that_is_none_is_refused))
+           SUITE_CASE(invalid_size_is_refused))

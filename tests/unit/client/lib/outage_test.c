@@ -290,7 +290,7 @@ static void they_came_spread_over_a_third_of_the_ttl(int64_t back_us)
     EXPECT_COMPARE(most, <=, SILOS / 2);
 }
 
-static void ten_minutes_without_a_tracker(void)
+static void finds_go_on_for_ten_minutes_without_a_tracker_and_silos_register_again(void)
 {
     static struct tracker tracker;
     const char *endpoint = tracker.endpoint;
@@ -344,12 +344,12 @@ static void expect_move_from_frozen_tracker(int64_t frozen_us, int64_t left_us)
 }
 
 /* The watch has just had a message, so the heartbeat notices the silence first. */
-static void tracker_that_stands_still_is_left_after_a_sixth_of_the_ttl(void)
+static void client_fails_over_from_a_frozen_tracker_after_a_sixth_of_the_ttl(void)
 {
     expect_move_from_frozen_tracker(4500 * MS, TTL / 3 + TTL / 6);
 }
 
-static void heartbeats_follow_a_watch_that_leaves_a_silent_tracker(void)
+static void heartbeats_follow_a_watch_that_fails_over_from_a_silent_tracker(void)
 {
     expect_move_from_frozen_tracker(S, 6 * S);
 }
@@ -386,7 +386,7 @@ static void lease_is_lost_a_ttl_after_the_last_confirmed_heartbeat_was_sent(void
     stop(&tracker);
 }
 
-SUITE_MAIN("client/outage", SUITE_CASE(ten_minutes_without_a_tracker),
-           SUITE_CASE(tracker_that_stands_still_is_left_after_a_sixth_of_the_ttl),
-           SUITE_CASE(heartbeats_follow_a_watch_that_leaves_a_silent_tracker),
+SUITE_MAIN("client/outage", SUITE_CASE(finds_go_on_for_ten_minutes_without_a_tracker_and_silos_register_again),
+           SUITE_CASE(client_fails_over_from_a_frozen_tracker_after_a_sixth_of_the_ttl),
+           SUITE_CASE(heartbeats_follow_a_watch_that_fails_over_from_a_silent_tracker),
            SUITE_CASE(lease_is_lost_a_ttl_after_the_last_confirmed_heartbeat_was_sent))

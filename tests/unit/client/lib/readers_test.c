@@ -57,7 +57,7 @@ static void question_that_outlives_its_owner_is_freed_by_the_next_sweep(void)
     give_back(question);
 }
 
-static void owner_that_goes_frees_what_others_left_behind(void)
+static void abandoning_a_retire_list_frees_earlier_abandoned_lists(void)
 {
     struct retire_list first = {NULL}, second = {NULL};
     struct reader *reader = reader_of_thread();
@@ -80,4 +80,4 @@ static void owner_that_goes_frees_what_others_left_behind(void)
 }
 
 SUITE_MAIN("client/readers", SUITE_CASE(question_that_outlives_its_owner_is_freed_by_the_next_sweep),
-           SUITE_CASE(owner_that_goes_frees_what_others_left_behind))
+           SUITE_CASE(abandoning_a_retire_list_frees_earlier_abandoned_lists))

@@ -7,7 +7,7 @@
 #include "qvt/find.h"
 #include "tests/support/suite.h"
 
-static void known_reason_and_facts_survive_what_they_came_with(void)
+static void known_reason_and_facts_outlive_the_received_error(void)
 {
     char reason[] = "ETAG_MISMATCH";
     char name[] = "etag";
@@ -24,7 +24,7 @@ static void known_reason_and_facts_survive_what_they_came_with(void)
     EXPECT_TEXT(own.facts[0].value, "12.ab");
 }
 
-static void unknown_reason_goes_to_the_message_and_unknown_fact_goes(void)
+static void unknown_reason_is_appended_to_the_message_and_unknown_fact_is_dropped(void)
 {
     qvt_error received, own;
     qvt_error_set(&received, QVT_ABORTED, "NEW_REASON", "changed");
@@ -37,7 +37,7 @@ static void unknown_reason_goes_to_the_message_and_unknown_fact_goes(void)
     EXPECT_TEXT(own.facts[0].value, "2");
 }
 
-static void full_message_is_left_alone(void)
+static void full_message_stays_unchanged(void)
 {
     qvt_error received, own;
     qvt_error_set(&received, QVT_ABORTED, "NEW_REASON", "%*s", QVT_ERROR_MESSAGE_MAX - 1, "x");
@@ -56,5 +56,6 @@ static void reasons_of_finds_have_names(void)
 }
 
 SUITE_MAIN("client/reasons", SUITE_CASE(reasons_of_finds_have_names),
-           SUITE_CASE(known_reason_and_facts_survive_what_they_came_with),
-           SUITE_CASE(unknown_reason_goes_to_the_message_and_unknown_fact_goes), SUITE_CASE(full_message_is_left_alone))
+           SUITE_CASE(known_reason_and_facts_outlive_the_received_error),
+           SUITE_CASE(unknown_reason_is_appended_to_the_message_and_unknown_fact_is_dropped),
+           SUITE_CASE(full_message_stays_unchanged))

@@ -108,7 +108,7 @@ static void silo_without_actor_types_is_warned(void)
     qvt_silo_free(silo);
 }
 
-static void only_a_tracker_refuses(void)
+static void errors_of_proxies_are_faults_of_the_endpoint_and_not_of_the_request(void)
 {
     qvt_error error;
     for (size_t i = 0; i < PROXY_ERRORS; i++) {
@@ -366,7 +366,7 @@ static void superseded_silo_logs_both_addresses_and_what_to_do(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(warning, "give each process an id of its own"));
 }
 
-static void silo_that_its_farewell_tells_so_logs_both_addresses_too(void)
+static void silo_that_is_found_superseded_at_unregistering_logs_both_addresses_too(void)
 {
     qvt_client *client = tracker_connect_silo(adjust);
     pthread_mutex_lock(&tracker.lock);
@@ -377,7 +377,7 @@ static void silo_that_its_farewell_tells_so_logs_both_addresses_too(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(warning, "silo_id=silo-1 address=10.0.0.1:9000 taken_by=[fd00::7]:9001"));
 }
 
-static void superseded_silo_logs_its_own_address_when_nobody_tells_the_other(void)
+static void superseded_silo_logs_its_own_address_if_the_other_is_unknown(void)
 {
     qvt_client *client = tracker_connect_silo(adjust);
     pthread_mutex_lock(&tracker.lock);
@@ -391,13 +391,13 @@ static void superseded_silo_logs_its_own_address_when_nobody_tells_the_other(voi
 int main(int argc, char **argv)
 {
     static const struct suite_case cases[] = {
-        SUITE_CASE(only_a_tracker_refuses),
+        SUITE_CASE(errors_of_proxies_are_faults_of_the_endpoint_and_not_of_the_request),
         SUITE_CASE(silo_registers_once_the_proxy_has_a_tracker),
         SUITE_CASE(silo_tries_the_next_endpoint),
         SUITE_CASE(silo_that_is_refused_after_its_start_says_why_it_ends),
         SUITE_CASE(superseded_silo_logs_both_addresses_and_what_to_do),
-        SUITE_CASE(silo_that_its_farewell_tells_so_logs_both_addresses_too),
-        SUITE_CASE(superseded_silo_logs_its_own_address_when_nobody_tells_the_other),
+        SUITE_CASE(silo_that_is_found_superseded_at_unregistering_logs_both_addresses_too),
+        SUITE_CASE(superseded_silo_logs_its_own_address_if_the_other_is_unknown),
         SUITE_CASE(silo_stays_registered_behind_a_proxy_and_logs_what_fails),
         SUITE_CASE(clock_set_back_delays_no_attempt),
         SUITE_CASE(clock_set_forward_purges_nothing_from_the_local_tracker),

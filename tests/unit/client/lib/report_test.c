@@ -20,7 +20,7 @@ static qvt_client *connect_quietly(void (*adjust)(qvt_client_options *options))
     return client;
 }
 
-static void report_without_an_answer_comes_again_and_newer_calls_wait(void)
+static void unanswered_report_is_repeated_and_newer_calls_wait(void)
 {
     qvt_silo_options silo = a_silo();
     qvt_client *client = tracker_connect(NULL);
@@ -44,7 +44,7 @@ static void report_without_an_answer_comes_again_and_newer_calls_wait(void)
     qvt_client_free(client);
 }
 
-static void refused_report_comes_again_after_the_silo_has_registered_anew(void)
+static void refused_report_is_repeated_after_the_silo_has_registered_again(void)
 {
     qvt_silo_options silo = a_silo();
     qvt_client *client = tracker_connect(NULL);
@@ -193,8 +193,8 @@ static void save_that_fails_at_the_end_is_reported(void)
     qvt_activity_free(life.activity);
 }
 
-SUITE_MAIN("client/report", SUITE_CASE(report_without_an_answer_comes_again_and_newer_calls_wait),
-           SUITE_CASE(refused_report_comes_again_after_the_silo_has_registered_anew),
+SUITE_MAIN("client/report", SUITE_CASE(unanswered_report_is_repeated_and_newer_calls_wait),
+           SUITE_CASE(refused_report_is_repeated_after_the_silo_has_registered_again),
            SUITE_CASE(methods_are_reported_before_the_first_answer_and_while_the_tracker_wants_votes),
            SUITE_CASE(last_calls_are_reported_before_the_silo_unregisters),
            SUITE_CASE(silo_without_calls_unregisters_at_once),

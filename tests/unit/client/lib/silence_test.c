@@ -154,7 +154,7 @@ static void new_process_of_a_silent_silo_is_not_silent(void)
     end(silos);
 }
 
-static void silence_ends(void)
+static void silent_silo_gets_its_place_back_after_the_timeout(void)
 {
     qvt_client *silos[SILOS], *client;
     uint64_t incarnations[SILOS];
@@ -267,6 +267,7 @@ static void finds_go_on_while_silos_change_and_are_silent(void)
 
 SUITE_MAIN("client/silence", SUITE_CASE(silent_silo_comes_last_in_finds_from_the_snapshot),
            SUITE_CASE(silent_silo_comes_last_in_finds_that_ask_the_tracker),
-           SUITE_CASE(new_process_of_a_silent_silo_is_not_silent), SUITE_CASE(silence_ends),
+           SUITE_CASE(new_process_of_a_silent_silo_is_not_silent),
+           SUITE_CASE(silent_silo_gets_its_place_back_after_the_timeout),
            SUITE_CASE(finds_go_on_while_silos_change_and_are_silent),
            SUITE_CASE(silo_that_is_noted_often_displaces_no_other))

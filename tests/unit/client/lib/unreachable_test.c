@@ -32,7 +32,7 @@ static int take_port(char endpoint[32])
     return taken;
 }
 
-static void hasty_write_does_not_wait_for_an_earlier_patient_one(void)
+static void fail_fast_write_does_not_wait_for_an_earlier_write_that_waits(void)
 {
     static const qvt_actor_version version = {.actor_type = "Order", .version = "1.0.0"};
     char endpoint[32];
@@ -64,4 +64,4 @@ static void hasty_write_does_not_wait_for_an_earlier_patient_one(void)
     close(taken);
 }
 
-SUITE_MAIN("client/unreachable", SUITE_CASE(hasty_write_does_not_wait_for_an_earlier_patient_one))
+SUITE_MAIN("client/unreachable", SUITE_CASE(fail_fast_write_does_not_wait_for_an_earlier_write_that_waits))

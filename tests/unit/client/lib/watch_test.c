@@ -216,7 +216,7 @@ static void serve_and_break_after_the_walk(struct fake_call *call)
     }
 }
 
-static void broken_stream_goes_on_after_the_last_position(void)
+static void broken_stream_resumes_after_the_last_position(void)
 {
     qvt_client *client = connect_to(serve_and_break_after_the_walk);
     qvt_watch_options options = all_callbacks();
@@ -263,7 +263,7 @@ static void serve_from_another_store(struct fake_call *call)
     }
 }
 
-static void another_store_is_told(void)
+static void another_store_id_is_reported_to_the_application(void)
 {
     qvt_client *client = connect_to(serve_from_another_store);
     qvt_watch_options options = all_callbacks();
@@ -358,7 +358,7 @@ static void serve_silence_after_the_walk(struct fake_call *call)
     (void)acknowledged;
 }
 
-static void silent_tracker_is_left_and_the_watch_goes_on(void)
+static void watch_fails_over_from_a_silent_tracker_and_resumes(void)
 {
     unsigned before = fake_rpc_left_endpoints();
     qvt_client *client = connect_to(serve_silence_after_the_walk);
@@ -408,7 +408,7 @@ static void close_it(void *data, const qvt_change *change)
     qvt_watch_close(watch);
 }
 
-static void no_callback_but_the_last_follows_a_close_within_one(void)
+static void only_on_closed_follows_a_close_within_a_callback(void)
 {
     qvt_client *client = connect_to(serve_walk_and_changes);
     qvt_watch_options options = all_callbacks();
@@ -436,7 +436,7 @@ static void serve_one_walk(struct fake_call *call)
     }
 }
 
-static void acknowledgement_by_hand_waits_for_the_hand(void)
+static void manual_acknowledgement_is_sent_only_when_the_application_calls_it(void)
 {
     qvt_position applied = {STORE_ID, 5, 55};
     qvt_client *client = connect_to(serve_one_walk);
@@ -503,12 +503,14 @@ static void bad_options_are_refused_with_the_field(void)
 }
 
 SUITE_MAIN("client/watch", SUITE_CASE(walk_and_changes_come_in_order_and_are_acknowledged_once_a_turn),
-           SUITE_CASE(broken_stream_goes_on_after_the_last_position),
-           SUITE_CASE(broken_walk_begins_anew_and_not_after_an_older_position), SUITE_CASE(another_store_is_told),
+           SUITE_CASE(broken_stream_resumes_after_the_last_position),
+           SUITE_CASE(broken_walk_begins_anew_and_not_after_an_older_position),
+           SUITE_CASE(another_store_id_is_reported_to_the_application),
            SUITE_CASE(unparsable_message_is_asked_for_again), SUITE_CASE(refusal_closes_once_and_is_not_tried_again),
            SUITE_CASE(caller_that_is_not_admitted_tries_again),
-           SUITE_CASE(silent_tracker_is_left_and_the_watch_goes_on), SUITE_CASE(filters_are_sent_with_every_start),
-           SUITE_CASE(no_callback_but_the_last_follows_a_close_within_one),
-           SUITE_CASE(freeing_the_client_closes_the_watch), SUITE_CASE(acknowledgement_by_hand_waits_for_the_hand),
+           SUITE_CASE(watch_fails_over_from_a_silent_tracker_and_resumes),
+           SUITE_CASE(filters_are_sent_with_every_start), SUITE_CASE(only_on_closed_follows_a_close_within_a_callback),
+           SUITE_CASE(freeing_the_client_closes_the_watch),
+           SUITE_CASE(manual_acknowledgement_is_sent_only_when_the_application_calls_it),
            SUITE_CASE(forked_child_does_not_wait_for_the_loop), SUITE_CASE(watch_without_callbacks_works),
            SUITE_CASE(bad_options_are_refused_with_the_field))

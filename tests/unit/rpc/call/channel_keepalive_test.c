@@ -117,7 +117,7 @@ static void without_calls_there_are_pings_only_on_request(void)
 }
 
 /* The next look of the timer would be too late. */
-static void call_after_a_silence_asks_at_once(void)
+static void call_after_an_idle_time_sends_a_ping_at_once(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -201,5 +201,5 @@ static void shorter_options_leave_the_rest_at_its_default(void)
 
 SUITE_MAIN("rpc/call/channel_keepalive", SUITE_CASE(silent_server_ends_the_call),
            SUITE_CASE(answered_pings_keep_the_call), SUITE_CASE(without_calls_there_are_pings_only_on_request),
-           SUITE_CASE(call_after_a_silence_asks_at_once), SUITE_CASE(too_many_pings_doubles_the_interval),
+           SUITE_CASE(call_after_an_idle_time_sends_a_ping_at_once), SUITE_CASE(too_many_pings_doubles_the_interval),
            SUITE_CASE(shorter_options_leave_the_rest_at_its_default))

@@ -102,7 +102,7 @@ static void endpoint_has_host_and_port(void)
     CU_ASSERT_FALSE(endpoint.spreads);
 }
 
-static void endpoint_may_have_what_other_programs_want_in_front(void)
+static void endpoint_may_have_the_scheme_http_or_dns(void)
 {
     static const char *const given[] = {"http://tracker:7070", "http://tracker:7070/", "dns:///tracker:7070"};
     struct channel_endpoint endpoint;
@@ -115,7 +115,7 @@ static void endpoint_may_have_what_other_programs_want_in_front(void)
     }
 }
 
-static void what_people_write_around_an_endpoint_is_named(void)
+static void error_names_the_url_login_or_separator_in_an_endpoint(void)
 {
     static const char *const cases[][2] = {{"https://a:7070", "is a URL: write HOST:PORT only"},
                                            {"me:hush@a:7070", "an endpoint has a login in it"},
@@ -131,7 +131,7 @@ static void what_people_write_around_an_endpoint_is_named(void)
     }
 }
 
-static void text_without_host_or_port_is_no_endpoint(void)
+static void endpoint_without_host_or_port_is_refused(void)
 {
     static const char *const wrong[] = {
         "",     "host",   "host:",  ":1",    "host:0",           "host:65536", "host:x", "a b:1",      "ftp://h:1",
@@ -186,7 +186,7 @@ static void call_fails_fast_when_no_endpoint_answers(void)
     harness_stop(&harness);
 }
 
-static void pause_between_attempts_can_be_ended(void)
+static void connect_ends_the_backoff(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -312,7 +312,7 @@ static void second_address_is_tried_when_the_first_is_silent(void)
     harness_stop(&harness);
 }
 
-static void unknown_name_is_told(void)
+static void unknown_host_name_is_reported(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -325,7 +325,7 @@ static void unknown_name_is_told(void)
     harness_stop(&harness);
 }
 
-static void channel_closed_while_a_name_is_looked_up_goes_away(void)
+static void channel_can_be_closed_during_a_name_lookup(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -502,7 +502,7 @@ static void endpoint_that_drops_a_call_is_not_the_first_choice_again(void)
     harness_stop(&harness);
 }
 
-static void server_that_never_sends_settings_is_given_up(void)
+static void connect_times_out_if_the_server_never_sends_settings(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -555,7 +555,7 @@ static void try_next_leaves_open_calls_on_the_old_connection(void)
 }
 
 /* Before the first attempt, and while a name is looked up. */
-static void try_next_leaves_an_endpoint_that_is_not_reached_yet(void)
+static void try_next_skips_an_endpoint_that_is_not_connected_yet(void)
 {
     char by_name[80];
     char own[80];
@@ -599,22 +599,22 @@ static void bad_endpoint_makes_no_channel(void)
 }
 
 SUITE_MAIN("rpc/call/channel", SUITE_CASE(backoff_grows_by_8_fifths_and_varies_by_a_fifth),
-           SUITE_CASE(endpoint_has_host_and_port), SUITE_CASE(endpoint_may_have_what_other_programs_want_in_front),
-           SUITE_CASE(what_people_write_around_an_endpoint_is_named),
-           SUITE_CASE(text_without_host_or_port_is_no_endpoint),
+           SUITE_CASE(endpoint_has_host_and_port), SUITE_CASE(endpoint_may_have_the_scheme_http_or_dns),
+           SUITE_CASE(error_names_the_url_login_or_separator_in_an_endpoint),
+           SUITE_CASE(endpoint_without_host_or_port_is_refused),
            SUITE_CASE(channel_goes_from_idle_to_ready_at_the_first_call),
-           SUITE_CASE(call_fails_fast_when_no_endpoint_answers), SUITE_CASE(pause_between_attempts_can_be_ended),
+           SUITE_CASE(call_fails_fast_when_no_endpoint_answers), SUITE_CASE(connect_ends_the_backoff),
            SUITE_CASE(waiting_call_survives_failed_attempts_until_its_deadline),
            SUITE_CASE(next_endpoint_is_tried_when_the_first_refuses),
            SUITE_CASE(name_is_looked_up_and_each_address_tried),
            SUITE_CASE(second_address_is_tried_when_the_first_refuses),
-           SUITE_CASE(second_address_is_tried_when_the_first_is_silent), SUITE_CASE(unknown_name_is_told),
-           SUITE_CASE(channel_closed_while_a_name_is_looked_up_goes_away),
-           SUITE_CASE(refused_stream_is_tried_once_more), SUITE_CASE(twice_refused_stream_is_unavailable),
+           SUITE_CASE(second_address_is_tried_when_the_first_is_silent), SUITE_CASE(unknown_host_name_is_reported),
+           SUITE_CASE(channel_can_be_closed_during_a_name_lookup), SUITE_CASE(refused_stream_is_tried_once_more),
+           SUITE_CASE(twice_refused_stream_is_unavailable),
            SUITE_CASE(goaway_lets_calls_finish_and_sends_new_ones_elsewhere),
            SUITE_CASE(calls_above_the_last_id_of_a_goaway_are_tried_elsewhere),
            SUITE_CASE(lost_connection_is_made_again_for_the_next_call),
            SUITE_CASE(endpoint_that_drops_a_call_is_not_the_first_choice_again),
-           SUITE_CASE(server_that_never_sends_settings_is_given_up),
+           SUITE_CASE(connect_times_out_if_the_server_never_sends_settings),
            SUITE_CASE(try_next_leaves_open_calls_on_the_old_connection),
-           SUITE_CASE(try_next_leaves_an_endpoint_that_is_not_reached_yet), SUITE_CASE(bad_endpoint_makes_no_channel))
+           SUITE_CASE(try_next_skips_an_endpoint_that_is_not_connected_yet), SUITE_CASE(bad_endpoint_makes_no_channel))

@@ -81,7 +81,7 @@ static qvt_rpc_tls *client_tls(const struct certificate_files *files)
 }
 
 /* grpc PROTOCOL-HTTP2 "Scheme". */
-static void call_over_tls_says_so(void)
+static void call_over_tls_has_the_scheme_https(void)
 {
     static const struct certificate_facts signer = {.common_name = "Test authority", .is_authority = 1};
     static const struct certificate_facts facts = {.common_name = "server", .address = "127.0.0.1"};
@@ -361,7 +361,7 @@ static void too_large_headers_are_resource_exhausted(void)
 }
 
 SUITE_MAIN("rpc/call/client answers", SUITE_CASE(unary_call_gives_message_and_metadata),
-           SUITE_CASE(call_over_tls_says_so), SUITE_CASE(trailers_only_answer_is_the_status),
+           SUITE_CASE(call_over_tls_has_the_scheme_https), SUITE_CASE(trailers_only_answer_is_the_status),
            SUITE_CASE(details_become_the_error), SUITE_CASE(unreadable_details_do_not_hide_the_status),
            SUITE_CASE(http_status_without_grpc_status_is_mapped),
            SUITE_CASE(answer_of_a_proxy_ends_the_call_before_its_body_ends),

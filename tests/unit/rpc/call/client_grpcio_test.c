@@ -53,7 +53,7 @@ static void unary_call_carries_message_and_metadata(void)
     harness_stop(&harness);
 }
 
-static void blocking_call(void)
+static void blocking_call_returns_the_response(void)
 {
     struct harness harness;
     const qvt_rpc_method echo = method("/test.Service/Echo", QVT_RPC_UNARY);
@@ -96,7 +96,7 @@ static void unknown_method_is_unimplemented(void)
     harness_stop(&harness);
 }
 
-static void deadline_passes(void)
+static void slow_call_ends_with_deadline_exceeded(void)
 {
     struct harness harness;
     const qvt_rpc_method sleep_method = method("/test.Service/Sleep", QVT_RPC_UNARY);
@@ -186,10 +186,10 @@ static void bidi_stream_is_cancelled(void)
 int main(int argc, char **argv)
 {
     static const struct suite_case cases[] = {SUITE_CASE(unary_call_carries_message_and_metadata),
-                                              SUITE_CASE(blocking_call),
+                                              SUITE_CASE(blocking_call_returns_the_response),
                                               SUITE_CASE(status_message_and_details_arrive),
                                               SUITE_CASE(unknown_method_is_unimplemented),
-                                              SUITE_CASE(deadline_passes),
+                                              SUITE_CASE(slow_call_ends_with_deadline_exceeded),
                                               SUITE_CASE(client_streaming_sends_many),
                                               SUITE_CASE(server_streaming_receives_many),
                                               SUITE_CASE(large_message_goes_both_ways),

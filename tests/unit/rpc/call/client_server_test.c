@@ -174,7 +174,7 @@ static void stop(struct world *world)
     harness_stop(&world->harness);
 }
 
-static void typed_unary_call(void)
+static void typed_unary_call_returns_the_response(void)
 {
     struct world world;
     qvt_blob *response = NULL;
@@ -379,7 +379,7 @@ static void bidi_stream_carries_many_messages(void)
     stop(&world);
 }
 
-static void graceful_stop_sends_the_next_call_away(void)
+static void graceful_stop_finishes_open_calls_and_refuses_new_ones(void)
 {
     struct world world;
     struct record open = {0};
@@ -409,7 +409,7 @@ static void graceful_stop_sends_the_next_call_away(void)
 }
 
 /* The server takes one call at a time, and the first lasts. */
-static void call_that_has_not_left_does_not_wait_on_a_server_that_stops(void)
+static void unsent_call_does_not_wait_for_a_server_that_stops(void)
 {
     enum { GRACE_MS = 3600000 };
     struct world world;
@@ -439,12 +439,13 @@ static void call_that_has_not_left_does_not_wait_on_a_server_that_stops(void)
     record_deinit(&next);
 }
 
-SUITE_MAIN("rpc/call/client server", SUITE_CASE(typed_unary_call),
+SUITE_MAIN("rpc/call/client server", SUITE_CASE(typed_unary_call_returns_the_response),
            SUITE_CASE(channels_that_connect_at_once_do_not_disturb_each_other),
            SUITE_CASE(error_arrives_with_field_reason_and_facts),
            SUITE_CASE(details_and_trailers_of_the_handlers_own_arrive), SUITE_CASE(list_of_details_becomes_a_status),
            SUITE_CASE(call_ends_although_its_headers_are_too_long_to_send),
            SUITE_CASE(metadata_that_is_too_long_to_send_is_refused), SUITE_CASE(bad_string_is_refused_with_its_field),
            SUITE_CASE(unknown_method_is_unimplemented), SUITE_CASE(server_stream_is_seen_and_its_cancellation_too),
-           SUITE_CASE(bidi_stream_carries_many_messages), SUITE_CASE(graceful_stop_sends_the_next_call_away),
-           SUITE_CASE(call_that_has_not_left_does_not_wait_on_a_server_that_stops))
+           SUITE_CASE(bidi_stream_carries_many_messages),
+           SUITE_CASE(graceful_stop_finishes_open_calls_and_refuses_new_ones),
+           SUITE_CASE(unsent_call_does_not_wait_for_a_server_that_stops))

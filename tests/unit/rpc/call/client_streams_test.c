@@ -113,7 +113,7 @@ static void answer_and_note_timeout(struct script_stream *stream, void *data)
     }
 }
 
-static void timeout_header_holds_what_is_left(void)
+static void timeout_header_holds_the_remaining_time(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -150,7 +150,7 @@ static void cancel_ends_the_call_later_and_resets_its_stream(void)
     harness_stop(&harness);
 }
 
-static void call_cancelled_before_it_left_ends_too(void)
+static void call_cancelled_before_it_was_sent_ends_too(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -349,9 +349,9 @@ static void closing_the_channel_cancels_its_calls(void)
 
 SUITE_MAIN("rpc/call/client streams", SUITE_CASE(bidi_stream_goes_both_ways),
            SUITE_CASE(early_answer_ends_the_call_and_resets_the_stream_without_error),
-           SUITE_CASE(deadline_is_sent_and_kept_here_too), SUITE_CASE(timeout_header_holds_what_is_left),
+           SUITE_CASE(deadline_is_sent_and_kept_here_too), SUITE_CASE(timeout_header_holds_the_remaining_time),
            SUITE_CASE(cancel_ends_the_call_later_and_resets_its_stream),
-           SUITE_CASE(call_cancelled_before_it_left_ends_too), SUITE_CASE(cancel_inside_on_message_stops_delivery),
+           SUITE_CASE(call_cancelled_before_it_was_sent_ends_too), SUITE_CASE(cancel_inside_on_message_stops_delivery),
            SUITE_CASE(held_call_delivers_nothing_until_resumed_and_loses_nothing),
            SUITE_CASE(held_call_keeps_the_servers_window_closed),
            SUITE_CASE(metadata_is_sent_and_bin_values_travel_as_base64), SUITE_CASE(bad_metadata_starts_no_call),

@@ -160,7 +160,7 @@ static void answer_before_the_idle_time_arrives_whole(void)
 }
 
 /* The server has waited for nearly as long as it waits for a client that takes nothing. */
-static void client_that_still_reads_is_not_left(void)
+static void client_that_still_reads_is_not_disconnected(void)
 {
     enum { STEPS = 59, LATER_MS = 20 };
     struct fixture fixture;
@@ -220,7 +220,7 @@ static void idle_client_does_not_hold_the_stop_up(void)
 }
 
 /* As clients on the C core of gRPC, which read nothing for seconds while they have no calls. */
-static void idle_client_that_reads_nothing_is_left_soon(void)
+static void idle_client_that_reads_nothing_is_disconnected_soon(void)
 {
     enum { SOON_MS = 1000 };
     struct fixture fixture;
@@ -238,7 +238,7 @@ static void idle_client_that_reads_nothing_is_left_soon(void)
 }
 
 /* It has its answer and does not close its side. */
-static void client_that_does_not_close_is_left(void)
+static void client_that_does_not_close_is_disconnected(void)
 {
     struct fixture fixture;
     start(&fixture, NULL);
@@ -258,6 +258,8 @@ static void client_that_does_not_close_is_left(void)
 
 SUITE_MAIN("rpc/call/ending", SUITE_CASE(last_answer_of_a_stopped_server_arrives_whole),
            SUITE_CASE(last_answer_of_an_aged_connection_arrives_whole),
-           SUITE_CASE(answer_before_the_idle_time_arrives_whole), SUITE_CASE(client_that_still_reads_is_not_left),
+           SUITE_CASE(answer_before_the_idle_time_arrives_whole),
+           SUITE_CASE(client_that_still_reads_is_not_disconnected),
            SUITE_CASE(call_behind_the_acknowledged_stop_is_answered), SUITE_CASE(idle_client_does_not_hold_the_stop_up),
-           SUITE_CASE(idle_client_that_reads_nothing_is_left_soon), SUITE_CASE(client_that_does_not_close_is_left))
+           SUITE_CASE(idle_client_that_reads_nothing_is_disconnected_soon),
+           SUITE_CASE(client_that_does_not_close_is_disconnected))

@@ -244,7 +244,7 @@ static void provoked_resets_end_the_connection(void)
 }
 
 /* Each answer may be followed by two window updates and a ping for ever. */
-static void what_answers_call_for_is_not_counted(void)
+static void frames_that_follow_answers_do_not_count_as_a_flood(void)
 {
     static const struct noise ping = {TYPE_PING, 0, 0, BYTES("12345678")};
     struct fixture fixture;
@@ -281,5 +281,5 @@ static void floods_are_logged_once_a_second(void)
 SUITE_MAIN("rpc/call/flood", SUITE_CASE(empty_data_end_the_connection), SUITE_CASE(data_of_padding_end_the_connection),
            SUITE_CASE(window_updates_end_the_connection), SUITE_CASE(priorities_end_the_connection),
            SUITE_CASE(settings_end_the_connection), SUITE_CASE(resets_end_the_connection),
-           SUITE_CASE(provoked_resets_end_the_connection), SUITE_CASE(what_answers_call_for_is_not_counted),
-           SUITE_CASE(floods_are_logged_once_a_second))
+           SUITE_CASE(provoked_resets_end_the_connection),
+           SUITE_CASE(frames_that_follow_answers_do_not_count_as_a_flood), SUITE_CASE(floods_are_logged_once_a_second))

@@ -170,7 +170,7 @@ static void requests_that_wait_end_with_their_connection(void)
     raw_client_end(&fixture.client, fixture.server, fixture.runtime);
 }
 
-static void clients_that_leave_do_not_stop_the_line(void)
+static void clients_that_disconnect_do_not_block_the_queue(void)
 {
     struct fixture fixture;
     struct raw_client other;
@@ -210,7 +210,7 @@ static uint32_t block(struct fixture *fixture)
     return stream;
 }
 
-static void clients_that_read_nothing_do_not_stop_the_line(void)
+static void clients_that_read_nothing_do_not_block_the_queue(void)
 {
     struct fixture fixture;
     struct raw_client other;
@@ -266,7 +266,7 @@ static void calls_wait_while_many_large_answers_are_to_come(void)
     raw_client_end(&fixture.client, fixture.server, fixture.runtime);
 }
 
-static void streams_that_last_do_not_stop_the_line(void)
+static void long_lived_streams_do_not_block_the_queue(void)
 {
     struct fixture fixture;
     start(&fixture);
@@ -287,5 +287,6 @@ static void streams_that_last_do_not_stop_the_line(void)
 SUITE_MAIN("rpc/call/large", SUITE_CASE(requests_wait_while_others_hold_much_memory),
            SUITE_CASE(requests_that_wait_end_with_their_connection), SUITE_CASE(answers_need_room_in_the_queue),
            SUITE_CASE(calls_wait_while_many_large_answers_are_to_come),
-           SUITE_CASE(streams_that_last_do_not_stop_the_line), SUITE_CASE(clients_that_leave_do_not_stop_the_line),
-           SUITE_CASE(clients_that_read_nothing_do_not_stop_the_line))
+           SUITE_CASE(long_lived_streams_do_not_block_the_queue),
+           SUITE_CASE(clients_that_disconnect_do_not_block_the_queue),
+           SUITE_CASE(clients_that_read_nothing_do_not_block_the_queue))

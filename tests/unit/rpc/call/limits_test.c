@@ -184,7 +184,7 @@ static void connection_without_preface_is_closed(void)
     stop(&fixture);
 }
 
-static void preface_without_settings_is_none(void)
+static void preface_without_settings_times_out(void)
 {
     struct fixture fixture;
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
@@ -196,7 +196,7 @@ static void preface_without_settings_is_none(void)
     stop(&fixture);
 }
 
-static void oldest_connection_that_nobody_uses_is_closed(void)
+static void oldest_unused_connection_is_closed(void)
 {
     struct fixture fixture;
     struct raw_client unused[3];
@@ -470,7 +470,7 @@ static void each_limit_has_its_own_name(void)
     }
 }
 
-static void shorter_and_longer_options_are_taken(void)
+static void shorter_and_longer_option_structs_are_accepted(void)
 {
     struct {
         qvt_rpc_server_options known;
@@ -498,8 +498,8 @@ static void shorter_and_longer_options_are_taken(void)
 }
 
 SUITE_MAIN("rpc/call/limits", SUITE_CASE(connections_over_the_limit_are_refused),
-           SUITE_CASE(connection_without_preface_is_closed), SUITE_CASE(preface_without_settings_is_none),
-           SUITE_CASE(oldest_connection_that_nobody_uses_is_closed),
+           SUITE_CASE(connection_without_preface_is_closed), SUITE_CASE(preface_without_settings_times_out),
+           SUITE_CASE(oldest_unused_connection_is_closed),
            SUITE_CASE(connection_that_is_being_closed_is_not_closed_again),
            SUITE_CASE(headers_that_do_not_end_in_time_end_the_connection),
            SUITE_CASE(headers_in_pieces_are_no_slow_headers), SUITE_CASE(long_message_is_refused_and_the_next_served),
@@ -509,4 +509,4 @@ SUITE_MAIN("rpc/call/limits", SUITE_CASE(connections_over_the_limit_are_refused)
            SUITE_CASE(open_streams_hold_no_message_that_was_delivered),
            SUITE_CASE(calls_that_are_answered_later_hold_no_request),
            SUITE_CASE(unfinished_requests_count_as_large_as_they_inflate), SUITE_CASE(each_limit_has_its_own_name),
-           SUITE_CASE(shorter_and_longer_options_are_taken))
+           SUITE_CASE(shorter_and_longer_option_structs_are_accepted))

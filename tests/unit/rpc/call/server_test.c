@@ -281,7 +281,7 @@ static void never(qvt_rpc_server_call *call, void *data)
 }
 
 /* Who works on a message when the client goes may resume the call before it finishes it. */
-static void what_was_held_of_a_call_without_client_is_not_delivered(void)
+static void held_messages_are_not_delivered_after_the_client_has_disconnected(void)
 {
     static const qvt_rpc_method METHOD = {.path = "/test.A/Hold", .name = "Hold", .kind = QVT_RPC_BIDI_STREAMING};
     static const qvt_rpc_handler HANDLER = {
@@ -357,7 +357,7 @@ static void ask(struct fixture *fixture, uint32_t stream, const char *path, qvt_
     }
 }
 
-static void end_of_every_call_is_told_once(void)
+static void end_of_every_call_is_reported_once(void)
 {
     struct fixture fixture;
     struct ends ends;
@@ -441,7 +441,7 @@ static void gate_ended(void *data, const qvt_rpc_call_end *end)
     }
 }
 
-static void headers_are_judged_before_the_handler(void)
+static void headers_are_checked_before_the_handler_runs(void)
 {
     static const qvt_rpc_handler HANDLER = {.on_request = gated_echo};
     struct fixture fixture = {.cancels = 0};
@@ -476,7 +476,7 @@ static void headers_are_judged_before_the_handler(void)
     finish(&fixture);
 }
 
-static void metadata_has_its_time(void)
+static void invalid_late_and_excess_metadata_is_refused(void)
 {
     struct fixture fixture;
     qvt_rpc_metadata_entry good = {qvt_slice_text("x-a"), qvt_slice_text("v")};
@@ -511,6 +511,6 @@ SUITE_MAIN("rpc/call/server", SUITE_CASE(server_that_never_listened_is_freed),
            SUITE_CASE(same_method_twice_is_refused), SUITE_CASE(methods_are_found_by_path),
            SUITE_CASE(call_is_answered_and_counted), SUITE_CASE(answers_are_compressed_on_request),
            SUITE_CASE(late_answer_is_sent), SUITE_CASE(call_outlives_its_connection_until_it_is_finished),
-           SUITE_CASE(what_was_held_of_a_call_without_client_is_not_delivered),
-           SUITE_CASE(end_of_every_call_is_told_once), SUITE_CASE(headers_are_judged_before_the_handler),
-           SUITE_CASE(metadata_has_its_time))
+           SUITE_CASE(held_messages_are_not_delivered_after_the_client_has_disconnected),
+           SUITE_CASE(end_of_every_call_is_reported_once), SUITE_CASE(headers_are_checked_before_the_handler_runs),
+           SUITE_CASE(invalid_late_and_excess_metadata_is_refused))

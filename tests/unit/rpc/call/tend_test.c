@@ -144,7 +144,7 @@ static void stop(struct fixture *fixture)
     raw_client_end(&fixture->client, fixture->server, fixture->runtime);
 }
 
-static void silent_client_is_asked_and_then_left(void)
+static void silent_client_is_pinged_and_then_disconnected(void)
 {
     struct fixture fixture;
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
@@ -157,7 +157,7 @@ static void silent_client_is_asked_and_then_left(void)
     stop(&fixture);
 }
 
-static void silent_client_that_answers_is_asked_again(void)
+static void silent_client_that_answers_is_pinged_again(void)
 {
     struct fixture fixture;
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
@@ -186,7 +186,7 @@ static void pings_without_answers_between_them_end_the_connection(void)
     stop(&fixture);
 }
 
-static void answers_forgive_pings(void)
+static void answers_reset_the_ping_strikes(void)
 {
     struct fixture fixture;
     start(&fixture, NULL);
@@ -201,7 +201,7 @@ static void answers_forgive_pings(void)
     stop(&fixture);
 }
 
-static void pings_that_take_their_time_are_no_strikes(void)
+static void pings_with_a_long_enough_interval_are_no_strikes(void)
 {
     struct fixture fixture;
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
@@ -216,7 +216,7 @@ static void pings_that_take_their_time_are_no_strikes(void)
 }
 
 /* Of the PINGs at 0, 200, 400 and 600 ms, the second and the fourth come too soon after one that did not. */
-static void ping_is_measured_from_the_last_one_that_took_its_time(void)
+static void ping_interval_is_measured_from_the_last_ping_that_was_no_strike(void)
 {
     struct fixture fixture;
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
@@ -334,7 +334,7 @@ static void headers_that_are_not_read_are_not_late(void)
     stop(&fixture);
 }
 
-static void client_that_takes_no_bytes_is_left(void)
+static void client_that_takes_no_bytes_is_disconnected(void)
 {
     struct fixture fixture;
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
@@ -358,7 +358,7 @@ static void close_window(struct fixture *fixture)
 }
 
 /* The client reads all that comes, and its PINGs are answered. */
-static void client_that_keeps_its_window_closed_is_left(void)
+static void client_that_keeps_its_window_closed_is_disconnected(void)
 {
     struct fixture fixture;
     qvt_rpc_server_options options = QVT_RPC_SERVER_OPTIONS_INIT;
@@ -419,14 +419,15 @@ static void call_that_waits_for_its_turn_does_not_look_like_a_client_that_takes_
     stop(&fixture);
 }
 
-SUITE_MAIN("rpc/call/tend", SUITE_CASE(silent_client_is_asked_and_then_left),
-           SUITE_CASE(silent_client_that_answers_is_asked_again),
-           SUITE_CASE(pings_without_answers_between_them_end_the_connection), SUITE_CASE(answers_forgive_pings),
-           SUITE_CASE(pings_that_take_their_time_are_no_strikes),
-           SUITE_CASE(ping_is_measured_from_the_last_one_that_took_its_time),
+SUITE_MAIN("rpc/call/tend", SUITE_CASE(silent_client_is_pinged_and_then_disconnected),
+           SUITE_CASE(silent_client_that_answers_is_pinged_again),
+           SUITE_CASE(pings_without_answers_between_them_end_the_connection),
+           SUITE_CASE(answers_reset_the_ping_strikes), SUITE_CASE(pings_with_a_long_enough_interval_are_no_strikes),
+           SUITE_CASE(ping_interval_is_measured_from_the_last_ping_that_was_no_strike),
            SUITE_CASE(idle_connection_ends_gracefully), SUITE_CASE(connection_with_a_call_is_not_idle),
            SUITE_CASE(aged_connection_ends_after_its_grace), SUITE_CASE(client_that_is_not_read_is_not_silent),
            SUITE_CASE(headers_that_are_not_read_are_not_late),
            SUITE_CASE(call_that_waits_for_its_turn_does_not_look_like_a_client_that_takes_no_bytes),
-           SUITE_CASE(client_that_takes_no_bytes_is_left), SUITE_CASE(client_that_keeps_its_window_closed_is_left),
+           SUITE_CASE(client_that_takes_no_bytes_is_disconnected),
+           SUITE_CASE(client_that_keeps_its_window_closed_is_disconnected),
            SUITE_CASE(client_that_opens_its_window_byte_by_byte_is_served))

@@ -323,7 +323,7 @@ static void expect_time_failure(struct world *world, const char *expected)
     qvt_rpc_channel_close_blocking(world->runtime, channel);
 }
 
-static void a_certificate_out_of_its_time_is_refused(void)
+static void a_certificate_outside_its_validity_period_is_refused(void)
 {
     static const struct certificate_facts old = {.dns = {"localhost"}, .from_s = -7200, .until_s = -3600};
     static const struct certificate_facts young = {.dns = {"localhost"}, .from_s = 3600};
@@ -339,7 +339,7 @@ static void a_certificate_out_of_its_time_is_refused(void)
     world_stop(&world);
 }
 
-static void ends_that_disagree_about_tls_say_so(void)
+static void tls_on_only_one_side_is_reported(void)
 {
     struct world world;
     world_start(&world, QVT_RPC_TLS_CLIENT_AUTH_OFF);
@@ -350,7 +350,7 @@ static void ends_that_disagree_about_tls_say_so(void)
     world_stop(&world);
 }
 
-static void new_credentials_leave_open_connections_alone(void)
+static void new_credentials_do_not_affect_open_connections(void)
 {
     static const struct certificate_facts facts = {.common_name = "renewed", .dns = {"localhost"}};
     struct world world;
@@ -609,8 +609,8 @@ SUITE_MAIN("rpc/call/tls", SUITE_CASE(a_call_goes_over_tls), SUITE_CASE(long_mes
            SUITE_CASE(a_required_certificate_may_not_be_left_out),
            SUITE_CASE(a_certificate_of_an_unknown_authority_is_refused),
            SUITE_CASE(a_certificate_for_another_name_is_refused), SUITE_CASE(a_server_name_replaces_the_host),
-           SUITE_CASE(a_certificate_out_of_its_time_is_refused), SUITE_CASE(ends_that_disagree_about_tls_say_so),
-           SUITE_CASE(new_credentials_leave_open_connections_alone), SUITE_CASE(names_live_as_long_as_the_call),
-           SUITE_CASE(last_answer_of_a_stopped_server_arrives_whole),
+           SUITE_CASE(a_certificate_outside_its_validity_period_is_refused),
+           SUITE_CASE(tls_on_only_one_side_is_reported), SUITE_CASE(new_credentials_do_not_affect_open_connections),
+           SUITE_CASE(names_live_as_long_as_the_call), SUITE_CASE(last_answer_of_a_stopped_server_arrives_whole),
            SUITE_CASE(silent_connection_does_not_hold_the_stop_up),
            SUITE_CASE(silent_handshake_times_out_with_an_idle_limit), SUITE_CASE(bad_files_are_named))

@@ -123,7 +123,7 @@ static void put_random(struct buf *out, const ProtobufCMessageDescriptor *type, 
     }
 }
 
-static void random_messages_are_put_together_as_by_protobuf_c(void)
+static void random_messages_are_assembled_as_by_protobuf_c(void)
 {
     uint64_t seed = suite_seed();
     unsigned regular = 0;
@@ -177,7 +177,7 @@ static void missing_required_field_is_named(void)
     free(block);
 }
 
-static void defaults_stay_and_what_is_there_is_noted(void)
+static void absent_fields_keep_their_defaults_and_present_ones_are_flagged(void)
 {
     Qvt__Fixture__Old *old;
     struct buf wire = BUF_INIT;
@@ -221,6 +221,7 @@ static void too_small_a_block_is_an_error(void)
     buf_deinit(&wire);
 }
 
-SUITE_MAIN("rpc/codec/assemble", SUITE_CASE(random_messages_are_put_together_as_by_protobuf_c),
-           SUITE_CASE(missing_required_field_is_named), SUITE_CASE(defaults_stay_and_what_is_there_is_noted),
+SUITE_MAIN("rpc/codec/assemble", SUITE_CASE(random_messages_are_assembled_as_by_protobuf_c),
+           SUITE_CASE(missing_required_field_is_named),
+           SUITE_CASE(absent_fields_keep_their_defaults_and_present_ones_are_flagged),
            SUITE_CASE(too_small_a_block_is_an_error))

@@ -311,7 +311,7 @@ static void expect_promise_kept(qvt_slice wire)
     buf_deinit(&regular);
 }
 
-static void whatever_passes_is_put_together_as_by_protobuf_c_within_its_cost(void)
+static void accepted_messages_are_assembled_as_by_protobuf_c_within_their_cost(void)
 {
     uint64_t seed = suite_seed();
     struct entropy entropy = entropy_seeded(&seed);
@@ -337,4 +337,4 @@ SUITE_MAIN("rpc/codec/precheck", SUITE_CASE(every_kind_of_field_passes_and_costs
            SUITE_CASE(known_field_of_another_wire_type_is_refused), SUITE_CASE(broken_wire_syntax_is_refused),
            SUITE_CASE(amplification_bombs_are_refused), SUITE_CASE(unknown_varint_bomb_is_refused),
            SUITE_CASE(budget_is_exact), SUITE_CASE(group_and_second_singular_message_are_irregular),
-           SUITE_CASE(whatever_passes_is_put_together_as_by_protobuf_c_within_its_cost))
+           SUITE_CASE(accepted_messages_are_assembled_as_by_protobuf_c_within_their_cost))

@@ -65,7 +65,7 @@ static void consumed_data_let_more_come(void)
     pair_deinit(&pair);
 }
 
-static void blobs_are_sent_from_where_they_are(void)
+static void blobs_are_sent_without_a_copy(void)
 {
     struct pair pair;
     qvt_blob *blob = NULL;
@@ -215,7 +215,7 @@ static void long_trailers_fit_behind_data_that_fill_the_batch(void)
 
 SUITE_MAIN("rpc/http2/flow", SUITE_CASE(data_stop_where_the_receiver_does_not_consume),
            SUITE_CASE(one_held_stream_does_not_stop_the_others), SUITE_CASE(consumed_data_let_more_come),
-           SUITE_CASE(blobs_are_sent_from_where_they_are), SUITE_CASE(drain_comes_once_the_queue_is_empty),
+           SUITE_CASE(blobs_are_sent_without_a_copy), SUITE_CASE(drain_comes_once_the_queue_is_empty),
            SUITE_CASE(dropped_data_are_not_sent), SUITE_CASE(end_passes_a_closed_window),
            SUITE_CASE(headers_of_many_frames_arrive_whole),
            SUITE_CASE(long_trailers_fit_behind_data_that_fill_the_batch))

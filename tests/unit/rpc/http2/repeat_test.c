@@ -142,7 +142,7 @@ static void add_request(struct buf *out, int32_t id, qvt_slice block, const char
     add_frame(out, NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, id, qvt_slice_text(data));
 }
 
-static void headers_that_repeat_are_told_each_time(void)
+static void repeated_headers_are_reported_each_time(void)
 {
     struct server server;
     struct buf bytes = BUF_INIT;
@@ -295,6 +295,6 @@ static void random_requests_mean_the_same_whole_and_in_pieces(void)
     }
 }
 
-SUITE_MAIN("rpc/http2/repeat", SUITE_CASE(headers_that_repeat_are_told_each_time),
+SUITE_MAIN("rpc/http2/repeat", SUITE_CASE(repeated_headers_are_reported_each_time),
            SUITE_CASE(known_headers_are_forgotten_when_the_table_changes),
            SUITE_CASE(random_requests_mean_the_same_whole_and_in_pieces))

@@ -33,7 +33,7 @@ static void unary(struct pair *pair)
     OK(pair_run(pair));
 }
 
-static void unary_call_in_any_pieces(void)
+static void unary_call_may_arrive_in_pieces_of_any_size(void)
 {
     for (size_t step = 1; step < 60; step++) {
         struct pair pair;
@@ -235,7 +235,7 @@ static void freeing_a_session_closes_its_streams(void)
     pair_deinit(&pair);
 }
 
-static void header_list_over_the_limit_is_cut_and_told(void)
+static void header_list_over_the_limit_is_truncated_and_reported(void)
 {
     char value[901];
     memset(value, 'v', sizeof(value) - 1);
@@ -275,7 +275,7 @@ static void only_a_token_makes_the_server_wipe_its_memory(void)
     }
 }
 
-static void what_is_not_http2_is_refused(void)
+static void bytes_that_are_not_http2_are_refused(void)
 {
     struct pair pair;
     EXPECT_EQUAL_FATAL(pair_init(&pair), QVT_OK);
@@ -331,12 +331,13 @@ static void client_forbids_pushes(void)
     pair_deinit(&pair);
 }
 
-SUITE_MAIN("rpc/http2/session", SUITE_CASE(unary_call_in_any_pieces), SUITE_CASE(clients_end_goes_with_the_last_data),
-           SUITE_CASE(client_may_end_without_data), SUITE_CASE(client_may_end_after_the_data_left),
-           SUITE_CASE(client_may_end_after_the_answer), SUITE_CASE(trailers_only_is_one_block),
-           SUITE_CASE(server_may_end_with_plain_data), SUITE_CASE(reset_closes_both_ends_with_its_code),
-           SUITE_CASE(early_trailers_are_followed_by_the_reset), SUITE_CASE(refused_request_was_not_handled),
-           SUITE_CASE(streams_over_the_peers_limit_wait), SUITE_CASE(waiting_stream_may_be_reset),
-           SUITE_CASE(freeing_a_session_closes_its_streams), SUITE_CASE(header_list_over_the_limit_is_cut_and_told),
-           SUITE_CASE(only_a_token_makes_the_server_wipe_its_memory), SUITE_CASE(what_is_not_http2_is_refused),
+SUITE_MAIN("rpc/http2/session", SUITE_CASE(unary_call_may_arrive_in_pieces_of_any_size),
+           SUITE_CASE(clients_end_goes_with_the_last_data), SUITE_CASE(client_may_end_without_data),
+           SUITE_CASE(client_may_end_after_the_data_left), SUITE_CASE(client_may_end_after_the_answer),
+           SUITE_CASE(trailers_only_is_one_block), SUITE_CASE(server_may_end_with_plain_data),
+           SUITE_CASE(reset_closes_both_ends_with_its_code), SUITE_CASE(early_trailers_are_followed_by_the_reset),
+           SUITE_CASE(refused_request_was_not_handled), SUITE_CASE(streams_over_the_peers_limit_wait),
+           SUITE_CASE(waiting_stream_may_be_reset), SUITE_CASE(freeing_a_session_closes_its_streams),
+           SUITE_CASE(header_list_over_the_limit_is_truncated_and_reported),
+           SUITE_CASE(only_a_token_makes_the_server_wipe_its_memory), SUITE_CASE(bytes_that_are_not_http2_are_refused),
            SUITE_CASE(every_failing_allocation_ends_cleanly), SUITE_CASE(client_forbids_pushes))

@@ -17,7 +17,7 @@ static void start(struct pair *pair)
     (void)pair_log(&pair->server);
 }
 
-static void ping_comes_back(void)
+static void ping_is_acknowledged(void)
 {
     struct pair pair;
     start(&pair);
@@ -27,7 +27,7 @@ static void ping_comes_back(void)
     pair_deinit(&pair);
 }
 
-static void announced_stop_still_serves_what_was_on_its_way(void)
+static void announced_stop_still_serves_streams_in_flight(void)
 {
     struct pair pair;
     start(&pair);
@@ -41,7 +41,7 @@ static void announced_stop_still_serves_what_was_on_its_way(void)
     pair_deinit(&pair);
 }
 
-static void both_steps_say_why(void)
+static void both_goaways_carry_the_reason(void)
 {
     struct pair pair;
     start(&pair);
@@ -139,8 +139,8 @@ static void streams_above_the_last_id_did_not_start(void)
     pair_deinit(&pair);
 }
 
-SUITE_MAIN("rpc/http2/stop", SUITE_CASE(ping_comes_back), SUITE_CASE(announced_stop_still_serves_what_was_on_its_way),
-           SUITE_CASE(both_steps_say_why), SUITE_CASE(ping_follows_the_announcement),
-           SUITE_CASE(stopped_session_is_done_after_its_last_stream),
+SUITE_MAIN("rpc/http2/stop", SUITE_CASE(ping_is_acknowledged),
+           SUITE_CASE(announced_stop_still_serves_streams_in_flight), SUITE_CASE(both_goaways_carry_the_reason),
+           SUITE_CASE(ping_follows_the_announcement), SUITE_CASE(stopped_session_is_done_after_its_last_stream),
            SUITE_CASE(stream_that_comes_before_the_goaway_leaves_is_served),
            SUITE_CASE(stopped_session_takes_no_new_stream), SUITE_CASE(streams_above_the_last_id_did_not_start))

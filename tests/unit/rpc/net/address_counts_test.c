@@ -79,7 +79,7 @@ static void loopback_and_no_limit_are_not_counted(void)
 }
 
 /* Many addresses share buckets: none is lost and none leaks (the sanitizer looks). */
-static void many_addresses_come_and_go(void)
+static void many_addresses_are_counted_and_released_without_a_leak(void)
 {
     enum { COUNT = 3000 };
     static struct net_address_counts addresses;
@@ -105,4 +105,5 @@ static void many_addresses_come_and_go(void)
 
 SUITE_MAIN("rpc/net/address_counts", SUITE_CASE(each_address_has_its_own_limit),
            SUITE_CASE(ipv6_address_counts_as_its_net), SUITE_CASE(mapped_ipv4_address_is_that_address),
-           SUITE_CASE(loopback_and_no_limit_are_not_counted), SUITE_CASE(many_addresses_come_and_go))
+           SUITE_CASE(loopback_and_no_limit_are_not_counted),
+           SUITE_CASE(many_addresses_are_counted_and_released_without_a_leak))

@@ -18,7 +18,7 @@ static void numeric_addresses_read_back_as_written(void)
     }
 }
 
-static void anything_else_is_refused(void)
+static void invalid_addresses_are_refused(void)
 {
     const char *const bad[] = {"",
                                ":",
@@ -53,5 +53,5 @@ static void other_families_have_no_text(void)
     EXPECT_TEXT(text, "");
 }
 
-SUITE_MAIN("rpc/net/address", SUITE_CASE(numeric_addresses_read_back_as_written), SUITE_CASE(anything_else_is_refused),
-           SUITE_CASE(other_families_have_no_text))
+SUITE_MAIN("rpc/net/address", SUITE_CASE(numeric_addresses_read_back_as_written),
+           SUITE_CASE(invalid_addresses_are_refused), SUITE_CASE(other_families_have_no_text))

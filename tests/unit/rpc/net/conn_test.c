@@ -265,7 +265,7 @@ static void close_inside_an_event_waits_for_its_end(void)
     EXPECT_EQUAL(fixture.stream_closes, 2);
 }
 
-static void refused_connection_is_told_once(void)
+static void refused_connection_is_reported_once(void)
 {
     struct fixture fixture;
     char address[NET_ADDRESS_TEXT_MAX];
@@ -293,7 +293,7 @@ static void connection_may_be_closed_while_connecting(void)
     EXPECT_EQUAL(fixture.connects, 0);
 }
 
-static void taken_address_is_named(void)
+static void error_names_the_address_that_is_in_use(void)
 {
     struct fixture fixture;
     struct net_listener second = {.on_accept = on_accept, .on_closed = on_listener_closed};
@@ -307,7 +307,7 @@ static void taken_address_is_named(void)
     finish(&fixture, 0);
 }
 
-static void descriptor_for_refusals_is_had_again(void)
+static void lost_spare_descriptor_is_opened_again(void)
 {
     struct fixture fixture;
     start(&fixture);
@@ -426,8 +426,8 @@ static void tls_records_that_have_come_are_read_although_nothing_can_be_sent(voi
 
 SUITE_MAIN("rpc/net/conn", SUITE_CASE(close_of_one_side_ends_the_other),
            SUITE_CASE(streams_open_at_the_close_are_closed), SUITE_CASE(close_inside_an_event_waits_for_its_end),
-           SUITE_CASE(refused_connection_is_told_once), SUITE_CASE(connection_may_be_closed_while_connecting),
-           SUITE_CASE(taken_address_is_named), SUITE_CASE(descriptor_for_refusals_is_had_again),
+           SUITE_CASE(refused_connection_is_reported_once), SUITE_CASE(connection_may_be_closed_while_connecting),
+           SUITE_CASE(error_names_the_address_that_is_in_use), SUITE_CASE(lost_spare_descriptor_is_opened_again),
            SUITE_CASE(listener_pauses_while_no_descriptor_is_free),
            SUITE_CASE(session_that_is_done_ends_the_connection), SUITE_CASE(bytes_before_a_reset_are_read),
            SUITE_CASE(tls_records_that_have_come_are_read_although_nothing_can_be_sent))

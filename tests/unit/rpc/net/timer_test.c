@@ -87,7 +87,7 @@ static void stopped_timers_do_not_fire(void)
     finish(&fixture);
 }
 
-static void started_again_a_timer_moves(void)
+static void restarting_a_timer_moves_its_deadline(void)
 {
     struct fixture fixture;
     start(&fixture);
@@ -135,5 +135,5 @@ static void loop_ends_when_the_last_timer_is_stopped(void)
 }
 
 SUITE_MAIN("rpc/net/timer", SUITE_CASE(timers_fire_in_order_and_not_early), SUITE_CASE(stopped_timers_do_not_fire),
-           SUITE_CASE(started_again_a_timer_moves), SUITE_CASE(timer_may_be_started_again_when_it_fires),
+           SUITE_CASE(restarting_a_timer_moves_its_deadline), SUITE_CASE(timer_may_be_started_again_when_it_fires),
            SUITE_CASE(loop_ends_when_the_last_timer_is_stopped))

@@ -184,7 +184,7 @@ static void long_texts_become_several_records(void)
     pair_stop(&pair);
 }
 
-static void an_end_says_goodbye(void)
+static void peer_gets_the_last_bytes_and_then_the_close(void)
 {
     struct pair pair;
     EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP2, 4096), QVT_OK);
@@ -198,7 +198,7 @@ static void an_end_says_goodbye(void)
     pair_stop(&pair);
 }
 
-static void ends_that_agree_on_no_protocol_say_so(void)
+static void peers_without_a_common_protocol_report_it(void)
 {
     struct pair pair;
     EXPECT_EQUAL_FATAL(pair_start(&pair, TLS_HTTP2, TLS_HTTP1, 4096), QVT_OK);
@@ -245,7 +245,7 @@ static void a_damaged_first_flight_is_harmless(void)
 }
 
 /* Only allocations of ours fail: those of the library are its own affair. */
-static void without_memory_there_is_a_status(void)
+static void out_of_memory_is_a_status(void)
 {
     unsigned long nth = 1;
     for (;; nth++) {
@@ -280,11 +280,11 @@ int main(int argc, char **argv)
     static const struct suite_case cases[] = {
         SUITE_CASE(bytes_may_be_cut_anywhere),
         SUITE_CASE(long_texts_become_several_records),
-        SUITE_CASE(an_end_says_goodbye),
-        SUITE_CASE(ends_that_agree_on_no_protocol_say_so),
+        SUITE_CASE(peer_gets_the_last_bytes_and_then_the_close),
+        SUITE_CASE(peers_without_a_common_protocol_report_it),
         SUITE_CASE(a_changed_byte_ends_the_session),
         SUITE_CASE(a_damaged_first_flight_is_harmless),
-        SUITE_CASE(without_memory_there_is_a_status),
+        SUITE_CASE(out_of_memory_is_a_status),
     };
     make_credentials();
     int code = suite_run("rpc/net/tls_session", cases, sizeof(cases) / sizeof(cases[0]), argc, argv);

@@ -61,12 +61,12 @@ static void sweep(qvt_status (*use)(qvt_rpc_server *server))
     qvt_rpc_runtime_free(runtime);
 }
 
-static void health_without_memory(void)
+static void health_survives_every_failing_allocation(void)
 {
     sweep(use_health);
 }
 
-static void reflection_without_memory(void)
+static void reflection_survives_every_failing_allocation(void)
 {
     sweep(use_reflection);
 }
@@ -85,7 +85,7 @@ static void sweep_answer(const struct files *files, answer_request *request)
     }
 }
 
-static void answers_without_memory(void)
+static void reflection_answers_survive_every_failing_allocation(void)
 {
     static char name[] = "quark/version/v1/version_tracker.proto";
     static char type[] = "google.protobuf.MethodOptions";
@@ -112,5 +112,6 @@ static void answers_without_memory(void)
     files_deinit(&files);
 }
 
-SUITE_MAIN("rpc/standard/memory", SUITE_CASE(health_without_memory), SUITE_CASE(reflection_without_memory),
-           SUITE_CASE(answers_without_memory))
+SUITE_MAIN("rpc/standard/memory", SUITE_CASE(health_survives_every_failing_allocation),
+           SUITE_CASE(reflection_survives_every_failing_allocation),
+           SUITE_CASE(reflection_answers_survive_every_failing_allocation))

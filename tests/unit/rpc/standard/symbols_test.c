@@ -60,14 +60,14 @@ static bool expect_x(void *data, qvt_slice extendee, int32_t number)
     return true;
 }
 
-static void extensions_are_told(void)
+static void extensions_are_listed(void)
 {
     unsigned count = 0;
     CU_ASSERT_TRUE(symbols_each_extension(sample(), expect_x, &count));
     EXPECT_EQUAL(count, 1);
 }
 
-static void services_and_package_are_told(void)
+static void services_and_package_are_listed(void)
 {
     qvt_slice rest = sample();
     qvt_slice name;
@@ -78,7 +78,7 @@ static void services_and_package_are_told(void)
 }
 
 /* The copy has the exact size, so that a read behind the end is seen. */
-static void cut_files_end_the_search(void)
+static void truncated_files_end_the_search(void)
 {
     const qvt_rpc_descriptor *file = &quark_version_v1_version_tracker_proto.files[0];
     for (size_t len = 1; len < file->len; len += 37) {
@@ -96,5 +96,5 @@ static void cut_files_end_the_search(void)
 }
 
 SUITE_MAIN("rpc/standard/symbols", SUITE_CASE(declarations_of_every_kind_are_found),
-           SUITE_CASE(only_messages_are_messages), SUITE_CASE(extensions_are_told),
-           SUITE_CASE(services_and_package_are_told), SUITE_CASE(cut_files_end_the_search))
+           SUITE_CASE(only_messages_are_messages), SUITE_CASE(extensions_are_listed),
+           SUITE_CASE(services_and_package_are_listed), SUITE_CASE(truncated_files_end_the_search))

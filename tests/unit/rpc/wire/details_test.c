@@ -72,7 +72,7 @@ static void bytes_of_another_writer_are_read(void)
     EXPECT_TEXT(read.error.reason, "RR");
 }
 
-static void cut_anywhere_never_reads_outside(void)
+static void truncated_details_are_never_read_out_of_bounds(void)
 {
     qvt_error error;
     struct details read;
@@ -105,7 +105,7 @@ static void texts_are_cut_and_escaped(void)
     buf_deinit(&bytes);
 }
 
-static void every_failing_allocation_leaves_the_output_alone(void)
+static void every_failing_allocation_leaves_the_output_unchanged(void)
 {
     unsigned long nth = 1;
     do {
@@ -123,5 +123,5 @@ static void every_failing_allocation_leaves_the_output_alone(void)
 }
 
 SUITE_MAIN("rpc/wire/details", SUITE_CASE(full_error_reads_back_as_written), SUITE_CASE(plain_error_needs_no_details),
-           SUITE_CASE(bytes_of_another_writer_are_read), SUITE_CASE(cut_anywhere_never_reads_outside),
-           SUITE_CASE(texts_are_cut_and_escaped), SUITE_CASE(every_failing_allocation_leaves_the_output_alone))
+           SUITE_CASE(bytes_of_another_writer_are_read), SUITE_CASE(truncated_details_are_never_read_out_of_bounds),
+           SUITE_CASE(texts_are_cut_and_escaped), SUITE_CASE(every_failing_allocation_leaves_the_output_unchanged))

@@ -80,7 +80,7 @@ static void whole_stream_gives_its_messages(void)
     frame_decoder_deinit(&decoder);
 }
 
-static void one_byte_at_a_time_gives_the_same(void)
+static void one_byte_at_a_time_gives_the_same_messages(void)
 {
     uint8_t bytes[400];
     size_t len = make_stream(bytes);
@@ -94,7 +94,7 @@ static void one_byte_at_a_time_gives_the_same(void)
     frame_decoder_deinit(&decoder);
 }
 
-static void cut_anywhere_gives_the_same(void)
+static void stream_split_anywhere_gives_the_same_messages(void)
 {
     uint8_t bytes[400];
     size_t len = make_stream(bytes);
@@ -160,7 +160,7 @@ static void reset_forgets_half_a_message(void)
     frame_decoder_deinit(&decoder);
 }
 
-static void without_memory_it_says_so(void)
+static void out_of_memory_is_a_status(void)
 {
     struct seen seen = {0};
     struct frame_decoder decoder;
@@ -172,7 +172,7 @@ static void without_memory_it_says_so(void)
 }
 
 SUITE_MAIN("rpc/wire/frame", SUITE_CASE(prefix_is_flag_and_big_endian_length),
-           SUITE_CASE(whole_stream_gives_its_messages), SUITE_CASE(one_byte_at_a_time_gives_the_same),
-           SUITE_CASE(cut_anywhere_gives_the_same), SUITE_CASE(limit_is_judged_from_the_prefix_alone),
+           SUITE_CASE(whole_stream_gives_its_messages), SUITE_CASE(one_byte_at_a_time_gives_the_same_messages),
+           SUITE_CASE(stream_split_anywhere_gives_the_same_messages), SUITE_CASE(limit_is_judged_from_the_prefix_alone),
            SUITE_CASE(unknown_flag_is_refused), SUITE_CASE(promised_length_costs_nothing_before_it_comes),
-           SUITE_CASE(reset_forgets_half_a_message), SUITE_CASE(without_memory_it_says_so))
+           SUITE_CASE(reset_forgets_half_a_message), SUITE_CASE(out_of_memory_is_a_status))

@@ -30,7 +30,7 @@ static void expect_round_trip(size_t len)
     buf_deinit(&back);
 }
 
-static void message_comes_back(void)
+static void message_survives_a_round_trip(void)
 {
     fill();
     const size_t lens[] = {0, 1, 2, 4095, 4096, 4097, LONG};
@@ -39,7 +39,7 @@ static void message_comes_back(void)
     }
 }
 
-static void longer_than_allowed_is_refused(void)
+static void message_that_inflates_over_the_limit_is_refused(void)
 {
     struct buf packed = BUF_INIT;
     struct buf back = BUF_INIT;
@@ -54,7 +54,7 @@ static void longer_than_allowed_is_refused(void)
     buf_deinit(&back);
 }
 
-static void cut_changed_or_continued_is_corrupt(void)
+static void truncated_changed_or_extended_data_are_corrupt(void)
 {
     struct buf packed = BUF_INIT;
     struct buf back = BUF_INIT;
@@ -97,6 +97,7 @@ static void gzip_is_found_in_lists(void)
     CU_ASSERT_FALSE(gzip_is_listed(qvt_slice_text("")));
 }
 
-SUITE_MAIN("rpc/wire/gzip", SUITE_CASE(message_comes_back), SUITE_CASE(longer_than_allowed_is_refused),
-           SUITE_CASE(cut_changed_or_continued_is_corrupt), SUITE_CASE(framed_message_has_its_prefix),
+SUITE_MAIN("rpc/wire/gzip", SUITE_CASE(message_survives_a_round_trip),
+           SUITE_CASE(message_that_inflates_over_the_limit_is_refused),
+           SUITE_CASE(truncated_changed_or_extended_data_are_corrupt), SUITE_CASE(framed_message_has_its_prefix),
            SUITE_CASE(gzip_is_found_in_lists))

@@ -30,7 +30,7 @@ static void every_unit_is_known(void)
     }
 }
 
-static void anything_else_is_refused(void)
+static void invalid_timeouts_are_refused(void)
 {
     const char *const bad[] = {"",    "S",    "1",   "1s",  "1h",   "100000000n", "-1S",
                                "+1S", "1.5S", " 1S", "1S ", "0x1S", "SS"};
@@ -74,5 +74,5 @@ static void formatting_never_shortens(void)
     }
 }
 
-SUITE_MAIN("rpc/wire/timeout", SUITE_CASE(every_unit_is_known), SUITE_CASE(anything_else_is_refused),
+SUITE_MAIN("rpc/wire/timeout", SUITE_CASE(every_unit_is_known), SUITE_CASE(invalid_timeouts_are_refused),
            SUITE_CASE(format_takes_the_finest_unit_that_fits), SUITE_CASE(formatting_never_shortens))

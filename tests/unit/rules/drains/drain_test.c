@@ -40,7 +40,7 @@ static void each_phase_follows_from_its_own_fact(void)
 }
 
 /* Callers may still bring it new actors. */
-static void a_silo_that_callers_reach_is_not_taken_for_empty(void)
+static void a_silo_that_callers_can_reach_does_not_count_as_empty(void)
 {
     struct drain_facts facts = in_phase(DRAIN_PHASE_ANNOUNCED);
     facts.is_empty = true;
@@ -49,7 +49,7 @@ static void a_silo_that_callers_reach_is_not_taken_for_empty(void)
     expect(facts, DRAIN_PHASE_EMPTY);
 }
 
-static void the_ends_go_before_the_phases(void)
+static void the_reasons_to_end_a_drain_take_precedence_over_its_phases(void)
 {
     struct drain_facts facts = in_phase(DRAIN_PHASE_EMPTYING);
     facts.is_late = true;
@@ -64,4 +64,5 @@ static void the_ends_go_before_the_phases(void)
 
 SUITE_MAIN("rules/drain", SUITE_CASE(a_tenth_of_the_silos_may_drain_at_once_and_one_always),
            SUITE_CASE(each_phase_follows_from_its_own_fact),
-           SUITE_CASE(a_silo_that_callers_reach_is_not_taken_for_empty), SUITE_CASE(the_ends_go_before_the_phases))
+           SUITE_CASE(a_silo_that_callers_can_reach_does_not_count_as_empty),
+           SUITE_CASE(the_reasons_to_end_a_drain_take_precedence_over_its_phases))

@@ -200,7 +200,7 @@ static void skewed_load_on_50_silos_is_even_after_three_minutes_and_stays(void)
     EXPECT_EQUAL(run_for(300), 0);
 }
 
-static void noise_moves_nothing_after_a_silo_has_given(void)
+static void noise_moves_no_slot_after_the_load_was_balanced(void)
 {
     begin_uneven();
     EXPECT_COMPARE(run_for(60), >, 0);
@@ -433,7 +433,7 @@ static void a_new_silo_waits_for_the_slots_of_one_that_has_crashed(void)
 }
 
 SUITE_MAIN("rules/home_load", SUITE_CASE(skewed_load_on_50_silos_is_even_after_three_minutes_and_stays),
-           SUITE_CASE(noise_moves_nothing_after_a_silo_has_given),
+           SUITE_CASE(noise_moves_no_slot_after_the_load_was_balanced),
            SUITE_CASE(a_slot_that_is_too_hot_for_any_silo_gets_one_for_itself),
            SUITE_CASE(another_silo_makes_room_for_one_of_two_hot_slots),
            SUITE_CASE(loads_add_up_over_types_and_follow_weights), SUITE_CASE(nothing_moves_without_enough_evidence),

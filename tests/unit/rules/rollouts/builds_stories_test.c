@@ -462,7 +462,7 @@ static bool play_story(const struct story *story, const struct way *way, unsigne
     return play.broken == NULL;
 }
 
-static void named_stories_keep_the_promises_and_need_no_person(void)
+static void named_stories_keep_the_promises_and_need_no_operator(void)
 {
     for (const struct story *story = STORIES; story < STORIES + COUNT(STORIES); story++) {
         for (const struct way *way = WAYS; way < WAYS + COUNT(WAYS); way++) {
@@ -501,7 +501,7 @@ static void invent_story(struct story *story, struct dice *dice)
     }
 }
 
-static void random_stories_keep_the_promises_and_seldom_need_a_person(void)
+static void random_stories_keep_the_promises_and_seldom_need_an_operator(void)
 {
     static const unsigned REPLICAS[] = {1, 2, 3, 5, 10, 20};
     const uint64_t first = suite_seed();
@@ -524,5 +524,5 @@ static void random_stories_keep_the_promises_and_seldom_need_a_person(void)
     EXPECT_COMPARE(persons, <=, RANDOM_STORIES / 200);
 }
 
-SUITE_MAIN("rules/builds_stories", SUITE_CASE(named_stories_keep_the_promises_and_need_no_person),
-           SUITE_CASE(random_stories_keep_the_promises_and_seldom_need_a_person))
+SUITE_MAIN("rules/builds_stories", SUITE_CASE(named_stories_keep_the_promises_and_need_no_operator),
+           SUITE_CASE(random_stories_keep_the_promises_and_seldom_need_an_operator))

@@ -85,7 +85,7 @@ static void only_a_frozen_target_is_rejected_when_it_is_given_up(void)
     }
 }
 
-static void a_current_build_that_is_gone_yields_to_the_last_proven_one_that_can_serve(void)
+static void a_current_build_that_is_gone_is_replaced_by_the_last_proven_one_that_can_serve(void)
 {
     static const struct change_case CASES[] = {
         {.before = "proven c: 0 silos, proven b: 3 silos, proven a: 7 silos",
@@ -246,7 +246,7 @@ SUITE_MAIN("rules/builds", SUITE_CASE(builds_are_sorted_by_trust),
            SUITE_CASE(a_rollback_after_the_end_makes_the_build_before_current),
            SUITE_CASE(an_old_silo_starts_no_rollout_after_the_clock_was_set_back),
            SUITE_CASE(only_a_frozen_target_is_rejected_when_it_is_given_up),
-           SUITE_CASE(a_current_build_that_is_gone_yields_to_the_last_proven_one_that_can_serve),
+           SUITE_CASE(a_current_build_that_is_gone_is_replaced_by_the_last_proven_one_that_can_serve),
            SUITE_CASE(a_rollout_is_undone_when_only_its_target_is_gone),
            SUITE_CASE(a_new_build_replaces_a_rollout_unless_that_is_paused_or_one_way),
            SUITE_CASE(an_untried_build_starts_again_only_with_a_new_silo),

@@ -72,7 +72,7 @@ static void an_actor_goes_to_the_build_that_has_its_slot(void)
     EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){0}), "current target rejected");
 }
 
-static void if_that_build_lacks_the_type_the_most_trusted_one_serves(void)
+static void the_most_trusted_build_serves_if_the_build_of_the_slot_lacks_the_type(void)
 {
     struct placement_question question = {0};
     given_orders();
@@ -191,7 +191,7 @@ static void a_route_has_the_silos_that_a_find_gives_for_its_slot(void)
 }
 
 SUITE_MAIN("rules/placement_builds", SUITE_CASE(an_actor_goes_to_the_build_that_has_its_slot),
-           SUITE_CASE(if_that_build_lacks_the_type_the_most_trusted_one_serves),
+           SUITE_CASE(the_most_trusted_build_serves_if_the_build_of_the_slot_lacks_the_type),
            SUITE_CASE(compatibility_comes_before_the_slot),
            SUITE_CASE(the_state_of_the_type_applies_only_to_silos_without_a_service),
            SUITE_CASE(services_that_share_a_type_each_follow_their_own_slots),

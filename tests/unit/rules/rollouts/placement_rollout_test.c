@@ -78,7 +78,7 @@ static void an_actor_gets_silos_of_the_version_that_its_slot_belongs_to(void)
     EXPECT_TEXT(ask(&given, (struct placement_request){.actor_id = qvt_slice_text("a")}), "v2");
 }
 
-static void without_an_eligible_silo_of_that_version_the_others_serve(void)
+static void other_versions_serve_if_the_version_of_the_slot_has_no_eligible_silo(void)
 {
     struct given given;
     given_rollout(&given);
@@ -190,7 +190,7 @@ static void an_open_rollout_overrides_the_ramp_of_the_policy(void)
     EXPECT_EQUAL(asked.question.ramp_target->part[0], 3);
 }
 
-static void silos_that_cannot_read_the_floor_are_ruled_out(void)
+static void silos_that_cannot_read_the_state_floor_are_ruled_out(void)
 {
     struct given given;
     given_rollout(&given);
@@ -211,9 +211,9 @@ static void silos_that_cannot_read_the_floor_are_ruled_out(void)
 }
 
 SUITE_MAIN("rules/placement_rollout", SUITE_CASE(an_actor_gets_silos_of_the_version_that_its_slot_belongs_to),
-           SUITE_CASE(without_an_eligible_silo_of_that_version_the_others_serve),
+           SUITE_CASE(other_versions_serve_if_the_version_of_the_slot_has_no_eligible_silo),
            SUITE_CASE(without_an_actor_id_the_target_follows_the_current_version),
            SUITE_CASE(versions_that_were_rolled_back_come_last), SUITE_CASE(latest_is_the_current_version),
            SUITE_CASE(a_rollout_opens_the_prereleases_of_its_target),
            SUITE_CASE(an_open_rollout_overrides_the_ramp_of_the_policy),
-           SUITE_CASE(silos_that_cannot_read_the_floor_are_ruled_out))
+           SUITE_CASE(silos_that_cannot_read_the_state_floor_are_ruled_out))

@@ -61,7 +61,7 @@ static void in_a_pause_only_successors_get_a_place(void)
     EXPECT_EQUAL(judge_silo(lineup, false, readiness_places(5, 3, true)), READINESS_READY);
 }
 
-static void a_stuck_rollout_lets_untried_silos_in_again(void)
+static void a_stuck_rollout_makes_untried_silos_ready_again(void)
 {
     struct lineup *lineup = given_lineup("proven a: 5 silos, untried x: 4 silos, target b: 1 silo");
     lineup->rollout.lacked_us = GIVEN_GONE_US;
@@ -71,4 +71,5 @@ static void a_stuck_rollout_lets_untried_silos_in_again(void)
 
 SUITE_MAIN("rules/readiness", SUITE_CASE(readiness_follows_the_standing_of_the_build),
            SUITE_CASE(the_target_has_one_place_less_than_it_needs_silos),
-           SUITE_CASE(in_a_pause_only_successors_get_a_place), SUITE_CASE(a_stuck_rollout_lets_untried_silos_in_again))
+           SUITE_CASE(in_a_pause_only_successors_get_a_place),
+           SUITE_CASE(a_stuck_rollout_makes_untried_silos_ready_again))

@@ -94,7 +94,7 @@ static void step_needs_silos_time_and_evidence(void)
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
 
-static void rollout_that_stands_still_stays(void)
+static void rollout_that_is_not_running_takes_no_step(void)
 {
     static const struct row ROWS[] = {
         {"paused", {.state = ROLLOUT_STATE_PAUSED}, {SILOS(6, 0, 6)}, STAYS(RESUME)},
@@ -166,7 +166,7 @@ static void share_follows_the_type_that_can_carry_the_least(void)
 }
 
 SUITE_MAIN("rules/rollout_plan", SUITE_CASE(silos_needed_are_min_ready_and_the_share_rounded_up),
-           SUITE_CASE(step_needs_silos_time_and_evidence), SUITE_CASE(rollout_that_stands_still_stays),
+           SUITE_CASE(step_needs_silos_time_and_evidence), SUITE_CASE(rollout_that_is_not_running_takes_no_step),
            SUITE_CASE(findings_stop_the_rollout_before_the_step_is_over),
            SUITE_CASE(impaired_silos_count_only_if_the_current_version_is_no_better),
            SUITE_CASE(share_follows_the_type_that_can_carry_the_least))

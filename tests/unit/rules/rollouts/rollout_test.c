@@ -38,7 +38,7 @@ static void the_share_is_exact_to_one_slot_rounded_up(void)
     EXPECT_EQUAL(count_taken(7, UINT32_MAX), 1024);
 }
 
-static void a_growing_share_takes_no_slot_back(void)
+static void a_growing_share_loses_no_slot(void)
 {
     uint32_t taken_back = 0;
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
@@ -71,7 +71,7 @@ static void no_two_slots_have_one_rank(void)
     EXPECT_EQUAL(repeated, 0);
 }
 
-static void rollouts_begin_with_other_slots(void)
+static void different_rollouts_begin_with_different_slots(void)
 {
     uint32_t first_again = 0;
     for (uint64_t number = 1; number <= 100; number++) {
@@ -168,7 +168,7 @@ static void the_published_test_vectors_are_those_of_the_code(void)
 }
 
 SUITE_MAIN("rules/rollout", SUITE_CASE(the_share_is_exact_to_one_slot_rounded_up),
-           SUITE_CASE(a_growing_share_takes_no_slot_back), SUITE_CASE(no_two_slots_have_one_rank),
-           SUITE_CASE(rollouts_begin_with_other_slots), SUITE_CASE(actors_spread_over_all_slots),
+           SUITE_CASE(a_growing_share_loses_no_slot), SUITE_CASE(no_two_slots_have_one_rank),
+           SUITE_CASE(different_rollouts_begin_with_different_slots), SUITE_CASE(actors_spread_over_all_slots),
            SUITE_CASE(type_and_id_are_kept_apart), SUITE_CASE(the_slot_is_the_hash_of_type_zero_and_id_at_every_length),
            SUITE_CASE(the_published_test_vectors_are_those_of_the_code))

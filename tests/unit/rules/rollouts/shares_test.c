@@ -103,7 +103,7 @@ static void suspect_silos_count_only_if_all_are_suspect(void)
     EXPECT_TEXT(give(lineup), "a 100%, b 0%");
 }
 
-static void of_versions_at_most_two_have_actors(void)
+static void at_most_two_versions_of_a_type_have_actors(void)
 {
     static const struct {
         struct share_case shares;
@@ -184,6 +184,7 @@ static void the_status_knows_how_many_proven_silos_are_missing(void)
 SUITE_MAIN("rules/shares", SUITE_CASE(size_changes_only_to_stay_within_its_bounds),
            SUITE_CASE(actors_go_to_the_most_trusted_builds_that_can_carry_them),
            SUITE_CASE(a_policy_may_raise_the_limit_and_a_one_way_target_has_none),
-           SUITE_CASE(suspect_silos_count_only_if_all_are_suspect), SUITE_CASE(of_versions_at_most_two_have_actors),
+           SUITE_CASE(suspect_silos_count_only_if_all_are_suspect),
+           SUITE_CASE(at_most_two_versions_of_a_type_have_actors),
            SUITE_CASE(the_last_target_has_the_first_ranks_and_the_current_build_the_last),
            SUITE_CASE(the_status_knows_how_many_proven_silos_are_missing))

@@ -68,7 +68,7 @@ static void an_answer_is_given_for_exactly_its_request(void)
     answer_cache_deinit(&cache);
 }
 
-static void a_change_of_the_cluster_ends_its_answers(void)
+static void a_change_of_the_cluster_invalidates_its_answers(void)
 {
     qvt_slice answer;
     open_cache(1 << 20);
@@ -88,7 +88,7 @@ static void a_change_of_the_cluster_ends_its_answers(void)
     answer_cache_deinit(&cache);
 }
 
-static void forgetting_a_cluster_leaves_the_others(void)
+static void forgetting_a_cluster_keeps_the_answers_of_other_clusters(void)
 {
     qvt_slice answer;
     open_cache(1 << 20);
@@ -122,7 +122,7 @@ static void every_repeated_answer_counts_as_demand(void)
     EXPECT_EQUAL(demand[1], 1);
 }
 
-static void answers_that_stay_are_counted_once(void)
+static void each_cache_hit_is_counted_once(void)
 {
     qvt_slice answer;
     open_cache(1 << 20);
@@ -139,7 +139,7 @@ static void answers_that_stay_are_counted_once(void)
     EXPECT_EQUAL(demand[0], 2);
 }
 
-static void callers_are_counted_apart(void)
+static void answers_are_cached_and_counted_for_each_caller(void)
 {
     qvt_slice answer;
     const qvt_slice request = qvt_slice_text("a");
@@ -173,7 +173,7 @@ static void memory_stays_within_the_bound(void)
     EXPECT_EQUAL(cache.bytes, 0);
 }
 
-static void an_answer_over_the_bound_is_not_kept(void)
+static void an_answer_over_the_size_limit_is_not_cached(void)
 {
     char *large = calloc(1, 128 * 1024);
     qvt_slice found;
@@ -187,7 +187,8 @@ static void an_answer_over_the_bound_is_not_kept(void)
 }
 
 SUITE_MAIN("server/api/answer_cache", SUITE_CASE(an_answer_is_given_for_exactly_its_request),
-           SUITE_CASE(a_change_of_the_cluster_ends_its_answers), SUITE_CASE(forgetting_a_cluster_leaves_the_others),
-           SUITE_CASE(every_repeated_answer_counts_as_demand), SUITE_CASE(answers_that_stay_are_counted_once),
-           SUITE_CASE(callers_are_counted_apart), SUITE_CASE(memory_stays_within_the_bound),
-           SUITE_CASE(an_answer_over_the_bound_is_not_kept))
+           SUITE_CASE(a_change_of_the_cluster_invalidates_its_answers),
+           SUITE_CASE(forgetting_a_cluster_keeps_the_answers_of_other_clusters),
+           SUITE_CASE(every_repeated_answer_counts_as_demand), SUITE_CASE(each_cache_hit_is_counted_once),
+           SUITE_CASE(answers_are_cached_and_counted_for_each_caller), SUITE_CASE(memory_stays_within_the_bound),
+           SUITE_CASE(an_answer_over_the_size_limit_is_not_cached))

@@ -98,7 +98,7 @@ static void a_refused_write_creates_no_cluster(void)
     fixture_close(&fixture);
 }
 
-static void there_is_a_limit_to_clusters(void)
+static void the_number_of_clusters_is_limited(void)
 {
     fixture_open(&fixture, NULL);
     EXPECT_EQUAL(fixture_register(&fixture, "a", "silo-1", "", ""), 1);
@@ -109,7 +109,7 @@ static void there_is_a_limit_to_clusters(void)
     fixture_close(&fixture);
 }
 
-static void a_cluster_that_is_only_watched_goes_with_its_watcher(void)
+static void a_cluster_that_is_only_watched_is_freed_with_its_watcher(void)
 {
     struct fake_watch watch = {.room = 100};
     fixture_open(&fixture, NULL);
@@ -121,7 +121,7 @@ static void a_cluster_that_is_only_watched_goes_with_its_watcher(void)
     fixture_close(&fixture);
 }
 
-static void watches_of_what_nobody_created_do_not_use_up_the_limit(void)
+static void watches_of_unknown_clusters_do_not_count_against_the_cluster_limit(void)
 {
     struct fake_watch watches[4] = {{.room = 100}, {.room = 100}, {.room = 100}, {.room = 100}};
     const char *const names[4] = {"w1", "w2", "w3", "w4"};
@@ -268,7 +268,7 @@ static void expect_unknown(const struct fake_call *call)
     EXPECT_TEXT(call->error.message, "silo \"nobody\" is not known");
 }
 
-static void every_operation_says_the_same_of_an_unknown_silo(void)
+static void every_method_returns_the_same_error_for_an_unknown_silo(void)
 {
     static const char *const clusters[] = {"", "nobody-created-this"};
     struct fake_call call;
@@ -306,7 +306,7 @@ static void every_operation_says_the_same_of_an_unknown_silo(void)
 }
 
 /* Two replicas on one store: the first opened before the second made the cluster. */
-static void where_others_write_too_only_the_store_knows_which_clusters_there_are(void)
+static void a_write_finds_a_cluster_that_another_tracker_created_in_a_shared_store(void)
 {
     struct fake_call call;
     struct api *late = fixture.api;
@@ -338,7 +338,7 @@ static void where_others_write_too_only_the_store_knows_which_clusters_there_are
 }
 
 /* Two trackers on one store: `first` has the limit of 3, and the other one made the fourth cluster. */
-static void the_limit_holds_for_new_clusters_and_never_for_those_that_exist(void)
+static void the_cluster_limit_refuses_new_clusters_but_never_existing_ones(void)
 {
     fixture_open(&fixture, NULL);
     fixture.store->shared = true;
@@ -393,7 +393,7 @@ static void count_line(void *data, enum log_level level, qvt_slice line)
     *(unsigned *)data += level == LOG_WARN ? 1 : 0;
 }
 
-static void foreign_names_are_skipped_with_one_warning(void)
+static void invalid_cluster_names_in_the_store_are_skipped_with_one_warning(void)
 {
     unsigned warnings = 0;
     const struct log log = {.level = LOG_INFO, .sink = count_line, .data = &warnings};
@@ -419,16 +419,17 @@ static void foreign_names_are_skipped_with_one_warning(void)
     fixture_close(&fixture);
 }
 
-SUITE_MAIN("server/api/service", SUITE_CASE(where_others_write_too_only_the_store_knows_which_clusters_there_are),
-           SUITE_CASE(the_limit_holds_for_new_clusters_and_never_for_those_that_exist),
-           SUITE_CASE(foreign_names_are_skipped_with_one_warning),
+SUITE_MAIN("server/api/service", SUITE_CASE(a_write_finds_a_cluster_that_another_tracker_created_in_a_shared_store),
+           SUITE_CASE(the_cluster_limit_refuses_new_clusters_but_never_existing_ones),
+           SUITE_CASE(invalid_cluster_names_in_the_store_are_skipped_with_one_warning),
            SUITE_CASE(the_api_is_ready_once_its_clusters_are_loaded),
            SUITE_CASE(a_cluster_that_nobody_created_reads_as_empty),
            SUITE_CASE(a_registration_creates_the_cluster_and_is_found), SUITE_CASE(a_refused_write_creates_no_cluster),
-           SUITE_CASE(there_is_a_limit_to_clusters), SUITE_CASE(a_cluster_that_is_only_watched_goes_with_its_watcher),
-           SUITE_CASE(watches_of_what_nobody_created_do_not_use_up_the_limit),
+           SUITE_CASE(the_number_of_clusters_is_limited),
+           SUITE_CASE(a_cluster_that_is_only_watched_is_freed_with_its_watcher),
+           SUITE_CASE(watches_of_unknown_clusters_do_not_count_against_the_cluster_limit),
            SUITE_CASE(an_expired_silo_is_no_longer_found),
            SUITE_CASE(the_selector_ramp_is_refused_because_none_is_needed),
            SUITE_CASE(the_policy_in_force_is_merged_with_the_clusters_default),
            SUITE_CASE(a_ramp_of_the_clusters_default_names_prereleases_of_every_type),
-           SUITE_CASE(every_operation_says_the_same_of_an_unknown_silo))
+           SUITE_CASE(every_method_returns_the_same_error_for_an_unknown_silo))

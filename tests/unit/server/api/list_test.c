@@ -101,7 +101,7 @@ static void expect_pages(uint32_t page_size)
     EXPECT_EQUAL(number, SILOS);
 }
 
-static void large_and_small_silos_come_whole_whatever_the_page(void)
+static void large_and_small_silos_are_listed_completely_at_every_page_size(void)
 {
     fixture_open(&fixture, NULL);
     for (int i = 0; i < SILOS; i++) {
@@ -113,4 +113,4 @@ static void large_and_small_silos_come_whole_whatever_the_page(void)
     fixture_close(&fixture);
 }
 
-SUITE_MAIN("server/api/list", SUITE_CASE(large_and_small_silos_come_whole_whatever_the_page))
+SUITE_MAIN("server/api/list", SUITE_CASE(large_and_small_silos_are_listed_completely_at_every_page_size))

@@ -102,7 +102,7 @@ static void each_step_begins_when_the_one_before_is_over(void)
     fixture_close(&fixture);
 }
 
-static void version_that_nobody_offers_for_10_minutes_is_no_longer_current(void)
+static void version_that_no_silo_offers_for_10_minutes_is_no_longer_current(void)
 {
     open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
@@ -140,7 +140,7 @@ static void retire_type(bool is_rolled_back)
     (void)fixture_unregister(&fixture, "", "new");
 }
 
-static void state_of_a_retired_type_goes_after_30_days_unless_it_has_a_rollback(void)
+static void state_of_a_retired_type_is_deleted_after_30_days_unless_it_has_a_rollback(void)
 {
     for (int is_rolled_back = 0; is_rolled_back < 2; is_rolled_back++) {
         retire_type(is_rolled_back);
@@ -193,7 +193,7 @@ static void metrics_count_each_state_of_a_rollout_and_those_of_newer_trackers_ap
     fixture_close(&fixture);
 }
 
-static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(void)
+static void tracker_checks_an_open_rollout_once_a_second_and_a_closed_one_never(void)
 {
     open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
@@ -448,18 +448,18 @@ static void release_after_a_build_has_left(struct served current, struct served 
     fixture_close(&fixture);
 }
 
-static void build_that_has_left_gives_the_baseline_unless_it_failed(void)
+static void previous_build_gives_the_baseline_unless_it_failed(void)
 {
     release_after_a_build_has_left(IDLE, BUSY, (struct served){.ok = 50, .failed = 50});
     release_after_a_build_has_left(IDLE, (struct served){.failed = 10000}, FAILING);
 }
 
-static void baseline_of_a_few_calls_gives_way_to_a_full_one(void)
+static void baseline_of_a_few_calls_is_replaced_by_a_full_one(void)
 {
     release_after_a_build_has_left((struct served){.ok = 3}, BUSY, (struct served){.ok = 50, .failed = 50});
 }
 
-static void type_that_nobody_calls_goes_through_and_says_so(void)
+static void rollout_of_a_type_without_calls_completes_with_nothing_compared(void)
 {
     begin_rollout(60);
     serve(11 * 60, IDLE, IDLE);
@@ -486,7 +486,7 @@ static void repeated_report_counts_once(void)
     fixture_close(&fixture);
 }
 
-static void harm_to_both_versions_holds_the_step_and_stalls_it(void)
+static void failures_of_both_versions_hold_the_step_and_stall_it(void)
 {
     const struct served old = {.ok = 6000, .failed = 4000}, new = {.ok = 60, .failed = 40};
     begin_rollout(60);
@@ -542,7 +542,7 @@ static void last_step_waits_while_its_control_fails_too(void)
     fixture_close(&fixture);
 }
 
-static void last_step_stops_if_its_control_is_well_and_a_resume_ends_the_control(void)
+static void last_step_stops_if_its_control_is_healthy_and_a_resume_ends_the_control(void)
 {
     reach_last_step();
     serve(5, IDLE, FAILING);
@@ -736,7 +736,7 @@ static void each_approval_ends_one_step_and_waiting_for_it_is_no_stall(void)
     fixture_close(&fixture);
 }
 
-static void step_that_waits_for_an_approval_notes_its_calls(void)
+static void step_that_waits_for_an_approval_records_its_calls(void)
 {
     begin_with_approvals();
     serve(15, BUSY, GOOD);
@@ -790,11 +790,11 @@ static void freeze_keeps_the_share_and_its_resume_accepts_no_finding(void)
 }
 
 SUITE_MAIN("server/api/rollouts", SUITE_CASE(each_step_begins_when_the_one_before_is_over),
-           SUITE_CASE(version_that_nobody_offers_for_10_minutes_is_no_longer_current),
-           SUITE_CASE(state_of_a_retired_type_goes_after_30_days_unless_it_has_a_rollback),
+           SUITE_CASE(version_that_no_silo_offers_for_10_minutes_is_no_longer_current),
+           SUITE_CASE(state_of_a_retired_type_is_deleted_after_30_days_unless_it_has_a_rollback),
            SUITE_CASE(states_of_retired_types_make_room_and_a_rollback_stays_for_30_days),
            SUITE_CASE(metrics_count_each_state_of_a_rollout_and_those_of_newer_trackers_apart),
-           SUITE_CASE(tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one),
+           SUITE_CASE(tracker_checks_an_open_rollout_once_a_second_and_a_closed_one_never),
            SUITE_CASE(time_of_a_step_runs_only_with_silos_and_not_in_a_pause),
            SUITE_CASE(suspicion_holds_the_step_until_fresh_calls_clear_it),
            SUITE_CASE(suspicion_stands_if_no_call_comes_for_15_s), SUITE_CASE(resume_accepts_one_finding_for_one_step),
@@ -802,22 +802,22 @@ SUITE_MAIN("server/api/rollouts", SUITE_CASE(each_step_begins_when_the_one_befor
            SUITE_CASE(last_step_is_judged_by_the_baseline),
            SUITE_CASE(build_that_serves_gives_the_baseline_if_the_current_one_is_absent),
            SUITE_CASE(rollout_with_nothing_to_compare_takes_its_baseline_later),
-           SUITE_CASE(build_that_has_left_gives_the_baseline_unless_it_failed),
-           SUITE_CASE(baseline_of_a_few_calls_gives_way_to_a_full_one),
-           SUITE_CASE(type_that_nobody_calls_goes_through_and_says_so), SUITE_CASE(repeated_report_counts_once),
-           SUITE_CASE(share_follows_the_silos_between_two_steps),
+           SUITE_CASE(previous_build_gives_the_baseline_unless_it_failed),
+           SUITE_CASE(baseline_of_a_few_calls_is_replaced_by_a_full_one),
+           SUITE_CASE(rollout_of_a_type_without_calls_completes_with_nothing_compared),
+           SUITE_CASE(repeated_report_counts_once), SUITE_CASE(share_follows_the_silos_between_two_steps),
            SUITE_CASE(only_a_later_good_version_takes_the_overflow),
            SUITE_CASE(each_approval_ends_one_step_and_waiting_for_it_is_no_stall),
-           SUITE_CASE(harm_to_both_versions_holds_the_step_and_stalls_it),
+           SUITE_CASE(failures_of_both_versions_hold_the_step_and_stall_it),
            SUITE_CASE(fix_completes_without_a_control_while_the_current_version_fails_more),
            SUITE_CASE(slow_target_stops_when_the_current_version_has_recovered),
            SUITE_CASE(control_that_fails_more_than_the_target_ends_for_good),
            SUITE_CASE(last_step_waits_while_its_control_fails_too),
-           SUITE_CASE(last_step_stops_if_its_control_is_well_and_a_resume_ends_the_control),
+           SUITE_CASE(last_step_stops_if_its_control_is_healthy_and_a_resume_ends_the_control),
            SUITE_CASE(control_gets_its_time_although_the_interval_of_reports_is_not_known_yet),
            SUITE_CASE(suspicion_ends_soon_after_an_outage_of_both_versions),
            SUITE_CASE(first_calls_of_a_process_are_not_judged_for_speed),
-           SUITE_CASE(step_that_waits_for_an_approval_notes_its_calls),
+           SUITE_CASE(step_that_waits_for_an_approval_records_its_calls),
            SUITE_CASE(approved_step_still_needs_its_evidence),
            SUITE_CASE(cold_caches_do_not_stop_a_step_that_has_only_an_approval),
            SUITE_CASE(freeze_keeps_the_share_and_its_resume_accepts_no_finding))

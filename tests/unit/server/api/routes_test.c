@@ -63,7 +63,7 @@ static void a_call_waits_until_its_own_routes_change(void)
     fixture_close(&fixture);
 }
 
-static void a_call_gets_the_same_routes_when_its_time_is_over_and_counts_as_a_find_until_then(void)
+static void a_waiting_call_counts_as_a_find_and_gets_the_same_routes_at_its_timeout(void)
 {
     struct fake_call call;
     given_known_routes();
@@ -102,7 +102,7 @@ static void waits_have_a_limit_and_end_when_the_tracker_stops(void)
     fixture_close(&fixture);
 }
 
-static void a_change_to_another_type_lets_no_call_look_again(void)
+static void a_change_to_another_type_does_not_recompute_routes(void)
 {
     struct fake_call call;
     given_known_routes();
@@ -123,7 +123,7 @@ static void a_change_to_another_type_lets_no_call_look_again(void)
     fixture_close(&fixture);
 }
 
-static void calls_that_ask_the_same_share_a_look_and_all_get_the_change(void)
+static void equal_calls_share_one_computation_and_all_get_the_change(void)
 {
     static struct fake_call calls[50];
     given_known_routes();
@@ -147,7 +147,7 @@ static void calls_that_ask_the_same_share_a_look_and_all_get_the_change(void)
 }
 
 SUITE_MAIN("server/api/routes", SUITE_CASE(a_call_waits_until_its_own_routes_change),
-           SUITE_CASE(a_call_gets_the_same_routes_when_its_time_is_over_and_counts_as_a_find_until_then),
+           SUITE_CASE(a_waiting_call_counts_as_a_find_and_gets_the_same_routes_at_its_timeout),
            SUITE_CASE(waits_have_a_limit_and_end_when_the_tracker_stops),
-           SUITE_CASE(a_change_to_another_type_lets_no_call_look_again),
-           SUITE_CASE(calls_that_ask_the_same_share_a_look_and_all_get_the_change))
+           SUITE_CASE(a_change_to_another_type_does_not_recompute_routes),
+           SUITE_CASE(equal_calls_share_one_computation_and_all_get_the_change))

@@ -357,7 +357,7 @@ static void ask_over_grpc(struct raw_client *client, uint32_t stream)
                             qvt_slice_make(REQUEST, sizeof(REQUEST) - 1));
 }
 
-static void nothing_is_found_for_clients_that_have_left(void)
+static void long_finds_are_dropped_when_their_client_disconnects(void)
 {
     enum { FINDS_AT_ONCE = 16 };
     qvt_rpc_runtime_options options = QVT_RPC_RUNTIME_OPTIONS_INIT;
@@ -402,5 +402,5 @@ static void nothing_is_found_for_clients_that_have_left(void)
 SUITE_MAIN("server/api/slow_read", SUITE_CASE(a_find_among_many_silos_has_the_answer_of_a_small_one),
            SUITE_CASE(small_requests_are_answered_before_a_long_find_that_came_first),
            SUITE_CASE(changes_do_not_show_in_an_answer_that_has_begun), SUITE_CASE(each_long_find_counts_once),
-           SUITE_CASE(nothing_is_found_for_clients_that_have_left),
+           SUITE_CASE(long_finds_are_dropped_when_their_client_disconnects),
            SUITE_CASE(long_finds_are_refused_when_the_api_closes))

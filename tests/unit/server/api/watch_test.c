@@ -50,7 +50,7 @@ static void watchers_with_the_same_filter_share_the_encoding(void)
     fixture_close(&fixture);
 }
 
-static void a_full_sink_keeps_its_watcher_behind_and_loses_nothing(void)
+static void a_full_sink_delays_its_watcher_and_loses_no_event(void)
 {
     struct fake_watch watch = {.room = 3};
     fixture_open(&fixture, NULL);
@@ -78,7 +78,7 @@ static void a_full_sink_keeps_its_watcher_behind_and_loses_nothing(void)
     fixture_close(&fixture);
 }
 
-static void a_watcher_that_the_history_has_left_behind_walks_again(void)
+static void a_watcher_that_falls_behind_the_history_walks_again(void)
 {
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     struct fake_watch watch = {.room = 2};
@@ -101,7 +101,7 @@ static void a_watcher_that_the_history_has_left_behind_walks_again(void)
     fixture_close(&fixture);
 }
 
-static void what_changes_during_a_walk_comes_before_its_end(void)
+static void a_change_during_a_walk_is_sent_before_the_walk_ends(void)
 {
     struct fake_watch watch = {.room = 2};
     fixture_open(&fixture, NULL);
@@ -139,7 +139,7 @@ static void a_silo_that_stops_matching_during_a_walk_is_removed(void)
     fixture_close(&fixture);
 }
 
-static void a_filtered_watcher_is_told_what_left_its_filter_and_nothing_else(void)
+static void a_filtered_watcher_gets_only_the_change_by_which_a_silo_stops_matching(void)
 {
     struct fake_watch watch = {.room = 100};
     fixture_open(&fixture, NULL);
@@ -162,7 +162,7 @@ static void a_filtered_watcher_is_told_what_left_its_filter_and_nothing_else(voi
     fixture_close(&fixture);
 }
 
-static void a_quiet_watch_tells_progress_every_four_seconds(void)
+static void an_idle_watch_sends_progress_every_four_seconds(void)
 {
     struct fake_watch watch = {.room = 100};
     fixture_open(&fixture, NULL);
@@ -186,7 +186,7 @@ static void a_quiet_watch_tells_progress_every_four_seconds(void)
     fixture_close(&fixture);
 }
 
-static void what_a_filter_hides_does_not_delay_progress(void)
+static void filtered_changes_do_not_delay_progress_events(void)
 {
     struct fake_watch watch = {.room = 100};
     fixture_open(&fixture, NULL);
@@ -206,7 +206,7 @@ static void what_a_filter_hides_does_not_delay_progress(void)
     fixture_close(&fixture);
 }
 
-static void a_long_walk_lets_others_have_their_turn(void)
+static void a_long_walk_sends_1000_events_a_turn(void)
 {
     static struct fake_watch watch;
     watch = (struct fake_watch){.room = FAKE_EVENTS_MAX};
@@ -229,7 +229,7 @@ static void a_long_walk_lets_others_have_their_turn(void)
     fixture_close(&fixture);
 }
 
-static void new_watchers_together_let_others_have_their_turn(void)
+static void new_watchers_share_the_limit_of_one_turn(void)
 {
     enum { WATCHERS = 30, SILOS = 200 };
     static struct fake_watch watches[WATCHERS];
@@ -261,7 +261,7 @@ static void new_watchers_together_let_others_have_their_turn(void)
     fixture_close(&fixture);
 }
 
-static void a_watcher_that_takes_nothing_for_a_minute_is_ended(void)
+static void a_watcher_that_reads_nothing_for_a_minute_is_ended(void)
 {
     struct fake_watch stalled = {.room = 1};
     struct fake_watch slow = {.room = 1};
@@ -284,7 +284,7 @@ static void a_watcher_that_takes_nothing_for_a_minute_is_ended(void)
     fixture_close(&fixture);
 }
 
-static void a_watcher_whose_queue_is_as_long_at_every_look_takes_something(void)
+static void a_watcher_that_reads_is_not_stalled_although_its_queue_stays_full(void)
 {
     struct fake_watch steady = {.room = 3};
     fixture_open(&fixture, NULL);
@@ -341,7 +341,7 @@ static void resuming_in_the_history_skips_the_walk(void)
     fixture_close(&fixture);
 }
 
-static void what_is_too_old_is_walked_though_nothing_changed_since(void)
+static void a_position_older_than_the_history_gets_a_walk_even_without_new_changes(void)
 {
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     struct fake_watch young = {.room = 100};
@@ -377,7 +377,7 @@ static struct position third_position(void)
     return position;
 }
 
-static void a_walk_that_is_broken_off_begins_again_whatever_was_seen_before_it(void)
+static void an_interrupted_walk_restarts_even_if_the_requested_position_exists_by_then(void)
 {
     struct fake_watch watch = {.room = 2};
     struct position third = third_position();
@@ -400,17 +400,17 @@ static void a_walk_that_is_broken_off_begins_again_whatever_was_seen_before_it(v
     fixture_close(&fixture);
 }
 
-SUITE_MAIN("server/api/watch", SUITE_CASE(a_walk_that_is_broken_off_begins_again_whatever_was_seen_before_it),
-           SUITE_CASE(what_is_too_old_is_walked_though_nothing_changed_since),
+SUITE_MAIN("server/api/watch", SUITE_CASE(an_interrupted_walk_restarts_even_if_the_requested_position_exists_by_then),
+           SUITE_CASE(a_position_older_than_the_history_gets_a_walk_even_without_new_changes),
            SUITE_CASE(a_watcher_walks_then_sees_changes), SUITE_CASE(watchers_with_the_same_filter_share_the_encoding),
-           SUITE_CASE(a_full_sink_keeps_its_watcher_behind_and_loses_nothing),
-           SUITE_CASE(a_watcher_that_the_history_has_left_behind_walks_again),
-           SUITE_CASE(what_changes_during_a_walk_comes_before_its_end),
+           SUITE_CASE(a_full_sink_delays_its_watcher_and_loses_no_event),
+           SUITE_CASE(a_watcher_that_falls_behind_the_history_walks_again),
+           SUITE_CASE(a_change_during_a_walk_is_sent_before_the_walk_ends),
            SUITE_CASE(a_silo_that_stops_matching_during_a_walk_is_removed),
-           SUITE_CASE(a_filtered_watcher_is_told_what_left_its_filter_and_nothing_else),
-           SUITE_CASE(a_quiet_watch_tells_progress_every_four_seconds),
-           SUITE_CASE(what_a_filter_hides_does_not_delay_progress), SUITE_CASE(a_long_walk_lets_others_have_their_turn),
-           SUITE_CASE(new_watchers_together_let_others_have_their_turn),
-           SUITE_CASE(a_watcher_that_takes_nothing_for_a_minute_is_ended),
-           SUITE_CASE(a_watcher_whose_queue_is_as_long_at_every_look_takes_something),
+           SUITE_CASE(a_filtered_watcher_gets_only_the_change_by_which_a_silo_stops_matching),
+           SUITE_CASE(an_idle_watch_sends_progress_every_four_seconds),
+           SUITE_CASE(filtered_changes_do_not_delay_progress_events), SUITE_CASE(a_long_walk_sends_1000_events_a_turn),
+           SUITE_CASE(new_watchers_share_the_limit_of_one_turn),
+           SUITE_CASE(a_watcher_that_reads_nothing_for_a_minute_is_ended),
+           SUITE_CASE(a_watcher_that_reads_is_not_stalled_although_its_queue_stays_full),
            SUITE_CASE(a_shutdown_ends_watches_and_refuses_new_ones), SUITE_CASE(resuming_in_the_history_skips_the_walk))

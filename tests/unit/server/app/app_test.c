@@ -143,7 +143,7 @@ static void an_empty_variable_counts_as_not_set(void)
     EXPECT_EQUAL(parse(NULL, NULL), QVT_INVALID_ARGUMENT);
 }
 
-static void blanks_and_quotes_around_a_value_do_not_count(void)
+static void blanks_and_quotes_around_a_value_are_ignored(void)
 {
     set_environment("QVT_STORE", "\"memory\"\r");
     EXPECT_EQUAL(parse("--http-listen= 127.0.0.1:1 ", NULL), QVT_OK);
@@ -163,7 +163,7 @@ static void collect(void *data, enum log_level level, qvt_slice line)
     snprintf(warned + len, sizeof(warned) - len, "%.*s", (int)line.len, (const char *)line.data);
 }
 
-static void an_unknown_variable_is_told(void)
+static void an_unknown_variable_gets_a_warning(void)
 {
     const struct log log = {LOG_WARN, LOG_TEXT, collect, NULL, clock_system()};
     static const char *const known[] = {"QVT_AUTH_FILE",
@@ -226,7 +226,7 @@ static void the_state_directory_is_made_for_its_owner_alone(void)
     }
 }
 
-static void without_a_home_the_user_is_told_what_to_set(void)
+static void without_a_home_directory_the_error_says_what_to_set(void)
 {
     char path[64];
     set_environment("XDG_STATE_HOME", "relative");
@@ -279,7 +279,7 @@ static void every_number_has_a_member_of_its_own_with_room_for_it(void)
     EXPECT_COMPARE(numbers, >=, NUMBERS_MIN);
 }
 
-static void beyond_loopback_needs_a_word(void)
+static void public_listener_needs_tls_and_auth_or_insecure(void)
 {
     struct settings asked = {.grpc_listen = "127.0.0.1:1", .http_listen = "localhost:1"};
     EXPECT_EQUAL(listening_check(&asked, &error), QVT_OK);
@@ -316,12 +316,12 @@ static void localhost_is_the_loopback_address(void)
 }
 
 SUITE_MAIN("server/app", SUITE_CASE(every_number_has_a_member_of_its_own_with_room_for_it),
-           SUITE_CASE(localhost_is_the_loopback_address), SUITE_CASE(beyond_loopback_needs_a_word),
+           SUITE_CASE(localhost_is_the_loopback_address), SUITE_CASE(public_listener_needs_tls_and_auth_or_insecure),
            SUITE_CASE(without_flags_the_defaults_of_the_specification_hold),
            SUITE_CASE(a_value_follows_as_next_word_or_after_an_equals_sign),
            SUITE_CASE(the_command_line_wins_over_the_environment), SUITE_CASE(help_and_version_win_over_faults),
            SUITE_CASE(a_fault_names_the_flag_the_value_and_the_rule), SUITE_CASE(an_empty_variable_counts_as_not_set),
-           SUITE_CASE(blanks_and_quotes_around_a_value_do_not_count), SUITE_CASE(the_help_names_every_default),
+           SUITE_CASE(blanks_and_quotes_around_a_value_are_ignored), SUITE_CASE(the_help_names_every_default),
            SUITE_CASE(the_state_directory_is_made_for_its_owner_alone),
-           SUITE_CASE(without_a_home_the_user_is_told_what_to_set), SUITE_CASE(random_bytes_are_given_once),
-           SUITE_CASE(an_unknown_variable_is_told))
+           SUITE_CASE(without_a_home_directory_the_error_says_what_to_set), SUITE_CASE(random_bytes_are_given_once),
+           SUITE_CASE(an_unknown_variable_gets_a_warning))

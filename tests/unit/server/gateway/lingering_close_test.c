@@ -58,7 +58,7 @@ static void stop(struct gateway *gateway, int server)
     close(server);
 }
 
-static void a_stop_waits_for_an_answer_that_is_on_its_way(void)
+static void a_stop_waits_for_an_answer_in_flight(void)
 {
     static char answer[32 * 1024];
     int client = -1;
@@ -97,5 +97,5 @@ static void a_stop_does_not_wait_for_a_client_that_has_everything(void)
     close(client);
 }
 
-SUITE_MAIN("server/gateway/lingering_close", SUITE_CASE(a_stop_waits_for_an_answer_that_is_on_its_way),
+SUITE_MAIN("server/gateway/lingering_close", SUITE_CASE(a_stop_waits_for_an_answer_in_flight),
            SUITE_CASE(a_stop_does_not_wait_for_a_client_that_has_everything))

@@ -79,7 +79,7 @@ static void buckets_of_a_histogram_add_up(void)
     buf_deinit(&text);
 }
 
-static void the_kernel_knows_this_process(void)
+static void process_statistics_are_read_from_the_kernel(void)
 {
     struct process_stats stats;
     process_stats_read(&stats);
@@ -92,4 +92,4 @@ static void the_kernel_knows_this_process(void)
 
 SUITE_MAIN("server/gateway/prometheus", SUITE_CASE(a_family_has_help_type_and_samples), SUITE_CASE(labels_are_escaped),
            SUITE_CASE(times_are_seconds_without_trailing_zeros), SUITE_CASE(buckets_of_a_histogram_add_up),
-           SUITE_CASE(the_kernel_knows_this_process))
+           SUITE_CASE(process_statistics_are_read_from_the_kernel))

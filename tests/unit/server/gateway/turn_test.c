@@ -34,7 +34,7 @@ static void close_loop(void)
     EXPECT_EQUAL(uv_loop_close(&loop), 0);
 }
 
-static void asking_often_runs_once(void)
+static void several_requests_give_one_turn(void)
 {
     open_loop();
     turn_want(&turn);
@@ -45,7 +45,7 @@ static void asking_often_runs_once(void)
     close_loop();
 }
 
-static void a_wish_taken_back_does_not_run(void)
+static void a_cancelled_turn_does_not_run(void)
 {
     open_loop();
     turn_want(&turn);
@@ -55,7 +55,7 @@ static void a_wish_taken_back_does_not_run(void)
     close_loop();
 }
 
-static void asking_from_the_run_runs_again(void)
+static void a_request_during_a_turn_gives_another_turn(void)
 {
     open_loop();
     wanted_again = 3;
@@ -80,7 +80,7 @@ static void on_hour(uv_timer_t *timer)
     CU_FAIL("the loop slept");
 }
 
-static void the_loop_does_not_sleep_on_a_wish_made_right_before(void)
+static void the_loop_does_not_sleep_if_a_turn_was_requested_just_before(void)
 {
     uv_prepare_t prepare;
     uv_timer_t timer;
@@ -99,5 +99,6 @@ static void the_loop_does_not_sleep_on_a_wish_made_right_before(void)
     close_loop();
 }
 
-SUITE_MAIN("server/gateway/turn", SUITE_CASE(asking_often_runs_once), SUITE_CASE(a_wish_taken_back_does_not_run),
-           SUITE_CASE(asking_from_the_run_runs_again), SUITE_CASE(the_loop_does_not_sleep_on_a_wish_made_right_before))
+SUITE_MAIN("server/gateway/turn", SUITE_CASE(several_requests_give_one_turn), SUITE_CASE(a_cancelled_turn_does_not_run),
+           SUITE_CASE(a_request_during_a_turn_gives_another_turn),
+           SUITE_CASE(the_loop_does_not_sleep_if_a_turn_was_requested_just_before))

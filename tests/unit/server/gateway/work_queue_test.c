@@ -75,7 +75,7 @@ static void the_queue_stops_while_served_requests_hold_much_memory(void)
     close_queue();
 }
 
-static void who_leaves_is_not_served(void)
+static void a_removed_request_is_not_served(void)
 {
     join(1, LARGE);
     work_queue_remove(&queue, &items[0]);
@@ -87,4 +87,5 @@ static void who_leaves_is_not_served(void)
 
 SUITE_MAIN("server/gateway/work_queue", SUITE_CASE(each_turn_serves_one_large_body),
            SUITE_CASE(a_turn_serves_several_smaller_bodies),
-           SUITE_CASE(the_queue_stops_while_served_requests_hold_much_memory), SUITE_CASE(who_leaves_is_not_served))
+           SUITE_CASE(the_queue_stops_while_served_requests_hold_much_memory),
+           SUITE_CASE(a_removed_request_is_not_served))

@@ -124,7 +124,7 @@ static void a_token_is_known_by_id_and_secret(void)
     authorizer_free(authorizer);
 }
 
-static void a_token_counts_before_a_certificate(void)
+static void a_token_takes_precedence_over_a_certificate(void)
 {
     struct authorizer *authorizer = make(0);
     struct made made = make_token();
@@ -159,7 +159,7 @@ static void every_name_of_a_certificate_counts(void)
     authorizer_free(authorizer);
 }
 
-static void a_caller_stays_who_he_is_while_his_proof_does(void)
+static void a_caller_keeps_its_identity_while_its_token_stays_valid(void)
 {
     struct authorizer *authorizer = make(0);
     struct made first = make_token();
@@ -212,7 +212,7 @@ static const char *admit(struct authorizer *authorizer, uint64_t caller, const q
     return error.reason;
 }
 
-static void grants_add_up_and_the_refusal_says_how_far_one_came(void)
+static void grants_add_up_and_a_refusal_names_the_check_that_failed(void)
 {
     struct authorizer *authorizer = make(0);
     struct made made = make_token();
@@ -295,7 +295,7 @@ static void a_silo_serves_the_actor_types_of_its_lines(void)
     authorizer_free(authorizer);
 }
 
-static void a_method_without_a_permission_is_for_nobody(void)
+static void a_method_without_a_permission_is_refused_for_every_caller(void)
 {
     static const qvt_rpc_method STRANGE = {.path = "/a.B/C", .name = "C"};
     struct authorizer *authorizer = make(0);
@@ -307,7 +307,7 @@ static void a_method_without_a_permission_is_for_nobody(void)
     authorizer_free(authorizer);
 }
 
-static void who_fails_too_often_is_slowed_down_and_who_is_right_is_not(void)
+static void repeated_failures_are_rate_limited_but_a_valid_token_is_not(void)
 {
     struct authorizer *authorizer = make(2);
     struct made made = make_token();
@@ -334,7 +334,7 @@ static void who_fails_too_often_is_slowed_down_and_who_is_right_is_not(void)
     authorizer_free(authorizer);
 }
 
-static void nobody_is_refused_where_everybody_may_come(void)
+static void recognizing_a_caller_counts_and_logs_no_failure(void)
 {
     struct authorizer *authorizer = make(1);
     struct made made = make_token();
@@ -359,7 +359,7 @@ static void nobody_is_refused_where_everybody_may_come(void)
     authorizer_free(authorizer);
 }
 
-static void one_line_a_second_tells_of_failures_and_of_no_secret(void)
+static void failures_are_logged_once_a_second_and_without_secrets(void)
 {
     struct authorizer *authorizer = make(0);
     struct made made = make_token();
@@ -386,12 +386,12 @@ static void one_line_a_second_tells_of_failures_and_of_no_secret(void)
 }
 
 SUITE_MAIN("server/identity/authorizer", SUITE_CASE(a_token_is_known_by_id_and_secret),
-           SUITE_CASE(a_token_counts_before_a_certificate), SUITE_CASE(every_name_of_a_certificate_counts),
-           SUITE_CASE(a_caller_stays_who_he_is_while_his_proof_does),
+           SUITE_CASE(a_token_takes_precedence_over_a_certificate), SUITE_CASE(every_name_of_a_certificate_counts),
+           SUITE_CASE(a_caller_keeps_its_identity_while_its_token_stays_valid),
            SUITE_CASE(a_new_secret_under_an_old_id_is_another_caller),
-           SUITE_CASE(grants_add_up_and_the_refusal_says_how_far_one_came),
-           SUITE_CASE(a_method_without_a_permission_is_for_nobody),
-           SUITE_CASE(who_fails_too_often_is_slowed_down_and_who_is_right_is_not),
+           SUITE_CASE(grants_add_up_and_a_refusal_names_the_check_that_failed),
+           SUITE_CASE(a_method_without_a_permission_is_refused_for_every_caller),
+           SUITE_CASE(repeated_failures_are_rate_limited_but_a_valid_token_is_not),
            SUITE_CASE(a_silo_serves_the_actor_types_of_its_lines),
-           SUITE_CASE(nobody_is_refused_where_everybody_may_come),
-           SUITE_CASE(one_line_a_second_tells_of_failures_and_of_no_secret))
+           SUITE_CASE(recognizing_a_caller_counts_and_logs_no_failure),
+           SUITE_CASE(failures_are_logged_once_a_second_and_without_secrets))

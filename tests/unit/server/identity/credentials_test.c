@@ -112,7 +112,7 @@ static void refused(const char *text, const char *message)
     credentials_free(read);
 }
 
-static void what_is_wrong_is_told_with_line_and_rule(void)
+static void an_error_names_the_line_and_the_rule(void)
 {
     refused("", "F:1: there is no credential in it");
     refused("# nothing\n\n", "F:1: there is no credential in it");
@@ -160,7 +160,7 @@ static void what_is_wrong_is_told_with_line_and_rule(void)
 }
 
 /* Somebody pastes the token where another word belongs. */
-static void a_secret_in_a_wrong_place_is_not_told(void)
+static void a_misplaced_secret_does_not_appear_in_the_error(void)
 {
     static const char TOKEN_TEXT[] =
         "qvt_0123456789abcdef_5ec2e75ec2e75ec2e75ec2e75ec2e75ec2e75ec2e75ec2e75ec2e75ec2e7abcd";
@@ -221,5 +221,5 @@ SUITE_MAIN("server/identity/credentials", SUITE_CASE(lines_become_credentials_wi
            SUITE_CASE(uris_that_differ_in_case_are_different_names),
            SUITE_CASE(a_grant_covers_its_clusters_and_fits_its_silos),
            SUITE_CASE(a_silo_may_serve_any_type_unless_its_line_names_some),
-           SUITE_CASE(what_is_wrong_is_told_with_line_and_rule), SUITE_CASE(a_secret_in_a_wrong_place_is_not_told),
-           SUITE_CASE(every_allocation_may_fail))
+           SUITE_CASE(an_error_names_the_line_and_the_rule),
+           SUITE_CASE(a_misplaced_secret_does_not_appear_in_the_error), SUITE_CASE(every_allocation_may_fail))

@@ -17,7 +17,7 @@ static struct limiter *make(uint32_t failures, uint32_t addresses)
     return limiter;
 }
 
-static void so_many_a_minute_and_then_one_as_each_part_of_it_passes(void)
+static void failures_are_limited_per_minute_and_the_allowance_refills_evenly(void)
 {
     struct limiter *limiter = make(6, 64);
     int64_t now = 77 * SECOND_US;
@@ -45,7 +45,7 @@ static bool share(const char *first, const char *second)
     return shared;
 }
 
-static void an_address_is_one_whatever_its_port_and_a_v6_network_too(void)
+static void all_ports_of_an_address_and_all_addresses_of_an_ipv6_network_share_a_limit(void)
 {
     CU_ASSERT_TRUE(share("10.0.0.1:1", "10.0.0.1:2"));
     CU_ASSERT_FALSE(share("10.0.0.1:1", "10.0.0.2:1"));
@@ -56,7 +56,7 @@ static void an_address_is_one_whatever_its_port_and_a_v6_network_too(void)
     CU_ASSERT_TRUE(share("", ""));
 }
 
-static void zero_is_any_number(void)
+static void a_limit_of_zero_allows_any_number_of_failures(void)
 {
     struct limiter *limiter = make(0, 8);
     for (int i = 0; i < 1000; i++) {
@@ -65,7 +65,7 @@ static void zero_is_any_number(void)
     limiter_free(limiter);
 }
 
-static void a_flood_of_addresses_does_not_make_it_forget_the_worst(void)
+static void a_flood_of_addresses_does_not_evict_the_address_with_most_failures(void)
 {
     struct limiter *limiter = make(100, 8);
     char address[32];
@@ -80,6 +80,7 @@ static void a_flood_of_addresses_does_not_make_it_forget_the_worst(void)
     limiter_free(limiter);
 }
 
-SUITE_MAIN("server/identity/limiter", SUITE_CASE(so_many_a_minute_and_then_one_as_each_part_of_it_passes),
-           SUITE_CASE(an_address_is_one_whatever_its_port_and_a_v6_network_too), SUITE_CASE(zero_is_any_number),
-           SUITE_CASE(a_flood_of_addresses_does_not_make_it_forget_the_worst))
+SUITE_MAIN("server/identity/limiter", SUITE_CASE(failures_are_limited_per_minute_and_the_allowance_refills_evenly),
+           SUITE_CASE(all_ports_of_an_address_and_all_addresses_of_an_ipv6_network_share_a_limit),
+           SUITE_CASE(a_limit_of_zero_allows_any_number_of_failures),
+           SUITE_CASE(a_flood_of_addresses_does_not_evict_the_address_with_most_failures))

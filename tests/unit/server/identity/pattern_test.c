@@ -10,7 +10,7 @@ static bool fits(const char *pattern, const char *text)
     return pattern_matches(qvt_slice_text(pattern), qvt_slice_text(text));
 }
 
-static void a_star_is_any_run_and_the_rest_itself(void)
+static void a_star_matches_any_text_and_other_characters_match_themselves(void)
 {
     CU_ASSERT_TRUE(fits("orders-*", "orders-1"));
     CU_ASSERT_TRUE(fits("orders-*", "orders-"));
@@ -85,5 +85,5 @@ static void many_stars_take_no_exponential_time(void)
     CU_ASSERT_FALSE(pattern_matches(qvt_slice_make(pattern, 128), qvt_slice_make(text, 128)));
 }
 
-SUITE_MAIN("server/identity/pattern", SUITE_CASE(a_star_is_any_run_and_the_rest_itself),
+SUITE_MAIN("server/identity/pattern", SUITE_CASE(a_star_matches_any_text_and_other_characters_match_themselves),
            SUITE_CASE(a_random_walk_agrees_with_the_definition), SUITE_CASE(many_stars_take_no_exponential_time))

@@ -43,7 +43,7 @@ static void every_method_has_a_permission(void)
     }
 }
 
-static void what_has_no_side_effects_is_reading_and_reading_has_none(void)
+static void exactly_the_methods_without_side_effects_have_the_read_permission(void)
 {
     for (size_t i = 0; i < METHODS; i++) {
         const qvt_rpc_method *method = &quark_version_v1_version_tracker_methods[i];
@@ -54,7 +54,7 @@ static void what_has_no_side_effects_is_reading_and_reading_has_none(void)
     }
 }
 
-static void every_request_says_what_it_is_about(void)
+static void every_request_has_the_fields_that_its_permission_reads(void)
 {
     union {
         ProtobufCMessage base;
@@ -127,7 +127,7 @@ static void a_permission_sees_the_actor_types_that_a_silo_offers(void)
     EXPECT_EQUAL(count, 3);
 }
 
-static void only_operators_keep_a_new_silo_back(void)
+static void only_operators_may_register_a_silo_as_staged_or_cordoned(void)
 {
     const struct permission *permission =
         permission_of(&quark_version_v1_version_tracker_methods[QUARK_VERSION_V1_VERSION_TRACKER_REGISTER_SILO]);
@@ -169,7 +169,7 @@ static const char *operators_field(const char *mask, int scheduling)
     return permission->operators_field(&request.base);
 }
 
-static void scheduling_is_the_operators_but_for_draining(void)
+static void only_operators_may_set_a_scheduling_other_than_draining(void)
 {
     enum { UNSPECIFIED, SCHEDULABLE, STAGED, CORDONED, DRAINING, UNKNOWN };
     for (int scheduling = SCHEDULABLE; scheduling <= UNKNOWN; scheduling++) {
@@ -183,7 +183,7 @@ static void scheduling_is_the_operators_but_for_draining(void)
     EXPECT_TEXT(operators_field("scheduling", UNSPECIFIED), "silo.scheduling");
 }
 
-static void other_services_have_theirs_and_what_nobody_knows_has_none(void)
+static void health_and_reflection_have_a_permission_and_an_unknown_method_has_none(void)
 {
     static const qvt_rpc_method STRANGE = {.path = "/a.B/C", .name = "C", .index = 0};
     EXPECT_EQUAL(permission_of(&grpc_health_v1_health.methods[0])->kind, PERMISSION_OPEN);
@@ -192,9 +192,10 @@ static void other_services_have_theirs_and_what_nobody_knows_has_none(void)
 }
 
 SUITE_MAIN("server/identity/permission", SUITE_CASE(every_method_has_a_permission),
-           SUITE_CASE(what_has_no_side_effects_is_reading_and_reading_has_none),
-           SUITE_CASE(every_request_says_what_it_is_about), SUITE_CASE(a_registration_is_about_the_silo_in_it),
-           SUITE_CASE(scheduling_is_the_operators_but_for_draining),
+           SUITE_CASE(exactly_the_methods_without_side_effects_have_the_read_permission),
+           SUITE_CASE(every_request_has_the_fields_that_its_permission_reads),
+           SUITE_CASE(a_registration_is_about_the_silo_in_it),
+           SUITE_CASE(only_operators_may_set_a_scheduling_other_than_draining),
            SUITE_CASE(a_permission_sees_the_actor_types_that_a_silo_offers),
-           SUITE_CASE(only_operators_keep_a_new_silo_back),
-           SUITE_CASE(other_services_have_theirs_and_what_nobody_knows_has_none))
+           SUITE_CASE(only_operators_may_register_a_silo_as_staged_or_cordoned),
+           SUITE_CASE(health_and_reflection_have_a_permission_and_an_unknown_method_has_none))

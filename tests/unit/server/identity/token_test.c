@@ -22,7 +22,7 @@ static struct token_record record_of(const struct token *token)
     return record;
 }
 
-static void a_token_survives_its_text(void)
+static void a_token_survives_a_round_trip_as_text(void)
 {
     struct token token = make();
     struct token read;
@@ -34,7 +34,7 @@ static void a_token_survives_its_text(void)
     EXPECT_EQUAL(memcmp(read.secret, token.secret, sizeof(read.secret)), 0);
 }
 
-static void what_is_no_token_is_refused_wherever_it_ends_or_differs(void)
+static void a_truncated_or_malformed_token_is_refused(void)
 {
     struct token token = make();
     struct token read;
@@ -51,7 +51,7 @@ static void what_is_no_token_is_refused_wherever_it_ends_or_differs(void)
     EXPECT_EQUAL(token_parse(&read, qvt_slice_make(text, TOKEN_TEXT_LEN + 1)), QVT_INVALID_ARGUMENT);
 }
 
-static void a_record_survives_its_text_and_knows_its_token(void)
+static void a_record_survives_a_round_trip_as_text_and_matches_its_token(void)
 {
     struct token token = make();
     struct token_record record = record_of(&token);
@@ -66,7 +66,7 @@ static void a_record_survives_its_text_and_knows_its_token(void)
     }
 }
 
-static void another_secret_by_one_bit_does_not_match(void)
+static void a_secret_that_differs_in_one_bit_does_not_match(void)
 {
     struct token token = make();
     struct token_record record = record_of(&token);
@@ -108,8 +108,8 @@ static void a_wiped_token_is_gone(void)
     }
 }
 
-SUITE_MAIN("server/identity/token", SUITE_CASE(a_token_survives_its_text),
-           SUITE_CASE(what_is_no_token_is_refused_wherever_it_ends_or_differs),
-           SUITE_CASE(a_record_survives_its_text_and_knows_its_token),
-           SUITE_CASE(another_secret_by_one_bit_does_not_match), SUITE_CASE(two_records_of_one_token_differ),
+SUITE_MAIN("server/identity/token", SUITE_CASE(a_token_survives_a_round_trip_as_text),
+           SUITE_CASE(a_truncated_or_malformed_token_is_refused),
+           SUITE_CASE(a_record_survives_a_round_trip_as_text_and_matches_its_token),
+           SUITE_CASE(a_secret_that_differs_in_one_bit_does_not_match), SUITE_CASE(two_records_of_one_token_differ),
            SUITE_CASE(the_digest_is_sha_256_of_salt_and_secret), SUITE_CASE(a_wiped_token_is_gone))

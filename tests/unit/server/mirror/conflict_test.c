@@ -57,7 +57,7 @@ static void a_newcomer_displaces_the_silo_at_its_address_in_the_same_change(void
     scene_deinit(&scene);
 }
 
-static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
+static void a_displaced_silo_is_offered_again_after_a_heartbeat(void)
 {
     struct mirror_conflict found;
     scene_init(&scene);
@@ -85,7 +85,7 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     scene_deinit(&scene);
 }
 
-static void a_registration_is_a_sign_of_life_too(void)
+static void a_displaced_silo_is_offered_again_after_a_registration(void)
 {
     scene_init(&scene);
     arrive("old", 1, "10.0.0.5", 5000, "1.0.0");
@@ -96,7 +96,7 @@ static void a_registration_is_a_sign_of_life_too(void)
     scene_deinit(&scene);
 }
 
-static void silos_that_share_an_address_on_purpose_stay(void)
+static void silos_that_share_an_address_on_purpose_are_all_offered(void)
 {
     scene_init(&scene);
     arrive("a", 1, "proxy", 443, "1.0.0");
@@ -130,7 +130,7 @@ static void the_last_of_many_newcomers_is_offered(void)
     scene_deinit(&scene);
 }
 
-static void silos_of_one_batch_see_each_other(void)
+static void a_silo_displaces_an_earlier_silo_of_the_same_batch(void)
 {
     struct given_silo given[2];
     struct batch *batch;
@@ -159,7 +159,7 @@ static void silos_of_one_batch_see_each_other(void)
     scene_deinit(&scene);
 }
 
-static void a_silo_that_moves_displaces_and_is_displaced_no_more(void)
+static void a_silo_that_changes_its_port_displaces_another_and_is_offered_again(void)
 {
     scene_init(&scene);
     arrive("a", 1, "10.0.0.5", 5000, "1.0.0");
@@ -179,7 +179,7 @@ static void a_silo_that_moves_displaces_and_is_displaced_no_more(void)
 
 /* ---- one silo id ---- */
 
-static void a_process_that_comes_back_contests_the_id(void)
+static void a_superseded_process_that_returns_causes_an_id_conflict(void)
 {
     struct mirror_conflict found;
     scene_init(&scene);
@@ -225,7 +225,7 @@ static void processes_at_one_address_are_told_apart_by_their_instance(void)
     scene_deinit(&scene);
 }
 
-static void a_silo_that_is_deployed_anew_contests_nothing(void)
+static void a_redeployed_silo_causes_no_id_conflict(void)
 {
     static const char *const addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.1", "10.0.0.3"};
     struct mirror_conflict found;
@@ -245,7 +245,7 @@ static void a_silo_that_is_deployed_anew_contests_nothing(void)
     scene_deinit(&scene);
 }
 
-static void more_than_two_processes_contest_an_id_too(void)
+static void three_processes_also_cause_an_id_conflict(void)
 {
     static const char *const addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3"};
     struct mirror_conflict found;
@@ -258,11 +258,12 @@ static void more_than_two_processes_contest_an_id_too(void)
 }
 
 SUITE_MAIN("server/mirror/conflict", SUITE_CASE(a_newcomer_displaces_the_silo_at_its_address_in_the_same_change),
-           SUITE_CASE(a_displaced_silo_is_offered_again_once_it_was_heard),
-           SUITE_CASE(a_registration_is_a_sign_of_life_too), SUITE_CASE(silos_that_share_an_address_on_purpose_stay),
-           SUITE_CASE(the_last_of_many_newcomers_is_offered), SUITE_CASE(silos_of_one_batch_see_each_other),
-           SUITE_CASE(a_silo_that_moves_displaces_and_is_displaced_no_more),
-           SUITE_CASE(a_process_that_comes_back_contests_the_id),
+           SUITE_CASE(a_displaced_silo_is_offered_again_after_a_heartbeat),
+           SUITE_CASE(a_displaced_silo_is_offered_again_after_a_registration),
+           SUITE_CASE(silos_that_share_an_address_on_purpose_are_all_offered),
+           SUITE_CASE(the_last_of_many_newcomers_is_offered),
+           SUITE_CASE(a_silo_displaces_an_earlier_silo_of_the_same_batch),
+           SUITE_CASE(a_silo_that_changes_its_port_displaces_another_and_is_offered_again),
+           SUITE_CASE(a_superseded_process_that_returns_causes_an_id_conflict),
            SUITE_CASE(processes_at_one_address_are_told_apart_by_their_instance),
-           SUITE_CASE(a_silo_that_is_deployed_anew_contests_nothing),
-           SUITE_CASE(more_than_two_processes_contest_an_id_too))
+           SUITE_CASE(a_redeployed_silo_causes_no_id_conflict), SUITE_CASE(three_processes_also_cause_an_id_conflict))

@@ -179,7 +179,7 @@ static void expect_silo(const struct scene *store, const char *expected)
 
 /* ---- rollouts ---- */
 
-static void a_stop_comes_back_although_the_rollout_has_completed_since(void)
+static void a_lost_stop_is_restored_although_the_rollout_has_completed_since(void)
 {
     static const struct {
         int action;
@@ -227,7 +227,7 @@ static bool lacks_approval(const struct scene *store)
         image_message(mirror_last_rollout(store->mirror, owner_type(qvt_slice_text("Order")))));
 }
 
-static void an_approval_comes_back_only_for_its_own_step(void)
+static void a_lost_approval_is_restored_only_for_its_own_step(void)
 {
     for (int went_on = 0; went_on < 2; went_on++) {
         struct scene tracker, store;
@@ -261,7 +261,7 @@ static void an_approval_does_not_undo_a_lost_pause(void)
     scene_deinit(&store);
 }
 
-static void the_rollback_of_a_completed_rollout_comes_back(void)
+static void the_lost_rollback_of_a_completed_rollout_is_restored(void)
 {
     struct scene tracker, store;
     begin(&tracker);
@@ -342,7 +342,7 @@ static void a_later_pause_does_not_undo_a_rollback(void)
     scene_deinit(&store);
 }
 
-static void a_rollout_whose_number_was_given_again_gets_the_next_one(void)
+static void a_rollout_whose_number_was_reused_gets_the_next_number(void)
 {
     struct scene tracker, twin, store;
     begin(&tracker);
@@ -427,7 +427,7 @@ static void lose_rejection_twice(bool keeps_start)
     scene_deinit(&store);
 }
 
-static void a_rejection_comes_back_beside_later_builds_of_its_service(void)
+static void a_lost_rejection_is_restored_beside_later_builds_of_its_service(void)
 {
     lose_rejection_twice(true);
     lose_rejection_twice(false);
@@ -441,7 +441,7 @@ static void start_build(struct scene *scene, const char *target)
     EXPECT_EQUAL(scene_start(later(scene), &request), QVT_OK);
 }
 
-static void a_replacement_comes_back_with_the_target_of_each_type(void)
+static void a_lost_replacement_is_restored_with_the_target_of_each_type(void)
 {
     struct scene tracker, store;
     begin(&tracker);
@@ -458,7 +458,7 @@ static void a_replacement_comes_back_with_the_target_of_each_type(void)
     scene_deinit(&store);
 }
 
-static void a_type_that_joined_after_the_loss_leaves_with_the_rollback(void)
+static void a_type_that_joined_after_the_loss_is_rolled_back_too(void)
 {
     struct scene tracker, store;
     begin(&tracker);
@@ -471,7 +471,7 @@ static void a_type_that_joined_after_the_loss_leaves_with_the_rollback(void)
     scene_deinit(&store);
 }
 
-static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
+static void the_lost_end_of_a_rollout_is_restored_with_the_next_rollout(void)
 {
     struct scene tracker, store;
     begin(&tracker);
@@ -489,7 +489,7 @@ static void the_end_of_a_rollout_comes_back_with_the_next_one(void)
     scene_deinit(&store);
 }
 
-static void a_policy_that_was_put_back_outlasts_a_fail_over(void)
+static void a_restored_policy_survives_a_fail_over(void)
 {
     struct scene tracker, store, standby;
     Quark__Version__V1__SetPolicyRequest request;
@@ -512,7 +512,7 @@ static void a_policy_that_was_put_back_outlasts_a_fail_over(void)
     scene_deinit(&standby);
 }
 
-static void a_crash_counts_once_if_it_comes_back_with_its_rollout(void)
+static void a_crash_counts_once_if_it_is_restored_with_its_rollout(void)
 {
     struct scene tracker, store;
     begin(&tracker);
@@ -532,7 +532,7 @@ static void a_crash_counts_once_if_it_comes_back_with_its_rollout(void)
     scene_deinit(&store);
 }
 
-static void decisions_outlast_a_second_loss_before_they_are_back(void)
+static void decisions_survive_a_second_loss_before_they_are_restored(void)
 {
     struct scene tracker, first, second;
     struct decisions decisions = {.rollout_count = 0};
@@ -562,7 +562,7 @@ static void decisions_outlast_a_second_loss_before_they_are_back(void)
 
 /* ---- silos ---- */
 
-static void cordons_come_back_unless_a_tracker_knows_a_later_uncordon(void)
+static void lost_cordons_are_restored_unless_a_tracker_knows_a_later_uncordon(void)
 {
     for (int round = 0; round < 4; round++) {
         struct scene all, cordoned, twin, store;
@@ -652,7 +652,7 @@ static void a_drain_also_holds_if_the_silo_has_registered_first(void)
     }
 }
 
-static void a_drain_comes_back_although_the_process_before_drains_too(void)
+static void a_lost_drain_is_restored_although_the_previous_process_drains_too(void)
 {
     struct scene tracker, store;
     begin(&tracker);
@@ -668,7 +668,7 @@ static void a_drain_comes_back_although_the_process_before_drains_too(void)
     scene_deinit(&store);
 }
 
-static void a_drain_whose_silo_has_not_come_back_delays_no_other(void)
+static void a_drain_whose_silo_has_not_registered_again_delays_no_other_drain(void)
 {
     for (int is_queued = 0; is_queued <= 1; is_queued++) {
         struct scene store;
@@ -759,7 +759,7 @@ static void a_silo_is_ready_again_only_with_the_same_versions(void)
 
 /* ---- limits ---- */
 
-static void many_cordons_come_back_in_several_changes(void)
+static void many_lost_cordons_are_restored_in_several_changes(void)
 {
     struct scene tracker, store;
     struct decisions decisions = {.rollout_count = 0};
@@ -787,7 +787,7 @@ static void many_cordons_come_back_in_several_changes(void)
     scene_deinit(&store);
 }
 
-static void a_comparison_without_memory_can_be_repeated(void)
+static void a_comparison_that_runs_out_of_memory_can_be_repeated(void)
 {
     bool failed = true;
     for (unsigned long nth = 1; failed; nth++) {
@@ -817,30 +817,31 @@ static void a_comparison_without_memory_can_be_repeated(void)
     }
 }
 
-SUITE_MAIN("server/mirror/decisions", SUITE_CASE(a_stop_comes_back_although_the_rollout_has_completed_since),
-           SUITE_CASE(an_approval_comes_back_only_for_its_own_step), SUITE_CASE(an_approval_does_not_undo_a_lost_pause),
-           SUITE_CASE(the_rollback_of_a_completed_rollout_comes_back),
+SUITE_MAIN("server/mirror/decisions", SUITE_CASE(a_lost_stop_is_restored_although_the_rollout_has_completed_since),
+           SUITE_CASE(a_lost_approval_is_restored_only_for_its_own_step),
+           SUITE_CASE(an_approval_does_not_undo_a_lost_pause),
+           SUITE_CASE(the_lost_rollback_of_a_completed_rollout_is_restored),
            SUITE_CASE(a_resume_wins_whichever_tracker_comes_first),
            SUITE_CASE(a_new_start_wins_whichever_tracker_comes_first),
            SUITE_CASE(a_lost_resume_does_not_end_a_pause_that_the_store_kept),
            SUITE_CASE(a_later_pause_does_not_undo_a_rollback),
-           SUITE_CASE(a_rollout_whose_number_was_given_again_gets_the_next_one),
+           SUITE_CASE(a_rollout_whose_number_was_reused_gets_the_next_number),
            SUITE_CASE(a_later_start_goes_on_from_the_version_before_a_lost_rollback),
-           SUITE_CASE(a_rejection_comes_back_beside_later_builds_of_its_service),
-           SUITE_CASE(a_replacement_comes_back_with_the_target_of_each_type),
-           SUITE_CASE(a_type_that_joined_after_the_loss_leaves_with_the_rollback),
-           SUITE_CASE(the_end_of_a_rollout_comes_back_with_the_next_one),
-           SUITE_CASE(a_policy_that_was_put_back_outlasts_a_fail_over),
-           SUITE_CASE(a_crash_counts_once_if_it_comes_back_with_its_rollout),
-           SUITE_CASE(decisions_outlast_a_second_loss_before_they_are_back),
-           SUITE_CASE(cordons_come_back_unless_a_tracker_knows_a_later_uncordon),
+           SUITE_CASE(a_lost_rejection_is_restored_beside_later_builds_of_its_service),
+           SUITE_CASE(a_lost_replacement_is_restored_with_the_target_of_each_type),
+           SUITE_CASE(a_type_that_joined_after_the_loss_is_rolled_back_too),
+           SUITE_CASE(the_lost_end_of_a_rollout_is_restored_with_the_next_rollout),
+           SUITE_CASE(a_restored_policy_survives_a_fail_over),
+           SUITE_CASE(a_crash_counts_once_if_it_is_restored_with_its_rollout),
+           SUITE_CASE(decisions_survive_a_second_loss_before_they_are_restored),
+           SUITE_CASE(lost_cordons_are_restored_unless_a_tracker_knows_a_later_uncordon),
            SUITE_CASE(a_cancel_wins_whichever_tracker_comes_first),
            SUITE_CASE(a_drain_holds_for_the_next_registration_unless_it_names_another_instance),
            SUITE_CASE(a_drain_also_holds_if_the_silo_has_registered_first),
-           SUITE_CASE(a_drain_comes_back_although_the_process_before_drains_too),
-           SUITE_CASE(a_drain_whose_silo_has_not_come_back_delays_no_other),
+           SUITE_CASE(a_lost_drain_is_restored_although_the_previous_process_drains_too),
+           SUITE_CASE(a_drain_whose_silo_has_not_registered_again_delays_no_other_drain),
            SUITE_CASE(a_drain_is_lost_after_a_lease_time_and_not_before),
            SUITE_CASE(a_drain_that_waits_for_its_silo_can_be_cancelled_or_lost_again),
            SUITE_CASE(a_silo_is_ready_again_only_with_the_same_versions),
-           SUITE_CASE(many_cordons_come_back_in_several_changes),
-           SUITE_CASE(a_comparison_without_memory_can_be_repeated))
+           SUITE_CASE(many_lost_cordons_are_restored_in_several_changes),
+           SUITE_CASE(a_comparison_that_runs_out_of_memory_can_be_repeated))

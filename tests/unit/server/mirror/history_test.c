@@ -134,7 +134,7 @@ static void a_walk_visits_records_in_order_and_changed_ones_again(void)
     scene_deinit(&scene);
 }
 
-static void a_walk_tells_of_records_deleted_after_it_began(void)
+static void a_walk_reports_records_deleted_after_it_began(void)
 {
     struct scene scene;
     struct mirror_walk *early;
@@ -233,7 +233,7 @@ static size_t bytes_of(const struct change *change)
     return bytes;
 }
 
-static void bulk_changes_are_never_longer_than_their_bytes(void)
+static void bulk_changes_never_exceed_their_byte_limit(void)
 {
     static const char *const ids[] = {"a", "b", "c", "d"};
     struct scene scene;
@@ -293,7 +293,7 @@ static qvt_status purge(struct scene *scene)
     return scene_run(scene, &command);
 }
 
-static void dead_records_go_after_seven_days_and_oldest_first_above_a_thousand(void)
+static void dead_silos_are_purged_by_age_and_oldest_first_above_the_limit(void)
 {
     struct scene scene;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
@@ -340,7 +340,7 @@ static void given_dead_cordoned(struct scene *scene, const char *const *ids, siz
     }
 }
 
-static void a_dead_silo_stays_on_record_until_operators_lift_what_they_set(void)
+static void a_dead_cordoned_silo_is_kept_until_operators_uncordon_it(void)
 {
     static const char *const ids[] = {"a", "b", "c"};
     struct scene scene;
@@ -380,7 +380,7 @@ static void a_dead_silo_stays_on_record_until_operators_lift_what_they_set(void)
     scene_deinit(&scene);
 }
 
-static void a_pause_is_one_change_with_its_suspects(void)
+static void pausing_expiry_and_marking_suspects_is_one_change(void)
 {
     static const char *const ids[] = {"a"};
     struct scene scene;
@@ -467,11 +467,11 @@ static void an_encoded_change_is_the_contracts_message(void)
 SUITE_MAIN("server/mirror/history", SUITE_CASE(a_position_resumes_while_its_next_change_is_kept),
            SUITE_CASE(history_is_bounded_by_age_and_bytes),
            SUITE_CASE(a_walk_visits_records_in_order_and_changed_ones_again),
-           SUITE_CASE(a_walk_tells_of_records_deleted_after_it_began),
+           SUITE_CASE(a_walk_reports_records_deleted_after_it_began),
            SUITE_CASE(expiry_makes_many_silos_dead_in_one_change), SUITE_CASE(expiry_skips_a_superseded_incarnation),
-           SUITE_CASE(bulk_changes_stop_at_their_limits), SUITE_CASE(bulk_changes_are_never_longer_than_their_bytes),
+           SUITE_CASE(bulk_changes_stop_at_their_limits), SUITE_CASE(bulk_changes_never_exceed_their_byte_limit),
            SUITE_CASE(suspect_and_unhealthy_are_committed_facts),
-           SUITE_CASE(dead_records_go_after_seven_days_and_oldest_first_above_a_thousand),
-           SUITE_CASE(a_dead_silo_stays_on_record_until_operators_lift_what_they_set),
-           SUITE_CASE(a_pause_is_one_change_with_its_suspects), SUITE_CASE(a_change_reads_back_as_it_was_written),
-           SUITE_CASE(an_encoded_change_is_the_contracts_message))
+           SUITE_CASE(dead_silos_are_purged_by_age_and_oldest_first_above_the_limit),
+           SUITE_CASE(a_dead_cordoned_silo_is_kept_until_operators_uncordon_it),
+           SUITE_CASE(pausing_expiry_and_marking_suspects_is_one_change),
+           SUITE_CASE(a_change_reads_back_as_it_was_written), SUITE_CASE(an_encoded_change_is_the_contracts_message))

@@ -113,7 +113,7 @@ static void check_groups(const char *actor_type)
     free(grouped);
 }
 
-static void groups_and_order_follow_every_change(void)
+static void groups_and_the_order_of_silos_follow_every_change(void)
 {
     scene_init(&scene);
     scene.limits.silos = IDS;
@@ -157,7 +157,7 @@ static void register_without_memory(void)
 
 /* If there is no memory for the order of the silos, the change is made without it. The mirror orders them again when there are
  * more silos. */
-static void changes_without_memory_lose_no_silo(void)
+static void changes_that_run_out_of_memory_lose_no_silo(void)
 {
     scene_init(&scene);
     scene.limits.silos = IDS;
@@ -175,7 +175,7 @@ static void changes_without_memory_lose_no_silo(void)
     scene_deinit(&scene);
 }
 
-static void a_pin_keeps_silos_as_they_were(void)
+static void a_read_view_keeps_silos_as_they_were(void)
 {
     struct mirror_read_view *first = NULL;
     struct mirror_read_view *second = NULL;
@@ -200,18 +200,18 @@ static void a_pin_keeps_silos_as_they_were(void)
     scene_deinit(&scene);
 }
 
-static void a_pin_keeps_the_mirror(void)
+static void a_read_view_keeps_the_mirror_alive(void)
 {
-    struct mirror_read_view *pin = NULL;
+    struct mirror_read_view *view = NULL;
     scene_init(&scene);
     EXPECT_EQUAL(scene_register(&scene, "a", 1, "A=1.0.0"), QVT_OK);
     const struct mirror_silo *silo = scene_silo(&scene, "a");
-    EXPECT_EQUAL_FATAL(mirror_read_view_new(&pin, scene.mirror), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_read_view_new(&view, scene.mirror), QVT_OK);
     scene_deinit(&scene);
     CU_ASSERT_TRUE(qvt_slice_equal(silo->id, qvt_slice_text("a")));
-    mirror_read_view_free(pin);
+    mirror_read_view_free(view);
 }
 
-SUITE_MAIN("server/mirror/many", SUITE_CASE(groups_and_order_follow_every_change),
-           SUITE_CASE(changes_without_memory_lose_no_silo), SUITE_CASE(a_pin_keeps_silos_as_they_were),
-           SUITE_CASE(a_pin_keeps_the_mirror))
+SUITE_MAIN("server/mirror/many", SUITE_CASE(groups_and_the_order_of_silos_follow_every_change),
+           SUITE_CASE(changes_that_run_out_of_memory_lose_no_silo), SUITE_CASE(a_read_view_keeps_silos_as_they_were),
+           SUITE_CASE(a_read_view_keeps_the_mirror_alive))

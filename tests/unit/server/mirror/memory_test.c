@@ -68,7 +68,7 @@ static void registering_survives_every_failing_allocation(void)
     scene_deinit(&scene);
 }
 
-static void homes_come_and_go_with_every_failing_allocation(void)
+static void adding_and_deleting_homes_survives_every_failing_allocation(void)
 {
     struct scene scene;
     struct given_silo given;
@@ -193,7 +193,7 @@ static void reading_a_change_survives_every_failing_allocation(void)
 }
 
 SUITE_MAIN("server/mirror/memory", SUITE_CASE(registering_survives_every_failing_allocation),
-           SUITE_CASE(homes_come_and_go_with_every_failing_allocation),
+           SUITE_CASE(adding_and_deleting_homes_survives_every_failing_allocation),
            SUITE_CASE(bulk_commands_survive_every_failing_allocation),
            SUITE_CASE(rollouts_survive_every_failing_allocation),
            SUITE_CASE(a_cordoned_newcomer_survives_every_failing_allocation),

@@ -106,7 +106,7 @@ static void take_a_step_late(struct scene *scene)
     control(scene, ACTION(ADVANCE));
 }
 
-static void a_rollback_that_came_back_after_a_step_outlasts_a_second_fail_over(void)
+static void a_rollback_that_was_restored_after_a_step_survives_a_second_fail_over(void)
 {
     begin();
     scene_deinit(&store);
@@ -135,7 +135,7 @@ static void release_twice(struct scene *scene)
     control(scene, ACTION(PAUSE));
 }
 
-static void a_rejection_that_changed_no_rollout_comes_back(void)
+static void a_rejection_that_changed_no_rollout_is_restored(void)
 {
     release_twice(&tracker);
     release_twice(&store);
@@ -144,7 +144,7 @@ static void a_rejection_that_changed_no_rollout_comes_back(void)
     end_expecting((struct expected_service){.first_rollout = ROLLOUT_STATE_COMPLETED, .bad_build = STANDING_REJECTED});
 }
 
-static void the_rejection_also_holds_if_that_rollout_has_ended(void)
+static void a_lost_rejection_also_holds_if_the_rollout_in_the_store_has_ended(void)
 {
     begin();
     for (int step = 0; step < 4; step++) {
@@ -160,7 +160,7 @@ static void the_rejection_also_holds_if_that_rollout_has_ended(void)
     end_expecting((struct expected_service){.first_rollout = ROLLOUT_STATE_REPLACED, .bad_build = STANDING_REJECTED});
 }
 
-static void a_start_by_hand_ends_the_rejection_before_and_after_the_loss(void)
+static void a_manual_start_ends_the_rejection_before_and_after_the_loss(void)
 {
     begin();
     start_by_hand(&tracker);
@@ -270,7 +270,7 @@ static void the_rollback_of_the_next_version_skips_the_rejected_one(void)
     scene_deinit(&store);
 }
 
-static void a_start_by_hand_ends_the_rejection_only_for_its_types(void)
+static void a_manual_start_ends_the_rejection_only_for_its_types(void)
 {
     struct start start;
     begin_with_types(LOST_EVERYTHING);
@@ -286,7 +286,7 @@ static void a_start_by_hand_ends_the_rejection_only_for_its_types(void)
 }
 
 /* The store has a rejection from another tracker. This tracker knows only a later start. */
-static void a_lost_start_leaves_a_rejection_that_its_tracker_never_knew(void)
+static void a_lost_start_keeps_a_rejection_that_its_tracker_never_knew(void)
 {
     scene_init(&store);
     deploy(&store, "a");
@@ -333,12 +333,12 @@ static void rollouts_of_two_services_differ_if_they_start_at_once(void)
 
 SUITE_MAIN("server/mirror/rejections", SUITE_CASE(rollouts_of_two_services_differ_if_they_start_at_once),
            SUITE_CASE(a_rollout_that_started_by_itself_is_rolled_back),
-           SUITE_CASE(a_rollback_that_came_back_after_a_step_outlasts_a_second_fail_over),
-           SUITE_CASE(a_rejection_that_changed_no_rollout_comes_back),
-           SUITE_CASE(the_rejection_also_holds_if_that_rollout_has_ended),
-           SUITE_CASE(a_start_by_hand_ends_the_rejection_before_and_after_the_loss),
+           SUITE_CASE(a_rollback_that_was_restored_after_a_step_survives_a_second_fail_over),
+           SUITE_CASE(a_rejection_that_changed_no_rollout_is_restored),
+           SUITE_CASE(a_lost_rejection_also_holds_if_the_rollout_in_the_store_has_ended),
+           SUITE_CASE(a_manual_start_ends_the_rejection_before_and_after_the_loss),
            SUITE_CASE(versions_that_started_again_by_themselves_are_rolled_back),
            SUITE_CASE(a_rollout_to_another_version_goes_on_beside_the_rejection),
            SUITE_CASE(the_rollback_of_the_next_version_skips_the_rejected_one),
-           SUITE_CASE(a_lost_start_leaves_a_rejection_that_its_tracker_never_knew),
-           SUITE_CASE(a_start_by_hand_ends_the_rejection_only_for_its_types))
+           SUITE_CASE(a_lost_start_keeps_a_rejection_that_its_tracker_never_knew),
+           SUITE_CASE(a_manual_start_ends_the_rejection_only_for_its_types))

@@ -266,7 +266,7 @@ static void check_watcher(struct model *model, struct watcher *watcher)
     EXPECT_EQUAL(memcmp(present, watcher->known, sizeof present), 0);
 }
 
-static void whatever_happens_the_mirror_stays_consistent(void)
+static void random_commands_keep_the_mirror_consistent(void)
 {
     static struct model model;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
@@ -307,7 +307,7 @@ static void whatever_happens_the_mirror_stays_consistent(void)
 }
 
 /* Records and history of one mirror, loaded into another in any order, make the same mirror. */
-static void a_loaded_mirror_is_the_same(void)
+static void a_loaded_mirror_equals_its_original(void)
 {
     static struct model model;
     struct mirror *loaded;
@@ -411,7 +411,7 @@ static qvt_status register_named(struct scene *scene, const char *silo_id, const
     return scene_run(scene, &command);
 }
 
-static void names_that_an_earlier_version_took_stay_valid(void)
+static void names_that_an_earlier_version_accepted_stay_valid(void)
 {
     struct scene scene;
     const struct position head = {.store_id = "0123456789abcdef0123456789abcdef", .revision = 1, .token = 1};
@@ -479,7 +479,8 @@ static void of_many_dead_silos_the_first_to_die_is_purged_first(void)
     scene_deinit(&scene);
 }
 
-SUITE_MAIN("server/mirror/walk", SUITE_CASE(whatever_happens_the_mirror_stays_consistent),
-           SUITE_CASE(a_loaded_mirror_is_the_same), SUITE_CASE(names_that_an_earlier_version_took_stay_valid),
+SUITE_MAIN("server/mirror/walk", SUITE_CASE(random_commands_keep_the_mirror_consistent),
+           SUITE_CASE(a_loaded_mirror_equals_its_original),
+           SUITE_CASE(names_that_an_earlier_version_accepted_stay_valid),
            SUITE_CASE(a_silo_that_registers_again_keeps_its_names_without_a_record),
            SUITE_CASE(of_many_dead_silos_the_first_to_die_is_purged_first))

@@ -34,7 +34,7 @@ static qvt_status register_held(struct scene *scene, uint8_t instance, uint64_t 
     return run(scene, &given);
 }
 
-static void rule_1_held_more_than_an_hour_ahead_is_refused(void)
+static void rule_1_held_incarnation_more_than_an_hour_ahead_is_refused(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -47,7 +47,7 @@ static void rule_1_held_more_than_an_hour_ahead_is_refused(void)
     scene_deinit(&scene);
 }
 
-static void rule_2_unknown_silo_keeps_what_another_store_gave(void)
+static void rule_2_unknown_silo_keeps_the_incarnation_from_another_store(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -57,7 +57,7 @@ static void rule_2_unknown_silo_keeps_what_another_store_gave(void)
     scene_deinit(&scene);
 }
 
-static void rule_2_unknown_silo_gets_a_new_one_when_held_came_from_this_store(void)
+static void rule_2_unknown_silo_gets_a_new_incarnation_if_this_store_gave_the_held_one(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -68,7 +68,7 @@ static void rule_2_unknown_silo_gets_a_new_one_when_held_came_from_this_store(vo
     scene_deinit(&scene);
 }
 
-static void rule_3_higher_held_supersedes(void)
+static void rule_3_higher_held_incarnation_supersedes(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -138,7 +138,7 @@ static void two_silos_of_one_batch_never_share_an_incarnation(void)
     scene_deinit(&scene);
 }
 
-static void rule_4_same_instance_stays_the_same(void)
+static void rule_4_same_instance_keeps_its_incarnation(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -156,7 +156,7 @@ static void rule_4_same_instance_stays_the_same(void)
     scene_deinit(&scene);
 }
 
-static void rule_4_same_instance_that_is_dead_is_new(void)
+static void rule_4_same_instance_that_is_dead_gets_a_new_incarnation(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -169,7 +169,7 @@ static void rule_4_same_instance_that_is_dead_is_new(void)
     scene_deinit(&scene);
 }
 
-static void rule_5_without_instance_the_current_one_is_meant(void)
+static void rule_5_request_without_instance_id_means_the_current_instance(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -186,7 +186,7 @@ static void rule_5_without_instance_the_current_one_is_meant(void)
     scene_deinit(&scene);
 }
 
-static void rule_6_another_instance_that_holds_nothing_supersedes(void)
+static void rule_6_another_instance_without_a_held_incarnation_supersedes(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -275,7 +275,7 @@ static void cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnati
     }
 }
 
-static void what_operators_set_outlives_a_drain_and_the_restart_after_it(void)
+static void scheduling_set_by_operators_survives_a_drain_and_a_restart(void)
 {
     static const enum proto_scheduling schedulings[] = {SCHEDULING_CORDONED, SCHEDULING_STAGED};
 
@@ -340,7 +340,7 @@ static void a_first_registration_may_come_staged_or_cordoned_and_never_draining(
     scene_deinit(&scene);
 }
 
-static void only_draining_is_heard_from_a_silo_that_runs_and_nothing_from_a_new_incarnation(void)
+static void registering_again_can_only_set_draining_and_only_for_the_same_incarnation(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -359,7 +359,7 @@ static void only_draining_is_heard_from_a_silo_that_runs_and_nothing_from_a_new_
     scene_deinit(&scene);
 }
 
-static void a_silo_that_drains_goes_on_draining_when_the_store_was_lost(void)
+static void a_draining_silo_keeps_draining_after_the_store_was_lost(void)
 {
     struct scene scene;
     struct given_silo given;
@@ -471,7 +471,7 @@ static void bad_fields_are_refused_by_name(void)
     scene_deinit(&scene);
 }
 
-static void odd_ids_are_kept_as_they_are(void)
+static void unusual_silo_ids_are_stored_unchanged(void)
 {
     static char id128[129];
     struct scene scene;
@@ -490,7 +490,7 @@ static void odd_ids_are_kept_as_they_are(void)
     scene_deinit(&scene);
 }
 
-static void limits_refuse_the_one_too_many(void)
+static void silos_types_and_labels_over_their_limits_are_refused(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -538,23 +538,26 @@ static void the_first_registration_creates_the_cluster_at_revision_1(void)
     scene_deinit(&scene);
 }
 
-SUITE_MAIN("server/propose/register", SUITE_CASE(rule_1_held_more_than_an_hour_ahead_is_refused),
-           SUITE_CASE(rule_2_unknown_silo_keeps_what_another_store_gave),
-           SUITE_CASE(rule_2_unknown_silo_gets_a_new_one_when_held_came_from_this_store),
-           SUITE_CASE(rule_3_higher_held_supersedes), SUITE_CASE(the_incarnation_of_another_silo_is_never_shared),
+SUITE_MAIN("server/propose/register", SUITE_CASE(rule_1_held_incarnation_more_than_an_hour_ahead_is_refused),
+           SUITE_CASE(rule_2_unknown_silo_keeps_the_incarnation_from_another_store),
+           SUITE_CASE(rule_2_unknown_silo_gets_a_new_incarnation_if_this_store_gave_the_held_one),
+           SUITE_CASE(rule_3_higher_held_incarnation_supersedes),
+           SUITE_CASE(the_incarnation_of_another_silo_is_never_shared),
            SUITE_CASE(two_silos_of_one_batch_never_share_an_incarnation),
-           SUITE_CASE(rule_4_same_instance_stays_the_same), SUITE_CASE(rule_4_same_instance_that_is_dead_is_new),
-           SUITE_CASE(rule_5_without_instance_the_current_one_is_meant),
-           SUITE_CASE(rule_6_another_instance_that_holds_nothing_supersedes),
+           SUITE_CASE(rule_4_same_instance_keeps_its_incarnation),
+           SUITE_CASE(rule_4_same_instance_that_is_dead_gets_a_new_incarnation),
+           SUITE_CASE(rule_5_request_without_instance_id_means_the_current_instance),
+           SUITE_CASE(rule_6_another_instance_without_a_held_incarnation_supersedes),
            SUITE_CASE(rule_7_a_superseded_process_is_refused_for_ever),
            SUITE_CASE(incarnations_follow_the_clock_and_never_repeat), SUITE_CASE(registering_never_moves_status_back),
            SUITE_CASE(a_joining_silo_becomes_active_when_status_is_left_out),
            SUITE_CASE(cordoned_and_staged_stay_with_the_id_and_draining_with_the_incarnation),
-           SUITE_CASE(what_operators_set_outlives_a_drain_and_the_restart_after_it),
+           SUITE_CASE(scheduling_set_by_operators_survives_a_drain_and_a_restart),
            SUITE_CASE(a_first_registration_may_come_staged_or_cordoned_and_never_draining),
-           SUITE_CASE(only_draining_is_heard_from_a_silo_that_runs_and_nothing_from_a_new_incarnation),
-           SUITE_CASE(a_silo_that_drains_goes_on_draining_when_the_store_was_lost),
+           SUITE_CASE(registering_again_can_only_set_draining_and_only_for_the_same_incarnation),
+           SUITE_CASE(a_draining_silo_keeps_draining_after_the_store_was_lost),
            SUITE_CASE(lease_is_clamped_and_fifteen_seconds_by_default),
            SUITE_CASE(a_map_with_equal_keys_keeps_the_last_and_is_sorted), SUITE_CASE(bad_fields_are_refused_by_name),
-           SUITE_CASE(odd_ids_are_kept_as_they_are), SUITE_CASE(limits_refuse_the_one_too_many),
+           SUITE_CASE(unusual_silo_ids_are_stored_unchanged),
+           SUITE_CASE(silos_types_and_labels_over_their_limits_are_refused),
            SUITE_CASE(the_first_registration_creates_the_cluster_at_revision_1))

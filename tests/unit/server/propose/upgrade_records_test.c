@@ -65,11 +65,11 @@ static size_t restore(bool lacks_upgrades)
     return count;
 }
 
-static void an_emptied_store_gets_back_only_records_that_it_may_have(void)
+static void an_emptied_store_gets_back_only_records_that_its_format_allows(void)
 {
     EXPECT_EQUAL(restore(false), 2);
     EXPECT_EQUAL(restore(true), 1);
 }
 
 SUITE_MAIN("server/propose/upgrade_records", SUITE_CASE(a_batch_that_lacks_upgrades_names_the_command_that_allows_them),
-           SUITE_CASE(an_emptied_store_gets_back_only_records_that_it_may_have))
+           SUITE_CASE(an_emptied_store_gets_back_only_records_that_its_format_allows))

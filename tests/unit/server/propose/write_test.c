@@ -105,7 +105,7 @@ static void a_repeated_request_id_changes_nothing_and_answers_as_before(void)
 }
 
 /* Watchers need the history, and an operator may keep it short. */
-static void a_request_is_known_longer_than_its_change_is_kept(void)
+static void a_request_id_is_remembered_longer_than_its_change_is_kept(void)
 {
     struct scene scene;
     struct update update;
@@ -128,7 +128,7 @@ static void a_request_is_known_longer_than_its_change_is_kept(void)
     scene_deinit(&scene);
 }
 
-static void a_request_whose_change_is_kept_is_known(void)
+static void a_request_id_is_remembered_while_its_change_is_kept(void)
 {
     struct scene scene;
     struct update update;
@@ -237,7 +237,7 @@ static void a_request_id_of_another_write_on_the_same_record_is_refused(void)
     scene_deinit(&scene);
 }
 
-static void a_repeat_may_list_its_maps_in_another_order(void)
+static void a_repeated_request_may_list_its_maps_in_another_order(void)
 {
     struct scene scene;
     struct given_silo given;
@@ -331,7 +331,7 @@ static void expect_expired(struct scene *scene, const struct update *update)
     EXPECT_TEXT(scene->error.reason, "LEASE_EXPIRED");
 }
 
-static void a_dead_incarnation_leaves_once_and_is_final(void)
+static void updates_of_a_dead_incarnation_are_refused(void)
 {
     static const char *const paths[] = {"status", "port", "address", "labels", "scheduling"};
     struct scene scene;
@@ -417,7 +417,7 @@ static void values_of_another_silo_are_refused(void)
     scene_deinit(&scene);
 }
 
-static void without_mask_what_is_set_changes(void)
+static void an_update_without_a_mask_changes_the_fields_that_are_set(void)
 {
     struct scene scene;
     struct update update;
@@ -505,7 +505,7 @@ static void an_update_that_changes_nothing_makes_no_change(void)
     scene_deinit(&scene);
 }
 
-static void unregistering_is_final_once_and_harmless_again(void)
+static void unregistering_is_idempotent(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -579,7 +579,7 @@ static struct placement_rules rules_of(const struct scene *scene, const char *ac
     return rules;
 }
 
-static void a_types_own_policy_rules_over_the_clusters_default(void)
+static void a_types_own_policy_overrides_the_clusters_default(void)
 {
     struct scene scene;
     struct placement_rules rules;
@@ -606,7 +606,7 @@ static void a_types_own_policy_rules_over_the_clusters_default(void)
     scene_deinit(&scene);
 }
 
-static void what_a_types_policy_leaves_open_follows_the_clusters_default(void)
+static void unset_keys_of_a_types_policy_follow_the_clusters_default(void)
 {
     struct scene scene;
     struct placement_rules rules;
@@ -675,7 +675,7 @@ static void the_mode_range_needs_a_range_of_its_own_or_inherited(void)
     scene_deinit(&scene);
 }
 
-static void a_range_that_others_inherit_stays(void)
+static void a_range_that_other_policies_inherit_cannot_be_removed(void)
 {
     struct scene scene;
     scene_init(&scene);
@@ -696,7 +696,7 @@ static void a_range_that_others_inherit_stays(void)
     scene_deinit(&scene);
 }
 
-static void a_range_inherited_within_one_batch_stays(void)
+static void a_range_that_is_inherited_within_one_batch_cannot_be_removed(void)
 {
     struct scene scene;
     struct batch *batch;
@@ -730,24 +730,26 @@ static void a_range_inherited_within_one_batch_stays(void)
 SUITE_MAIN("server/propose/write", SUITE_CASE(etag_is_the_text_of_the_records_last_change),
            SUITE_CASE(if_match_that_differs_is_aborted_with_the_current_etag),
            SUITE_CASE(a_repeated_request_id_changes_nothing_and_answers_as_before),
-           SUITE_CASE(a_request_is_known_longer_than_its_change_is_kept),
-           SUITE_CASE(a_request_whose_change_is_kept_is_known), SUITE_CASE(a_request_id_of_another_record_is_refused),
+           SUITE_CASE(a_request_id_is_remembered_longer_than_its_change_is_kept),
+           SUITE_CASE(a_request_id_is_remembered_while_its_change_is_kept),
+           SUITE_CASE(a_request_id_of_another_record_is_refused),
            SUITE_CASE(a_request_id_of_another_write_on_the_same_record_is_refused),
-           SUITE_CASE(a_repeat_may_list_its_maps_in_another_order),
+           SUITE_CASE(a_repeated_request_may_list_its_maps_in_another_order),
            SUITE_CASE(who_why_and_request_id_are_in_the_change),
            SUITE_CASE(an_older_incarnation_is_superseded_in_every_write), SUITE_CASE(status_only_moves_forward),
-           SUITE_CASE(a_dead_incarnation_leaves_once_and_is_final),
+           SUITE_CASE(updates_of_a_dead_incarnation_are_refused),
            SUITE_CASE(operators_cordon_and_stage_a_silo_id_that_is_dead), SUITE_CASE(only_masked_fields_change),
-           SUITE_CASE(values_of_another_silo_are_refused), SUITE_CASE(without_mask_what_is_set_changes),
+           SUITE_CASE(values_of_another_silo_are_refused),
+           SUITE_CASE(an_update_without_a_mask_changes_the_fields_that_are_set),
            SUITE_CASE(one_update_ends_a_draining_silo_and_lifts_its_cordon),
            SUITE_CASE(a_silo_with_the_longest_record_allowed_can_leave),
            SUITE_CASE(labels_are_replaced_and_can_be_emptied),
-           SUITE_CASE(an_update_that_changes_nothing_makes_no_change),
-           SUITE_CASE(unregistering_is_final_once_and_harmless_again),
+           SUITE_CASE(an_update_that_changes_nothing_makes_no_change), SUITE_CASE(unregistering_is_idempotent),
            SUITE_CASE(versions_are_replaced_and_everything_else_untouched),
            SUITE_CASE(only_active_silos_are_listed_with_their_capabilities),
-           SUITE_CASE(a_types_own_policy_rules_over_the_clusters_default),
-           SUITE_CASE(what_a_types_policy_leaves_open_follows_the_clusters_default),
+           SUITE_CASE(a_types_own_policy_overrides_the_clusters_default),
+           SUITE_CASE(unset_keys_of_a_types_policy_follow_the_clusters_default),
            SUITE_CASE(policies_are_checked_and_etag_guarded),
            SUITE_CASE(the_mode_range_needs_a_range_of_its_own_or_inherited),
-           SUITE_CASE(a_range_that_others_inherit_stays), SUITE_CASE(a_range_inherited_within_one_batch_stays))
+           SUITE_CASE(a_range_that_other_policies_inherit_cannot_be_removed),
+           SUITE_CASE(a_range_that_is_inherited_within_one_batch_cannot_be_removed))

@@ -218,7 +218,7 @@ static void records_of_each_release_read_as_before(void)
     buf_deinit(&record);
 }
 
-static void cut_records_and_wrong_bytes_read_as_before(void)
+static void truncated_and_damaged_records_read_as_before(void)
 {
     struct buf record = BUF_INIT;
     unsigned accepted = 0;
@@ -253,5 +253,5 @@ static void a_field_of_the_wrong_wire_type_is_skipped(void)
 }
 
 SUITE_MAIN("server/record/silo_read", SUITE_CASE(records_of_each_release_read_as_before),
-           SUITE_CASE(cut_records_and_wrong_bytes_read_as_before),
+           SUITE_CASE(truncated_and_damaged_records_read_as_before),
            SUITE_CASE(a_field_of_the_wrong_wire_type_is_skipped))

@@ -137,7 +137,7 @@ static void expect_view(const struct mirror_silo *view, const struct new_silo *s
     expect_versions(view, &silo->versions);
 }
 
-static void the_view_of_a_record_says_what_was_encoded(void)
+static void the_view_of_a_record_has_the_encoded_values(void)
 {
     static struct given_silo given;
     static struct texts texts;
@@ -257,6 +257,6 @@ static void a_record_that_is_no_silo_info_has_no_view(void)
     image_unref(image);
 }
 
-SUITE_MAIN("server/record/silo_view", SUITE_CASE(the_view_of_a_record_says_what_was_encoded),
+SUITE_MAIN("server/record/silo_view", SUITE_CASE(the_view_of_a_record_has_the_encoded_values),
            SUITE_CASE(a_view_outlives_its_batch_and_its_mirror), SUITE_CASE(a_record_that_is_no_silo_info_has_no_view),
            SUITE_CASE(a_batch_sees_the_versions_of_its_own_silos))

@@ -22,7 +22,7 @@ static void lone_caller_never_waits(void)
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US));
 }
 
-static void those_who_were_answered_are_waited_for(void)
+static void append_waits_for_the_callers_that_were_just_answered(void)
 {
     struct append_delay delay = {0};
     append_delay_begin(&delay, 30, 20, MOST, SLOW_US, NOW_US);
@@ -37,7 +37,7 @@ static void those_who_were_answered_are_waited_for(void)
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US + 20));
 }
 
-static void no_more_are_waited_for_than_fit(void)
+static void append_waits_for_no_more_callers_than_fit_into_a_batch(void)
 {
     struct append_delay delay = {0};
     append_delay_begin(&delay, MOST, 40, MOST, SLOW_US, NOW_US);
@@ -47,14 +47,14 @@ static void no_more_are_waited_for_than_fit(void)
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US));
 }
 
-static void quick_append_is_not_waited_for(void)
+static void append_after_a_quick_append_does_not_wait(void)
 {
     struct append_delay delay = {0};
     append_delay_begin(&delay, 30, 20, MOST, APPEND_DELAY_SLOW_US - 1, NOW_US);
     CU_ASSERT_FALSE(append_delay_lasts(&delay, NOW_US));
 }
 
-static void wait_for_which_nobody_came_costs_the_next_appends_theirs(void)
+static void next_appends_do_not_wait_after_a_wait_that_got_no_command(void)
 {
     struct append_delay delay = {0};
     append_delay_begin(&delay, 2, 1, MOST, SLOW_US, NOW_US);
@@ -70,7 +70,7 @@ static void wait_for_which_nobody_came_costs_the_next_appends_theirs(void)
     CU_ASSERT_TRUE(append_delay_lasts(&delay, NOW_US));
 }
 
-static void wait_for_which_some_came_is_tried_again(void)
+static void next_append_waits_again_after_a_wait_that_got_some_commands(void)
 {
     struct append_delay delay = {0};
     append_delay_begin(&delay, 2, 1, MOST, SLOW_US, NOW_US);
@@ -81,7 +81,8 @@ static void wait_for_which_some_came_is_tried_again(void)
 }
 
 SUITE_MAIN("server/replica/append_delay", SUITE_CASE(lone_caller_never_waits),
-           SUITE_CASE(those_who_were_answered_are_waited_for), SUITE_CASE(no_more_are_waited_for_than_fit),
-           SUITE_CASE(quick_append_is_not_waited_for),
-           SUITE_CASE(wait_for_which_nobody_came_costs_the_next_appends_theirs),
-           SUITE_CASE(wait_for_which_some_came_is_tried_again))
+           SUITE_CASE(append_waits_for_the_callers_that_were_just_answered),
+           SUITE_CASE(append_waits_for_no_more_callers_than_fit_into_a_batch),
+           SUITE_CASE(append_after_a_quick_append_does_not_wait),
+           SUITE_CASE(next_appends_do_not_wait_after_a_wait_that_got_no_command),
+           SUITE_CASE(next_append_waits_again_after_a_wait_that_got_some_commands))

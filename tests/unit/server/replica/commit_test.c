@@ -121,7 +121,7 @@ static void an_append_has_at_most_a_hundred_changes_and_one_is_in_flight(void)
 }
 
 /* An append of two that took its time: the next waits for as many, but not for ever. */
-static void the_next_append_waits_a_moment_for_those_just_answered(void)
+static void the_next_append_waits_briefly_for_the_callers_just_answered(void)
 {
     given_pair(true);
     pair.held.holding = true;
@@ -155,7 +155,7 @@ static void the_next_append_waits_a_moment_for_those_just_answered(void)
     end_pair();
 }
 
-static void the_mirror_does_not_show_what_is_not_committed(void)
+static void the_mirror_does_not_show_uncommitted_changes(void)
 {
     given_pair(true);
     pair.held.holding = true;
@@ -169,7 +169,7 @@ static void the_mirror_does_not_show_what_is_not_committed(void)
     end_pair();
 }
 
-static void a_conflict_applies_what_was_missed_and_proposes_again(void)
+static void a_conflict_applies_the_missed_changes_and_proposes_again(void)
 {
     given_pair(true);
     pair.held.holding = true;
@@ -192,7 +192,7 @@ static void a_conflict_applies_what_was_missed_and_proposes_again(void)
     end_pair();
 }
 
-static void what_another_replica_commits_is_followed(void)
+static void changes_of_another_replica_are_applied(void)
 {
     given_pair(true);
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
@@ -242,7 +242,7 @@ static void a_refusal_before_any_change_keeps_its_own_answer(void)
     end_pair();
 }
 
-static void a_refusal_where_the_store_is_shared_speaks_of_the_head(void)
+static void a_refusal_on_a_shared_store_waits_until_the_mirror_has_the_head(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
@@ -270,7 +270,7 @@ static void a_refusal_where_the_store_is_shared_speaks_of_the_head(void)
     end_pair();
 }
 
-static void news_that_do_not_come_are_fetched(void)
+static void changes_that_the_store_does_not_announce_are_fetched(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
@@ -301,7 +301,7 @@ static void on_synced(void *data, qvt_status status, const qvt_error *error)
     *(bool *)data = true;
 }
 
-static void a_linearisable_read_does_not_take_an_emptied_store_for_the_past(void)
+static void a_linearisable_read_waits_while_the_store_is_emptied(void)
 {
     bool synced = false;
     given_pair(true);
@@ -333,7 +333,7 @@ static void a_linearisable_read_does_not_take_an_emptied_store_for_the_past(void
     end_pair();
 }
 
-static void a_linearisable_read_does_not_fail_when_news_do_not_come(void)
+static void a_linearisable_read_succeeds_although_the_store_announces_no_changes(void)
 {
     bool synced = false;
     given_pair(true);
@@ -382,7 +382,7 @@ static void a_read_waits_two_seconds_for_a_position_that_does_not_come(void)
     end_pair();
 }
 
-static void an_uncertain_append_is_told_and_its_repetition_is_safe(void)
+static void an_uncertain_append_is_reported_and_safe_to_retry(void)
 {
     static const enum held_fate fates[] = {HELD_UNCERTAIN_DONE, HELD_UNCERTAIN_LOST};
     FOR_EACH_ROW(i, fates) {
@@ -477,7 +477,7 @@ static void beat_all(int count)
 }
 
 /* The replica asks for lapsed leases before it hears of the silo. */
-static void a_silo_expires_whose_registration_is_heard_of_late(void)
+static void a_silo_expires_although_the_replica_gets_its_registration_late(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
@@ -530,7 +530,7 @@ static void silos_that_expired_long_ago_do_not_prolong_a_pause(void)
     end_pair();
 }
 
-static void a_clock_put_forward_keeps_history_and_requests(void)
+static void a_clock_that_steps_forward_keeps_history_and_request_ids(void)
 {
     struct world world;
     world_init(&world);
@@ -567,7 +567,7 @@ static void on_closed(void *data)
     *(bool *)data = true;
 }
 
-static void closing_answers_what_waits_and_waits_for_what_flies(void)
+static void closing_refuses_queued_commands_and_waits_for_the_append_in_flight(void)
 {
     bool closed = false;
     given_pair(true);
@@ -661,7 +661,7 @@ static void a_heartbeat_refused_while_closing_is_answered(void)
 }
 
 /* It refuses what waits, and asks again after a pause. */
-static void an_emptied_store_that_takes_no_write_is_left_alone_for_a_moment(void)
+static void an_emptied_store_that_refuses_writes_is_retried_after_a_pause(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
@@ -694,7 +694,7 @@ static void an_emptied_store_that_takes_no_write_is_left_alone_for_a_moment(void
     end_pair();
 }
 
-static void a_renewal_in_time_beats_an_expiry_on_its_way(void)
+static void a_renewal_wins_over_an_expiry_in_flight(void)
 {
     given_pair(true);
     submit(0);
@@ -787,7 +787,7 @@ static void a_shared_store_keeps_each_deletion_for_ten_seconds(void)
     end_pair();
 }
 
-static void time_without_the_store_does_not_count(void)
+static void time_without_the_store_does_not_count_for_keeping_a_deletion(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
@@ -802,27 +802,29 @@ static void time_without_the_store_does_not_count(void)
     end_pair();
 }
 
-SUITE_MAIN(
-    "server/replica/commit", SUITE_CASE(commands_of_one_turn_share_one_append),
-    SUITE_CASE(an_append_has_at_most_a_hundred_changes_and_one_is_in_flight),
-    SUITE_CASE(the_next_append_waits_a_moment_for_those_just_answered),
-    SUITE_CASE(the_mirror_does_not_show_what_is_not_committed),
-    SUITE_CASE(a_conflict_applies_what_was_missed_and_proposes_again),
-    SUITE_CASE(what_another_replica_commits_is_followed), SUITE_CASE(a_failed_append_applies_nothing_and_says_why),
-    SUITE_CASE(a_refusal_before_any_change_keeps_its_own_answer),
-    SUITE_CASE(a_refusal_where_the_store_is_shared_speaks_of_the_head), SUITE_CASE(news_that_do_not_come_are_fetched),
-    SUITE_CASE(a_linearisable_read_does_not_take_an_emptied_store_for_the_past),
-    SUITE_CASE(a_linearisable_read_does_not_fail_when_news_do_not_come),
-    SUITE_CASE(a_read_waits_two_seconds_for_a_position_that_does_not_come),
-    SUITE_CASE(an_uncertain_append_is_told_and_its_repetition_is_safe),
-    SUITE_CASE(a_clock_put_forward_keeps_history_and_requests),
-    SUITE_CASE(a_replica_that_is_not_loaded_answers_warming_up_and_tries_again),
-    SUITE_CASE(closing_answers_what_waits_and_waits_for_what_flies), SUITE_CASE(a_replica_may_be_closed_in_an_answer),
-    SUITE_CASE(a_conflict_while_closing_is_answered), SUITE_CASE(a_heartbeat_refused_while_closing_is_answered),
-    SUITE_CASE(an_emptied_store_that_takes_no_write_is_left_alone_for_a_moment),
-    SUITE_CASE(a_renewal_in_time_beats_an_expiry_on_its_way),
-    SUITE_CASE(a_silo_that_registers_again_before_its_lease_ends_does_not_expire),
-    SUITE_CASE(silos_that_expired_long_ago_do_not_prolong_a_pause),
-    SUITE_CASE(a_silo_expires_whose_registration_is_heard_of_late),
-    SUITE_CASE(a_deletion_ends_the_leases_in_a_shared_store), SUITE_CASE(a_deleted_cluster_is_forgotten_at_once),
-    SUITE_CASE(a_shared_store_keeps_each_deletion_for_ten_seconds), SUITE_CASE(time_without_the_store_does_not_count))
+SUITE_MAIN("server/replica/commit", SUITE_CASE(commands_of_one_turn_share_one_append),
+           SUITE_CASE(an_append_has_at_most_a_hundred_changes_and_one_is_in_flight),
+           SUITE_CASE(the_next_append_waits_briefly_for_the_callers_just_answered),
+           SUITE_CASE(the_mirror_does_not_show_uncommitted_changes),
+           SUITE_CASE(a_conflict_applies_the_missed_changes_and_proposes_again),
+           SUITE_CASE(changes_of_another_replica_are_applied), SUITE_CASE(a_failed_append_applies_nothing_and_says_why),
+           SUITE_CASE(a_refusal_before_any_change_keeps_its_own_answer),
+           SUITE_CASE(a_refusal_on_a_shared_store_waits_until_the_mirror_has_the_head),
+           SUITE_CASE(changes_that_the_store_does_not_announce_are_fetched),
+           SUITE_CASE(a_linearisable_read_waits_while_the_store_is_emptied),
+           SUITE_CASE(a_linearisable_read_succeeds_although_the_store_announces_no_changes),
+           SUITE_CASE(a_read_waits_two_seconds_for_a_position_that_does_not_come),
+           SUITE_CASE(an_uncertain_append_is_reported_and_safe_to_retry),
+           SUITE_CASE(a_clock_that_steps_forward_keeps_history_and_request_ids),
+           SUITE_CASE(a_replica_that_is_not_loaded_answers_warming_up_and_tries_again),
+           SUITE_CASE(closing_refuses_queued_commands_and_waits_for_the_append_in_flight),
+           SUITE_CASE(a_replica_may_be_closed_in_an_answer), SUITE_CASE(a_conflict_while_closing_is_answered),
+           SUITE_CASE(a_heartbeat_refused_while_closing_is_answered),
+           SUITE_CASE(an_emptied_store_that_refuses_writes_is_retried_after_a_pause),
+           SUITE_CASE(a_renewal_wins_over_an_expiry_in_flight),
+           SUITE_CASE(a_silo_that_registers_again_before_its_lease_ends_does_not_expire),
+           SUITE_CASE(silos_that_expired_long_ago_do_not_prolong_a_pause),
+           SUITE_CASE(a_silo_expires_although_the_replica_gets_its_registration_late),
+           SUITE_CASE(a_deletion_ends_the_leases_in_a_shared_store), SUITE_CASE(a_deleted_cluster_is_forgotten_at_once),
+           SUITE_CASE(a_shared_store_keeps_each_deletion_for_ten_seconds),
+           SUITE_CASE(time_without_the_store_does_not_count_for_keeping_a_deletion))

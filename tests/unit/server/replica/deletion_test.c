@@ -78,14 +78,14 @@ static void silos_register_again_while_the_old_ones_are_freed(void)
 /* It tells the tracker the incarnation that it had, and keeps it. */
 static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
 {
-    struct mirror_read_view *pin = NULL;
+    struct mirror_read_view *view = NULL;
     struct given_silo given;
     given_silos();
     uint64_t before = world_silo(&world, "s7")->incarnation;
     char store_id[64];
     (void)snprintf(store_id, sizeof(store_id), "%s", mirror_head(replica_mirror(world.replica))->store_id);
 
-    EXPECT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_read_view_new(&view, replica_mirror(world.replica)), QVT_OK);
     delete_cluster();
 
     given_silo(&given, "s7");
@@ -97,7 +97,7 @@ static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
     EXPECT_EQUAL_FATAL(world.status, QVT_OK);
     EXPECT_EQUAL(world_silo(&world, "s7")->incarnation, before);
 
-    mirror_read_view_free(pin);
+    mirror_read_view_free(view);
     world_advance_ms(&world, 5000);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
     EXPECT_EQUAL(replica_lease_count(world.replica), 1);
@@ -107,12 +107,12 @@ static void a_silo_keeps_its_incarnation_and_gets_a_new_lease(void)
 
 static void a_long_read_keeps_the_silos_of_the_deleted_cluster(void)
 {
-    struct mirror_read_view *pin = NULL;
+    struct mirror_read_view *view = NULL;
     const struct mirror_silo **silos = NULL;
     size_t count = 0;
     given_silos();
 
-    EXPECT_EQUAL_FATAL(mirror_read_view_new(&pin, replica_mirror(world.replica)), QVT_OK);
+    EXPECT_EQUAL_FATAL(mirror_read_view_new(&view, replica_mirror(world.replica)), QVT_OK);
     EXPECT_EQUAL_FATAL(mirror_all_silos(replica_mirror(world.replica), qvt_slice_make(NULL, 0), &silos, &count),
                        QVT_OK);
 
@@ -124,7 +124,7 @@ static void a_long_read_keeps_the_silos_of_the_deleted_cluster(void)
         EXPECT_EQUAL(silos[i]->type_count, 1);
     }
 
-    mirror_read_view_free(pin);
+    mirror_read_view_free(view);
     world_advance_ms(&world, 5000);
     CU_ASSERT_FALSE(replica_is_freeing_silos(world.replica));
     free(silos);

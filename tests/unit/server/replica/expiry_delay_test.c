@@ -44,7 +44,7 @@ static uint32_t dead(const struct world *world)
     return world_counts(world)->silos_by_status[SILO_STATUS_DEAD];
 }
 
-static void three_silos_with_one_killed_it_expires(void)
+static void one_killed_silo_of_three_expires(void)
 {
     struct world world;
     given_cluster(&world, 3);
@@ -75,7 +75,7 @@ static void among_slow_silos_a_dead_one_expires(void)
     world_deinit(&world);
 }
 
-static void ten_with_two_killed_both_expire(void)
+static void two_killed_silos_of_ten_expire(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -107,7 +107,7 @@ static void silos_that_were_judged_together_expire_in_several_changes(void)
     world_deinit(&world);
 }
 
-static void ten_with_five_killed_expiry_pauses_and_only_they_are_suspect(void)
+static void five_killed_silos_of_ten_pause_expiry_and_become_suspect(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -123,7 +123,7 @@ static void ten_with_five_killed_expiry_pauses_and_only_they_are_suspect(void)
     world_deinit(&world);
 }
 
-static void the_pause_ends_when_they_come_back(void)
+static void the_pause_ends_when_enough_silos_send_heartbeats_again(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -157,7 +157,7 @@ static uint32_t offered(const struct world *world)
 }
 
 /* After a power cut, half of the silos come back. Expiry pauses for the others. */
-static void silos_that_nobody_heard_since_the_start_are_not_offered_beside_others(void)
+static void silos_without_a_heartbeat_since_the_start_are_not_offered_beside_others(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -221,7 +221,7 @@ static void a_pause_that_an_operator_ends_does_not_begin_again(void)
     world_deinit(&world);
 }
 
-static void after_ten_minutes_the_lapsed_expire(void)
+static void lapsed_silos_expire_after_a_pause_of_ten_minutes(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -236,7 +236,7 @@ static void after_ten_minutes_the_lapsed_expire(void)
 }
 
 /* The clock is set 15 min forward: the pause goes on as if nothing had happened. */
-static void a_wall_clock_put_forward_does_not_end_the_pause(void)
+static void a_wall_clock_that_steps_forward_does_not_end_the_pause(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -251,7 +251,7 @@ static void a_wall_clock_put_forward_does_not_end_the_pause(void)
     world_deinit(&world);
 }
 
-static void a_wall_clock_put_back_does_not_prolong_the_pause(void)
+static void a_wall_clock_that_steps_back_does_not_prolong_the_pause(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -264,7 +264,7 @@ static void a_wall_clock_put_back_does_not_prolong_the_pause(void)
     world_deinit(&world);
 }
 
-static void a_tracker_that_starts_in_a_pause_counts_what_has_passed(void)
+static void a_tracker_that_starts_in_a_pause_counts_the_elapsed_time(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -279,7 +279,7 @@ static void a_tracker_that_starts_in_a_pause_counts_what_has_passed(void)
     world_deinit(&world);
 }
 
-static void a_thousand_with_two_hundred_killed_expiry_pauses_before_any_expires(void)
+static void two_hundred_killed_silos_of_a_thousand_pause_expiry_before_any_expires(void)
 {
     struct world world;
     given_cluster(&world, 1000);
@@ -291,7 +291,7 @@ static void a_thousand_with_two_hundred_killed_expiry_pauses_before_any_expires(
     world_deinit(&world);
 }
 
-static void a_thousand_with_a_hundred_killed_they_expire(void)
+static void a_hundred_killed_silos_of_a_thousand_expire(void)
 {
     struct world world;
     given_cluster(&world, 1000);
@@ -301,7 +301,7 @@ static void a_thousand_with_a_hundred_killed_they_expire(void)
     world_deinit(&world);
 }
 
-static void planned_leaves_of_all_never_pause(void)
+static void planned_shutdowns_of_all_silos_never_pause_expiry(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -342,7 +342,7 @@ static void silos_that_expired_count_in_their_window_until_they_register_again(v
     world_deinit(&world);
 }
 
-static void a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_takes(void)
+static void a_replica_that_has_just_loaded_counts_more_lapsed_silos_than_fit_into_one_change(void)
 {
     struct world world;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
@@ -362,7 +362,7 @@ static void a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_take
     world_deinit(&world);
 }
 
-static void a_replica_that_has_just_loaded_does_not_expire_the_first_of_many(void)
+static void a_replica_that_has_just_loaded_does_not_expire_the_first_of_many_lapsed_silos(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -396,7 +396,7 @@ static void silos_that_came_within_the_window_are_not_expected_after_a_restart_e
     }
 }
 
-static void the_rule_needs_three_and_more_than_fifteen_percent(void)
+static void a_pause_needs_three_lapsed_silos_and_more_than_fifteen_percent(void)
 {
     static const struct {
         uint32_t expected;
@@ -417,7 +417,7 @@ static void the_rule_needs_three_and_more_than_fifteen_percent(void)
     }
 }
 
-static void a_pause_that_another_began_holds_while_the_others_are_late(void)
+static void a_pause_that_another_tracker_began_holds_while_more_silos_are_late(void)
 {
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     struct lapse_counts scene = {.expected = 10, .lapsed = 2, .late = 3, .paused = true};
@@ -426,21 +426,24 @@ static void a_pause_that_another_began_holds_while_the_others_are_late(void)
     EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_RESUME);
 }
 
-SUITE_MAIN("server/replica/expiry_delay", SUITE_CASE(a_replica_that_has_just_loaded_does_not_expire_the_first_of_many),
-           SUITE_CASE(a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_takes),
+SUITE_MAIN("server/replica/expiry_delay",
+           SUITE_CASE(a_replica_that_has_just_loaded_does_not_expire_the_first_of_many_lapsed_silos),
+           SUITE_CASE(a_replica_that_has_just_loaded_counts_more_lapsed_silos_than_fit_into_one_change),
            SUITE_CASE(silos_that_came_within_the_window_are_not_expected_after_a_restart_either),
-           SUITE_CASE(a_pause_that_another_began_holds_while_the_others_are_late),
-           SUITE_CASE(three_silos_with_one_killed_it_expires), SUITE_CASE(among_slow_silos_a_dead_one_expires),
-           SUITE_CASE(ten_with_two_killed_both_expire),
+           SUITE_CASE(a_pause_that_another_tracker_began_holds_while_more_silos_are_late),
+           SUITE_CASE(one_killed_silo_of_three_expires), SUITE_CASE(among_slow_silos_a_dead_one_expires),
+           SUITE_CASE(two_killed_silos_of_ten_expire),
            SUITE_CASE(silos_that_were_judged_together_expire_in_several_changes),
-           SUITE_CASE(ten_with_five_killed_expiry_pauses_and_only_they_are_suspect),
-           SUITE_CASE(the_pause_ends_when_they_come_back),
-           SUITE_CASE(silos_that_nobody_heard_since_the_start_are_not_offered_beside_others),
+           SUITE_CASE(five_killed_silos_of_ten_pause_expiry_and_become_suspect),
+           SUITE_CASE(the_pause_ends_when_enough_silos_send_heartbeats_again),
+           SUITE_CASE(silos_without_a_heartbeat_since_the_start_are_not_offered_beside_others),
            SUITE_CASE(a_pause_that_an_operator_ends_does_not_begin_again),
-           SUITE_CASE(after_ten_minutes_the_lapsed_expire), SUITE_CASE(a_wall_clock_put_forward_does_not_end_the_pause),
-           SUITE_CASE(a_wall_clock_put_back_does_not_prolong_the_pause),
-           SUITE_CASE(a_tracker_that_starts_in_a_pause_counts_what_has_passed),
-           SUITE_CASE(a_thousand_with_two_hundred_killed_expiry_pauses_before_any_expires),
-           SUITE_CASE(a_thousand_with_a_hundred_killed_they_expire), SUITE_CASE(planned_leaves_of_all_never_pause),
+           SUITE_CASE(lapsed_silos_expire_after_a_pause_of_ten_minutes),
+           SUITE_CASE(a_wall_clock_that_steps_forward_does_not_end_the_pause),
+           SUITE_CASE(a_wall_clock_that_steps_back_does_not_prolong_the_pause),
+           SUITE_CASE(a_tracker_that_starts_in_a_pause_counts_the_elapsed_time),
+           SUITE_CASE(two_hundred_killed_silos_of_a_thousand_pause_expiry_before_any_expires),
+           SUITE_CASE(a_hundred_killed_silos_of_a_thousand_expire),
+           SUITE_CASE(planned_shutdowns_of_all_silos_never_pause_expiry),
            SUITE_CASE(silos_that_expired_count_in_their_window_until_they_register_again),
-           SUITE_CASE(the_rule_needs_three_and_more_than_fifteen_percent))
+           SUITE_CASE(a_pause_needs_three_lapsed_silos_and_more_than_fifteen_percent))

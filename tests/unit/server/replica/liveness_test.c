@@ -84,7 +84,7 @@ static void a_silo_that_misses_two_heartbeats_is_suspect(void)
     world_deinit(&world);
 }
 
-static void one_missed_heartbeat_is_enough_where_that_is_set(void)
+static void one_missed_heartbeat_makes_a_silo_suspect_if_the_limit_is_one(void)
 {
     struct world world;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
@@ -98,7 +98,7 @@ static void one_missed_heartbeat_is_enough_where_that_is_set(void)
     world_deinit(&world);
 }
 
-static void one_missed_heartbeat_is_forgiven(void)
+static void one_missed_heartbeat_is_tolerated_by_default(void)
 {
     struct world world;
     world_init(&world);
@@ -171,7 +171,7 @@ static void a_score_below_fifty_is_unhealthy_at_once_and_clears_after_three_good
     world_deinit(&world);
 }
 
-static void exactly_fifty_is_healthy(void)
+static void a_score_of_exactly_fifty_is_healthy(void)
 {
     struct world world;
     world_init(&world);
@@ -183,7 +183,7 @@ static void exactly_fifty_is_healthy(void)
     world_deinit(&world);
 }
 
-static void many_silos_expire_in_one_change_of_a_thousand(void)
+static void one_change_expires_up_to_a_thousand_silos(void)
 {
     enum { SILOS = 1500 };
     struct world world;
@@ -205,7 +205,7 @@ static void many_silos_expire_in_one_change_of_a_thousand(void)
     world_deinit(&world);
 }
 
-static void registering_again_is_a_sign_of_life(void)
+static void registering_again_renews_the_lease(void)
 {
     struct world world;
     world_init(&world);
@@ -218,7 +218,7 @@ static void registering_again_is_a_sign_of_life(void)
     world_deinit(&world);
 }
 
-static void a_superseded_heartbeat_is_refused(void)
+static void heartbeats_renew_the_newest_incarnation_and_are_refused_for_an_unknown_silo(void)
 {
     struct world world;
     world_init(&world);
@@ -278,7 +278,7 @@ static int64_t last_heartbeat(const struct world *world, const char *silo_id)
     return seconds;
 }
 
-static void the_last_heartbeat_is_one_that_was_heard_or_the_registration(void)
+static void the_last_heartbeat_is_a_received_one_or_the_registration(void)
 {
     struct world world;
     world_init(&world);
@@ -346,7 +346,7 @@ static void the_seven_days_count_from_death_whatever_operators_set_meanwhile(voi
     world_deinit(&world);
 }
 
-static void a_dead_silo_that_operators_cordoned_stays_until_they_lift_it(void)
+static void a_dead_cordoned_silo_is_kept_until_it_is_uncordoned(void)
 {
     struct world world;
     world_init(&world);
@@ -361,7 +361,7 @@ static void a_dead_silo_that_operators_cordoned_stays_until_they_lift_it(void)
     world_deinit(&world);
 }
 
-static void who_died_first_goes_first_after_a_restart_too(void)
+static void the_silo_that_died_first_is_purged_first_after_a_restart_too(void)
 {
     struct world world;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
@@ -439,17 +439,19 @@ SUITE_MAIN("server/replica/liveness", SUITE_CASE(a_silo_expires_when_its_lease_i
            SUITE_CASE(the_silo_of_an_agent_expires_an_hour_late_and_has_not_crashed),
            SUITE_CASE(heartbeats_keep_a_silo_alive_without_touching_the_log),
            SUITE_CASE(a_silo_that_misses_two_heartbeats_is_suspect),
-           SUITE_CASE(one_missed_heartbeat_is_enough_where_that_is_set), SUITE_CASE(one_missed_heartbeat_is_forgiven),
-           SUITE_CASE(three_renewals_in_time_clear_suspect), SUITE_CASE(a_restart_is_no_renewal),
+           SUITE_CASE(one_missed_heartbeat_makes_a_silo_suspect_if_the_limit_is_one),
+           SUITE_CASE(one_missed_heartbeat_is_tolerated_by_default), SUITE_CASE(three_renewals_in_time_clear_suspect),
+           SUITE_CASE(a_restart_is_no_renewal),
            SUITE_CASE(a_score_below_fifty_is_unhealthy_at_once_and_clears_after_three_good_ones),
-           SUITE_CASE(exactly_fifty_is_healthy), SUITE_CASE(many_silos_expire_in_one_change_of_a_thousand),
-           SUITE_CASE(registering_again_is_a_sign_of_life), SUITE_CASE(a_superseded_heartbeat_is_refused),
+           SUITE_CASE(a_score_of_exactly_fifty_is_healthy), SUITE_CASE(one_change_expires_up_to_a_thousand_silos),
+           SUITE_CASE(registering_again_renews_the_lease),
+           SUITE_CASE(heartbeats_renew_the_newest_incarnation_and_are_refused_for_an_unknown_silo),
            SUITE_CASE(volatile_facts_are_appended_to_the_record),
-           SUITE_CASE(the_last_heartbeat_is_one_that_was_heard_or_the_registration),
+           SUITE_CASE(the_last_heartbeat_is_a_received_one_or_the_registration),
            SUITE_CASE(dead_silos_above_the_limit_are_purged_at_once),
            SUITE_CASE(dead_silos_are_purged_after_seven_days),
            SUITE_CASE(the_seven_days_count_from_death_whatever_operators_set_meanwhile),
-           SUITE_CASE(a_dead_silo_that_operators_cordoned_stays_until_they_lift_it),
-           SUITE_CASE(who_died_first_goes_first_after_a_restart_too),
+           SUITE_CASE(a_dead_cordoned_silo_is_kept_until_it_is_uncordoned),
+           SUITE_CASE(the_silo_that_died_first_is_purged_first_after_a_restart_too),
            SUITE_CASE(the_record_says_since_when_a_silo_is_dead),
            SUITE_CASE(a_superseding_silo_has_its_team_before_its_first_heartbeat))

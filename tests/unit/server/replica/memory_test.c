@@ -15,7 +15,7 @@ static bool register_b(struct world *world)
     return status == QVT_OK;
 }
 
-static void writes_are_answered_and_possible_afterwards(void)
+static void a_write_is_answered_after_a_failed_allocation_and_can_be_repeated(void)
 {
     bool failed = true;
     for (unsigned long nth = 1; failed; nth++) {
@@ -36,7 +36,7 @@ static void writes_are_answered_and_possible_afterwards(void)
     }
 }
 
-static void heartbeats_are_answered_and_possible_afterwards(void)
+static void a_heartbeat_is_answered_after_a_failed_allocation_and_can_be_repeated(void)
 {
     bool failed = true;
     for (unsigned long nth = 1; failed; nth++) {
@@ -57,7 +57,7 @@ static void heartbeats_are_answered_and_possible_afterwards(void)
     }
 }
 
-static void silos_expire_in_the_end(void)
+static void silos_expire_despite_a_failed_allocation(void)
 {
     bool failed = true;
     for (unsigned long nth = 1; failed; nth++) {
@@ -77,7 +77,7 @@ static void silos_expire_in_the_end(void)
     }
 }
 
-static void a_second_replica_loads_in_the_end(void)
+static void a_second_replica_loads_despite_a_failed_allocation(void)
 {
     bool failed = true;
     struct world world;
@@ -107,6 +107,7 @@ static void a_second_replica_loads_in_the_end(void)
     world_deinit(&world);
 }
 
-SUITE_MAIN("server/replica/memory", SUITE_CASE(writes_are_answered_and_possible_afterwards),
-           SUITE_CASE(heartbeats_are_answered_and_possible_afterwards), SUITE_CASE(silos_expire_in_the_end),
-           SUITE_CASE(a_second_replica_loads_in_the_end))
+SUITE_MAIN("server/replica/memory", SUITE_CASE(a_write_is_answered_after_a_failed_allocation_and_can_be_repeated),
+           SUITE_CASE(a_heartbeat_is_answered_after_a_failed_allocation_and_can_be_repeated),
+           SUITE_CASE(silos_expire_despite_a_failed_allocation),
+           SUITE_CASE(a_second_replica_loads_despite_a_failed_allocation))

@@ -125,7 +125,7 @@ static void let_go(struct scene *scene, enum held_fate fate)
     turn_for_2_s(scene);
 }
 
-static void a_lost_policy_comes_back(void)
+static void a_lost_policy_is_restored(void)
 {
     static const enum held_fate fates[] = {HELD_PASS, HELD_UNCERTAIN_LOST, HELD_UNCERTAIN_DONE};
     FOR_EACH_ROW(i, fates) {
@@ -138,7 +138,7 @@ static void a_lost_policy_comes_back(void)
     }
 }
 
-static void a_lost_policy_comes_back_if_a_fail_over_has_closed_the_new_history(void)
+static void a_lost_policy_is_restored_if_a_fail_over_has_closed_the_new_history(void)
 {
     struct scene scene;
     scene_lose(&scene, 0);
@@ -162,7 +162,7 @@ static void lose_again(struct scene *scene, struct world *third)
     held_store_replace(&scene->held, third->store);
 }
 
-static void a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted(void)
+static void a_replica_that_missed_a_whole_history_restores_a_policy_unless_it_was_deleted(void)
 {
     enum { NOTHING, POLICY, CLUSTER, DELETIONS };
     for (int deleted = NOTHING; deleted < DELETIONS; deleted++) {
@@ -251,7 +251,7 @@ static void a_policy_that_was_set_meanwhile_stays(void)
 }
 
 /* Somebody deletes the cluster by the other replica, and a silo registers again. */
-static void nothing_comes_back_into_a_cluster_that_was_deleted_meanwhile(void)
+static void nothing_is_restored_into_a_cluster_that_was_deleted_meanwhile(void)
 {
     struct scene scene;
     scene_begin(&scene, 0);
@@ -286,7 +286,7 @@ static void an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied
     scene_end(&scene);
 }
 
-static void steps_wait_until_all_trackers_had_time_to_put_back(void)
+static void steps_wait_until_all_trackers_had_time_to_restore_decisions(void)
 {
     struct scene scene;
     const struct command step = {.kind = COMMAND_MOVE_ROLLOUT, .move_rollout = {.number = 1}};
@@ -339,7 +339,7 @@ static bool drain_waits_for_callers(struct scene *scene)
     return acks_held_until_us(&acks, revision, now_us, INT64_MIN) > now_us;
 }
 
-static void drains_wait_until_all_trackers_had_time_to_tell_of_their_callers(void)
+static void drains_wait_until_all_trackers_had_time_to_publish_their_callers(void)
 {
     struct scene scene;
     scene_lose(&scene, 0);
@@ -351,7 +351,7 @@ static void drains_wait_until_all_trackers_had_time_to_tell_of_their_callers(voi
     scene_end(&scene);
 }
 
-static void a_tracker_tells_of_its_callers_at_once_after_a_load(void)
+static void a_tracker_publishes_its_callers_at_once_after_a_load(void)
 {
     struct scene scene;
     struct drains drains;
@@ -388,16 +388,16 @@ static void a_repair_may_fail_while_the_replica_closes(void)
     store_close(world.store, NULL, NULL);
 }
 
-SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_comes_back),
-           SUITE_CASE(a_lost_policy_comes_back_if_a_fail_over_has_closed_the_new_history),
-           SUITE_CASE(a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted),
+SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_is_restored),
+           SUITE_CASE(a_lost_policy_is_restored_if_a_fail_over_has_closed_the_new_history),
+           SUITE_CASE(a_replica_that_missed_a_whole_history_restores_a_policy_unless_it_was_deleted),
            SUITE_CASE(a_replica_that_starts_after_a_loss_waits_for_silos),
            SUITE_CASE(the_view_follows_policies_of_the_new_history),
-           SUITE_CASE(steps_wait_until_all_trackers_had_time_to_put_back),
-           SUITE_CASE(drains_wait_until_all_trackers_had_time_to_tell_of_their_callers),
-           SUITE_CASE(a_tracker_tells_of_its_callers_at_once_after_a_load),
+           SUITE_CASE(steps_wait_until_all_trackers_had_time_to_restore_decisions),
+           SUITE_CASE(drains_wait_until_all_trackers_had_time_to_publish_their_callers),
+           SUITE_CASE(a_tracker_publishes_its_callers_at_once_after_a_load),
            SUITE_CASE(steps_wait_during_and_after_a_silence_of_the_store),
            SUITE_CASE(an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied),
            SUITE_CASE(a_policy_that_was_set_meanwhile_stays),
-           SUITE_CASE(nothing_comes_back_into_a_cluster_that_was_deleted_meanwhile),
+           SUITE_CASE(nothing_is_restored_into_a_cluster_that_was_deleted_meanwhile),
            SUITE_CASE(a_repair_may_fail_while_the_replica_closes))

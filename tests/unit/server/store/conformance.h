@@ -6,19 +6,19 @@
 #define CONFORMANCE_LOG_CASES(X)                                                                                       \
     X(a_cluster_that_nobody_created_is_empty_at_revision_0)                                                            \
     X(an_append_moves_the_head_and_keeps_records_and_history)                                                          \
-    X(positions_and_origins_come_back_bit_by_bit)                                                                      \
-    X(an_empty_key_and_an_empty_value_come_back)                                                                       \
+    X(positions_and_origins_are_loaded_unchanged)                                                                      \
+    X(an_empty_key_and_an_empty_value_are_loaded_unchanged)                                                            \
     X(a_put_replaces_and_a_delete_removes_one_record)                                                                  \
-    X(an_append_on_an_old_head_conflicts_with_what_was_missed)                                                         \
-    X(an_append_on_another_history_conflicts_with_nothing)                                                             \
+    X(an_append_on_an_old_head_conflicts_and_returns_the_missed_changes)                                               \
+    X(an_append_on_another_history_conflicts_and_returns_no_changes)                                                   \
     X(a_refused_append_applies_nothing)                                                                                \
     X(a_change_with_many_records_is_applied_whole)                                                                     \
     X(clusters_do_not_see_each_other)                                                                                  \
     X(only_clusters_with_changes_are_listed)                                                                           \
     X(a_forgotten_log_leaves_nothing_and_may_begin_anew)                                                               \
-    X(history_below_keep_from_goes_and_the_newest_change_stays)                                                        \
-    X(an_append_on_a_trimmed_head_conflicts_with_nothing)                                                              \
-    X(other_logs_are_told_every_change_once_and_in_order)                                                              \
+    X(history_below_keep_from_is_trimmed_but_the_newest_change_stays)                                                  \
+    X(an_append_on_a_trimmed_head_conflicts_and_returns_no_changes)                                                    \
+    X(other_logs_are_notified_of_every_change_once_and_in_order)                                                       \
     X(a_log_may_be_closed_from_its_own_callbacks)                                                                      \
     X(a_reload_shares_the_newest_images_with_the_history)                                                              \
     X(a_random_walk_survives_a_restart)                                                                                \
@@ -39,7 +39,7 @@
     X(a_commit_ends_leases_after_its_grants)                                                                           \
     X(leases_end_when_the_next_lapse_says)                                                                             \
     X(the_end_of_a_lease_is_not_passed_over)                                                                           \
-    X(leases_of_clusters_are_apart)                                                                                    \
+    X(each_cluster_has_its_own_leases)                                                                                 \
     X(published_values_are_collected_until_they_expire)                                                                \
     X(a_replica_replaces_its_own_value)                                                                                \
     X(a_published_value_never_moves_the_head)

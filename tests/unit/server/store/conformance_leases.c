@@ -313,7 +313,7 @@ void the_end_of_a_lease_is_not_passed_over(void)
     end();
 }
 
-void leases_of_clusters_are_apart(void)
+void each_cluster_has_its_own_leases(void)
 {
     begin();
     struct store_log *other = scene_log(&scene, "two");

@@ -102,7 +102,7 @@ void an_append_moves_the_head_and_keeps_records_and_history(void)
     end();
 }
 
-void positions_and_origins_come_back_bit_by_bit(void)
+void positions_and_origins_are_loaded_unchanged(void)
 {
     struct position head = {.store_id = "0123456789abcdef0123456789abcdef", .revision = UINT64_C(1) << 62};
     struct position none = {.revision = 0};
@@ -128,7 +128,7 @@ void positions_and_origins_come_back_bit_by_bit(void)
     end();
 }
 
-void an_empty_key_and_an_empty_value_come_back(void)
+void an_empty_key_and_an_empty_value_are_loaded_unchanged(void)
 {
     struct position head = {.revision = 0};
     begin();
@@ -157,7 +157,7 @@ void a_put_replaces_and_a_delete_removes_one_record(void)
     end();
 }
 
-void an_append_on_an_old_head_conflicts_with_what_was_missed(void)
+void an_append_on_an_old_head_conflicts_and_returns_the_missed_changes(void)
 {
     struct position head = {.revision = 0};
     struct position old;
@@ -186,7 +186,7 @@ void an_append_on_an_old_head_conflicts_with_what_was_missed(void)
     end();
 }
 
-void an_append_on_another_history_conflicts_with_nothing(void)
+void an_append_on_another_history_conflicts_and_returns_no_changes(void)
 {
     struct position head = {.revision = 0};
     struct position other;
@@ -382,7 +382,7 @@ static void expect_history(uint64_t first, size_t count)
     loaded_deinit(&loaded);
 }
 
-void history_below_keep_from_goes_and_the_newest_change_stays(void)
+void history_below_keep_from_is_trimmed_but_the_newest_change_stays(void)
 {
     struct position head = {.revision = 0};
     begin();
@@ -401,7 +401,7 @@ void history_below_keep_from_goes_and_the_newest_change_stays(void)
     end();
 }
 
-void an_append_on_a_trimmed_head_conflicts_with_nothing(void)
+void an_append_on_a_trimmed_head_conflicts_and_returns_no_changes(void)
 {
     struct position head = {.revision = 0};
     struct appended answer;
@@ -438,7 +438,7 @@ static void on_changes(void *data, struct change *const *changes, size_t count)
     }
 }
 
-void other_logs_are_told_every_change_once_and_in_order(void)
+void other_logs_are_notified_of_every_change_once_and_in_order(void)
 {
     struct position head = {.revision = 0};
     struct listener listener = {1, 0, true};

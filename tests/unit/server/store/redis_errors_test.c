@@ -91,7 +91,7 @@ static void a_flood_of_different_errors_is_limited_too(void)
     CU_ASSERT_TRUE(receive("ERR second with room", REDIS_ERROR_REPEAT_MS));
 }
 
-static void what_the_tracker_handles_is_no_warning(void)
+static void an_error_that_the_tracker_handles_is_no_warning(void)
 {
     begin_scene("EVALSHA");
     CU_ASSERT_FALSE(receive("NOSCRIPT No matching script. Please use EVAL.", 0));
@@ -127,7 +127,7 @@ static void the_command_inside_the_script_is_named(void)
     }
 }
 
-static void readers_learn_no_words_of_redis(void)
+static void a_refusal_does_not_quote_the_error_text_of_redis(void)
 {
     begin_scene("XREAD");
     (void)receive("NOPERM User alice has no permissions to access the '{qvt:blue}:changes' key", 0);
@@ -155,6 +155,7 @@ static void control_bytes_are_escaped(void)
 
 SUITE_MAIN("server/store/redis/errors", SUITE_CASE(a_repeated_error_is_logged_later_with_its_count),
            SUITE_CASE(a_frequent_error_hides_no_other), SUITE_CASE(a_flood_of_different_errors_is_limited_too),
-           SUITE_CASE(what_the_tracker_handles_is_no_warning), SUITE_CASE(the_command_inside_the_script_is_named),
-           SUITE_CASE(readers_learn_no_words_of_redis), SUITE_CASE(arguments_and_passwords_are_cut_off),
-           SUITE_CASE(control_bytes_are_escaped))
+           SUITE_CASE(an_error_that_the_tracker_handles_is_no_warning),
+           SUITE_CASE(the_command_inside_the_script_is_named),
+           SUITE_CASE(a_refusal_does_not_quote_the_error_text_of_redis),
+           SUITE_CASE(arguments_and_passwords_are_cut_off), SUITE_CASE(control_bytes_are_escaped))

@@ -94,7 +94,7 @@ static void register_silo(const char *id, struct store_lease lease, const uint64
 }
 
 /* The silo restarts within its lease. The other replica knew the lease that ended with that, and must not ask for it. */
-static void the_lease_of_a_silos_incarnation_before_is_not_granted_again(void)
+static void the_lease_of_a_previous_incarnation_is_not_granted_again(void)
 {
     uint64_t before = 7;
     begin();
@@ -140,7 +140,7 @@ static void on_collect(void *data, qvt_status status, const struct store_value *
     *(bool *)data = true;
 }
 
-static void what_replicas_that_are_gone_published_does_not_stay(void)
+static void values_published_by_replicas_that_are_gone_are_deleted(void)
 {
     bool done = false;
     begin();
@@ -292,7 +292,7 @@ static void a_clock_that_steps_back_does_not_hide_what_another_replica_renews(vo
     end();
 }
 
-static void ticks_each_second_hold_nothing(void)
+static void ticks_each_second_do_not_extend_leases(void)
 {
     begin();
     grant(7, 2000);
@@ -332,7 +332,7 @@ static void a_turn_left_by_a_loser_makes_others_wait_until_it_is_over(void)
 }
 
 /* A writer counts its wait by its own monotonic clock, which has nothing to do with Redis's clock. */
-static void anothers_turn_is_over_by_the_monotonic_clock(void)
+static void the_turn_of_another_writer_ends_by_the_monotonic_clock(void)
 {
     begin();
     grant(7, 2000);
@@ -416,14 +416,14 @@ int main(int argc, char **argv)
         SUITE_CASE(the_hold_of_an_earlier_version_becomes_new_leases),
         SUITE_CASE(a_clock_that_steps_back_cuts_leases_to_their_own_length),
         SUITE_CASE(a_clock_that_steps_back_does_not_hide_what_another_replica_renews),
-        SUITE_CASE(ticks_each_second_hold_nothing),
-        SUITE_CASE(what_replicas_that_are_gone_published_does_not_stay),
+        SUITE_CASE(ticks_each_second_do_not_extend_leases),
+        SUITE_CASE(values_published_by_replicas_that_are_gone_are_deleted),
         SUITE_CASE(a_large_value_lasts_while_it_is_published_again),
         SUITE_CASE(a_large_value_is_replaced_while_it_is_collected),
-        SUITE_CASE(the_lease_of_a_silos_incarnation_before_is_not_granted_again),
+        SUITE_CASE(the_lease_of_a_previous_incarnation_is_not_granted_again),
         SUITE_CASE(a_replica_that_is_behind_drops_only_leases_that_are_over),
         SUITE_CASE(a_turn_left_by_a_loser_makes_others_wait_until_it_is_over),
-        SUITE_CASE(anothers_turn_is_over_by_the_monotonic_clock),
+        SUITE_CASE(the_turn_of_another_writer_ends_by_the_monotonic_clock),
         SUITE_CASE(a_reset_needs_the_head_it_saw_and_forgets_the_history),
     };
     return suite_run("server/store/redis", cases, sizeof cases / sizeof cases[0], argc, argv);

@@ -89,7 +89,7 @@ static void expect_acknowledged(unsigned cluster, const struct child_ack *ack)
     store_close_log(log);
 }
 
-static void what_was_acknowledged_is_there_after_kill_9(void)
+static void acknowledged_appends_survive_kill_9(void)
 {
     struct child_ack last[CHILD_CLUSTERS] = {{.revision = 0}};
     char ignored[64];
@@ -260,7 +260,7 @@ static void a_file_that_may_not_grow_is_resource_exhausted_and_applies_nothing(v
     end();
 }
 
-static void what_a_full_disk_refused_is_not_there_after_a_crash(void)
+static void an_append_that_a_full_disk_refused_is_absent_after_a_crash(void)
 {
     struct position head = {.revision = 0};
     struct appended answer;
@@ -470,10 +470,10 @@ static void no_renewal_is_confirmed_while_the_end_of_the_lease_is_written(void)
 int main(int argc, char **argv)
 {
     static const struct suite_case cases[] = {
-        SUITE_CASE(what_was_acknowledged_is_there_after_kill_9),
+        SUITE_CASE(acknowledged_appends_survive_kill_9),
         SUITE_CASE(a_full_disk_is_resource_exhausted_and_applies_nothing),
         SUITE_CASE(a_file_that_may_not_grow_is_resource_exhausted_and_applies_nothing),
-        SUITE_CASE(what_a_full_disk_refused_is_not_there_after_a_crash),
+        SUITE_CASE(an_append_that_a_full_disk_refused_is_absent_after_a_crash),
         SUITE_CASE(a_checkpoint_on_a_full_disk_is_tried_again),
         SUITE_CASE(closing_on_a_full_disk_loses_nothing),
         SUITE_CASE(a_failed_fsync_ends_the_process_with_a_clear_line),

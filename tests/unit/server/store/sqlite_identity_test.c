@@ -125,7 +125,7 @@ static void on_list(void *data, qvt_status status, const char *const *names, siz
     *(size_t *)data = count;
 }
 
-static void closing_waits_for_what_is_pending(void)
+static void closing_waits_for_pending_operations(void)
 {
     struct position head = {.revision = 0};
     size_t counts[3] = {9, 9, 9};
@@ -264,7 +264,7 @@ static qvt_status start_as_a_user(uid_t me)
     return status;
 }
 
-static void what_may_only_be_read_is_refused_and_called_so(void)
+static void a_read_only_store_is_refused_with_that_cause(void)
 {
     begin();
     scene_stop(&scene);
@@ -313,7 +313,7 @@ static void a_damaged_file_is_data_loss(void)
 }
 
 /* Only the token tells the restored history from the one it replaced. */
-static void an_older_copy_put_back_goes_on_under_other_tokens(void)
+static void a_restored_older_copy_continues_with_other_tokens(void)
 {
     struct buf copy = BUF_INIT;
     struct position head = {.revision = 0};
@@ -355,7 +355,7 @@ static void an_older_copy_put_back_goes_on_under_other_tokens(void)
 }
 
 /* The table has room for logs of other kinds, and an older file may have one under the name of a cluster. */
-static void a_log_of_another_kind_is_left_alone(void)
+static void a_log_of_another_kind_is_ignored(void)
 {
     struct position head = {.revision = 0};
     struct loaded loaded;
@@ -387,7 +387,7 @@ int main(int argc, char **argv)
     static const struct suite_case cases[] = {
         SUITE_CASE(its_files_are_for_their_owner_only),
         SUITE_CASE(closing_leaves_one_file),
-        SUITE_CASE(closing_waits_for_what_is_pending),
+        SUITE_CASE(closing_waits_for_pending_operations),
         SUITE_CASE(a_second_store_in_the_process_is_refused),
         SUITE_CASE(another_process_is_refused_as_long_as_the_store_is_open),
         SUITE_CASE(the_lock_ends_with_the_process_that_held_it),
@@ -395,10 +395,10 @@ int main(int argc, char **argv)
         SUITE_CASE(a_newer_format_and_an_older_one_are_refused_untouched),
         SUITE_CASE(an_empty_file_becomes_a_store),
         SUITE_CASE(a_path_that_cannot_be_a_file_is_refused),
-        SUITE_CASE(what_may_only_be_read_is_refused_and_called_so),
+        SUITE_CASE(a_read_only_store_is_refused_with_that_cause),
         SUITE_CASE(a_damaged_file_is_data_loss),
-        SUITE_CASE(an_older_copy_put_back_goes_on_under_other_tokens),
-        SUITE_CASE(a_log_of_another_kind_is_left_alone),
+        SUITE_CASE(a_restored_older_copy_continues_with_other_tokens),
+        SUITE_CASE(a_log_of_another_kind_is_ignored),
     };
     if (argc == 4 && strcmp(argv[1], "--child") == 0) {
         return child_main(argv[2], argv[3]);

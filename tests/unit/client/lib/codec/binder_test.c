@@ -128,7 +128,7 @@ static qvt_status decode_silo(qvt_slice wire, qvt_silo_info *out, struct arena *
 
 /* ---- cases ---- */
 
-static void random_silo_comes_back_from_the_wire(void)
+static void random_silo_survives_a_round_trip(void)
 {
     begin();
     for (unsigned round = 0; round < ROUNDS; round++) {
@@ -342,7 +342,7 @@ static void every_failing_allocation_is_a_status(void)
     buf_deinit(&wire);
 }
 
-SUITE_MAIN("client/binder", SUITE_CASE(random_silo_comes_back_from_the_wire),
+SUITE_MAIN("client/binder", SUITE_CASE(random_silo_survives_a_round_trip),
            SUITE_CASE(silos_are_equal_exactly_if_their_bytes_are), SUITE_CASE(versions_differ_in_each_member),
            SUITE_CASE(copy_outlives_its_original), SUITE_CASE(damaged_silo_is_refused_or_decoded),
            SUITE_CASE(numbers_have_the_encoding_of_protobuf), SUITE_CASE(unknown_fields_and_enum_values_are_ignored),

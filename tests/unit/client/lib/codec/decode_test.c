@@ -149,7 +149,7 @@ static void durations_are_clamped(void)
     EXPECT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = 4294967, .nanos = 295000000}), UINT32_MAX);
 }
 
-static void registration_without_incarnation_or_lease_is_no_answer(void)
+static void registration_answer_without_incarnation_or_lease_is_refused(void)
 {
     struct silo_grant grant = {.incarnation = 1};
     struct buf wire = BUF_INIT;
@@ -180,5 +180,5 @@ SUITE_MAIN("client/decode", SUITE_CASE(answer_cut_anywhere_is_an_error_or_a_shor
            SUITE_CASE(number_in_place_of_a_string_or_a_message_is_refused),
            SUITE_CASE(answer_over_its_budget_is_out_of_memory), SUITE_CASE(last_of_equal_map_keys_counts),
            SUITE_CASE(unknown_fields_are_skipped), SUITE_CASE(durations_are_clamped),
-           SUITE_CASE(registration_without_incarnation_or_lease_is_no_answer),
+           SUITE_CASE(registration_answer_without_incarnation_or_lease_is_refused),
            SUITE_CASE(time_that_overflows_by_its_nanos_is_zero))

@@ -172,7 +172,7 @@ static void change_shows_its_step_its_puts_and_its_deletes(void)
     release(&wire);
 }
 
-static void events_without_content_are_told_by_their_tag(void)
+static void events_without_content_are_recognized_by_their_tag(void)
 {
     struct buf end = BUF_INIT, progress = BUF_INIT, nothing = BUF_INIT;
     answer_watch_end(&end, STORE, 5);
@@ -254,7 +254,7 @@ SUITE_MAIN("client/watch_message", SUITE_CASE(record_of_a_silo_shows_every_field
            SUITE_CASE(state_of_an_actor_type_comes_beside_its_record),
            SUITE_CASE(record_of_a_later_tracker_is_unknown_and_has_no_value),
            SUITE_CASE(change_shows_its_step_its_puts_and_its_deletes),
-           SUITE_CASE(events_without_content_are_told_by_their_tag),
+           SUITE_CASE(events_without_content_are_recognized_by_their_tag),
            SUITE_CASE(no_prefix_of_a_message_is_taken_for_more_than_it_is),
            SUITE_CASE(every_failing_allocation_is_a_status_and_leaks_nothing),
            SUITE_CASE(message_that_costs_too_much_is_refused), SUITE_CASE(put_that_is_a_number_is_refused))

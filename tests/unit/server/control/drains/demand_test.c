@@ -141,7 +141,7 @@ static void many_callers_leave_room_for_offered_versions_and_other_types(void)
     asking_close(&asking);
 }
 
-static void a_type_that_no_silo_may_have_is_not_kept(void)
+static void a_type_whose_name_is_too_long_is_not_stored(void)
 {
     static char name[30000];
     memset(name, 'x', sizeof name);
@@ -156,7 +156,7 @@ static void a_type_that_no_silo_may_have_is_not_kept(void)
     asking_close(&asking);
 }
 
-static void a_clock_that_is_set_begins_anew(void)
+static void a_step_of_the_wall_clock_restarts_the_counting(void)
 {
     asking_open(&asking);
     asking_wait(&asking);
@@ -190,7 +190,7 @@ static void tell(struct demand *from, struct demand *to)
     buf_deinit(&value);
 }
 
-static void trackers_tell_each_other_what_they_counted(void)
+static void trackers_exchange_the_finds_that_they_counted(void)
 {
     struct demand late;
     asking_open(&asking);
@@ -243,7 +243,7 @@ static const struct demand_caller *only_caller(const struct demand *demand, cons
     return type->list[0]->callers;
 }
 
-static void trackers_tell_each_other_who_is_idle_who_looks_and_which_silo_asks(void)
+static void trackers_exchange_the_kind_of_each_caller_and_its_silo(void)
 {
     struct demand second;
     asking_open(&asking);
@@ -267,7 +267,7 @@ static void trackers_tell_each_other_who_is_idle_who_looks_and_which_silo_asks(v
     asking_close(&asking);
 }
 
-static void trackers_tell_when_a_caller_asked(void)
+static void trackers_exchange_the_time_of_a_callers_last_find(void)
 {
     struct demand second;
     asking_open(&asking);
@@ -280,7 +280,7 @@ static void trackers_tell_when_a_caller_asked(void)
     asking_close(&asking);
 }
 
-static void finds_of_others_are_not_told_again(void)
+static void finds_of_other_trackers_are_not_published_again(void)
 {
     struct demand second;
     asking_open(&asking);
@@ -295,7 +295,7 @@ static void finds_of_others_are_not_told_again(void)
     asking_close(&asking);
 }
 
-static void a_tracker_that_nobody_asks_forgets_what_others_told(void)
+static void a_tracker_without_finds_forgets_the_old_finds_of_other_trackers(void)
 {
     struct demand idle;
     struct buf value = BUF_INIT;
@@ -319,7 +319,7 @@ static void a_tracker_that_nobody_asks_forgets_what_others_told(void)
     asking_close(&asking);
 }
 
-static void an_unchanged_demand_is_told_once_in_a_window(void)
+static void an_unchanged_demand_is_published_once_in_a_window(void)
 {
     struct buf value = BUF_INIT;
     asking_open(&asking);
@@ -343,10 +343,12 @@ SUITE_MAIN("server/control/demand", SUITE_CASE(finds_count_for_10_minutes),
            SUITE_CASE(too_many_callers_are_counted_without_their_names),
            SUITE_CASE(long_names_are_limited_by_their_bytes), SUITE_CASE(one_caller_leaves_room_for_the_others),
            SUITE_CASE(many_callers_leave_room_for_offered_versions_and_other_types),
-           SUITE_CASE(a_type_that_no_silo_may_have_is_not_kept),
-           SUITE_CASE(a_flood_at_another_tracker_concerns_only_its_type), SUITE_CASE(trackers_tell_when_a_caller_asked),
-           SUITE_CASE(trackers_tell_each_other_who_is_idle_who_looks_and_which_silo_asks),
-           SUITE_CASE(a_clock_that_is_set_begins_anew), SUITE_CASE(trackers_tell_each_other_what_they_counted),
-           SUITE_CASE(finds_of_others_are_not_told_again),
-           SUITE_CASE(a_tracker_that_nobody_asks_forgets_what_others_told),
-           SUITE_CASE(an_unchanged_demand_is_told_once_in_a_window))
+           SUITE_CASE(a_type_whose_name_is_too_long_is_not_stored),
+           SUITE_CASE(a_flood_at_another_tracker_concerns_only_its_type),
+           SUITE_CASE(trackers_exchange_the_time_of_a_callers_last_find),
+           SUITE_CASE(trackers_exchange_the_kind_of_each_caller_and_its_silo),
+           SUITE_CASE(a_step_of_the_wall_clock_restarts_the_counting),
+           SUITE_CASE(trackers_exchange_the_finds_that_they_counted),
+           SUITE_CASE(finds_of_other_trackers_are_not_published_again),
+           SUITE_CASE(a_tracker_without_finds_forgets_the_old_finds_of_other_trackers),
+           SUITE_CASE(an_unchanged_demand_is_published_once_in_a_window))

@@ -47,7 +47,7 @@ static void the_current_build_is_needed_if_the_target_cannot_serve_a_caller(void
     asking_close(&asking);
 }
 
-static void a_caller_keeps_a_build_for_10_minutes_after_its_last_word(void)
+static void a_caller_keeps_a_build_needed_for_10_minutes_after_its_last_report(void)
 {
     begin();
     asking_ask(&asking, "billing Order 1.0.0");
@@ -61,7 +61,7 @@ static void a_caller_keeps_a_build_for_10_minutes_after_its_last_word(void)
     asking_close(&asking);
 }
 
-static void the_target_is_a_caller_but_a_dead_build_is_none(void)
+static void silos_of_the_target_count_as_callers_but_those_of_a_dead_build_do_not(void)
 {
     begin();
     asking_ask(&asking, "f1 Order 1.0.0");
@@ -73,7 +73,7 @@ static void the_target_is_a_caller_but_a_dead_build_is_none(void)
     asking_close(&asking);
 }
 
-static void old_silos_keep_nothing_alive_even_without_room_for_their_names(void)
+static void silos_do_not_keep_their_own_build_needed_even_if_their_names_do_not_fit(void)
 {
     begin();
     asking_flood(&asking, "worker-#@a1 Order 1.0.0", ROOM_CALLERS + 100);
@@ -95,7 +95,7 @@ static void in_doubt_only_the_last_build_of_a_version_is_kept(void)
 }
 
 SUITE_MAIN("server/control/needs", SUITE_CASE(the_current_build_is_needed_if_the_target_cannot_serve_a_caller),
-           SUITE_CASE(a_caller_keeps_a_build_for_10_minutes_after_its_last_word),
-           SUITE_CASE(the_target_is_a_caller_but_a_dead_build_is_none),
-           SUITE_CASE(old_silos_keep_nothing_alive_even_without_room_for_their_names),
+           SUITE_CASE(a_caller_keeps_a_build_needed_for_10_minutes_after_its_last_report),
+           SUITE_CASE(silos_of_the_target_count_as_callers_but_those_of_a_dead_build_do_not),
+           SUITE_CASE(silos_do_not_keep_their_own_build_needed_even_if_their_names_do_not_fit),
            SUITE_CASE(in_doubt_only_the_last_build_of_a_version_is_kept))

@@ -107,7 +107,7 @@ static void expect_example(const struct example *example, bool is_known)
 
 /* ---- the rules ---- */
 
-static void a_question_that_keeps_too_few_silos_is_told(void)
+static void a_question_that_keeps_too_few_silos_is_reported(void)
 {
     static const struct example EXAMPLES[] = {
         /* one silo */
@@ -188,7 +188,7 @@ static void an_unknown_demand_makes_every_version_count(void)
     }
 }
 
-static void silos_that_take_no_calls_do_not_count_as_left(void)
+static void silos_that_take_no_calls_do_not_count_as_remaining(void)
 {
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0; b Order=1.0.0; c Order=1.0.0");
@@ -325,7 +325,7 @@ static void a_canary_does_not_get_the_actors_of_the_current_version(void)
     asking_close(&asking);
 }
 
-static void a_third_version_does_not_get_them_either(void)
+static void a_third_version_does_not_get_the_actors_of_the_current_version(void)
 {
     begin_rollout(100, 0);
     asking_register(&asking, "third Order=3.0.0");
@@ -445,16 +445,16 @@ static void a_silo_is_needed_if_no_other_version_serves_a_caller(void)
     asking_close(&asking);
 }
 
-SUITE_MAIN("server/control/stop_check", SUITE_CASE(a_question_that_keeps_too_few_silos_is_told),
+SUITE_MAIN("server/control/stop_check", SUITE_CASE(a_question_that_keeps_too_few_silos_is_reported),
            SUITE_CASE(callers_that_stop_too_do_not_count), SUITE_CASE(a_type_that_nobody_called_may_keep_one_silo),
            SUITE_CASE(an_unknown_demand_makes_every_version_count),
-           SUITE_CASE(silos_that_take_no_calls_do_not_count_as_left), SUITE_CASE(callers_that_died_do_not_count),
+           SUITE_CASE(silos_that_take_no_calls_do_not_count_as_remaining), SUITE_CASE(callers_that_died_do_not_count),
            SUITE_CASE(finds_that_found_no_room_keep_the_last_silo_of_each_version),
            SUITE_CASE(questions_of_more_than_10_minutes_ago_do_not_count),
            SUITE_CASE(other_policies_and_more_silos_are_taken_into_account),
            SUITE_CASE(a_canary_does_not_get_the_actors_of_the_current_version),
-           SUITE_CASE(a_third_version_does_not_get_them_either), SUITE_CASE(at_the_full_share_the_old_silos_may_stop),
-           SUITE_CASE(what_if_questions_follow_the_shares),
+           SUITE_CASE(a_third_version_does_not_get_the_actors_of_the_current_version),
+           SUITE_CASE(at_the_full_share_the_old_silos_may_stop), SUITE_CASE(what_if_questions_follow_the_shares),
            SUITE_CASE(after_a_rollback_only_good_versions_replace_the_current_one),
            SUITE_CASE(the_last_old_silo_may_make_room_for_the_last_step), SUITE_CASE(an_overflow_is_no_rollout),
            SUITE_CASE(a_type_retires_only_if_it_is_known_that_nobody_calls_it),

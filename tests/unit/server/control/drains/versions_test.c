@@ -117,7 +117,7 @@ static uint32_t count_unserved(enum proto_empty_reason reason)
     return troubles.unserved[reason];
 }
 
-static void a_caller_is_in_trouble_until_it_gets_a_silo_dies_or_stops_asking(void)
+static void a_caller_is_unserved_until_it_gets_a_silo_dies_or_stops_asking(void)
 {
     asking_open(&asking);
     asking_register(&asking, "a Order=2.0.0; web Cart=1.0.0");
@@ -158,7 +158,7 @@ static void of_many_callers_those_who_ask_most_are_shown(void)
 
 SUITE_MAIN("server/control/versions", SUITE_CASE(of_many_callers_those_who_ask_most_are_shown),
            SUITE_CASE(no_version_is_retirable_while_finds_found_no_room),
-           SUITE_CASE(a_caller_is_in_trouble_until_it_gets_a_silo_dies_or_stops_asking),
+           SUITE_CASE(a_caller_is_unserved_until_it_gets_a_silo_dies_or_stops_asking),
            SUITE_CASE(the_version_that_takes_an_overflow_is_in_use),
            SUITE_CASE(a_version_is_retirable_only_when_nobody_needs_it),
            SUITE_CASE(a_version_is_unknown_until_finds_were_counted_for_10_minutes))

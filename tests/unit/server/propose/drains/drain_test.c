@@ -93,7 +93,7 @@ static void an_update_that_drains_a_silo_keeps_its_record_in_the_same_change(voi
     scene_deinit(&scene);
 }
 
-static void the_end_of_the_silo_is_the_end_of_its_drain(void)
+static void a_drain_ends_when_its_silo_ends(void)
 {
     struct scene scene;
     begin(&scene, 4);
@@ -246,7 +246,7 @@ static void a_cancelled_silo_is_scheduled_as_before(void)
     scene_deinit(&scene);
 }
 
-static void a_request_that_makes_no_sense_changes_nothing(void)
+static void an_invalid_request_changes_nothing(void)
 {
     struct scene scene;
     Quark__Version__V1__DrainSiloRequest request;
@@ -292,7 +292,7 @@ static void a_repeated_request_gets_the_same_drain(void)
     scene_deinit(&scene);
 }
 
-static void a_silo_that_is_forgotten_takes_its_drain_along(void)
+static void purging_a_silo_deletes_its_drain(void)
 {
     struct scene scene;
     const struct command purge = {.kind = COMMAND_PURGE};
@@ -306,7 +306,7 @@ static void a_silo_that_is_forgotten_takes_its_drain_along(void)
     scene_deinit(&scene);
 }
 
-static void a_late_step_of_a_cancelled_drain_leaves_the_next_drain_alone(void)
+static void a_late_step_of_a_cancelled_drain_does_not_affect_the_next_drain(void)
 {
     struct scene scene;
     begin(&scene, 2);
@@ -325,11 +325,9 @@ static void a_late_step_of_a_cancelled_drain_leaves_the_next_drain_alone(void)
 }
 
 SUITE_MAIN("server/propose/drain", SUITE_CASE(an_update_that_drains_a_silo_keeps_its_record_in_the_same_change),
-           SUITE_CASE(the_end_of_the_silo_is_the_end_of_its_drain), SUITE_CASE(a_displaced_silo_does_not_drain),
+           SUITE_CASE(a_drain_ends_when_its_silo_ends), SUITE_CASE(a_displaced_silo_does_not_drain),
            SUITE_CASE(careful_drains_wait_for_room_and_others_do_not),
            SUITE_CASE(careful_drains_need_a_new_check_when_the_silos_have_changed), SUITE_CASE(each_step_is_taken_once),
-           SUITE_CASE(a_late_step_of_a_cancelled_drain_leaves_the_next_drain_alone),
-           SUITE_CASE(a_cancelled_silo_is_scheduled_as_before),
-           SUITE_CASE(a_request_that_makes_no_sense_changes_nothing),
-           SUITE_CASE(a_repeated_request_gets_the_same_drain),
-           SUITE_CASE(a_silo_that_is_forgotten_takes_its_drain_along))
+           SUITE_CASE(a_late_step_of_a_cancelled_drain_does_not_affect_the_next_drain),
+           SUITE_CASE(a_cancelled_silo_is_scheduled_as_before), SUITE_CASE(an_invalid_request_changes_nothing),
+           SUITE_CASE(a_repeated_request_gets_the_same_drain), SUITE_CASE(purging_a_silo_deletes_its_drain))

@@ -54,7 +54,7 @@ static void a_move_gets_a_higher_term_than_a_new_holder_of_the_same_plan(void)
     scene_deinit(&scene);
 }
 
-static void silos_of_one_batch_do_not_mix_either(void)
+static void silos_with_and_without_homes_conflict_within_one_batch(void)
 {
     static struct given_silo given[2];
     given_homed(&given[0], "a");
@@ -123,7 +123,7 @@ static void each_registration_of_a_holder_grants_a_lease_that_is_no_shorter(void
     scene_deinit(&scene);
 }
 
-SUITE_MAIN("server/propose/homes", SUITE_CASE(silos_of_one_batch_do_not_mix_either),
+SUITE_MAIN("server/propose/homes", SUITE_CASE(silos_with_and_without_homes_conflict_within_one_batch),
            SUITE_CASE(a_move_gets_a_higher_term_than_a_new_holder_of_the_same_plan),
            SUITE_CASE(terms_grow_after_the_records_were_deleted_and_the_clock_was_set_back),
            SUITE_CASE(each_registration_of_a_holder_grants_a_lease_that_is_no_shorter))

@@ -91,7 +91,7 @@ static void deployment_waits_until_a_step_needs_its_silos(void)
     scene_deinit(&scene);
 }
 
-static void nobody_is_let_in_while_the_share_cannot_follow(void)
+static void no_further_silo_becomes_ready_while_the_share_cannot_grow(void)
 {
     struct scene scene;
     struct start start;
@@ -122,7 +122,7 @@ static void nobody_is_let_in_while_the_share_cannot_follow(void)
     scene_deinit(&scene);
 }
 
-static void nobody_is_let_in_while_silos_return_to_an_emptied_store(void)
+static void no_silo_of_the_target_becomes_ready_while_silos_return_to_an_emptied_store(void)
 {
     struct scene scene;
     struct start start;
@@ -325,8 +325,8 @@ static void oldest_closed_rollouts_are_deleted_and_numbers_go_on(void)
 
 SUITE_MAIN("server/propose/readiness", SUITE_CASE(ready_silo_stays_ready_with_one_change),
            SUITE_CASE(deployment_waits_until_a_step_needs_its_silos),
-           SUITE_CASE(nobody_is_let_in_while_the_share_cannot_follow),
-           SUITE_CASE(nobody_is_let_in_while_silos_return_to_an_emptied_store),
+           SUITE_CASE(no_further_silo_becomes_ready_while_the_share_cannot_grow),
+           SUITE_CASE(no_silo_of_the_target_becomes_ready_while_silos_return_to_an_emptied_store),
            SUITE_CASE(silos_of_a_frozen_or_rolled_back_version_are_not_ready),
            SUITE_CASE(rollout_that_would_strand_actors_needs_one_way),
            SUITE_CASE(target_whose_states_turn_out_unreadable_gets_no_actors),

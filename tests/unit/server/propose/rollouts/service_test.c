@@ -150,7 +150,7 @@ static void a_new_build_gets_its_rollout_in_the_change_of_its_first_silo(void)
     scene_deinit(&scene);
 }
 
-static void a_finding_keeps_the_limit_of_load_and_a_rollback_by_hand_does_not(void)
+static void a_finding_keeps_the_load_limit_and_a_manual_rollback_does_not(void)
 {
     begin();
     add("b", 1, 10);
@@ -329,7 +329,7 @@ static void a_skip_is_for_one_build_and_waits_for_half_an_hour(void)
     scene_deinit(&scene);
 }
 
-static void only_a_start_by_hand_tries_a_rejected_build_again(void)
+static void only_a_manual_start_tries_a_rejected_build_again(void)
 {
     struct start start;
     begin();
@@ -556,7 +556,7 @@ static void a_build_is_its_id_together_with_its_versions(void)
 }
 
 SUITE_MAIN("server/propose/service", SUITE_CASE(a_new_build_gets_its_rollout_in_the_change_of_its_first_silo),
-           SUITE_CASE(a_finding_keeps_the_limit_of_load_and_a_rollback_by_hand_does_not),
+           SUITE_CASE(a_finding_keeps_the_load_limit_and_a_manual_rollback_does_not),
            SUITE_CASE(a_target_that_had_more_silos_for_a_moment_does_not_need_them_later),
            SUITE_CASE(a_build_that_has_lost_no_silo_carries_all_that_it_carried),
            SUITE_CASE(silos_that_stop_before_their_successors_start_keep_the_size),
@@ -565,7 +565,7 @@ SUITE_MAIN("server/propose/service", SUITE_CASE(a_new_build_gets_its_rollout_in_
            SUITE_CASE(the_last_proven_build_is_neither_rejected_nor_rolled_back),
            SUITE_CASE(a_rejection_completes_the_rollout_back_to_the_earlier_build),
            SUITE_CASE(a_skip_is_for_one_build_and_waits_for_half_an_hour),
-           SUITE_CASE(only_a_start_by_hand_tries_a_rejected_build_again),
+           SUITE_CASE(only_a_manual_start_tries_a_rejected_build_again),
            SUITE_CASE(an_undone_build_starts_again_with_its_next_silo),
            SUITE_CASE(a_revert_is_ready_at_once_and_becomes_current_when_the_other_build_is_gone),
            SUITE_CASE(of_the_builds_that_waited_behind_a_pause_only_the_last_one_starts),

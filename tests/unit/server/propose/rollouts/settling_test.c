@@ -156,7 +156,7 @@ static void end(void)
 /* ---- cases ---- */
 
 /* a2 and b3 have not heard of the rollback. a9 and b9 are new processes. */
-static void a_rejection_stays_in_each_order_of_return(void)
+static void a_rejection_holds_in_whatever_order_the_silos_return(void)
 {
     static const char *const ORDERS[] = {"a1 b1 b2", "b1 b2 a1", "b3 a2 b1", "b1 b3 a2", "b3 a1",
                                          "b9 a1",    "a9 b1",    "b9 a9 b1", "a9 b9 a1", "a1 b9 b8"};
@@ -390,7 +390,7 @@ static void a_claim_does_not_count_against_the_size_of_an_update(void)
     end();
 }
 
-SUITE_MAIN("server/propose/settling", SUITE_CASE(a_rejection_stays_in_each_order_of_return),
+SUITE_MAIN("server/propose/settling", SUITE_CASE(a_rejection_holds_in_whatever_order_the_silos_return),
            SUITE_CASE(a_build_that_a_finding_has_rejected_takes_no_overflow_while_silos_return),
            SUITE_CASE(the_current_build_may_come_after_the_service_has_settled),
            SUITE_CASE(a_larger_target_begins_again_and_its_ready_silos_stay_ready),

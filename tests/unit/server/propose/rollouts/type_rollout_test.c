@@ -172,7 +172,7 @@ static void a_first_deployment_needs_no_rollout_but_a_mistyped_name_is_refused(v
     scene_deinit(&scene);
 }
 
-static void a_replacement_by_hand_frees_the_types_that_it_does_not_take(void)
+static void a_manual_replacement_frees_the_types_that_it_does_not_include(void)
 {
     begin_by_hand(true);
     add("new1", NEW_BUILD);
@@ -365,7 +365,7 @@ static void a_release_waits_behind_a_paused_rollout(void)
     scene_deinit(&scene);
 }
 
-static void going_back_by_hand_does_not_start_the_higher_version_again(void)
+static void a_manual_downgrade_does_not_start_the_higher_version_again(void)
 {
     begin_with_steps();
     given_start(&start, "0.9.0", "Order");
@@ -456,7 +456,7 @@ SUITE_MAIN("server/propose/type_rollout",
            SUITE_CASE(an_unchanged_type_stays_out_when_the_old_silos_are_gone),
            SUITE_CASE(a_repeated_start_changes_nothing_until_the_rollout_is_rolled_back),
            SUITE_CASE(a_first_deployment_needs_no_rollout_but_a_mistyped_name_is_refused),
-           SUITE_CASE(a_replacement_by_hand_frees_the_types_that_it_does_not_take),
+           SUITE_CASE(a_manual_replacement_frees_the_types_that_it_does_not_include),
            SUITE_CASE(the_new_target_must_read_the_states_of_the_replaced_one),
            SUITE_CASE(steps_in_a_policy_are_checked),
            SUITE_CASE(a_higher_version_starts_one_rollout_and_a_lower_one_none),
@@ -465,7 +465,7 @@ SUITE_MAIN("server/propose/type_rollout",
            SUITE_CASE(a_replaced_version_that_takes_the_overflow_starts_nothing_and_is_not_ready),
            SUITE_CASE(a_later_release_of_another_type_does_not_skip_the_steps_that_have_passed),
            SUITE_CASE(a_release_waits_behind_a_paused_rollout),
-           SUITE_CASE(going_back_by_hand_does_not_start_the_higher_version_again),
+           SUITE_CASE(a_manual_downgrade_does_not_start_the_higher_version_again),
            SUITE_CASE(a_new_version_of_another_type_does_not_undo_a_rollback),
            SUITE_CASE(a_start_that_would_be_refused_begins_frozen_at_zero),
            SUITE_CASE(a_batch_starts_a_rollout_once_and_none_while_decisions_may_be_lost),
