@@ -20,7 +20,8 @@ static void blanks_at_the_ends_are_encoded(void)
         const char *text;
         const char *encoded;
     } cases[] = {{" a b ", "%20a b%20"}, {"  a  ", "%20 a %20"}, {" ", "%20"}, {"a b", "a b"}, {"", ""}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].text);
         struct buf out = BUF_INIT;
         EXPECT_EQUAL(percent_encode(&out, qvt_slice_text(cases[i].text)), QVT_OK);
         EXPECT_SLICE(buf_slice(&out), cases[i].encoded);
@@ -28,7 +29,7 @@ static void blanks_at_the_ends_are_encoded(void)
     }
 }
 
-static void every_byte_survives(void)
+static void every_byte_survives_a_round_trip(void)
 {
     for (unsigned i = 0; i < 256; i++) {
         uint8_t byte = (uint8_t)i;
@@ -42,13 +43,14 @@ static void every_byte_survives(void)
     }
 }
 
-static void decoding_takes_anything(void)
+static void decoding_accepts_malformed_escapes(void)
 {
     static const struct {
         const char *text;
         const char *decoded;
     } cases[] = {{"%41%6a%6A", "Ajj"}, {"%", "%"}, {"%4", "%4"}, {"%4g%zz", "%4g%zz"}, {"%%41", "%A"}, {"", ""}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].text);
         struct buf out = BUF_INIT;
         EXPECT_EQUAL(percent_decode(&out, qvt_slice_text(cases[i].text)), QVT_OK);
         EXPECT_SLICE(buf_slice(&out), cases[i].decoded);
@@ -70,7 +72,9 @@ static void urls_are_decoded_strictly(void)
                  {"%4g", false, NULL},
                  {"%00", false, NULL},
                  {"%ff", false, NULL}};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i].text);
         struct buf out = BUF_INIT;
         qvt_status status = percent_decode_text(&out, qvt_slice_text(cases[i].text), cases[i].plus);
         EXPECT_EQUAL(status, cases[i].decoded == NULL ? QVT_INVALID_ARGUMENT : QVT_OK);
@@ -81,7 +85,7 @@ static void urls_are_decoded_strictly(void)
     }
 }
 
-static void without_memory_both_say_so(void)
+static void encoding_and_decoding_report_out_of_memory(void)
 {
     struct buf out = BUF_INIT;
     alloc_fail_at(1);
@@ -92,6 +96,6 @@ static void without_memory_both_say_so(void)
 }
 
 SUITE_MAIN("base/percent", SUITE_CASE(only_printable_ascii_but_percent_stays),
-           SUITE_CASE(blanks_at_the_ends_are_encoded), SUITE_CASE(every_byte_survives),
-           SUITE_CASE(decoding_takes_anything), SUITE_CASE(urls_are_decoded_strictly),
-           SUITE_CASE(without_memory_both_say_so))
+           SUITE_CASE(blanks_at_the_ends_are_encoded), SUITE_CASE(every_byte_survives_a_round_trip),
+           SUITE_CASE(decoding_accepts_malformed_escapes), SUITE_CASE(urls_are_decoded_strictly),
+           SUITE_CASE(encoding_and_decoding_report_out_of_memory))

@@ -76,24 +76,28 @@ static void writes_end_in_the_order_in_which_they_were_called(void)
     qvt_client_free(client);
 }
 
-static void questions_give_their_result_to_the_callback(void)
+static void reads_give_their_result_to_the_callback(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_client *client = start();
+
     EXPECT_EQUAL(qvt_client_find_async(client, &request, NULL, on_found, &seen.found), QVT_OK);
     await_ends(1);
     EXPECT_EQUAL(qvt_find_result_empty_reason(seen.found), QVT_EMPTY_UNKNOWN_TYPE);
     qvt_find_result_free(seen.found);
+
     EXPECT_EQUAL(qvt_client_list_capabilities_async(client, NULL, on_capabilities, &seen.capabilities), QVT_OK);
     await_ends(2);
     EXPECT_EQUAL(qvt_capabilities_count(seen.capabilities), 3);
     qvt_capabilities_free(seen.capabilities);
+
     EXPECT_EQUAL(qvt_client_silo_capabilities_async(client, "silo-1", NULL, on_capabilities, &seen.capabilities),
                  QVT_OK);
     await_ends(3);
     CU_ASSERT_PTR_NULL(seen.capabilities);
     EXPECT_EQUAL(seen.error.status, QVT_NOT_FOUND);
     EXPECT_TEXT(seen.error.reason, "NO_VERSIONS");
+
     qvt_error last;
     qvt_client_last_error(client, &last);
     EXPECT_EQUAL(last.status, QVT_NOT_FOUND);
@@ -136,17 +140,21 @@ static void deadline_of_a_call_counts_from_the_call(void)
     qvt_client *client = start();
     held = 0;
     may_go_on = false;
+
     EXPECT_EQUAL(qvt_client_find_async(client, &request, NULL, hold_the_loop, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(held == 1);
     pthread_mutex_unlock(&tracker.lock);
+
     call.timeout_ms = 1;
     EXPECT_EQUAL(qvt_client_find_async(client, &request, &call, on_found, &seen.found), QVT_OK);
     virtual_time_sleep(2);
+
     pthread_mutex_lock(&tracker.lock);
     may_go_on = true;
     pthread_cond_broadcast(&tracker.changed);
     pthread_mutex_unlock(&tracker.lock);
+
     await_ends(2);
     EXPECT_EQUAL(seen.error.status, QVT_DEADLINE_EXCEEDED);
     EXPECT_EQUAL(tracker.finds, 1);
@@ -200,7 +208,7 @@ static void thousands_of_queued_writes_may_fail_at_once(void)
     qvt_client_free(client);
 }
 
-static void what_cannot_begin_never_calls_back(void)
+static void call_that_cannot_start_never_calls_back(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     qvt_silo_options silo = a_silo();
@@ -272,7 +280,7 @@ static void begin_after_the_end(void *data, qvt_find_result *result, const qvt_e
     note(error);
 }
 
-static void freeing_cancels_what_is_under_way_and_begins_nothing_new(void)
+static void freeing_cancels_pending_calls_and_starts_no_new_ones(void)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     at_hand = start();
@@ -360,11 +368,11 @@ static void callback_may_free_its_client(void)
 }
 
 SUITE_MAIN("client/async", SUITE_CASE(writes_end_in_the_order_in_which_they_were_called),
-           SUITE_CASE(questions_give_their_result_to_the_callback), SUITE_CASE(deadline_of_a_call_ends_it),
+           SUITE_CASE(reads_give_their_result_to_the_callback), SUITE_CASE(deadline_of_a_call_ends_it),
            SUITE_CASE(deadline_of_a_call_counts_from_the_call),
            SUITE_CASE(deadline_of_a_write_ends_it_while_an_earlier_one_is_under_way),
-           SUITE_CASE(thousands_of_queued_writes_may_fail_at_once), SUITE_CASE(what_cannot_begin_never_calls_back),
+           SUITE_CASE(thousands_of_queued_writes_may_fail_at_once), SUITE_CASE(call_that_cannot_start_never_calls_back),
            SUITE_CASE(callback_may_begin_the_next_call), SUITE_CASE(callback_that_would_block_is_refused),
-           SUITE_CASE(freeing_cancels_what_is_under_way_and_begins_nothing_new),
+           SUITE_CASE(freeing_cancels_pending_calls_and_starts_no_new_ones),
            SUITE_CASE(freeing_cancels_writes_that_wait_and_still_unregisters),
            SUITE_CASE(freeing_gives_up_a_registration_without_answer), SUITE_CASE(callback_may_free_its_client))

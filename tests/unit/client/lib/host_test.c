@@ -304,21 +304,24 @@ static void barred_target_is_pinged_until_the_tracker_knows_that_it_answers(void
     scene_end();
 }
 
-static void target_that_answers_but_takes_no_packets_rests_longer_and_longer(void)
+static void target_that_answers_but_takes_no_packets_gets_a_growing_backoff(void)
 {
     static const struct home_links none, failed = {1, {{S, T, MOVE_FAILURE_NO_PROGRESS}}};
     scene_begin(QVT_WITHOUT_LEASE_CONTINUE, NULL);
     post(S, "a");
     run();
+
     for (uint64_t term = 1, rest_s = 1; rest_s <= 16; term += 2, rest_s *= 4) {
         scene.chunks_until_silence = 1;
         both_see((struct home_slot){.holder = S, .term = term, .target = T, .target_term = term + 1});
         RUNS("S:save");
+
         scene.now_us += 9999999;
         RUNS("");
         scene.now_us += 1;
         RUNS("S:give-up");
         EXPECT_EQUAL(scene.failure, MOVE_FAILURE_NO_PROGRESS);
+
         both_see((struct home_slot){.holder = S, .term = term + 2});
         see_links(S, &failed);
         for (uint64_t second = 0; second < rest_s; second++, scene.now_us += 1000000) {
@@ -344,9 +347,9 @@ static void move_is_given_up_if_no_thread_saves(void)
 static void message_has_travelled_only_if_the_target_can_have_all_packets(void)
 {
     static const char *const stories[] = {"S:returned-a S:end", "S:travelled-a S:end"};
-    for (unsigned i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, stories) {
         begin_move();
-        scene.chunks_until_silence = i + 1;
+        scene.chunks_until_silence = (unsigned)i + 1;
         RUNS("S:save");
         host_close(scene.hosts[S]);
         RUNS(stories[i]);
@@ -414,7 +417,7 @@ SUITE_MAIN("client/lib/host", SUITE_CASE(target_gets_state_then_messages_then_ti
            SUITE_CASE(silo_that_closes_saves_each_actor_once),
            SUITE_CASE(actors_go_on_while_the_target_does_not_answer), SUITE_CASE(slot_without_actors_needs_no_answer),
            SUITE_CASE(barred_target_is_pinged_until_the_tracker_knows_that_it_answers),
-           SUITE_CASE(target_that_answers_but_takes_no_packets_rests_longer_and_longer),
+           SUITE_CASE(target_that_answers_but_takes_no_packets_gets_a_growing_backoff),
            SUITE_CASE(move_is_given_up_if_no_thread_saves),
            SUITE_CASE(message_has_travelled_only_if_the_target_can_have_all_packets),
            SUITE_CASE(operator_lets_an_actor_whose_save_fails_start_from_storage),

@@ -133,12 +133,15 @@ static void signal_empties_the_silo_coldest_actor_first(void)
     qvt_actor_enqueued(hot);
     scene.life.activity = activity;
     scene.life.deactivate = deactivate;
+
     qvt_silo *silo = start(&scene);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.hot_actors == 1);
     pthread_mutex_unlock(&tracker.lock);
+
     EXPECT_EQUAL(raise(SIGTERM), 0);
     qvt_silo_wait(silo, &report);
+
     EXPECT_TEXT(order, "cold bad ");
     EXPECT_EQUAL(report.actors, 2);
     EXPECT_EQUAL(report.deactivated, 1);
@@ -146,13 +149,14 @@ static void signal_empties_the_silo_coldest_actor_first(void)
     EXPECT_EQUAL(report.unfinished, 0);
     CU_ASSERT_TRUE(report.is_unregistered);
     CU_ASSERT_FALSE(report.is_late || report.is_superseded || qvt_silo_may_deliver(silo));
+
     qvt_silo_free(silo);
     qvt_actor_release(hot);
     qvt_actor_release(cold);
     qvt_activity_free(activity);
 }
 
-static void no_more_than_so_many_actors_are_deactivated_at_once(void)
+static void concurrent_deactivations_are_limited(void)
 {
     struct scene scene;
     qvt_activity *activity;
@@ -168,6 +172,7 @@ static void no_more_than_so_many_actors_are_deactivated_at_once(void)
     }
     scene.life.activity = activity;
     scene.life.deactivate = deactivate;
+
     qvt_silo *silo = start(&scene);
     qvt_silo_stop(silo);
     for (unsigned i = 0; i < ACTORS; i++) {
@@ -177,13 +182,14 @@ static void no_more_than_so_many_actors_are_deactivated_at_once(void)
         pthread_mutex_unlock(&tracker.lock);
         qvt_deactivation_done(kept[i], QVT_OK);
     }
+
     qvt_silo_free(silo);
     EXPECT_EQUAL(last.deactivated, ACTORS);
     EXPECT_COMPARE(most_at_once, <=, 10);
     qvt_activity_free(activity);
 }
 
-static void deadline_ends_what_does_not_end_by_itself(void)
+static void deadline_ends_the_wait_for_a_deactivation_that_hangs(void)
 {
     struct scene scene;
     qvt_activity *activity;
@@ -196,12 +202,15 @@ static void deadline_ends_what_does_not_end_by_itself(void)
     scene.life.activity = activity;
     scene.life.deactivate = deactivate;
     scene.life.deadline_ms = 500;
+
     qvt_silo *silo = start(&scene);
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
+
     CU_ASSERT_TRUE(report.is_late);
     EXPECT_EQUAL(report.actors, 1);
     EXPECT_EQUAL(report.unfinished, 1);
+
     qvt_deactivation_done(kept[0], QVT_OK);
     qvt_silo_free(silo);
     qvt_actor_release(actor);
@@ -259,15 +268,18 @@ static void superseded_silo_hands_back_each_actor_once(void)
     scene.life.deactivate = deactivate_superseded;
     scene.life.data = &silo;
     silo = start(&scene);
+
     pthread_mutex_lock(&tracker.lock);
     tracker.heartbeat_status = QVT_ABORTED;
     AWAIT(asked > 0);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_silo_stop(silo);
     qvt_silo_wait(silo, &report);
     CU_ASSERT(report.is_superseded && !report.is_unregistered && !report.is_late);
     EXPECT_EQUAL(report.actors, 3);
     EXPECT_EQUAL(report.deactivated, 3);
+
     qvt_silo_free(silo);
     EXPECT_TEXT(order, "1 2 3 ");
     EXPECT_EQUAL(tracker.unregisters, 0);
@@ -330,17 +342,20 @@ static void deactivate_that_blocks_outlives_the_silo(void)
     scene.life.deactivate = deactivate_after_the_end;
     scene.life.deadline_ms = PATIENCE_S * 2000;
     blocked.silo = start(&scene);
+
     EXPECT_EQUAL(raise(SIGTERM), 0);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
     EXPECT_EQUAL(raise(SIGTERM), 0);
+
     qvt_silo_free(blocked.silo);
     CU_ASSERT(last.is_late);
     EXPECT_EQUAL(last.actors, 1);
     EXPECT_EQUAL(last.unfinished, 1);
     EXPECT_EQUAL(ended, 1);
     qvt_activity_free(scene.life.activity);
+
     pthread_mutex_lock(&tracker.lock);
     unsigned heartbeats = tracker.heartbeats;
     blocked.is_free = true;
@@ -373,10 +388,12 @@ static void warm_up_that_never_ends_does_not_keep_the_silo(void)
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
+
     qvt_silo_free(silo);
     EXPECT_EQUAL(ended, 1);
     CU_ASSERT(last.is_late);
     EXPECT_TEXT(phases, "JDS");
+
     pthread_mutex_lock(&tracker.lock);
     blocked.is_free = true;
     pthread_cond_broadcast(&tracker.changed);
@@ -395,17 +412,20 @@ static void second_signal_ends_the_wait_for_actors(void)
     scene.life.deactivate = deactivate;
     scene.life.deadline_ms = PATIENCE_S * 2000;
     qvt_silo *silo = start(&scene);
+
     qvt_silo_stop(silo); /* no signal, so it does not count */
     EXPECT_EQUAL(raise(SIGTERM), 0);
     pthread_mutex_lock(&tracker.lock);
     AWAIT(asked == 1);
     pthread_mutex_unlock(&tracker.lock);
     EXPECT_EQUAL(raise(SIGTERM), 0);
+
     qvt_silo_wait(silo, &report);
     CU_ASSERT(report.is_late);
     EXPECT_EQUAL(report.unfinished, 1);
     CU_ASSERT(report.is_unregistered);
     EXPECT_COMPARE(report.took_ms, <, PATIENCE_S * 1000);
+
     qvt_silo_free(silo);
     qvt_deactivation_done(kept[0], QVT_OK);
     fake_rpc_await_end();
@@ -465,7 +485,7 @@ static void refused_registration_fails_the_start(void)
     EXPECT_TEXT(error.field, "silo");
 }
 
-static void tracker_out_of_reach_is_waited_for(void)
+static void start_waits_for_an_unreachable_tracker(void)
 {
     struct scene scene;
     prepare(&scene);
@@ -480,7 +500,7 @@ static void tracker_out_of_reach_is_waited_for(void)
     qvt_silo_free(silo);
 }
 
-static void lost_lease_stops_delivery_where_that_is_wished(void)
+static void lost_lease_stops_delivery_if_the_option_is_set(void)
 {
     struct scene scene;
     prepare(&scene);
@@ -721,17 +741,20 @@ static void process_forked_while_a_library_is_loaded_can_read_the_types(void)
     struct module_listener listener = {.on_change = load_slowly}, own = {.on_change = load_slowly};
     pthread_t loading;
     int status = -1;
+
     modules_listen(&listener);
     EXPECT_EQUAL_FATAL(pthread_create(&loading, NULL, load, library), 0);
     while (!atomic_load(&is_loading)) {
         (void)sched_yield();
     }
+
     pid_t child = fork();
     if (child == 0) {
         alarm(PATIENCE_S);
         modules_listen(&own);
         _exit(0);
     }
+
     atomic_store(&is_forked, true);
     EXPECT_EQUAL(waitpid(child, &status, 0), child);
     EXPECT_EQUAL(status, 0);
@@ -742,16 +765,16 @@ static void process_forked_while_a_library_is_loaded_can_read_the_types(void)
 
 SUITE_MAIN("client/life", SUITE_CASE(types_of_a_library_loaded_in_an_outage_are_registered_after_it),
            SUITE_CASE(declared_types_are_registered_and_the_silo_becomes_active),
-           SUITE_CASE(signal_empties_the_silo_coldest_actor_first),
-           SUITE_CASE(no_more_than_so_many_actors_are_deactivated_at_once),
-           SUITE_CASE(deadline_ends_what_does_not_end_by_itself),
+           SUITE_CASE(signal_empties_the_silo_coldest_actor_first), SUITE_CASE(concurrent_deactivations_are_limited),
+           SUITE_CASE(deadline_ends_the_wait_for_a_deactivation_that_hangs),
            SUITE_CASE(superseded_silo_ends_and_writes_nothing_more), SUITE_CASE(refused_registration_fails_the_start),
            SUITE_CASE(superseded_silo_hands_back_each_actor_once),
            SUITE_CASE(silo_is_freed_though_a_deactivation_never_ends),
            SUITE_CASE(warm_up_that_never_ends_does_not_keep_the_silo),
            SUITE_CASE(deactivate_that_blocks_outlives_the_silo), SUITE_CASE(second_signal_ends_the_wait_for_actors),
            SUITE_CASE(silo_that_must_be_alone_waits_for_the_lease_of_its_predecessor),
-           SUITE_CASE(tracker_out_of_reach_is_waited_for), SUITE_CASE(lost_lease_stops_delivery_where_that_is_wished),
+           SUITE_CASE(start_waits_for_an_unreachable_tracker),
+           SUITE_CASE(lost_lease_stops_delivery_if_the_option_is_set),
            SUITE_CASE(lease_that_is_over_stops_delivery_before_the_loop_notices),
            SUITE_CASE(signals_belong_to_one_silo_or_to_the_application),
            SUITE_CASE(last_types_go_with_the_library_that_declared_them),

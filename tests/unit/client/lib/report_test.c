@@ -20,13 +20,14 @@ static qvt_client *connect_quietly(void (*adjust)(qvt_client_options *options))
     return client;
 }
 
-static void report_without_an_answer_comes_again_and_newer_calls_wait(void)
+static void unanswered_report_is_repeated_and_newer_calls_wait(void)
 {
     qvt_silo_options silo = a_silo();
     qvt_client *client = tracker_connect(NULL);
     tracker.hold_heartbeats = true;
     qvt_client_note_call(client, "Order", 10, false);
     EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+
     pthread_mutex_lock(&tracker.lock);
     await_heartbeats(1);
     qvt_client_note_call(client, "Order", 10, true);
@@ -34,6 +35,7 @@ static void report_without_an_answer_comes_again_and_newer_calls_wait(void)
     EXPECT_EQUAL(tracker.report, 1);
     EXPECT_EQUAL(tracker.ok, 1);
     EXPECT_EQUAL(tracker.failed, 0);
+
     tracker.hold_heartbeats = false;
     AWAIT(tracker.report >= 3);
     EXPECT_EQUAL(tracker.ok, 1);
@@ -42,7 +44,7 @@ static void report_without_an_answer_comes_again_and_newer_calls_wait(void)
     qvt_client_free(client);
 }
 
-static void refused_report_comes_again_after_the_silo_has_registered_anew(void)
+static void refused_report_is_repeated_after_the_silo_has_registered_again(void)
 {
     qvt_silo_options silo = a_silo();
     qvt_client *client = tracker_connect(NULL);
@@ -69,11 +71,13 @@ static void methods_are_reported_before_the_first_answer_and_while_the_tracker_w
     qvt_client_note_method(client, "Order", NULL, "Ship", 10, false);
     qvt_client_note_method(client, "Order", "1", NULL, 10, false);
     qvt_client_note_method(client, NULL, "1", "Ship", 10, false);
+
     EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
     pthread_mutex_lock(&tracker.lock);
     await_heartbeats(2);
     EXPECT_EQUAL(tracker.methods, tracker.heartbeats);
     EXPECT_EQUAL(tracker.ok, 3); /* each repetition has the method */
+
     tracker.hold_heartbeats = false;
     for (unsigned wants_votes = 0; wants_votes <= 1; wants_votes++) {
         const uint64_t before = tracker.report;
@@ -179,16 +183,18 @@ static void save_that_fails_at_the_end_is_reported(void)
     life.client = &client;
     life.silo = &who;
     life.deactivate = fail_to_save;
+
     EXPECT_EQUAL_FATAL(qvt_silo_start(&silo, &life, NULL), QVT_OK);
     qvt_silo_free(silo);
+
     EXPECT_EQUAL(tracker.calls_at_leaving, 1);
     EXPECT_EQUAL(tracker.failed, 1);
     qvt_actor_release(actor);
     qvt_activity_free(life.activity);
 }
 
-SUITE_MAIN("client/report", SUITE_CASE(report_without_an_answer_comes_again_and_newer_calls_wait),
-           SUITE_CASE(refused_report_comes_again_after_the_silo_has_registered_anew),
+SUITE_MAIN("client/report", SUITE_CASE(unanswered_report_is_repeated_and_newer_calls_wait),
+           SUITE_CASE(refused_report_is_repeated_after_the_silo_has_registered_again),
            SUITE_CASE(methods_are_reported_before_the_first_answer_and_while_the_tracker_wants_votes),
            SUITE_CASE(last_calls_are_reported_before_the_silo_unregisters),
            SUITE_CASE(silo_without_calls_unregisters_at_once),

@@ -160,25 +160,29 @@ static void answer_before_the_idle_time_arrives_whole(void)
 }
 
 /* The server has waited for nearly as long as it waits for a client that takes nothing. */
-static void client_that_still_reads_is_not_left(void)
+static void client_that_still_reads_is_not_disconnected(void)
 {
     enum { STEPS = 59, LATER_MS = 20 };
     struct fixture fixture;
     size_t total = 0;
     start(&fixture, NULL);
     ask(&fixture);
+
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     agree(&fixture);
     answer(&fixture);
+
     struct net_conn *net = &LIST_ENTRY(fixture.server->conns.next, struct server_conn, node)->net;
     while (!net->discarding) {
         CU_ASSERT_FATAL(read_part(&fixture, &total));
     }
+
     net->finish_steps = STEPS;
     net->undelivered = 2 * ANSWER_BYTES;
     for (uint64_t due_ms = net->finish.due_ms; net_timer_now_ms() < due_ms + LATER_MS;) {
         turn(&fixture);
     }
+
     EXPECT_COMPARE(total + read_slowly(&fixture), >=, ANSWER_BYTES);
     stop(&fixture);
 }
@@ -216,15 +220,17 @@ static void idle_client_does_not_hold_the_stop_up(void)
 }
 
 /* As clients on the C core of gRPC, which read nothing for seconds while they have no calls. */
-static void idle_client_that_reads_nothing_is_left_soon(void)
+static void idle_client_that_reads_nothing_is_disconnected_soon(void)
 {
     enum { SOON_MS = 1000 };
     struct fixture fixture;
     start(&fixture, NULL);
     CU_ASSERT_TRUE(raw_client_wait(&fixture.client, qvt_rpc_runtime_loop(fixture.runtime), TYPE_WINDOW_UPDATE, 0));
+
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     const struct server_conn *conn = LIST_ENTRY(fixture.server->conns.next, struct server_conn, node);
     EXPECT_COMPARE(conn->timer.due_ms, <=, net_timer_now_ms() + SOON_MS);
+
     while (!fixture.closed) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
@@ -232,7 +238,7 @@ static void idle_client_that_reads_nothing_is_left_soon(void)
 }
 
 /* It has its answer and does not close its side. */
-static void client_that_does_not_close_is_left(void)
+static void client_that_does_not_close_is_disconnected(void)
 {
     struct fixture fixture;
     start(&fixture, NULL);
@@ -240,8 +246,10 @@ static void client_that_does_not_close_is_left(void)
     qvt_rpc_server_shutdown(fixture.server, GRACE_MS, on_closed, &fixture);
     agree(&fixture);
     answer(&fixture);
+
     EXPECT_COMPARE(read_slowly(&fixture), >=, ANSWER_BYTES);
     CU_ASSERT_FALSE(fixture.closed);
+
     while (!fixture.closed) {
         uv_run(qvt_rpc_runtime_loop(fixture.runtime), UV_RUN_ONCE);
     }
@@ -250,6 +258,8 @@ static void client_that_does_not_close_is_left(void)
 
 SUITE_MAIN("rpc/call/ending", SUITE_CASE(last_answer_of_a_stopped_server_arrives_whole),
            SUITE_CASE(last_answer_of_an_aged_connection_arrives_whole),
-           SUITE_CASE(answer_before_the_idle_time_arrives_whole), SUITE_CASE(client_that_still_reads_is_not_left),
+           SUITE_CASE(answer_before_the_idle_time_arrives_whole),
+           SUITE_CASE(client_that_still_reads_is_not_disconnected),
            SUITE_CASE(call_behind_the_acknowledged_stop_is_answered), SUITE_CASE(idle_client_does_not_hold_the_stop_up),
-           SUITE_CASE(idle_client_that_reads_nothing_is_left_soon), SUITE_CASE(client_that_does_not_close_is_left))
+           SUITE_CASE(idle_client_that_reads_nothing_is_disconnected_soon),
+           SUITE_CASE(client_that_does_not_close_is_disconnected))

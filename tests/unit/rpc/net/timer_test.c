@@ -71,6 +71,7 @@ static void stopped_timers_do_not_fire(void)
     for (size_t i = 0; i < COUNT; i++) {
         net_timer_start(&fixture.timers, &fixture.many[i], entropy_u64(&entropy) % 20);
     }
+
     for (size_t i = 0; i < COUNT; i++) {
         if (entropy_u64(&entropy) % 2 == 0) {
             stopped++;
@@ -79,13 +80,14 @@ static void stopped_timers_do_not_fire(void)
             net_timer_stop(&fixture.timers, &fixture.many[i]);
         }
     }
+
     uv_run(&fixture.loop, UV_RUN_DEFAULT);
     EXPECT_EQUAL(fixture.fired, COUNT - stopped);
     EXPECT_EQUAL(fixture.unordered, 0);
     finish(&fixture);
 }
 
-static void started_again_a_timer_moves(void)
+static void restarting_a_timer_moves_its_deadline(void)
 {
     struct fixture fixture;
     start(&fixture);
@@ -133,5 +135,5 @@ static void loop_ends_when_the_last_timer_is_stopped(void)
 }
 
 SUITE_MAIN("rpc/net/timer", SUITE_CASE(timers_fire_in_order_and_not_early), SUITE_CASE(stopped_timers_do_not_fire),
-           SUITE_CASE(started_again_a_timer_moves), SUITE_CASE(timer_may_be_started_again_when_it_fires),
+           SUITE_CASE(restarting_a_timer_moves_its_deadline), SUITE_CASE(timer_may_be_started_again_when_it_fires),
            SUITE_CASE(loop_ends_when_the_last_timer_is_stopped))

@@ -61,12 +61,12 @@ static void sweep(qvt_status (*use)(qvt_rpc_server *server))
     qvt_rpc_runtime_free(runtime);
 }
 
-static void health_without_memory(void)
+static void health_survives_every_failing_allocation(void)
 {
     sweep(use_health);
 }
 
-static void reflection_without_memory(void)
+static void reflection_survives_every_failing_allocation(void)
 {
     sweep(use_reflection);
 }
@@ -85,7 +85,7 @@ static void sweep_answer(const struct files *files, answer_request *request)
     }
 }
 
-static void answers_without_memory(void)
+static void reflection_answers_survive_every_failing_allocation(void)
 {
     static char name[] = "quark/version/v1/version_tracker.proto";
     static char type[] = "google.protobuf.MethodOptions";
@@ -95,18 +95,23 @@ static void answers_without_memory(void)
     QVT_ASSERT(files_add(&files, &quark_version_v1_version_tracker_proto) == QVT_OK);
     QVT_ASSERT(files_add(&files, &google_rpc_error_details_proto) == QVT_OK);
     grpc__reflection__v1__server_reflection_request__init(&request);
+
     request.message_request_case = GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_FILE_BY_FILENAME;
     request.file_by_filename = name;
     sweep_answer(&files, &request);
+
     request.message_request_case = GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_LIST_SERVICES;
     request.list_services = any;
     sweep_answer(&files, &request);
+
     request.message_request_case =
         GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_ALL_EXTENSION_NUMBERS_OF_TYPE;
     request.all_extension_numbers_of_type = type;
     sweep_answer(&files, &request);
+
     files_deinit(&files);
 }
 
-SUITE_MAIN("rpc/standard/memory", SUITE_CASE(health_without_memory), SUITE_CASE(reflection_without_memory),
-           SUITE_CASE(answers_without_memory))
+SUITE_MAIN("rpc/standard/memory", SUITE_CASE(health_survives_every_failing_allocation),
+           SUITE_CASE(reflection_survives_every_failing_allocation),
+           SUITE_CASE(reflection_answers_survive_every_failing_allocation))

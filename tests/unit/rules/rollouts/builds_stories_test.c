@@ -461,7 +461,7 @@ static bool play_story(const struct story *story, const struct way *way, unsigne
     return play.broken == NULL;
 }
 
-static void named_stories_keep_the_promises_and_need_no_person(void)
+static void named_stories_keep_the_promises_and_need_no_operator(void)
 {
     for (const struct story *story = STORIES; story < STORIES + COUNT(STORIES); story++) {
         for (const struct way *way = WAYS; way < WAYS + COUNT(WAYS); way++) {
@@ -500,11 +500,12 @@ static void invent_story(struct story *story, struct dice *dice)
     }
 }
 
-static void random_stories_keep_the_promises_and_seldom_need_a_person(void)
+static void random_stories_keep_the_promises_and_seldom_need_an_operator(void)
 {
     static const unsigned REPLICAS[] = {1, 2, 3, 5, 10, 20};
     const uint64_t first = suite_seed();
     unsigned persons = 0;
+
     for (uint64_t seed = first; seed - first < RANDOM_STORIES; seed++) {
         char name[64];
         struct dice dice;
@@ -512,13 +513,15 @@ static void random_stories_keep_the_promises_and_seldom_need_a_person(void)
         (void)snprintf(name, sizeof name, "the first story of QVT_SEED=%" PRIu64, seed);
         dice_init(&dice, seed);
         invent_story(&story, &dice);
+
         const struct way *way = &WAYS[dice_roll(&dice, COUNT(WAYS))];
         CU_ASSERT_FATAL(play_story(&story, way, REPLICAS[dice_roll(&dice, COUNT(REPLICAS))], ~seed));
         persons += play.needed_person;
     }
+
     (void)printf("%u of %d stories need a person ", persons, RANDOM_STORIES);
     EXPECT_COMPARE(persons, <=, RANDOM_STORIES / 200);
 }
 
-SUITE_MAIN("rules/builds_stories", SUITE_CASE(named_stories_keep_the_promises_and_need_no_person),
-           SUITE_CASE(random_stories_keep_the_promises_and_seldom_need_a_person))
+SUITE_MAIN("rules/builds_stories", SUITE_CASE(named_stories_keep_the_promises_and_need_no_operator),
+           SUITE_CASE(random_stories_keep_the_promises_and_seldom_need_an_operator))

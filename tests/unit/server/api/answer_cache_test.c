@@ -51,31 +51,36 @@ static void an_answer_is_given_for_exactly_its_request(void)
     qvt_slice answer;
     open_cache(1 << 20);
     CU_ASSERT_FALSE(get("a", &answer));
+
     put("a", "one");
     put("ab", "two");
     put("empty", "");
+
     CU_ASSERT_TRUE_FATAL(get("a", &answer));
     EXPECT_SLICE(answer, "one");
     CU_ASSERT_TRUE_FATAL(get("ab", &answer));
     EXPECT_SLICE(answer, "two");
     CU_ASSERT_TRUE_FATAL(get("empty", &answer));
     EXPECT_EQUAL(answer.len, 0);
+
     CU_ASSERT_FALSE(get("b", &answer));
     CU_ASSERT_FALSE(get("", &answer));
     answer_cache_deinit(&cache);
 }
 
-static void a_change_of_the_cluster_ends_its_answers(void)
+static void a_change_of_the_cluster_invalidates_its_answers(void)
 {
     qvt_slice answer;
     open_cache(1 << 20);
     put("a", "one");
     size_t bytes = cache.bytes;
     put_for(&other, "b", "other");
+
     cluster.generation++;
     CU_ASSERT_FALSE(get("a", &answer));
     CU_ASSERT_PTR_EQUAL(answer_cache_get(&cache, 0, qvt_slice_text("b"), &answer), &other);
     answer_cache_forget(&cache, &other);
+
     put("a", "two");
     CU_ASSERT_TRUE_FATAL(get("a", &answer));
     EXPECT_SLICE(answer, "two");
@@ -83,7 +88,7 @@ static void a_change_of_the_cluster_ends_its_answers(void)
     answer_cache_deinit(&cache);
 }
 
-static void forgetting_a_cluster_leaves_the_others(void)
+static void forgetting_a_cluster_keeps_the_answers_of_other_clusters(void)
 {
     qvt_slice answer;
     open_cache(1 << 20);
@@ -102,34 +107,39 @@ static void every_repeated_answer_counts_as_demand(void)
     open_cache(1 << 20);
     put("a", "one");
     put_for(&other, "b", "other");
+
     CU_ASSERT_TRUE(get("a", &answer));
     CU_ASSERT_TRUE(get("a", &answer));
+
     cluster.generation++;
     CU_ASSERT_FALSE(get("a", &answer));
     put("a", "two");
     CU_ASSERT_TRUE(get("b", &answer));
+
     EXPECT_EQUAL(demand[0], 2);
     answer_cache_deinit(&cache);
     EXPECT_EQUAL(demand[0], 2);
     EXPECT_EQUAL(demand[1], 1);
 }
 
-static void answers_that_stay_are_counted_once(void)
+static void each_cache_hit_is_counted_once(void)
 {
     qvt_slice answer;
     open_cache(1 << 20);
     put("a", "one");
     CU_ASSERT_TRUE(get("a", &answer));
+
     answer_cache_count(&cache);
     EXPECT_EQUAL(demand[0], 1);
     answer_cache_count(&cache);
     EXPECT_EQUAL(demand[0], 1);
+
     CU_ASSERT_TRUE(get("a", &answer));
     answer_cache_deinit(&cache);
     EXPECT_EQUAL(demand[0], 2);
 }
 
-static void callers_are_counted_apart(void)
+static void answers_are_cached_and_counted_for_each_caller(void)
 {
     qvt_slice answer;
     const qvt_slice request = qvt_slice_text("a");
@@ -151,17 +161,19 @@ static void memory_stays_within_the_bound(void)
     open_cache(64 * 1024);
     memset(answer, 'x', sizeof(answer) - 1);
     answer[sizeof(answer) - 1] = '\0';
+
     for (int i = 0; i < 20000; i++) {
         snprintf(request, sizeof(request), "request %d", i);
         put(request, answer);
         EXPECT_COMPARE_FATAL(cache.bytes, <=, cache.bytes_max);
         CU_ASSERT_TRUE_FATAL(get(request, &found));
     }
+
     answer_cache_deinit(&cache);
     EXPECT_EQUAL(cache.bytes, 0);
 }
 
-static void an_answer_over_the_bound_is_not_kept(void)
+static void an_answer_over_the_size_limit_is_not_cached(void)
 {
     char *large = calloc(1, 128 * 1024);
     qvt_slice found;
@@ -175,7 +187,8 @@ static void an_answer_over_the_bound_is_not_kept(void)
 }
 
 SUITE_MAIN("server/api/answer_cache", SUITE_CASE(an_answer_is_given_for_exactly_its_request),
-           SUITE_CASE(a_change_of_the_cluster_ends_its_answers), SUITE_CASE(forgetting_a_cluster_leaves_the_others),
-           SUITE_CASE(every_repeated_answer_counts_as_demand), SUITE_CASE(answers_that_stay_are_counted_once),
-           SUITE_CASE(callers_are_counted_apart), SUITE_CASE(memory_stays_within_the_bound),
-           SUITE_CASE(an_answer_over_the_bound_is_not_kept))
+           SUITE_CASE(a_change_of_the_cluster_invalidates_its_answers),
+           SUITE_CASE(forgetting_a_cluster_keeps_the_answers_of_other_clusters),
+           SUITE_CASE(every_repeated_answer_counts_as_demand), SUITE_CASE(each_cache_hit_is_counted_once),
+           SUITE_CASE(answers_are_cached_and_counted_for_each_caller), SUITE_CASE(memory_stays_within_the_bound),
+           SUITE_CASE(an_answer_over_the_size_limit_is_not_cached))

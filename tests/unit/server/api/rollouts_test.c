@@ -89,18 +89,20 @@ static void each_step_begins_when_the_one_before_is_over(void)
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     start_rollout("2.0.0", "");
-    for (int i = 0; i < 4; i++) {
+
+    FOR_EACH_ROW(i, SHARES) {
         EXPECT_EQUAL(type_state()->placement.basis_points, SHARES[i]);
         fixture_advance_ms(&fixture, 2 * MINUTE_MS - 1000);
         EXPECT_EQUAL(type_state()->placement.basis_points, SHARES[i]);
         fixture_advance_ms(&fixture, 1010);
     }
+
     EXPECT_SLICE(type_state()->current_version, "2.0.0");
     EXPECT_EQUAL(type_state()->placement.rollout, 0);
     fixture_close(&fixture);
 }
 
-static void version_that_nobody_offers_for_10_minutes_is_no_longer_current(void)
+static void version_that_no_silo_offers_for_10_minutes_is_no_longer_current(void)
 {
     open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
@@ -108,13 +110,16 @@ static void version_that_nobody_offers_for_10_minutes_is_no_longer_current(void)
     (void)fixture_register(&fixture, "", "newest", "Order", "3.0.0");
     start_rollout("3.0.0", "1.0.0");
     CONTROL(ROLL_BACK);
+
     (void)fixture_unregister(&fixture, "", "old");
     fixture_advance_ms(&fixture, 9 * MINUTE_MS);
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     fixture_advance_ms(&fixture, 9 * MINUTE_MS);
+
     (void)fixture_unregister(&fixture, "", "old");
     fixture_advance_ms(&fixture, 10 * MINUTE_MS - 1000);
     EXPECT_SLICE(type_state()->current_version, "1.0.0");
+
     fixture_advance_ms(&fixture, 1010);
     EXPECT_SLICE(type_state()->current_version, "2.0.0");
     fixture_close(&fixture);
@@ -135,7 +140,7 @@ static void retire_type(bool is_rolled_back)
     (void)fixture_unregister(&fixture, "", "new");
 }
 
-static void state_of_a_retired_type_goes_after_30_days_unless_it_has_a_rollback(void)
+static void state_of_a_retired_type_is_deleted_after_30_days_unless_it_has_a_rollback(void)
 {
     for (int is_rolled_back = 0; is_rolled_back < 2; is_rolled_back++) {
         retire_type(is_rolled_back);
@@ -178,6 +183,7 @@ static void metrics_count_each_state_of_a_rollout_and_those_of_newer_trackers_ap
     struct api_cluster shown;
     open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
+
     for (uint8_t state = 1; state < ROLLOUT_STATE_ARRAY_SIZE + 20; state++) {
         put_enum(RECORD_KIND_ROLLOUT, RECORD_FIELD_ROLLOUT, "1", ROLLOUT_FIELD_STATE, state);
         api_cluster_at(fixture.api, 0, &shown);
@@ -187,13 +193,14 @@ static void metrics_count_each_state_of_a_rollout_and_those_of_newer_trackers_ap
     fixture_close(&fixture);
 }
 
-static void tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one(void)
+static void tracker_checks_an_open_rollout_once_a_second_and_a_closed_one_never(void)
 {
     open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     start_rollout("2.0.0", "");
     fixture_advance_ms(&fixture, 3 * MINUTE_MS + 100); /* the step waits for silos */
     EXPECT_COMPARE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us, >, 500000);
+
     CONTROL(ROLL_BACK);
     fixture_advance_ms(&fixture, 5 * MINUTE_MS); /* the recording of its traffic goes on for a while */
     EXPECT_COMPARE(api_deadline_us(fixture.api) - fixture.clock.monotonic_us, >, INT64_C(1000) * MINUTE_MS);
@@ -287,17 +294,21 @@ static void time_of_a_step_runs_only_with_silos_and_not_in_a_pause(void)
     open_api();
     (void)fixture_register(&fixture, "", "old", "Order", "1.0.0");
     start_rollout("2.0.0", "");
+
     wait_minutes(14);
     fixture_advance_ms(&fixture, MINUTE_MS - 1000);
     CU_ASSERT_FALSE(status_now().is_stalled);
     fixture_advance_ms(&fixture, 2000);
     CU_ASSERT_TRUE(status_now().is_stalled);
+
     (void)fixture_register(&fixture, "", "new", "Order", "2.0.0");
     fixture_advance_ms(&fixture, MINUTE_MS);
     CU_ASSERT_FALSE(status_now().is_stalled);
+
     CONTROL(PAUSE);
     wait_minutes(16);
     CU_ASSERT_FALSE(status_now().is_stalled);
+
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, MINUTE_MS - 1000);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
@@ -313,8 +324,10 @@ static void suspicion_holds_the_step_until_fresh_calls_clear_it(void)
     serve(5, BUSY, FAILING);
     serve(5, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0) && last_rollout()->actor_types[0]->suspicion != NULL);
+
     serve(15, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1) && last_rollout()->actor_types[0]->suspicion == NULL);
+
     serve(15, BUSY, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 1));
     fixture_close(&fixture);
@@ -336,17 +349,22 @@ static void resume_accepts_one_finding_for_one_step(void)
     begin_rollout(0);
     serve(30, BUSY, SLOW); /* caches are cold */
     CU_ASSERT_PTR_NULL(last_rollout()->actor_types[0]->suspicion);
+
     serve(20, BUSY, SLOW);
     CU_ASSERT_TRUE_FATAL(is(ROLLOUT_STATE_FROZEN, 0));
     EXPECT_EQUAL((int)last_rollout()->decision->verdict, COMPARISON_SLOWER);
+
     CONTROL(RESUME);
     serve(20, BUSY, SLOW);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
+
     serve(15, BUSY, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
+
     CONTROL(RESUME);
     serve(20, BUSY, (struct served){.failed = 100, .is_slow = true});
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0));
+
     serve(50, BUSY, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 1));
     fixture_close(&fixture);
@@ -357,10 +375,12 @@ static void silent_target_holds_the_step_unless_few_actors_are_called(void)
     begin_rollout(0);
     serve(150, (struct served){.ok = 10000, .actors = 700}, IDLE);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
+
     serve(10, (struct served){.ok = 10000, .actors = 700}, GOOD);
     serve(300, (struct served){.ok = 10000, .actors = 700}, IDLE); /* it hangs after its first calls */
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
     EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+
     serve(5, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 2));
     fixture_close(&fixture);
@@ -372,8 +392,10 @@ static void last_step_is_judged_by_the_baseline(void)
     for (int step = 0; step < 3; step++) {
         CONTROL(ADVANCE);
     }
+
     serve(300, IDLE, IDLE);
     EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_ANSWERS);
+
     serve(25, IDLE, (struct served){.ok = 900, .failed = 100}); /* the control reports no call */
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 3));
     fixture_close(&fixture);
@@ -426,18 +448,18 @@ static void release_after_a_build_has_left(struct served current, struct served 
     fixture_close(&fixture);
 }
 
-static void build_that_has_left_gives_the_baseline_unless_it_failed(void)
+static void previous_build_gives_the_baseline_unless_it_failed(void)
 {
     release_after_a_build_has_left(IDLE, BUSY, (struct served){.ok = 50, .failed = 50});
     release_after_a_build_has_left(IDLE, (struct served){.failed = 10000}, FAILING);
 }
 
-static void baseline_of_a_few_calls_gives_way_to_a_full_one(void)
+static void baseline_of_a_few_calls_is_replaced_by_a_full_one(void)
 {
     release_after_a_build_has_left((struct served){.ok = 3}, BUSY, (struct served){.ok = 50, .failed = 50});
 }
 
-static void type_that_nobody_calls_goes_through_and_says_so(void)
+static void rollout_of_a_type_without_calls_completes_with_nothing_compared(void)
 {
     begin_rollout(60);
     serve(11 * 60, IDLE, IDLE);
@@ -457,21 +479,24 @@ static void repeated_report_counts_once(void)
     }
     beat("new", "2.0.0", (struct served){.ok = 5, .report = 2});
     beat("new", "1.0.0", (struct served){.ok = 7, .report = 3}); /* it does not offer this version */
+
     CONTROL(ADVANCE);
     EXPECT_EQUAL(last_rollout()->actor_types[0]->steps[0]->target->ok, 15);
     EXPECT_EQUAL(last_rollout()->actor_types[0]->steps[0]->current->ok, 0);
     fixture_close(&fixture);
 }
 
-static void harm_to_both_versions_holds_the_step_and_stalls_it(void)
+static void failures_of_both_versions_hold_the_step_and_stall_it(void)
 {
     const struct served old = {.ok = 6000, .failed = 4000}, new = {.ok = 60, .failed = 40};
     begin_rollout(60);
     serve(14 * 60, old, new);
     EXPECT_EQUAL(status_now().view.plan.waits_for, ROLLOUT_WAITS_FOR_RECOVERY);
     CU_ASSERT_FALSE(status_now().is_stalled);
+
     serve(2 * 60, old, new);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 0) && status_now().is_stalled);
+
     serve(5, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
     fixture_close(&fixture);
@@ -486,6 +511,7 @@ static void suspicion_ends_soon_after_an_outage_of_both_versions(void)
     serve(5, (struct served){.failed = 10000}, FAILING);
     serve(5, BUSY, (struct served){.ok = 50, .failed = 50});
     CU_ASSERT_PTR_NOT_NULL(last_rollout()->actor_types[0]->suspicion);
+
     serve(30, BUSY, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 1));
     fixture_close(&fixture);
@@ -506,21 +532,24 @@ static void last_step_waits_while_its_control_fails_too(void)
     reach_last_step();
     serve(5, IDLE, FAILING);
     EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
+
     serve(5 * 60, FAILING, FAILING);
     CU_ASSERT(is(ROLLOUT_STATE_RUNNING, 3));
     EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
+
     serve(30, GOOD, GOOD);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_COMPLETED, 3));
     fixture_close(&fixture);
 }
 
-static void last_step_stops_if_its_control_is_well_and_a_resume_ends_the_control(void)
+static void last_step_stops_if_its_control_is_healthy_and_a_resume_ends_the_control(void)
 {
     reach_last_step();
     serve(5, IDLE, FAILING);
     serve(20, GOOD, FAILING);
     CU_ASSERT(is(ROLLOUT_STATE_FROZEN, 3));
     EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
+
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, 1000);
     EXPECT_EQUAL(type_state()->placement.basis_points, 10000);
@@ -532,6 +561,7 @@ static void fix_completes_without_a_control_while_the_current_version_fails_more
 {
     const struct served outages[] = {{.failed = 10000}, {.ok = 7000, .failed = 3000}};
     const struct served fixes[] = {SLOW, {.ok = 90, .failed = 10}};
+
     for (int i = 0; i < 4; i++) {
         begin_rollout(60);
         for (int at_s = 0; at_s < 500; at_s += 5) {
@@ -573,6 +603,7 @@ static void control_gets_its_time_although_the_interval_of_reports_is_not_known_
     for (int step = 0; step < 3; step++) {
         CONTROL(ADVANCE);
     }
+
     beat("new", "2.0.0", FAILING);
     for (int report = 0; report < 2; report++) {
         fixture_advance_ms(&fixture, 500);
@@ -580,6 +611,7 @@ static void control_gets_its_time_although_the_interval_of_reports_is_not_known_
     }
     fixture_advance_ms(&fixture, 500);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_RUNNING, 3));
+
     serve(25, IDLE, FAILING);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 3));
     fixture_close(&fixture);
@@ -590,11 +622,13 @@ static void first_calls_of_a_process_are_not_judged_for_speed(void)
     begin_rollout(60);
     serve(40, BUSY, GOOD);
     (void)fixture_register(&fixture, "", "successor", "Order", "2.0.0");
+
     for (int at_s = 5; at_s <= 50; at_s += 5) {
         serve(5, BUSY, GOOD);
         beat("successor", "2.0.0", SLOW);
         CU_ASSERT(at_s > 30 || last_rollout()->actor_types[0]->suspicion == NULL);
     }
+
     serve(5, BUSY, SLOW);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     fixture_close(&fixture);
@@ -618,16 +652,20 @@ static void share_follows_the_silos_between_two_steps(void)
     open_api();
     set_silos("old", "1.0.0", 0, 20);
     start_rollout("2.0.0", "");
+
     set_silos("new", "2.0.0", 0, 2);
     fixture_advance_ms(&fixture, 5 * MINUTE_MS);
     CU_ASSERT(is(ROLLOUT_STATE_RUNNING, 1));
     EXPECT_EQUAL(type_state()->placement.basis_points, 1000);
+
     set_silos("new", "2.0.0", 2, 4);
     EXPECT_EQUAL(type_state()->placement.basis_points, 2000);
+
     set_silos("new", "2.0.0", 4, 2);
     CONTROL(PAUSE);
     set_silos("next", "2.0.0", 2, 5);
     EXPECT_EQUAL(type_state()->placement.basis_points, 2000);
+
     CONTROL(RESUME);
     fixture_advance_ms(&fixture, 200);
     CU_ASSERT(is(ROLLOUT_STATE_RUNNING, 2));
@@ -641,19 +679,23 @@ static void only_a_later_good_version_takes_the_overflow(void)
     set_silos("old", "1.0.0", 0, 8);
     start_rollout("3.0.0", "");
     CONTROL(ROLL_BACK);
+
     set_silos("bad", "3.0.0", 0, 4);
     set_silos("older", "0.9.0", 0, 4);
     set_silos("candidate", "2.1.0-rc.1", 0, 4);
     set_silos("old", "1.0.0", 8, 4);
     EXPECT_EQUAL(type_state()->size, 8);
     CU_ASSERT_PTR_NULL(type_state()->placement.target);
+
     set_silos("new", "2.0.0", 0, 4);
     EXPECT_EQUAL(type_state()->placement.rollout, PLACEMENT_OVERFLOW);
     EXPECT_EQUAL(type_state()->placement.basis_points, 5000);
     EXPECT_SLICE(type_state()->target_version, "2.0.0");
+
     set_silos("old", "1.0.0", 4, 6);
     EXPECT_EQUAL(type_state()->placement.rollout, 0);
     CU_ASSERT_PTR_NULL(type_state()->placement.target);
+
     set_silos("old", "1.0.0", 6, 2);
     start_rollout("2.0.0", ""); /* an overflow is no open rollout */
     CU_ASSERT(placement_has_rollout(&type_state()->placement));
@@ -694,15 +736,17 @@ static void each_approval_ends_one_step_and_waiting_for_it_is_no_stall(void)
     fixture_close(&fixture);
 }
 
-static void step_that_waits_for_an_approval_notes_its_calls(void)
+static void step_that_waits_for_an_approval_records_its_calls(void)
 {
     begin_with_approvals();
     serve(15, BUSY, GOOD);
     EXPECT_EQUAL_FATAL(last_rollout()->actor_types[0]->n_steps, 1);
     EXPECT_COMPARE(last_rollout()->actor_types[0]->steps[0]->target->ok, >=, 200);
+
     serve(3600, BUSY, GOOD);
     fixture_advance_ms(&fixture, MINUTE_MS + 1000);
     EXPECT_EQUAL(last_rollout()->actor_types[0]->steps[0]->target->ok, 3615 / 5 * 100);
+
     const rollout_message *noted = last_rollout();
     fixture_advance_ms(&fixture, 5 * MINUTE_MS); /* without calls, nothing is written */
     CU_ASSERT_PTR_EQUAL(last_rollout(), noted);
@@ -736,6 +780,7 @@ static void freeze_keeps_the_share_and_its_resume_accepts_no_finding(void)
     CONTROL(FREEZE);
     CU_ASSERT_TRUE(is(ROLLOUT_STATE_FROZEN, 0));
     EXPECT_EQUAL(type_state()->placement.basis_points, 1000);
+
     CONTROL(RESUME);
     CU_ASSERT_PTR_NULL(last_rollout()->decision);
     EXPECT_EQUAL(last_rollout()->reason[0], '\0');
@@ -745,11 +790,11 @@ static void freeze_keeps_the_share_and_its_resume_accepts_no_finding(void)
 }
 
 SUITE_MAIN("server/api/rollouts", SUITE_CASE(each_step_begins_when_the_one_before_is_over),
-           SUITE_CASE(version_that_nobody_offers_for_10_minutes_is_no_longer_current),
-           SUITE_CASE(state_of_a_retired_type_goes_after_30_days_unless_it_has_a_rollback),
+           SUITE_CASE(version_that_no_silo_offers_for_10_minutes_is_no_longer_current),
+           SUITE_CASE(state_of_a_retired_type_is_deleted_after_30_days_unless_it_has_a_rollback),
            SUITE_CASE(states_of_retired_types_make_room_and_a_rollback_stays_for_30_days),
            SUITE_CASE(metrics_count_each_state_of_a_rollout_and_those_of_newer_trackers_apart),
-           SUITE_CASE(tracker_looks_once_a_second_at_a_rollout_and_not_at_a_closed_one),
+           SUITE_CASE(tracker_checks_an_open_rollout_once_a_second_and_a_closed_one_never),
            SUITE_CASE(time_of_a_step_runs_only_with_silos_and_not_in_a_pause),
            SUITE_CASE(suspicion_holds_the_step_until_fresh_calls_clear_it),
            SUITE_CASE(suspicion_stands_if_no_call_comes_for_15_s), SUITE_CASE(resume_accepts_one_finding_for_one_step),
@@ -757,22 +802,22 @@ SUITE_MAIN("server/api/rollouts", SUITE_CASE(each_step_begins_when_the_one_befor
            SUITE_CASE(last_step_is_judged_by_the_baseline),
            SUITE_CASE(build_that_serves_gives_the_baseline_if_the_current_one_is_absent),
            SUITE_CASE(rollout_with_nothing_to_compare_takes_its_baseline_later),
-           SUITE_CASE(build_that_has_left_gives_the_baseline_unless_it_failed),
-           SUITE_CASE(baseline_of_a_few_calls_gives_way_to_a_full_one),
-           SUITE_CASE(type_that_nobody_calls_goes_through_and_says_so), SUITE_CASE(repeated_report_counts_once),
-           SUITE_CASE(share_follows_the_silos_between_two_steps),
+           SUITE_CASE(previous_build_gives_the_baseline_unless_it_failed),
+           SUITE_CASE(baseline_of_a_few_calls_is_replaced_by_a_full_one),
+           SUITE_CASE(rollout_of_a_type_without_calls_completes_with_nothing_compared),
+           SUITE_CASE(repeated_report_counts_once), SUITE_CASE(share_follows_the_silos_between_two_steps),
            SUITE_CASE(only_a_later_good_version_takes_the_overflow),
            SUITE_CASE(each_approval_ends_one_step_and_waiting_for_it_is_no_stall),
-           SUITE_CASE(harm_to_both_versions_holds_the_step_and_stalls_it),
+           SUITE_CASE(failures_of_both_versions_hold_the_step_and_stall_it),
            SUITE_CASE(fix_completes_without_a_control_while_the_current_version_fails_more),
            SUITE_CASE(slow_target_stops_when_the_current_version_has_recovered),
            SUITE_CASE(control_that_fails_more_than_the_target_ends_for_good),
            SUITE_CASE(last_step_waits_while_its_control_fails_too),
-           SUITE_CASE(last_step_stops_if_its_control_is_well_and_a_resume_ends_the_control),
+           SUITE_CASE(last_step_stops_if_its_control_is_healthy_and_a_resume_ends_the_control),
            SUITE_CASE(control_gets_its_time_although_the_interval_of_reports_is_not_known_yet),
            SUITE_CASE(suspicion_ends_soon_after_an_outage_of_both_versions),
            SUITE_CASE(first_calls_of_a_process_are_not_judged_for_speed),
-           SUITE_CASE(step_that_waits_for_an_approval_notes_its_calls),
+           SUITE_CASE(step_that_waits_for_an_approval_records_its_calls),
            SUITE_CASE(approved_step_still_needs_its_evidence),
            SUITE_CASE(cold_caches_do_not_stop_a_step_that_has_only_an_approval),
            SUITE_CASE(freeze_keeps_the_share_and_its_resume_accepts_no_finding))

@@ -10,7 +10,7 @@ static bool fits(const char *pattern, const char *text)
     return pattern_matches(qvt_slice_text(pattern), qvt_slice_text(text));
 }
 
-static void a_star_is_any_run_and_the_rest_itself(void)
+static void a_star_matches_any_text_and_other_characters_match_themselves(void)
 {
     CU_ASSERT_TRUE(fits("orders-*", "orders-1"));
     CU_ASSERT_TRUE(fits("orders-*", "orders-"));
@@ -50,6 +50,7 @@ static void a_random_walk_agrees_with_the_definition(void)
     uint64_t seed = suite_seed();
     struct entropy source = entropy_seeded(&seed);
     size_t fitting = 0;
+
     for (int i = 0; i < 20000; i++) {
         char pattern[8];
         char text[12];
@@ -62,11 +63,13 @@ static void a_random_walk_agrees_with_the_definition(void)
         for (size_t j = 0; j < text_len; j++) {
             text[j] = "ab"[(random >> (32 + j)) % 2];
         }
+
         qvt_slice p = qvt_slice_make(pattern, pattern_len);
         qvt_slice t = qvt_slice_make(text, text_len);
         EXPECT_EQUAL(pattern_matches(p, t), fits_simply(p, t));
         fitting += pattern_matches(p, t) ? 1 : 0;
     }
+
     EXPECT_COMPARE(fitting, >, 100);
 }
 
@@ -82,5 +85,5 @@ static void many_stars_take_no_exponential_time(void)
     CU_ASSERT_FALSE(pattern_matches(qvt_slice_make(pattern, 128), qvt_slice_make(text, 128)));
 }
 
-SUITE_MAIN("server/identity/pattern", SUITE_CASE(a_star_is_any_run_and_the_rest_itself),
+SUITE_MAIN("server/identity/pattern", SUITE_CASE(a_star_matches_any_text_and_other_characters_match_themselves),
            SUITE_CASE(a_random_walk_agrees_with_the_definition), SUITE_CASE(many_stars_take_no_exponential_time))

@@ -125,10 +125,10 @@ static void let_go(struct scene *scene, enum held_fate fate)
     turn_for_2_s(scene);
 }
 
-static void a_lost_policy_comes_back(void)
+static void a_lost_policy_is_restored(void)
 {
     static const enum held_fate fates[] = {HELD_PASS, HELD_UNCERTAIN_LOST, HELD_UNCERTAIN_DONE};
-    for (size_t i = 0; i < sizeof fates / sizeof fates[0]; i++) {
+    FOR_EACH_ROW(i, fates) {
         struct scene scene;
         scene_begin(&scene, 0);
         let_go(&scene, fates[i]);
@@ -138,7 +138,7 @@ static void a_lost_policy_comes_back(void)
     }
 }
 
-static void a_lost_policy_comes_back_if_a_fail_over_has_closed_the_new_history(void)
+static void a_lost_policy_is_restored_if_a_fail_over_has_closed_the_new_history(void)
 {
     struct scene scene;
     scene_lose(&scene, 0);
@@ -162,7 +162,7 @@ static void lose_again(struct scene *scene, struct world *third)
     held_store_replace(&scene->held, third->store);
 }
 
-static void a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted(void)
+static void a_replica_that_missed_a_whole_history_restores_a_policy_unless_it_was_deleted(void)
 {
     enum { NOTHING, POLICY, CLUSTER, DELETIONS };
     for (int deleted = NOTHING; deleted < DELETIONS; deleted++) {
@@ -175,8 +175,10 @@ static void a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted(
         } else if (deleted == CLUSTER) {
             delete_cluster(&scene.anew);
         }
+
         lose_again(&scene, &third);
         turn_for_2_s(&scene);
+
         CU_ASSERT_TRUE(
             position_equal(mirror_head(replica_mirror(scene.replica)), mirror_head(replica_mirror(third.replica))));
         EXPECT_EQUAL(mode_of(third.replica),
@@ -228,6 +230,7 @@ static void the_view_follows_policies_of_the_new_history(void)
     const struct mirror *view = replica_view(scene.replica);
     CU_ASSERT_PTR_NOT_EQUAL_FATAL(view, replica_mirror(scene.replica));
     EXPECT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_PATCH);
+
     set_mode(&scene.anew, COMPATIBILITY_MODE_MAJOR);
     EXPECT_EQUAL(mirror_policy(view, order)->rules.mode, COMPATIBILITY_MODE_MAJOR);
     delete_mode(&scene.anew);
@@ -248,7 +251,7 @@ static void a_policy_that_was_set_meanwhile_stays(void)
 }
 
 /* Somebody deletes the cluster by the other replica, and a silo registers again. */
-static void nothing_comes_back_into_a_cluster_that_was_deleted_meanwhile(void)
+static void nothing_is_restored_into_a_cluster_that_was_deleted_meanwhile(void)
 {
     struct scene scene;
     scene_begin(&scene, 0);
@@ -268,12 +271,14 @@ static void an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied
     scene_begin(&scene, 5 * HOUR_US);
     const struct mirror_silo *silo = world_silo(&scene.lost, "s");
     let_go(&scene, HELD_PASS);
+
     given_silo(&given, "s");
     given_instance(&given, 1);
     given_held(&given, silo->incarnation, mirror_head(replica_mirror(scene.lost.replica))->store_id);
     command = command_register(&given);
     replica_submit(scene.replica, &command, world_on_outcome, &scene.lost);
     replica_turn(scene.replica);
+
     EXPECT_EQUAL(scene.lost.status, QVT_OK);
     silo = mirror_silo(replica_mirror(scene.replica), qvt_slice_text("s"));
     CU_ASSERT_PTR_NOT_NULL_FATAL(silo);
@@ -281,16 +286,18 @@ static void an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied
     scene_end(&scene);
 }
 
-static void steps_wait_until_all_trackers_had_time_to_put_back(void)
+static void steps_wait_until_all_trackers_had_time_to_restore_decisions(void)
 {
     struct scene scene;
     const struct command step = {.kind = COMMAND_MOVE_ROLLOUT, .move_rollout = {.number = 1}};
     scene_begin(&scene, 0);
     CU_ASSERT_FALSE(replica_may_step(scene.replica));
+
     replica_submit(scene.replica, &step, world_on_outcome, &scene.lost);
     let_go(&scene, HELD_PASS);
     EXPECT_EQUAL(scene.lost.status, QVT_UNAVAILABLE);
     CU_ASSERT_FALSE(replica_may_step(scene.replica));
+
     turn_for_2_s(&scene);
     CU_ASSERT_TRUE(replica_may_step(scene.replica));
     replica_submit(scene.replica, &step, world_on_outcome, &scene.lost);
@@ -305,6 +312,7 @@ static void steps_wait_during_and_after_a_silence_of_the_store(void)
     scene_begin(&scene, 0);
     let_go(&scene, HELD_PASS);
     turn_for_2_s(&scene);
+
     virtual_clock_advance_ms(&scene.lost.clock, 3000);
     CU_ASSERT_FALSE(replica_may_step(scene.replica));
     turn_for_2_s(&scene);
@@ -331,7 +339,7 @@ static bool drain_waits_for_callers(struct scene *scene)
     return acks_held_until_us(&acks, revision, now_us, INT64_MIN) > now_us;
 }
 
-static void drains_wait_until_all_trackers_had_time_to_tell_of_their_callers(void)
+static void drains_wait_until_all_trackers_had_time_to_publish_their_callers(void)
 {
     struct scene scene;
     scene_lose(&scene, 0);
@@ -343,7 +351,7 @@ static void drains_wait_until_all_trackers_had_time_to_tell_of_their_callers(voi
     scene_end(&scene);
 }
 
-static void a_tracker_tells_of_its_callers_at_once_after_a_load(void)
+static void a_tracker_publishes_its_callers_at_once_after_a_load(void)
 {
     struct scene scene;
     struct drains drains;
@@ -351,8 +359,10 @@ static void a_tracker_tells_of_its_callers_at_once_after_a_load(void)
     const int64_t now_us = scene.lost.clock.monotonic_us;
     drains_init(&drains, &(struct acks_source){.look = see_no_callers}, &(struct drains_gate){.data = NULL},
                 scene.replica, &scene.held.base, "one");
+
     drains_turn(&drains, now_us);
     EXPECT_COMPARE(acks_deadline_us(&drains.acks), >, now_us);
+
     drains_on_change(&drains, NULL);
     EXPECT_COMPARE(acks_deadline_us(&drains.acks), <=, now_us);
     drains_deinit(&drains);
@@ -378,16 +388,16 @@ static void a_repair_may_fail_while_the_replica_closes(void)
     store_close(world.store, NULL, NULL);
 }
 
-SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_comes_back),
-           SUITE_CASE(a_lost_policy_comes_back_if_a_fail_over_has_closed_the_new_history),
-           SUITE_CASE(a_replica_that_missed_a_whole_history_puts_back_what_nobody_deleted),
+SUITE_MAIN("server/replica/restore", SUITE_CASE(a_lost_policy_is_restored),
+           SUITE_CASE(a_lost_policy_is_restored_if_a_fail_over_has_closed_the_new_history),
+           SUITE_CASE(a_replica_that_missed_a_whole_history_restores_a_policy_unless_it_was_deleted),
            SUITE_CASE(a_replica_that_starts_after_a_loss_waits_for_silos),
            SUITE_CASE(the_view_follows_policies_of_the_new_history),
-           SUITE_CASE(steps_wait_until_all_trackers_had_time_to_put_back),
-           SUITE_CASE(drains_wait_until_all_trackers_had_time_to_tell_of_their_callers),
-           SUITE_CASE(a_tracker_tells_of_its_callers_at_once_after_a_load),
+           SUITE_CASE(steps_wait_until_all_trackers_had_time_to_restore_decisions),
+           SUITE_CASE(drains_wait_until_all_trackers_had_time_to_publish_their_callers),
+           SUITE_CASE(a_tracker_publishes_its_callers_at_once_after_a_load),
            SUITE_CASE(steps_wait_during_and_after_a_silence_of_the_store),
            SUITE_CASE(an_incarnation_of_a_wrong_clock_is_known_after_the_store_was_emptied),
            SUITE_CASE(a_policy_that_was_set_meanwhile_stays),
-           SUITE_CASE(nothing_comes_back_into_a_cluster_that_was_deleted_meanwhile),
+           SUITE_CASE(nothing_is_restored_into_a_cluster_that_was_deleted_meanwhile),
            SUITE_CASE(a_repair_may_fail_while_the_replica_closes))

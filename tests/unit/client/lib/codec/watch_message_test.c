@@ -77,10 +77,12 @@ static void record_of_a_policy_shows_every_field_and_its_defaults(void)
     struct buf wire = BUF_INIT;
     answer_watch_policy(&wire, "Order");
     EXPECT_EQUAL_FATAL(decode(&wire), QVT_OK);
+
     EXPECT_EQUAL(message.record.kind, QVT_RECORD_POLICY);
     CU_ASSERT_PTR_NULL(message.record.silo);
     const qvt_policy *policy = message.record.policy;
     CU_ASSERT_PTR_NOT_NULL_FATAL(policy);
+
     EXPECT_TEXT(policy->actor_type, "Order");
     EXPECT_TEXT(policy->range, "^2.1");
     EXPECT_TEXT(policy->ramp_target_version, "2.2.0");
@@ -146,6 +148,7 @@ static void change_shows_its_step_its_puts_and_its_deletes(void)
     struct buf wire = BUF_INIT;
     answer_watch_change(&wire, STORE, 9, "a", "b");
     EXPECT_EQUAL_FATAL(decode(&wire), QVT_OK);
+
     const qvt_change *change = &message.change;
     EXPECT_EQUAL(message.event, WATCH_CHANGE);
     CU_ASSERT(message.has_position);
@@ -160,6 +163,7 @@ static void change_shows_its_step_its_puts_and_its_deletes(void)
     EXPECT_TEXT(change->who, "ops");
     EXPECT_TEXT(change->why, "test");
     EXPECT_TEXT(change->request_id, "r-1");
+
     EXPECT_EQUAL_FATAL(change->put_count, 1);
     expect_silo(change->puts[0].silo, "a");
     EXPECT_EQUAL_FATAL(change->delete_count, 1);
@@ -168,7 +172,7 @@ static void change_shows_its_step_its_puts_and_its_deletes(void)
     release(&wire);
 }
 
-static void events_without_content_are_told_by_their_tag(void)
+static void events_without_content_are_recognized_by_their_tag(void)
 {
     struct buf end = BUF_INIT, progress = BUF_INIT, nothing = BUF_INIT;
     answer_watch_end(&end, STORE, 5);
@@ -250,7 +254,7 @@ SUITE_MAIN("client/watch_message", SUITE_CASE(record_of_a_silo_shows_every_field
            SUITE_CASE(state_of_an_actor_type_comes_beside_its_record),
            SUITE_CASE(record_of_a_later_tracker_is_unknown_and_has_no_value),
            SUITE_CASE(change_shows_its_step_its_puts_and_its_deletes),
-           SUITE_CASE(events_without_content_are_told_by_their_tag),
+           SUITE_CASE(events_without_content_are_recognized_by_their_tag),
            SUITE_CASE(no_prefix_of_a_message_is_taken_for_more_than_it_is),
            SUITE_CASE(every_failing_allocation_is_a_status_and_leaks_nothing),
            SUITE_CASE(message_that_costs_too_much_is_refused), SUITE_CASE(put_that_is_a_number_is_refused))
