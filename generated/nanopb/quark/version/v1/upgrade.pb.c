@@ -75,3 +75,4 @@ PB_BIND(quark_version_v1_Drain, quark_version_v1_Drain, AUTO)
 
 
 
+

@@ -24,6 +24,14 @@ typedef enum _quark_version_v1_Standing {
     quark_version_v1_Standing_STANDING_REJECTED = 3
 } quark_version_v1_Standing;
 
+typedef enum _quark_version_v1_RolloutStage {
+    quark_version_v1_RolloutStage_ROLLOUT_STAGE_UNSPECIFIED = 0,
+    /* The step gives the target less than all slots. */
+    quark_version_v1_RolloutStage_ROLLOUT_STAGE_CANARY = 1,
+    /* The step gives the target all slots. A control may take some of them back for a while. */
+    quark_version_v1_RolloutStage_ROLLOUT_STAGE_LAST_STEP = 2
+} quark_version_v1_RolloutStage;
+
 typedef enum _quark_version_v1_RolloutState {
     quark_version_v1_RolloutState_ROLLOUT_STATE_UNSPECIFIED = 0,
     quark_version_v1_RolloutState_ROLLOUT_STATE_RUNNING = 1,
@@ -159,6 +167,8 @@ typedef struct _quark_version_v1_Service {
     pb_callback_t replaced_at;
     bool has_skip;
     quark_version_v1_Skip skip;
+    /* How far the open rollout is. Unspecified: none is open, or an older tracker has written this record. */
+    quark_version_v1_RolloutStage stage;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -637,6 +647,10 @@ extern "C" {
 #define _quark_version_v1_Standing_MAX quark_version_v1_Standing_STANDING_REJECTED
 #define _quark_version_v1_Standing_ARRAYSIZE ((quark_version_v1_Standing)(quark_version_v1_Standing_STANDING_REJECTED+1))
 
+#define _quark_version_v1_RolloutStage_MIN quark_version_v1_RolloutStage_ROLLOUT_STAGE_UNSPECIFIED
+#define _quark_version_v1_RolloutStage_MAX quark_version_v1_RolloutStage_ROLLOUT_STAGE_LAST_STEP
+#define _quark_version_v1_RolloutStage_ARRAYSIZE ((quark_version_v1_RolloutStage)(quark_version_v1_RolloutStage_ROLLOUT_STAGE_LAST_STEP+1))
+
 #define _quark_version_v1_RolloutState_MIN quark_version_v1_RolloutState_ROLLOUT_STATE_UNSPECIFIED
 #define _quark_version_v1_RolloutState_MAX quark_version_v1_RolloutState_ROLLOUT_STATE_REPLACED
 #define _quark_version_v1_RolloutState_ARRAYSIZE ((quark_version_v1_RolloutState)(quark_version_v1_RolloutState_ROLLOUT_STATE_REPLACED+1))
@@ -668,6 +682,7 @@ extern "C" {
 #define quark_version_v1_Build_standing_ENUMTYPE quark_version_v1_Standing
 
 
+#define quark_version_v1_Service_stage_ENUMTYPE quark_version_v1_RolloutStage
 
 
 
@@ -697,7 +712,7 @@ extern "C" {
 /* Initializer values for message structs */
 #define quark_version_v1_Build_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_default, 0, false, quark_version_v1_Crashes_init_default, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_default       {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_default, 0, {{NULL}, NULL}}
+#define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_default, _quark_version_v1_RolloutStage_MIN, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_default {0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}, 0, 0, 0}
@@ -717,7 +732,7 @@ extern "C" {
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, false, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, 0, {{NULL}, NULL}}
+#define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, _quark_version_v1_RolloutStage_MIN, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}, 0, 0, 0}
@@ -752,6 +767,7 @@ extern "C" {
 #define quark_version_v1_Service_settling_tag    9
 #define quark_version_v1_Service_replaced_at_tag 10
 #define quark_version_v1_Service_skip_tag        11
+#define quark_version_v1_Service_stage_tag       12
 #define quark_version_v1_Service_mod_revision_tag 19
 #define quark_version_v1_Service_etag_tag        20
 #define quark_version_v1_ActorTypeState_actor_type_tag 1
@@ -980,6 +996,7 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  created_at,        8) \
 X(a, STATIC,   SINGULAR, BOOL,     settling,          9) \
 X(a, CALLBACK, REPEATED, MESSAGE,  replaced_at,      10) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  skip,             11) \
+X(a, STATIC,   SINGULAR, UENUM,    stage,            12) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Service_CALLBACK pb_default_field_callback

@@ -513,6 +513,10 @@ typedef struct _quark_version_v1_Vote {
     bool warming;
     /* Only in `earlier_endpoints`: the user has lost a pin, and this build has set no cookie for the user since. */
     bool may_lack_login;
+    /* Only from silos: the time of an actor's first answer for this method, rounded up. 0: not known. An actor may have to fill a cache
+ for that answer, so the tracker compares this time only with others of its kind. The answer is in no latency bucket, and not in
+ `time_ms`. */
+    uint32_t first_time_ms;
 } quark_version_v1_Vote;
 
 /* The calls of one endpoint since the last report. */
@@ -575,6 +579,8 @@ typedef struct _quark_version_v1_HeartbeatResponse {
     quark_version_v1_BuildClaim claim;
     /* The silo's service has an open rollout. Otherwise the silo may leave `CallCount.methods` out. */
     bool wants_votes;
+    /* This tracker reads `Vote.first_time_ms`. Older trackers ignore that field. */
+    bool reads_first_times;
 } quark_version_v1_HeartbeatResponse;
 
 typedef struct _quark_version_v1_RegisterSiloVersionsRequest {
@@ -2578,9 +2584,9 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_EndpointCalls_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_default}
-#define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0}
+#define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_default}
-#define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default, false, quark_version_v1_BuildClaim_init_default, 0}
+#define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default, false, quark_version_v1_BuildClaim_init_default, 0, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_default {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_default}
 #define quark_version_v1_RegisterSiloVersionsResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
@@ -2720,9 +2726,9 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_EndpointCalls_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_zero}
-#define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0}
+#define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_zero}
-#define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0}
+#define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_RegisterSiloVersionsRequest_ActorTypeVersionsEntry_init_zero {{{NULL}, NULL}, false, quark_version_v1_AssemblyVersionInfo_init_zero}
 #define quark_version_v1_RegisterSiloVersionsResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
@@ -2932,6 +2938,7 @@ extern "C" {
 #define quark_version_v1_Vote_time_ms_tag        4
 #define quark_version_v1_Vote_warming_tag        5
 #define quark_version_v1_Vote_may_lack_login_tag 6
+#define quark_version_v1_Vote_first_time_ms_tag  7
 #define quark_version_v1_EndpointCalls_endpoint_tag 1
 #define quark_version_v1_EndpointCalls_votes_tag 2
 #define quark_version_v1_EndpointCalls_calls_tag 3
@@ -2957,6 +2964,7 @@ extern "C" {
 #define quark_version_v1_HeartbeatResponse_drain_left_tag 7
 #define quark_version_v1_HeartbeatResponse_claim_tag 8
 #define quark_version_v1_HeartbeatResponse_wants_votes_tag 9
+#define quark_version_v1_HeartbeatResponse_reads_first_times_tag 10
 #define quark_version_v1_RegisterSiloVersionsRequest_cluster_tag 1
 #define quark_version_v1_RegisterSiloVersionsRequest_silo_id_tag 2
 #define quark_version_v1_RegisterSiloVersionsRequest_actor_type_versions_tag 3
@@ -3866,7 +3874,8 @@ X(a, STATIC,   SINGULAR, UENUM,    kind,              2) \
 X(a, STATIC,   SINGULAR, UINT32,   status,            3) \
 X(a, STATIC,   SINGULAR, UINT32,   time_ms,           4) \
 X(a, STATIC,   SINGULAR, BOOL,     warming,           5) \
-X(a, STATIC,   SINGULAR, BOOL,     may_lack_login,    6)
+X(a, STATIC,   SINGULAR, BOOL,     may_lack_login,    6) \
+X(a, STATIC,   SINGULAR, UINT32,   first_time_ms,     7)
 #define quark_version_v1_Vote_CALLBACK NULL
 #define quark_version_v1_Vote_DEFAULT NULL
 
@@ -3896,7 +3905,8 @@ X(a, STATIC,   SINGULAR, UINT32,   lease_remaining_ms,   5) \
 X(a, STATIC,   SINGULAR, UENUM,    drain_phase,       6) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  drain_left,        7) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  claim,             8) \
-X(a, STATIC,   SINGULAR, BOOL,     wants_votes,       9)
+X(a, STATIC,   SINGULAR, BOOL,     wants_votes,       9) \
+X(a, STATIC,   SINGULAR, BOOL,     reads_first_times,  10)
 #define quark_version_v1_HeartbeatResponse_CALLBACK NULL
 #define quark_version_v1_HeartbeatResponse_DEFAULT NULL
 #define quark_version_v1_HeartbeatResponse_position_MSGTYPE quark_version_v1_Position
@@ -5830,11 +5840,11 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_StatusCount_size        8
 #define quark_version_v1_TesterCalls_size        33
 #define quark_version_v1_TrafficPoint_size       36
-#define quark_version_v1_Vote_size               24
+#define quark_version_v1_Vote_size               30
 #define quark_version_v1_WatchEnd_size           0
 #define quark_version_v1_WatchProgress_size      24
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_BuildClaim_size)
-#define quark_version_v1_HeartbeatResponse_size  (105 + quark_version_v1_Position_size + quark_version_v1_BuildClaim_size)
+#define quark_version_v1_HeartbeatResponse_size  (107 + quark_version_v1_Position_size + quark_version_v1_BuildClaim_size)
 #endif
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_AssemblyVersionInfo_size)
 #define quark_version_v1_GetActorTypeVersionResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_AssemblyVersionInfo_size)

@@ -1204,7 +1204,7 @@ const ProtobufCMessageDescriptor quark__version__v1__skip__descriptor =
   (ProtobufCMessageInit) quark__version__v1__skip__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__service__field_descriptors[13] =
+static const ProtobufCFieldDescriptor quark__version__v1__service__field_descriptors[14] =
 {
   {
     "name",
@@ -1339,6 +1339,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__service__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "stage",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Service, stage),
+    &quark__version__v1__rollout_stage__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -1366,8 +1378,8 @@ static const ProtobufCFieldDescriptor quark__version__v1__service__field_descrip
 static const unsigned quark__version__v1__service__field_indices_by_name[] = {
   1,   /* field[1] = builds */
   7,   /* field[7] = created_at */
-  12,   /* field[12] = etag */
-  11,   /* field[11] = mod_revision */
+  13,   /* field[13] = etag */
+  12,   /* field[12] = mod_revision */
   0,   /* field[0] = name */
   9,   /* field[9] = replaced_at */
   2,   /* field[2] = rollout */
@@ -1375,14 +1387,15 @@ static const unsigned quark__version__v1__service__field_indices_by_name[] = {
   5,   /* field[5] = size */
   10,   /* field[10] = skip */
   4,   /* field[4] = slot_order */
+  11,   /* field[11] = stage */
   3,   /* field[3] = target */
   6,   /* field[6] = team */
 };
 static const ProtobufCIntRange quark__version__v1__service__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 11 },
-  { 0, 13 }
+  { 19, 12 },
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__service__descriptor =
 {
@@ -1392,7 +1405,7 @@ const ProtobufCMessageDescriptor quark__version__v1__service__descriptor =
   "Quark__Version__V1__Service",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Service),
-  13,
+  14,
   quark__version__v1__service__field_descriptors,
   quark__version__v1__service__field_indices_by_name,
   2,  quark__version__v1__service__number_ranges,
@@ -4046,6 +4059,36 @@ const ProtobufCEnumDescriptor quark__version__v1__standing__descriptor =
   quark__version__v1__standing__enum_values_by_name,
   1,
   quark__version__v1__standing__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__rollout_stage__enum_values_by_number[3] =
+{
+  { "ROLLOUT_STAGE_UNSPECIFIED", "QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_UNSPECIFIED", 0 },
+  { "ROLLOUT_STAGE_CANARY", "QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_CANARY", 1 },
+  { "ROLLOUT_STAGE_LAST_STEP", "QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_LAST_STEP", 2 },
+};
+static const ProtobufCIntRange quark__version__v1__rollout_stage__value_ranges[] = {
+{0, 0},{0, 3}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__rollout_stage__enum_values_by_name[3] =
+{
+  { "ROLLOUT_STAGE_CANARY", 1 },
+  { "ROLLOUT_STAGE_LAST_STEP", 2 },
+  { "ROLLOUT_STAGE_UNSPECIFIED", 0 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__rollout_stage__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.RolloutStage",
+  "RolloutStage",
+  "Quark__Version__V1__RolloutStage",
+  "quark.version.v1",
+  3,
+  quark__version__v1__rollout_stage__enum_values_by_number,
+  3,
+  quark__version__v1__rollout_stage__enum_values_by_name,
+  1,
+  quark__version__v1__rollout_stage__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
 static const ProtobufCEnumValue quark__version__v1__rollout_state__enum_values_by_number[7] =

@@ -61,6 +61,18 @@ typedef enum _Quark__Version__V1__Standing {
   QUARK__VERSION__V1__STANDING__STANDING_REJECTED = 3
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__STANDING)
 } Quark__Version__V1__Standing;
+typedef enum _Quark__Version__V1__RolloutStage {
+  QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_UNSPECIFIED = 0,
+  /*
+   * The step gives the target less than all slots.
+   */
+  QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_CANARY = 1,
+  /*
+   * The step gives the target all slots. A control may take some of them back for a while.
+   */
+  QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_LAST_STEP = 2
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__ROLLOUT_STAGE)
+} Quark__Version__V1__RolloutStage;
 typedef enum _Quark__Version__V1__RolloutState {
   QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_UNSPECIFIED = 0,
   QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_RUNNING = 1,
@@ -378,6 +390,10 @@ struct  Quark__Version__V1__Service
   Google__Protobuf__Timestamp **replaced_at;
   Quark__Version__V1__Skip *skip;
   /*
+   * How far the open rollout is. Unspecified: none is open, or an older tracker has written this record.
+   */
+  Quark__Version__V1__RolloutStage stage;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -388,7 +404,7 @@ struct  Quark__Version__V1__Service
 };
 #define QUARK__VERSION__V1__SERVICE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__service__descriptor) \
-    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0,NULL, NULL, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0,NULL, NULL, QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_UNSPECIFIED, 0, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -1650,6 +1666,7 @@ typedef void (*Quark__Version__V1__Drain_Closure)
 /* --- descriptors --- */
 
 extern const ProtobufCEnumDescriptor    quark__version__v1__standing__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_stage__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_state__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__bad_version_action__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__verdict__descriptor;

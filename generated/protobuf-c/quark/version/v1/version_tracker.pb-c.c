@@ -7715,7 +7715,7 @@ const ProtobufCMessageDescriptor quark__version__v1__endpoint_calls__descriptor 
   (ProtobufCMessageInit) quark__version__v1__endpoint_calls__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptors[7] =
 {
   {
     "slot",
@@ -7789,8 +7789,21 @@ static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "first_time_ms",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Vote, first_time_ms),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__vote__field_indices_by_name[] = {
+  6,   /* field[6] = first_time_ms */
   1,   /* field[1] = kind */
   5,   /* field[5] = may_lack_login */
   0,   /* field[0] = slot */
@@ -7801,7 +7814,7 @@ static const unsigned quark__version__v1__vote__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__vote__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor =
 {
@@ -7811,7 +7824,7 @@ const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor =
   "Quark__Version__V1__Vote",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Vote),
-  6,
+  7,
   quark__version__v1__vote__field_descriptors,
   quark__version__v1__vote__field_indices_by_name,
   1,  quark__version__v1__vote__number_ranges,
@@ -7960,7 +7973,7 @@ const ProtobufCMessageDescriptor quark__version__v1__heartbeat_request__descript
   (ProtobufCMessageInit) quark__version__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_response__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_response__field_descriptors[10] =
 {
   {
     "position",
@@ -8070,6 +8083,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__heartbeat_response__fi
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "reads_first_times",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__HeartbeatResponse, reads_first_times),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__heartbeat_response__field_indices_by_name[] = {
   2,   /* field[2] = age */
@@ -8080,12 +8105,13 @@ static const unsigned quark__version__v1__heartbeat_response__field_indices_by_n
   3,   /* field[3] = incarnation */
   4,   /* field[4] = lease_remaining_ms */
   0,   /* field[0] = position */
+  9,   /* field[9] = reads_first_times */
   8,   /* field[8] = wants_votes */
 };
 static const ProtobufCIntRange quark__version__v1__heartbeat_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__heartbeat_response__descriptor =
 {
@@ -8095,7 +8121,7 @@ const ProtobufCMessageDescriptor quark__version__v1__heartbeat_response__descrip
   "Quark__Version__V1__HeartbeatResponse",
   "quark.version.v1",
   sizeof(Quark__Version__V1__HeartbeatResponse),
-  9,
+  10,
   quark__version__v1__heartbeat_response__field_descriptors,
   quark__version__v1__heartbeat_response__field_indices_by_name,
   1,  quark__version__v1__heartbeat_response__number_ranges,

@@ -1069,10 +1069,16 @@ struct  Quark__Version__V1__Vote
    * Only in `earlier_endpoints`: the user has lost a pin, and this build has set no cookie for the user since.
    */
   protobuf_c_boolean may_lack_login;
+  /*
+   * Only from silos: the time of an actor's first answer for this method, rounded up. 0: not known. An actor may have to fill a cache
+   * for that answer, so the tracker compares this time only with others of its kind. The answer is in no latency bucket, and not in
+   * `time_ms`.
+   */
+  uint32_t first_time_ms;
 };
 #define QUARK__VERSION__V1__VOTE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__vote__descriptor) \
-    , 0, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0, 0 }
+    , 0, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0, 0, 0 }
 
 
 struct  Quark__Version__V1__HeartbeatRequest
@@ -1138,10 +1144,14 @@ struct  Quark__Version__V1__HeartbeatResponse
    * The silo's service has an open rollout. Otherwise the silo may leave `CallCount.methods` out.
    */
   protobuf_c_boolean wants_votes;
+  /*
+   * This tracker reads `Vote.first_time_ms`. Older trackers ignore that field.
+   */
+  protobuf_c_boolean reads_first_times;
 };
 #define QUARK__VERSION__V1__HEARTBEAT_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__heartbeat_response__descriptor) \
-    , NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, 0 }
+    , NULL, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, 0, 0 }
 
 
 struct  Quark__Version__V1__RegisterSiloVersionsRequest__ActorTypeVersionsEntry

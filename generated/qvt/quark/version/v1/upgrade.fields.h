@@ -15,6 +15,13 @@ enum proto_standing {
 };
 #define STANDING_ARRAY_SIZE 4u
 
+enum proto_rollout_stage {
+    ROLLOUT_STAGE_UNSPECIFIED = 0,
+    ROLLOUT_STAGE_CANARY = 1,
+    ROLLOUT_STAGE_LAST_STEP = 2,
+};
+#define ROLLOUT_STAGE_ARRAY_SIZE 3u
+
 enum proto_rollout_state {
     ROLLOUT_STATE_UNSPECIFIED = 0,
     ROLLOUT_STATE_RUNNING = 1,
@@ -126,6 +133,7 @@ enum {
     SERVICE_FIELD_SETTLING = 9,
     SERVICE_FIELD_REPLACED_AT = 10,
     SERVICE_FIELD_SKIP = 11,
+    SERVICE_FIELD_STAGE = 12,
     SERVICE_FIELD_MOD_REVISION = 19,
     SERVICE_FIELD_ETAG = 20,
 };

@@ -346,6 +346,7 @@ enum {
     VOTE_FIELD_TIME_MS = 4,
     VOTE_FIELD_WARMING = 5,
     VOTE_FIELD_MAY_LACK_LOGIN = 6,
+    VOTE_FIELD_FIRST_TIME_MS = 7,
 };
 
 /* quark.version.v1.HeartbeatRequest */
@@ -372,6 +373,7 @@ enum {
     HEARTBEAT_RESPONSE_FIELD_DRAIN_LEFT = 7,
     HEARTBEAT_RESPONSE_FIELD_CLAIM = 8,
     HEARTBEAT_RESPONSE_FIELD_WANTS_VOTES = 9,
+    HEARTBEAT_RESPONSE_FIELD_READS_FIRST_TIMES = 10,
 };
 
 /* quark.version.v1.RegisterSiloVersionsRequest */
