@@ -26,24 +26,31 @@ public abstract class SiloTest : TrackerTest
         await base.DisposeAsync();
     }
 
-    protected async Task<TestSilo> Start(string name, string version = "1.0.0", Action<QuarkVersionOptions>? configure = null, int interfaceVersion = 1)
+    protected Task<TestSilo> Start(string name, string version = "1.0.0", Action<QuarkVersionOptions>? configure = null, int interfaceVersion = 1) =>
+        StartHost(name, orleans =>
+        {
+            orleans.UseQuarkVersions(Tracker.Address, options =>
+            {
+                (options.Version, options.StopGrace, options.CallTimeout) = (version, TimeSpan.FromMilliseconds(1), TimeSpan.FromMinutes(1));
+                configure?.Invoke(options);
+            });
+            orleans.Services.AddSingleton<IGrainInterfacePropertiesProvider>(new ProbeVersion(interfaceVersion));
+            Configure(orleans, version);
+        });
+
+    /// <summary>Starts a silo, and waits until all silos know each other. <paramref name="setUp"/> must add the package.</summary>
+    protected async Task<TestSilo> StartHost(string name, Action<ISiloBuilder> setUp)
     {
         int port = Places.FreePort();
         primary ??= new IPEndPoint(IPAddress.Loopback, port);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.UseOrleans(orleans => orleans
+        builder.UseOrleans(orleans => setUp(orleans
             .UseLocalhostClustering(port, gatewayPort: 0, primary)
             .Configure<SiloOptions>(options => options.SiloName = name)
             .AddMemoryGrainStorageAsDefault()
-            .UseQuarkVersions(Tracker.Address, options =>
-            {
-                (options.Version, options.StopGrace, options.CallTimeout) = (version, TimeSpan.FromMilliseconds(1), TimeSpan.FromMinutes(1));
-                configure?.Invoke(options);
-            })
-            .AddPlacementDirector<OwnPlacement, OwnDirector>());
-        builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton<Script>()
-            .AddSingleton<IGrainInterfacePropertiesProvider>(new ProbeVersion(interfaceVersion));
-        builder.UseOrleans(orleans => Configure(orleans, version));
+            .AddPlacementDirector<OwnPlacement, OwnDirector>()));
+        builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton<Script>();
+
         var silo = new TestSilo(builder.Build());
         await silo.Host.StartAsync();
         silos.Add(silo);

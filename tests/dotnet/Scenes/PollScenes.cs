@@ -1,0 +1,36 @@
+namespace Tests.Scenes;
+
+/// <summary>A move loses the observers of a poll. So active polls wait for the last step, and are judged there.</summary>
+public sealed class PollScenes(ITestOutputHelper output) : Scene(output)
+{
+    // Polls get no call on the new build in the first step, so it needs no time for reports.
+    private const string Steps = "25%:3s,100%:10s";
+
+    [Fact]
+    public async Task UnchangedPollsComplete()
+    {
+        await StartOld();
+        await AddVoters(40);
+        await Release(Build.Unchanged, Steps);
+        await Completes();
+    }
+
+    [Fact]
+    public async Task BrokenPollsAreRolledBackInTheLastStep()
+    {
+        await StartOld();
+        await AddVoters(40);
+        await Release(Build.With(Fault.GrainsThrow), Steps);
+        await IsRolledBack(inStep: 2);
+    }
+
+    [Fact, Trait("Length", "soak")]
+    public async Task AFewBrokenPollsAreRolledBackBesideGrainsThatWork()
+    {
+        await StartOld();
+        await AddVoters(6);
+        await AddUsers<ICart>(200, cart => cart.Open());
+        await Release(Build.With(Fault.GrainsThrow));
+        await IsRolledBack(inStep: 2);
+    }
+}

@@ -1,0 +1,181 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Quark.Version.V1;
+
+namespace Tests.Scenes;
+
+/// <summary>
+/// A scene starts the old build of an application, adds users, releases a new build, and checks the verdict. Nobody helps the rollout.
+/// All calls enter the cluster at silos of the old build.
+/// </summary>
+public abstract class Scene(ITestOutputHelper output) : SiloTest
+{
+    protected const string Service = "shop";
+
+    /// <summary>Each step has three reports of each silo.</summary>
+    protected const string ShortSteps = "25%:10s,100%:10s";
+
+    protected const int Endless = int.MaxValue;
+
+    // The guard compares nothing with fewer calls.
+    private const int EnoughCalls = 200;
+
+    private readonly List<IGrainFactory> entrances = [];
+    private readonly PollPage page = new();
+    private readonly LogLines log = new();
+    private bool hasReleased;
+
+    protected Load Load { get; } = new();
+
+    protected Database Database { get; } = new();
+
+    protected IGrainFactory Grains => entrances[Random.Shared.Next(entrances.Count)];
+
+    protected IClerk Clerk => Grains.GetGrain<IClerk>(0);
+
+    public override async Task DisposeAsync()
+    {
+        Load.Dispose();
+        try
+        {
+            output.WriteLine($"{Load}\n{string.Join('\n', log.TakeLast(20))}");
+            output.WriteLine(hasReleased ? await Status() : "nothing was released");
+        }
+        finally
+        {
+            await base.DisposeAsync();
+        }
+    }
+
+    // ---- builds
+
+    protected async Task StartOld(Build? build = null) => entrances.AddRange((await StartSilos(build ?? Build.Old)).Select(silo => silo.Get<IGrainFactory>()));
+
+    /// <summary>Starts the new build, once the tracker knows the usual calls of the old one.</summary>
+    protected async Task Release(Build build, string steps = ShortSteps)
+    {
+        await Qvtctl($"policy set --steps {steps}");
+        await Wait.Until(() => Load.Answers >= EnoughCalls);
+        await EachOldSiloReports();
+        Assert.Equal(0, Load.Failures);
+
+        await StartSilos(build);
+        await Wait.Until(async () => (await Client.CallAsync((tracker, call) => tracker.ListRolloutsAsync(new(), call))).Rollouts.Count > 0);
+        hasReleased = true;
+    }
+
+    // ---- grains and users
+
+    protected T Grain<T>(int user) where T : IUsable => Grains.GetGrain<T>($"user-{user}");
+
+    protected T NewGrain<T>() where T : IUsable => Grains.GetGrain<T>($"{Guid.NewGuid()}");
+
+    /// <summary>Gives each user a grain, which stays active. By default, the user calls <see cref="IUsable.Use"/>.</summary>
+    protected async Task AddUsers<T>(int users, Func<T, Task<string>>? call = null, double perSecond = 50) where T : IUsable
+    {
+        await Task.WhenAll(Enumerable.Range(0, users).Select(user => Grain<T>(user).Open()));
+        Load.Add(users, perSecond, user => call is null ? Grain<T>(user).Use() : call(Grain<T>(user)));
+    }
+
+    /// <summary>The same for polls. Each gets an observer.</summary>
+    protected async Task AddVoters(int polls, Func<IPoll, Task<string>>? call = null)
+    {
+        IPollPage observer = entrances[0].CreateObjectReference<IPollPage>(page);
+        await Task.WhenAll(Enumerable.Range(0, polls).Select(user => Grain<IPoll>(user).Subscribe(observer)));
+        await AddUsers(polls, call);
+    }
+
+    /// <summary>Each <see cref="Player"/> makes a move about once a second.</summary>
+    protected void AddPlayers<T>(int players, int moves, int tries = 1, Func<IUsable, Task<string>>? move = null) where T : IUsable
+    {
+        Player[] all = [.. Enumerable.Range(0, players).Select(_ => new Player(() => NewGrain<T>(), move ?? (game => game.Use()), moves, tries))];
+        Load.Add(players, perSecond: players, user => all[user].Play());
+    }
+
+    // ---- verdicts
+
+    protected Task<string> Status() => Qvtctl($"rollout status {Service}");
+
+    protected async Task LastStepBegins() =>
+        Assert.Equal(RolloutState.Running, (await RolloutWhen(rollout => rollout.Step == rollout.Steps.Count - 1 || HasEnded(rollout))).State);
+
+    /// <summary>Waits until the rollout has completed or stopped.</summary>
+    protected Task<Rollout> End() => RolloutWhen(HasEnded);
+
+    /// <summary>Expects that the rollout completes, and that the new build has served users.</summary>
+    protected async Task Completes(int mostFailures = 0)
+    {
+        Assert.Equal(RolloutState.Completed, (await End()).State);
+        await Load.Finish();
+        Assert.InRange(Load.Failures, 0, mostFailures);
+        Assert.NotEqual(0, Load.AnswersOfNewBuild);
+    }
+
+    /// <summary>Expects a rollback. Steps count from 1.</summary>
+    protected async Task IsRolledBack(int inStep, Verdict verdict = Verdict.FailsMore)
+    {
+        Rollout rollout = await End();
+        Assert.Equal((RolloutState.RolledBack, verdict, inStep), (rollout.State, rollout.Decision?.Verdict, (int)rollout.Step + 1));
+    }
+
+    private static bool HasEnded(Rollout rollout) => rollout.State != RolloutState.Running;
+
+    private async Task<Rollout> RolloutWhen(Func<Rollout, bool> condition)
+    {
+        Rollout rollout = new();
+        await Wait.Until(async () =>
+        {
+            // The answer is large, and several scenes share the machine.
+            await Task.Delay(250);
+            return condition(rollout = (await RolloutOf(Service)).Rollout);
+        }, "the rollout");
+        return rollout;
+    }
+
+    private Task EachOldSiloReports() => Task.WhenAll(Enumerable.Range(1, entrances.Count).Select(number =>
+        Wait.Until(async () => await RecordOf($"old-{number}") is { Activity.Actors: > 0 })));
+
+    private async Task<List<TestSilo>> StartSilos(Build build)
+    {
+        List<TestSilo> silos = [];
+        for (int number = 1; number <= build.Silos; number++)
+        {
+            silos.Add(await StartHost($"{build.Name}-{number}", silo => SetUp(silo, build)));
+        }
+        return silos;
+    }
+
+    private void SetUp(ISiloBuilder silo, Build build)
+    {
+        silo.Services.AddSingleton(build).AddSingleton(Database).AddSingleton<ILoggerProvider>(log);
+        silo.UseTransactions();
+#pragma warning disable ORLEANSEXP003 // The default directory may activate a grain twice when a silo joins, and that would lose a game.
+        silo.AddDistributedGrainDirectory();
+#pragma warning restore ORLEANSEXP003
+        silo.AddIncomingGrainCallFilter(call =>
+        {
+            if (call.Grain is SceneGrain)
+            {
+                build.ThrowIf(Fault.FilterThrows);
+            }
+            return call.Invoke();
+        });
+
+        // An earlier package has another class for its options, but it reads the same configuration.
+        var options = silo.Configuration.GetSection("QuarkVersions");
+        options["Endpoints"] = Tracker.Address;
+        options["Service"] = Service;
+        options["Build"] = build.Name;
+        options["RolloutMoves"] = $"{build.Moves}";
+        options["FastEnough"] = $"{Build.FastEnough}";
+        options["LeaseTime"] = "00:00:09";
+        options["CallTimeout"] = "00:01:00";
+        options["StopGrace"] = "00:00:00.001";
+        build.AddPackage(silo);
+    }
+
+    private sealed class PollPage : IPollPage
+    {
+        public Task Refresh() => Task.CompletedTask;
+    }
+}

@@ -1,0 +1,57 @@
+namespace Tests.Scenes;
+
+/// <summary>A call starts the timer of an auction, and a move loses it. So active auctions wait for the last step.</summary>
+[Trait("Length", "soak")]
+public sealed class TimerScenes(ITestOutputHelper output) : Scene(output)
+{
+    [Fact]
+    public async Task UnchangedShortAuctionsCompleteAndHardlyATimerIsLost()
+    {
+        await StartOld();
+        AddPlayers<IAuction>(40, moves: 4);
+        await Release(Build.Unchanged, "25%:15s,100%:10s");
+        await Completes(mostFailures: 3);
+    }
+
+    [Fact]
+    public async Task UnchangedLongAuctionsCompleteIfEachCallStartsAMissingTimer()
+    {
+        await StartOld();
+        await AddUsers<IAuction>(100, auction => auction.Open());
+        await Release(Build.Unchanged);
+        await Completes();
+    }
+
+    [Fact]
+    public async Task CallsThatFailBecauseTheLastStepLostTheirTimerAreNoFinding()
+    {
+        await StartOld();
+        AddPlayers<IAuction>(60, moves: Endless);
+        await Release(Build.Unchanged);
+        await Completes(mostFailures: 60);
+    }
+
+    [Fact]
+    public async Task BrokenLongAuctionsAreRolledBackInTheLastStep()
+    {
+        await StartOld();
+        await AddUsers<IAuction>(100, OpenAndUse);
+        await Release(Build.With(Fault.GrainsThrow));
+        await IsRolledBack(inStep: 2);
+    }
+
+    [Fact]
+    public async Task ABrokenTimerIsRolledBack()
+    {
+        await StartOld();
+        AddPlayers<IAuction>(40, moves: 4);
+        await Release(Build.With(Fault.TimersThrow), "25%:20s,100%:10s");
+        await IsRolledBack(inStep: 1);
+    }
+
+    private static async Task<string> OpenAndUse(IAuction auction)
+    {
+        await auction.Open();
+        return await auction.Use();
+    }
+}
