@@ -1,0 +1,41 @@
+using System.Reflection;
+using System.Runtime.Loader;
+
+namespace Tests.Scenes;
+
+/// <summary>Builds the tracker and the packages of qvt 0.5.0 from the repository's history.</summary>
+public sealed class EarlierRelease : IAsyncLifetime
+{
+    private const string Commit = "e2b8fc9";
+    private const string Package = "Quark.Version.Orleans";
+
+    private MethodInfo? useQuarkVersions;
+
+    public string Qvtd { get; private set; } = "";
+
+    public async Task InitializeAsync()
+    {
+        // The script prints the folder of the programs. The other lines are from CMake.
+        string printed = await Child.RunAsync($"{Places.Root}/tests/integration/before/build.sh", Commit, "qvtd");
+        string programs = printed.Split('\n').Single(Directory.Exists);
+        Qvtd = $"{programs}/bin/qvtd";
+
+        string sources = Path.GetFullPath("../..", programs);
+        await Child.RunAsync("dotnet", "build", $"{sources}/client/dotnet/{Package}", "--configuration", "Release", "--framework", "net10.0", "-p:RunAnalyzers=false");
+        var packages = new Packages($"{sources}/build/dotnet/bin/{Package}/release_net10.0");
+        useQuarkVersions = packages.LoadFromAssemblyName(new AssemblyName(Package))
+            .GetType(typeof(QuarkVersionSiloBuilderExtensions).FullName!, throwOnError: true)!.GetMethods()
+            .Single(method => method.Name == nameof(QuarkVersionSiloBuilderExtensions.UseQuarkVersions) && method.GetParameters().Length == 2);
+    }
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    public void AddPackage(ISiloBuilder silo) => useQuarkVersions!.Invoke(null, [silo, null]);
+
+    /// <summary>Loads the earlier packages beside today's. Both use the same Orleans.</summary>
+    private sealed class Packages(string folder) : AssemblyLoadContext
+    {
+        protected override Assembly? Load(AssemblyName assembly) =>
+            assembly.Name!.StartsWith("Quark.") ? LoadFromAssemblyPath($"{folder}/{assembly.Name}.dll") : null;
+    }
+}

@@ -1,0 +1,79 @@
+using Quark.Version.V1;
+
+namespace Tests.Scenes;
+
+/// <summary>Today's package works with the tracker of 0.5.0, and beside silos with the package of 0.5.0.</summary>
+[Trait("Length", "soak"), Collection("alone")]
+public sealed class EarlierReleaseScenes(EarlierRelease earlier, ITestOutputHelper output) : Scene(output), IClassFixture<EarlierRelease>
+{
+    private Child? earlierTracker;
+
+    [Fact]
+    public async Task WithTheEarlierTrackerLostGamesAreNoFinding()
+    {
+        await StartEarlierTracker();
+        await StartOld();
+        AddPlayers<IGame>(60, moves: Endless, tries: 4);
+        await Release(Build.Unchanged);
+        await Completes(mostFailures: 60 * 4);
+    }
+
+    [Fact]
+    public async Task WithTheEarlierTrackerBrokenPollsAreRolledBack()
+    {
+        await StartEarlierTracker();
+        await StartOld();
+        await AddVoters(40);
+        await Release(Build.With(Fault.GrainsThrow));
+        await IsRolledBack(inStep: 2);
+    }
+
+    [Fact]
+    public async Task WithTheEarlierTrackerSlowerFirstAnswersAreRolledBack()
+    {
+        await StartEarlierTracker();
+        await StartOld();
+        Load.Add(users: 100, perSecond: 25, _ => NewGrain<ICart>().Use());
+        await Release(Build.With(Fault.GrainsAreSlow), "25%:32s,100%:20s");
+        await IsRolledBack(inStep: 1, Verdict.Slower);
+    }
+
+    [Theory]
+    [InlineData("old")]
+    [InlineData("new")]
+    public async Task AnUnchangedBuildCompletesIfOneBuildHasTheEarlierPackage(string earlierBuild)
+    {
+        await StartOld(WithEarlierPackageIf(earlierBuild, Build.Old));
+        await AddUsers<ICart>(100, cart => Clerk.Use(cart));
+        await Release(WithEarlierPackageIf(earlierBuild, Build.Unchanged));
+        await Completes();
+    }
+
+    [Theory]
+    [InlineData("old")]
+    [InlineData("new")]
+    public async Task ABrokenBuildIsRolledBackIfOneBuildHasTheEarlierPackage(string earlierBuild)
+    {
+        await StartOld(WithEarlierPackageIf(earlierBuild, Build.Old));
+        await AddUsers<ICart>(100, cart => Clerk.Use(cart));
+        await Release(WithEarlierPackageIf(earlierBuild, Build.With(Fault.GrainsThrow)));
+        await IsRolledBack(inStep: 1);
+    }
+
+    public override async Task DisposeAsync()
+    {
+        using (earlierTracker)
+        {
+            await base.DisposeAsync();
+        }
+    }
+
+    private Build WithEarlierPackageIf(string name, Build build) => build.Name == name ? build with { AddPackage = earlier.AddPackage } : build;
+
+    private Task StartEarlierTracker()
+    {
+        Tracker.Kill();
+        earlierTracker = new Child(earlier.Qvtd, "--grpc-listen", Tracker.Address, "--http-listen", Tracker.HttpAddress, "--store", "memory");
+        return earlierTracker.SaysAsync("ready grpc=");
+    }
+}
