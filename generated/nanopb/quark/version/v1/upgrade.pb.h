@@ -167,8 +167,11 @@ typedef struct _quark_version_v1_Service {
     pb_callback_t replaced_at;
     bool has_skip;
     quark_version_v1_Skip skip;
-    /* How far the open rollout is. Unspecified: none is open, or an older tracker has written this record. */
+    /* How far the open rollout is. Unspecified: none is open. Ignore it unless `stage_etag` equals `etag`. */
     quark_version_v1_RolloutStage stage;
+    /* The `etag` that the record got when `stage` was written. An older tracker copies both fields unchanged when it writes the record, so
+ another `etag` shows that the stage may be out of date. */
+    pb_callback_t stage_etag;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -712,7 +715,7 @@ extern "C" {
 /* Initializer values for message structs */
 #define quark_version_v1_Build_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_default, 0, false, quark_version_v1_Crashes_init_default, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_default       {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_default, _quark_version_v1_RolloutStage_MIN, 0, {{NULL}, NULL}}
+#define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_default, _quark_version_v1_RolloutStage_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_default {0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}, 0, 0, 0}
@@ -732,7 +735,7 @@ extern "C" {
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, false, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, _quark_version_v1_RolloutStage_MIN, 0, {{NULL}, NULL}}
+#define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, _quark_version_v1_RolloutStage_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}, 0, 0, 0}
@@ -768,6 +771,7 @@ extern "C" {
 #define quark_version_v1_Service_replaced_at_tag 10
 #define quark_version_v1_Service_skip_tag        11
 #define quark_version_v1_Service_stage_tag       12
+#define quark_version_v1_Service_stage_etag_tag  13
 #define quark_version_v1_Service_mod_revision_tag 19
 #define quark_version_v1_Service_etag_tag        20
 #define quark_version_v1_ActorTypeState_actor_type_tag 1
@@ -997,6 +1001,7 @@ X(a, STATIC,   SINGULAR, BOOL,     settling,          9) \
 X(a, CALLBACK, REPEATED, MESSAGE,  replaced_at,      10) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  skip,             11) \
 X(a, STATIC,   SINGULAR, UENUM,    stage,            12) \
+X(a, CALLBACK, SINGULAR, STRING,   stage_etag,       13) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Service_CALLBACK pb_default_field_callback

@@ -1204,7 +1204,7 @@ const ProtobufCMessageDescriptor quark__version__v1__skip__descriptor =
   (ProtobufCMessageInit) quark__version__v1__skip__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__service__field_descriptors[14] =
+static const ProtobufCFieldDescriptor quark__version__v1__service__field_descriptors[15] =
 {
   {
     "name",
@@ -1351,6 +1351,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__service__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "stage_etag",
+    13,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Service, stage_etag),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -1378,8 +1390,8 @@ static const ProtobufCFieldDescriptor quark__version__v1__service__field_descrip
 static const unsigned quark__version__v1__service__field_indices_by_name[] = {
   1,   /* field[1] = builds */
   7,   /* field[7] = created_at */
-  13,   /* field[13] = etag */
-  12,   /* field[12] = mod_revision */
+  14,   /* field[14] = etag */
+  13,   /* field[13] = mod_revision */
   0,   /* field[0] = name */
   9,   /* field[9] = replaced_at */
   2,   /* field[2] = rollout */
@@ -1388,14 +1400,15 @@ static const unsigned quark__version__v1__service__field_indices_by_name[] = {
   10,   /* field[10] = skip */
   4,   /* field[4] = slot_order */
   11,   /* field[11] = stage */
+  12,   /* field[12] = stage_etag */
   3,   /* field[3] = target */
   6,   /* field[6] = team */
 };
 static const ProtobufCIntRange quark__version__v1__service__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 12 },
-  { 0, 14 }
+  { 19, 13 },
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__service__descriptor =
 {
@@ -1405,7 +1418,7 @@ const ProtobufCMessageDescriptor quark__version__v1__service__descriptor =
   "Quark__Version__V1__Service",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Service),
-  14,
+  15,
   quark__version__v1__service__field_descriptors,
   quark__version__v1__service__field_indices_by_name,
   2,  quark__version__v1__service__number_ranges,

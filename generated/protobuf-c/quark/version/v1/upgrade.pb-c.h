@@ -390,9 +390,14 @@ struct  Quark__Version__V1__Service
   Google__Protobuf__Timestamp **replaced_at;
   Quark__Version__V1__Skip *skip;
   /*
-   * How far the open rollout is. Unspecified: none is open, or an older tracker has written this record.
+   * How far the open rollout is. Unspecified: none is open. Ignore it unless `stage_etag` equals `etag`.
    */
   Quark__Version__V1__RolloutStage stage;
+  /*
+   * The `etag` that the record got when `stage` was written. An older tracker copies both fields unchanged when it writes the record, so
+   * another `etag` shows that the stage may be out of date.
+   */
+  char *stage_etag;
   /*
    * Output only: the revision of the record's last change.
    */
@@ -404,7 +409,7 @@ struct  Quark__Version__V1__Service
 };
 #define QUARK__VERSION__V1__SERVICE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__service__descriptor) \
-    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0,NULL, NULL, QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_UNSPECIFIED, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0,NULL, NULL, QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string }
 
 
 /*

@@ -45,6 +45,7 @@ static const struct json_field quark_version_v1_service_fields[] = {
     {"replacedAt", ",\"replacedAt\":", &google_protobuf_timestamp_json_type, NULL},
     {"skip", ",\"skip\":", &quark_version_v1_skip_json_type, NULL},
     {"stage", ",\"stage\":", NULL, NULL},
+    {"stageEtag", ",\"stageEtag\":", NULL, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };
