@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Text;
 using Quark.Version.V1;
 
@@ -6,6 +5,9 @@ namespace Quark.Version.Client;
 
 /// <summary>The method of a call, and the slot of its actor.</summary>
 internal sealed record NamedCall(string Method, int Slot);
+
+/// <summary>How a call ended, and how long it took.</summary>
+internal readonly record struct Answer(bool Failed, CallTiming Timing, double Milliseconds, int? Bucket);
 
 /// <summary>
 /// Counts a silo's calls by method, and keeps each slot's first answer as its vote. The limits are for all types together.
@@ -20,25 +22,27 @@ internal sealed class MethodVotes
     private readonly List<Method> methods = [];
     private uint misses;
 
-    public void Note(string actorType, NamedCall call, double milliseconds, int bucket, bool failed)
+    /// <summary>
+    /// A tracker up to 0.5.0 ignores the times of first answers. So they go to it as the votes of a method of their own, if there is room.
+    /// </summary>
+    public static void AddFirstAnswersAsMethods(CallCount[] reports)
     {
-        if ((Find(actorType, call.Method) ?? TakePlace(actorType, call.Method)) is not { Report: var report } method)
+        int room = Places - reports.Sum(report => report.Methods.Count);
+        foreach (CallCount report in reports)
         {
-            return;
+            EndpointCalls[] added = [.. report.Methods.Select(FirstAnswersOf).Where(method => method.Votes.Count > 0 && IsValid(method.Endpoint)).Take(room)];
+            report.Methods.Add(added);
+            room -= added.Length;
         }
-        method.Weight++;
-        report.Calls++;
-        report.Failed += failed ? 1u : 0;
-        while (report.LatencyBuckets.Count <= bucket)
+    }
+
+    public void Note(string actorType, NamedCall call, Answer answer)
+    {
+        if ((Find(actorType, call.Method) ?? TakePlace(actorType, call.Method)) is { } method)
         {
-            report.LatencyBuckets.Add(0);
-        }
-        report.LatencyBuckets[bucket]++;
-        if (report.Votes.Count < MostVotes && !method.HasVoted[call.Slot])
-        {
-            method.HasVoted[call.Slot] = true;
-            uint timeMs = (uint)Math.Clamp(Math.Ceiling(milliseconds), 1, uint.MaxValue);
-            report.Votes.Add(new Vote { Slot = (uint)call.Slot, Kind = failed ? VoteKind.Failed : VoteKind.Good, TimeMs = timeMs });
+            method.Weight++;
+            method.Count(answer);
+            method.Vote(call.Slot, answer);
         }
     }
 
@@ -48,6 +52,15 @@ internal sealed class MethodVotes
         report.Methods.Add(methods.Where(method => method.ActorType == report.ActorType).Select(method => method.Report));
         methods.RemoveAll(method => method.ActorType == report.ActorType);
     }
+
+    private static EndpointCalls FirstAnswersOf(EndpointCalls method) => new()
+    {
+        Endpoint = $"{method.Endpoint} (first)",
+        Votes = { method.Votes.Where(vote => vote.FirstTimeMs > 0).Select(vote => new Vote { Slot = vote.Slot, Kind = VoteKind.Good, TimeMs = vote.FirstTimeMs }) },
+    };
+
+    private static bool IsValid(string name) =>
+        Encoding.UTF8.GetByteCount(name) is > 0 and <= MostNameBytes && !name.Any(letter => char.IsControl(letter) || letter is '\u2028' or '\u2029');
 
     private Method? Find(string actorType, string name)
     {
@@ -64,7 +77,7 @@ internal sealed class MethodVotes
     // If all places are in use, their methods lose weight in turn. A method whose weight reaches 0 loses its place.
     private Method? TakePlace(string actorType, string name)
     {
-        if (Encoding.UTF8.GetByteCount(name) is 0 or > MostNameBytes || name.Any(letter => char.IsControl(letter) || letter is '\u2028' or '\u2029'))
+        if (!IsValid(name))
         {
             return null;
         }
@@ -79,12 +92,53 @@ internal sealed class MethodVotes
 
     private sealed class Method(string actorType, string name)
     {
+        private readonly Dictionary<int, Vote> votesBySlot = [];
+
         public string ActorType => actorType;
 
         public EndpointCalls Report { get; } = new() { Endpoint = name };
 
-        public BitArray HasVoted { get; } = new(RolloutSlots.Slots);
-
         public long Weight { get; set; }
+
+        public void Count(Answer answer)
+        {
+            Report.Calls++;
+            Report.Failed += answer.Failed ? 1u : 0;
+            if (answer.Bucket is not { } bucket)
+            {
+                return;
+            }
+
+            while (Report.LatencyBuckets.Count <= bucket)
+            {
+                Report.LatencyBuckets.Add(0);
+            }
+            Report.LatencyBuckets[bucket]++;
+        }
+
+        /// <summary>The slot's first answer decides the kind of its vote. A later answer of that kind adds a time that the vote still lacks.</summary>
+        public void Vote(int slot, Answer answer)
+        {
+            VoteKind kind = answer.Failed ? VoteKind.Failed : VoteKind.Good;
+            if (!votesBySlot.TryGetValue(slot, out Vote? vote) && Report.Votes.Count < MostVotes)
+            {
+                votesBySlot[slot] = vote = new Vote { Slot = (uint)slot, Kind = kind };
+                Report.Votes.Add(vote);
+            }
+            if (vote?.Kind != kind)
+            {
+                return;
+            }
+
+            uint timeMs = (uint)Math.Clamp(Math.Ceiling(answer.Milliseconds), 1, uint.MaxValue);
+            if (answer.Timing == CallTiming.Usual && vote.TimeMs == 0)
+            {
+                vote.TimeMs = timeMs;
+            }
+            else if (answer.Timing == CallTiming.FirstAnswer && vote.FirstTimeMs == 0)
+            {
+                vote.FirstTimeMs = timeMs;
+            }
+        }
     }
 }

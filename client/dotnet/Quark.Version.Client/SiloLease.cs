@@ -186,10 +186,16 @@ public sealed class SiloLease : IAsyncDisposable
 
     internal CallCount[] TakeReport()
     {
+        CallCount[] reports;
         lock (Methods)
         {
-            return [.. counters.Select(type => type.Value.TakeReport(silo.ActorTypeVersions[type.Key].Version)).OfType<CallCount>()];
+            reports = [.. counters.Select(type => type.Value.TakeReport(silo.ActorTypeVersions[type.Key].Version)).OfType<CallCount>()];
         }
+        if (lastAnswer is { ReadsFirstTimes: false })
+        {
+            MethodVotes.AddFirstAnswersAsMethods(reports);
+        }
+        return reports;
     }
 
     private async Task KeepRenewingAsync(TimeSpan pause)
