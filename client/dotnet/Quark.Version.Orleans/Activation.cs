@@ -17,6 +17,7 @@ internal enum MoveOutcome
 internal sealed class Activation(IGrainContext context, GrainClass grainClass, CallCounter counter) : IGrainMigrationParticipant
 {
     private Action? whenIdle;
+    private string[] answeredMethods = [];
     private int callsInFlight;
     private volatile bool wasSent;
 
@@ -44,6 +45,12 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
 
     public bool CameByMove { get; init; }
 
+    /// <summary>The number of the rollout that was open when the grain came, or 0.</summary>
+    public ulong CameIn { get; init; }
+
+    /// <summary>The number of the rollout that moved the grain here, if a call of the grain has failed in that rollout. Otherwise 0.</summary>
+    public ulong FailedAfterMoveIn { get; set; }
+
     /// <summary>The package has begun to move or to deactivate the grain.</summary>
     public bool WasAskedToLeave { get; private set; }
 
@@ -63,6 +70,18 @@ internal sealed class Activation(IGrainContext context, GrainClass grainClass, C
     {
         Interlocked.Decrement(ref callsInFlight);
         LeaveIfIdle();
+    }
+
+    /// <summary>Only answers in the rollout of <see cref="CameIn"/> are noted, so that other calls cost nothing.</summary>
+    public bool HasAnswered(string method) => Array.IndexOf(answeredMethods, method) >= 0;
+
+    /// <summary>Call it on the grain's scheduler.</summary>
+    public void NoteAnswer(string method)
+    {
+        if (!HasAnswered(method))
+        {
+            answeredMethods = [.. answeredMethods, method];
+        }
     }
 
     /// <summary>

@@ -10,8 +10,9 @@ namespace Quark.Version.Orleans;
 /// Orleans' cache of grain addresses, without those on silos that drain or shut down. Orleans itself uses an address until its silo
 /// is dead. Calls would then activate grains on a drained silo again, and the last calls that pass through a stopping silo would fail.
 /// It also keeps no addresses on a version that was rolled back, or a grain that was rescued from there would come back.
+/// While this silo shares the calls of stateless workers with a newer build, the cache gives each call the address of its share.
 /// </summary>
-internal sealed class AddressCache(IServiceProvider services, SiloChoice choice, IOptions<GrainDirectoryOptions> options)
+internal sealed class AddressCache(IServiceProvider services, SiloChoice choice, StatelessWorkers workers, IOptions<GrainDirectoryOptions> options)
     : IGrainDirectoryCache, IAsyncDisposable
 {
 #pragma warning disable CS0618 // Orleans 9.2 and 10.0 call MaximumCacheTTL obsolete. Later releases use it again.
@@ -25,6 +26,11 @@ internal sealed class AddressCache(IServiceProvider services, SiloChoice choice,
 
     public bool LookUp(GrainId key, [NotNullWhen(true)] out GrainAddress? result, out int version)
     {
+        if (workers.ChooseByShare(key) is { } chosen)
+        {
+            (result, version) = (new GrainAddress { GrainId = key, SiloAddress = chosen }, 0);
+            return true;
+        }
         if (inner.LookUp(key, out result, out version) && result.SiloAddress is { } silo && (choice.Drains(silo) || ShutsDown(silo) || choice.IsRolledBack(key.Type, silo)))
         {
             inner.Remove(result);

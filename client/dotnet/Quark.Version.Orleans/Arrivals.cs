@@ -55,6 +55,7 @@ internal sealed class Arrivals(
         var grain = new Activation(context, grainClass, link.Lease.Calls(grainClass.ActorType))
         {
             CameByMove = cameByMove,
+            CameIn = link.RolloutOf(grainClass),
             StrayedIn = StrayedIn(grainClass, context.GrainId),
             FoundSiloClosed = link.IsClosed,
         };

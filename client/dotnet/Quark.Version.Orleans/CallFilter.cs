@@ -1,9 +1,19 @@
 namespace Quark.Version.Orleans;
 
-/// <summary>Counts the calls that the application's grains serve, by type, method and outcome. A call that hangs counts as failed.</summary>
-internal sealed class CallFilter(GrainClasses classes, Activations activations, TrackerLink link, CallOutcomes outcomes, HungCalls hung)
-    : IIncomingGrainCallFilter
+/// <summary>
+/// Counts the calls that the application's grains serve, by type, method and outcome. A call that hangs counts as failed.
+/// It is the outermost filter, so it sees what the caller gets, also from the application's own filters.
+///
+/// In a rollout, it leaves out what would blame the new build unfairly: the time of a first answer, the failures of a grain that has lost
+/// its fields (<see cref="FragileGrains"/>), and those of a single grain (<see cref="WorstGrain"/>).
+/// </summary>
+internal sealed class CallFilter(
+    GrainClasses classes, Activations activations, TrackerLink link, CallOutcomes outcomes, HungCalls hung, WorkFilter work, FragileGrains fragile,
+    SiloNotes notes) : IIncomingGrainCallFilter
 {
+    // Among many failing grains, the worst one leads only for a moment. That needs no warning.
+    private const int LeftOutBeforeWarning = 10;
+
     public Task Invoke(IIncomingGrainCallContext context)
     {
         Activation? grain = activations.Find(context.TargetContext);
@@ -12,11 +22,15 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
 
     private async Task CountAsync(IIncomingGrainCallContext context, GrainClass grainClass, Activation? grain)
     {
-        CallCounter counter = grain?.Counter ?? link.Lease.Calls(grainClass.ActorType);
-        // Shares do not steer stateless workers. They count as one actor, so that the tracker does not wait for their calls.
-        IdSpan actor = grain is null ? default : context.TargetId.Key;
+        if (grain is not null)
+        {
+            work.NoteObservers(context, grain.Work);
+        }
+        ulong rollout = link.RolloutOf(grainClass);
+        bool isFirstAnswer = rollout != 0 && grain?.CameIn == rollout && !grain.HasAnswered(context.MethodName);
         bool isWork = CallOutcomes.IsWork(context);
-        RunningCall? timed = isWork && !CallOutcomes.IsEnumeration(context) ? counter.Begin(actor, context.MethodName) : null;
+        RunningCall? timed = isWork && !CallOutcomes.IsEnumeration(context) ? Begin(grainClass, grain, context.MethodName) : null;
+
         bool? failed = false;
         outcomes.Begin(context);
         grain?.BeginCall();
@@ -34,11 +48,67 @@ internal sealed class CallFilter(GrainClasses classes, Activations activations, 
         {
             if (isWork && failed is not null)
             {
-                (timed ?? counter.Begin(actor, CallOutcomes.EnumeratedMethod(context))).End(failed.Value);
+                End(timed ?? Begin(grainClass, grain, CallOutcomes.EnumeratedMethod(context)), grain, rollout, isFirstAnswer, failed.Value);
+            }
+            if (isFirstAnswer)
+            {
+                grain!.NoteAnswer(context.MethodName);
             }
             outcomes.End(context);
             grainClass.NoteCall();
             grain?.EndCall();
         }
+    }
+
+    private RunningCall Begin(GrainClass grainClass, Activation? grain, string method)
+    {
+        // The stateless workers of a type count as one actor. No step waits for their calls, because an old silo may keep them.
+        if (grain is null)
+        {
+            return link.Lease.Calls(grainClass.ActorType).Begin(default(IdSpan), method);
+        }
+        bool waits = fragile.LossOf(grain) is not null && fragile.WaitForLastStep(grainClass);
+        return grain.Counter.Begin(grain.Id.Key, method, followsShare: !waits);
+    }
+
+    private void End(RunningCall call, Activation? grain, ulong rollout, bool isFirstAnswer, bool failed)
+    {
+        if (grain is null || rollout == 0)
+        {
+            call.End(failed);
+        }
+        else if (!failed)
+        {
+            grain.Class.WorstGrain.NoteGoodCall(grain.Id, rollout);
+            call.End(failed, TimingOf(grain, isFirstAnswer));
+        }
+        else if (fragile.NoteFailure(grain, rollout, isFirstAnswer) || IsOfWorstGrain(grain, rollout))
+        {
+            call.Discard();
+        }
+        else
+        {
+            call.End(failed);
+        }
+    }
+
+    /// <summary>A new grain is as cold on the old build as on the new one. But only the new build gets grains whose cache a move has emptied.</summary>
+    private static CallTiming TimingOf(Activation grain, bool isFirstAnswer)
+    {
+        if (!isFirstAnswer)
+        {
+            return CallTiming.Usual;
+        }
+        return grain.CameByMove ? CallTiming.None : CallTiming.FirstAnswer;
+    }
+
+    private bool IsOfWorstGrain(Activation grain, ulong rollout)
+    {
+        long leftOut = grain.Class.WorstGrain.NoteFailure(grain.Id, rollout);
+        if (leftOut >= LeftOutBeforeWarning)
+        {
+            notes.NoteWorstGrain(grain.Class.ActorType);
+        }
+        return leftOut > 0;
     }
 }

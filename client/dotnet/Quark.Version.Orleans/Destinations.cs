@@ -10,25 +10,42 @@ namespace Quark.Version.Orleans;
 /// </summary>
 internal sealed class Destinations(
     IPlacementContext placement, IServiceProvider services, TrackerLink link, SiloChoice choice, GrainClasses classes, ManifestVersions versions,
-    PlacementStrategyResolver strategies, IOptions<QuarkVersionOptions> options)
+    FragileGrains fragile, PlacementStrategyResolver strategies, IOptions<QuarkVersionOptions> options)
 {
     /// <summary>The types that may have grains which belong to another build or version, if one of these silos could take such grains.</summary>
     public HashSet<string> TypesWithDestination(SiloAddress[] silos) =>
         [.. classes.All.Where(grainClass => HasOtherBuild(grainClass) || HasOtherVersion(grainClass, silos)).Select(grainClass => grainClass.ActorType)];
 
     public bool IsMisplaced(Activation grain) =>
-        link.IsDraining || (!grain.Class.IsImmovable && (CameWhileClosed(grain) || BelongsToOtherVersion(grain) || BelongsToOtherBuild(grain)));
+        link.IsDraining || (!grain.Class.IsImmovable && (CameWhileClosed(grain) || BelongsElsewhere(grain)));
+
+    /// <summary>The grain's slot belongs to another build or version.</summary>
+    public bool BelongsElsewhere(Activation grain) => BelongsToOtherVersion(grain) || BelongsToOtherBuild(grain);
 
     /// <summary>The grain must leave even if that ends its running work: the silo goes away, or its code is bad.</summary>
     public bool IsUrgent(Activation grain) => link.IsDraining || link.IsRolledBack(grain.Class);
 
     /// <summary>The grain stays here although it is misplaced.</summary>
-    public bool IsHeld(Activation grain) => !IsUrgent(grain) && options.Value.RolloutMovesOf(grain.Class.ActorType) switch
+    public bool IsHeld(Activation grain) => WhyHeld(grain) is not null;
+
+    /// <summary>Says why a rollout leaves such grains here, for people. Null if it may move the grain.</summary>
+    public string? WhyHeld(Activation grain)
     {
-        RolloutMoves.None => true,
-        RolloutMoves.All => false,
-        _ => grain.Work.HasTimers || grain.Work.HasObservers,
-    };
+        if (IsUrgent(grain))
+        {
+            return null;
+        }
+        if (grain.Class.IsImmovable)
+        {
+            return "they are [Immovable]";
+        }
+        return options.Value.RolloutMovesOf(grain.Class.ActorType) switch
+        {
+            RolloutMoves.None => "their option RolloutMoves is None",
+            RolloutMoves.Safe when fragile.LossOf(grain) is { } loss && !fragile.MayMove(grain) => $"a move would cost them their {loss}",
+            _ => null,
+        };
+    }
 
     /// <summary>Whether the tracker offers another silo for the grain. Orleans may not know that silo yet.</summary>
     public bool HasOffer(Activation grain) => ViewOf(grain.Class)?.Find(among: silo => silo.SiloId != link.Own?.SiloId).Count > 0;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Orleans.Concurrency;
 using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Placement;
@@ -14,6 +15,19 @@ internal sealed record GrainClass(
     string ActorType, ActorVersion Version, Type Type, (GrainInterfaceType Type, ushort Version)[] Interfaces, bool IsImmovable)
 {
     private ulong calls;
+
+    public bool IsWorker { get; } = Type.IsDefined(typeof(StatelessWorkerAttribute), inherit: true);
+
+    public bool HasPlacementFilter { get; } = Type.IsDefined(typeof(PlacementFilterAttribute), inherit: true);
+
+    /// <summary>One of its methods returns an <see cref="IAsyncEnumerable{T}"/>.</summary>
+    public bool Enumerates { get; } = Type.GetInterfaces().SelectMany(each => each.GetMethods())
+        .Any(method => method.ReturnType.IsGenericType && method.ReturnType.GetGenericTypeDefinition() == typeof(IAsyncEnumerable<>));
+
+    /// <summary>The class keeps data in its fields, and nothing shows that this data comes back after a move.</summary>
+    public bool LivesInFields { get; } = GrainFields.AreItsOnlyState(Type);
+
+    public WorstGrain WorstGrain { get; } = new();
 
     public void NoteCall() => Interlocked.Increment(ref calls);
 
@@ -33,6 +47,9 @@ internal sealed class GrainClasses(IServiceProvider services)
     /// <summary>The tracker's name for a grain type, also for one that only other silos host.</summary>
     public static string ActorType(GrainType type) => WithoutArguments(type).ToString()!;
 
+    // Names do not tell: the assemblies of many applications begin with "Orleans." too.
+    public static bool IsOfOrleans(Assembly assembly) => Product(assembly) == Product(typeof(Grain).Assembly);
+
     private static GrainType WithoutArguments(GrainType type) =>
         GenericGrainType.TryParse(type, out GenericGrainType generic) ? generic.GetUnconstructedGrainType().GrainType : type;
 
@@ -51,9 +68,6 @@ internal sealed class GrainClasses(IServiceProvider services)
                 VersionedInterfaces(manifest, manifest.Grains[grain.Name]),
                 grain.Type.GetCustomAttribute<ImmovableAttribute>() is { Kind: ImmovableKind.Any }));
     }
-
-    // Names do not tell: the assemblies of many applications begin with "Orleans." too.
-    private static bool IsOfOrleans(Assembly assembly) => Product(assembly) == Product(typeof(Grain).Assembly);
 
     private static string? Product(Assembly assembly) => assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product;
 

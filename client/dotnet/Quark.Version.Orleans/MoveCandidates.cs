@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging;
 
 namespace Quark.Version.Orleans;
 
@@ -8,8 +7,8 @@ namespace Quark.Version.Orleans;
 /// In between, it looks at those that are new or have changed, and now and then at those whose move was put off.
 /// </summary>
 internal sealed class MoveCandidates(
-    Activations activations, Destinations destinations, TrackerLink link, IClusterMembershipService membership, IClusterManifestProvider manifests,
-    ILogger<GrainMover> logger)
+    Activations activations, Destinations destinations, StayingGrains staying, TrackerLink link, IClusterMembershipService membership,
+    IClusterManifestProvider manifests)
 {
     private const long RetryMs = 30_000;
 
@@ -17,7 +16,6 @@ internal sealed class MoveCandidates(
     private object? seenCluster;
     private HashSet<string> typesWithDestination = [];
     private long nextRetryMs;
-    private int lastHeld;
 
     /// <summary>Offers the grain again after a while, even if nothing changes. A busy grain comes next round, or it would miss idle moments.</summary>
     public void PutOff(Activation grain, bool isBusy)
@@ -35,6 +33,7 @@ internal sealed class MoveCandidates(
     public IEnumerable<Activation> Take()
     {
         IEnumerable<Activation> grains = activations.TakeChanged();
+        staying.Refresh();
         if (link.IsDraining || !link.Watch.IsLive)
         {
             seenCluster = null;
@@ -49,7 +48,7 @@ internal sealed class MoveCandidates(
             typesWithDestination = destinations.TypesWithDestination(
                 [.. membership.CurrentSnapshot.Members.Values.Where(silo => silo.Status == SiloStatus.Active).Select(silo => silo.SiloAddress)]);
             Activation[] misplaced = typesWithDestination.Count > 0 || link.IsClosed ? [.. activations.All.Where(IsCandidate)] : [];
-            LogHeld(misplaced);
+            staying.Find(typesWithDestination);
             return misplaced;
         }
         if (Environment.TickCount64 >= nextRetryMs)
@@ -62,15 +61,4 @@ internal sealed class MoveCandidates(
 
     private bool IsCandidate(Activation grain) =>
         (grain.FoundSiloClosed || typesWithDestination.Contains(grain.Class.ActorType)) && destinations.IsMisplaced(grain);
-
-    private void LogHeld(Activation[] misplaced)
-    {
-        Activation[] held = Array.FindAll(misplaced, destinations.IsHeld);
-        if (held.Length > 0 && held.Length != lastHeld)
-        {
-            logger.LogInformation("{Grains} grains of {Types} stay on this silo because of their timers, their observers or the option RolloutMoves. "
-                + "A drain moves them", held.Length, string.Join(", ", held.Select(grain => grain.Class.ActorType).Distinct().Order()));
-        }
-        lastHeld = held.Length;
-    }
 }

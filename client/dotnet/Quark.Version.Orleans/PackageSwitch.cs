@@ -21,7 +21,14 @@ internal static class PackageSwitch
     public static void AddHook<THook, TPart>(this IServiceCollection services) where THook : class where TPart : class, THook
     {
         services.TryAddSingleton<TPart>();
-        services.AddSingleton(provider => provider.IsOn() ? provider.GetRequiredService<TPart>() : (THook)(object)new Off());
+        services.Add(Hook<THook, TPart>());
+    }
+
+    /// <summary>The same, but the part comes before all that is registered under this interface so far.</summary>
+    public static void AddFirstHook<THook, TPart>(this IServiceCollection services) where THook : class where TPart : class, THook
+    {
+        services.TryAddSingleton<TPart>();
+        services.Insert(0, Hook<THook, TPart>());
     }
 
     /// <summary>Puts a part of the package around the service that the silo has so far.</summary>
@@ -35,6 +42,9 @@ internal static class PackageSwitch
             return provider.IsOn() ? ActivatorUtilities.CreateInstance<TPart>(provider, inner) : inner;
         });
     }
+
+    private static ServiceDescriptor Hook<THook, TPart>() where THook : class where TPart : class, THook =>
+        ServiceDescriptor.Singleton(provider => provider.IsOn() ? provider.GetRequiredService<TPart>() : (THook)(object)new Off());
 
     private sealed class Off : IGrainPropertiesProvider, IActivationWorkingSetObserver, IConfigureGrainContextProvider, IIncomingGrainCallFilter,
         IOutgoingGrainCallFilter, ITypeConverter, IHostedService, ILifecycleParticipant<ISiloLifecycle>, IQuarkSilo,

@@ -69,6 +69,8 @@ public static class QuarkVersionSiloBuilderExtensions
             ?? throw new NotSupportedException("This version of Orleans has no placement context that Quark.Version.Orleans can use");
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<Destinations>(provider, provider.GetRequiredService(placement)));
         services.AddSingleton<NarrowedFilters>();
+        services.AddSingleton<FragileGrains>();
+        services.AddSingleton<StayingGrains>();
         services.AddSingleton<MoveCandidates>();
         services.AddSingleton<GrainMover>();
         services.AddSingleton<StatelessWorkers>();
@@ -82,13 +84,14 @@ public static class QuarkVersionSiloBuilderExtensions
         services.AddHook<IActivationWorkingSetObserver, Activations>();
         services.AddHook<IActivationWorkingSetObserver, FailedStarts>();
         services.AddHook<IConfigureGrainContextProvider, Arrivals>();
-        services.AddHook<IIncomingGrainCallFilter, CallFilter>();
+        services.AddFirstHook<IIncomingGrainCallFilter, CallFilter>();
         services.AddHook<IIncomingGrainCallFilter, WorkFilter>();
         services.AddHook<IIncomingGrainCallFilter, BalancerFilter>();
         services.AddHook<IOutgoingGrainCallFilter, WorkFilter>();
         services.AddHook<IOutgoingGrainCallFilter, UnknownMethods>();
         services.AddHook<ITypeConverter, UnknownMethods>();
         services.AddHook<IHostedService, HungCalls>();
+        services.AddHook<IHostedService, FailedSaves>();
         services.AddHook<IHostedService, WebFrontEnd>();
         services.AddHook<ILifecycleParticipant<ISiloLifecycle>, SiloLife>();
         services.AddHook<ILifecycleParticipant<ISiloLifecycle>, ReleaseWarnings>();

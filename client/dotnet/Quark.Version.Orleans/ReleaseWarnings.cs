@@ -5,10 +5,13 @@ using Orleans.Metadata;
 
 namespace Quark.Version.Orleans;
 
-/// <summary>Logs what is likely to spoil a release: a version that does not tell builds apart, and an interface version that rises.</summary>
+/// <summary>
+/// Logs what is likely to spoil a release: a version that does not tell builds apart, an interface version that rises, and grains that
+/// the early steps cannot judge.
+/// </summary>
 internal sealed class ReleaseWarnings(
-    GrainClasses classes, SiloCode code, TrackerLink link, IClusterManifestProvider manifests, IOptions<QuarkVersionOptions> options,
-    ILogger<ReleaseWarnings> logger) : ILifecycleParticipant<ISiloLifecycle>
+    GrainClasses classes, SiloCode code, TrackerLink link, FragileGrains fragile, IClusterManifestProvider manifests,
+    IOptions<QuarkVersionOptions> options, ILogger<ReleaseWarnings> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly CancellationTokenSource stop = new();
     private readonly HashSet<(ulong Rollout, GrainInterfaceType Interface)> warned = [];
@@ -21,6 +24,7 @@ internal sealed class ReleaseWarnings(
         {
             WarnOfVersions(options.Value.VersionSource);
         }
+        NameTypesThatWait();
         WatchAsync().Ignore();
         return Task.CompletedTask;
     }
@@ -39,6 +43,18 @@ internal sealed class ReleaseWarnings(
                 logger.LogWarning("The grains of {Assembly} have the version {Version}, but its informational version is {Built}. The tracker cannot tell "
                     + "builds with one version apart. To use the informational version, set the option VersionSource", assembly.GetName().Name, version, built);
             }
+        }
+    }
+
+    // The old silos decide which grains move, so their operator must read this before the rollout.
+    private void NameTypesThatWait()
+    {
+        string[] types = [.. classes.All.Where(grainClass => grainClass is { LivesInFields: true, IsWorker: false } && fragile.WaitForLastStep(grainClass))
+            .Select(grainClass => grainClass.ActorType).Order(StringComparer.Ordinal)];
+        if (types.Length > 0)
+        {
+            logger.LogInformation("Grains of {Types} have fields but no stored state, so a rollout moves them only in its last step. "
+                + "If a type loads its fields from a database, set RolloutMovesByType to All for it", string.Join(", ", types));
         }
     }
 

@@ -15,11 +15,13 @@ internal sealed class SiloNotes(Activations activations, TrackerLink link, WebFr
     private const long SlowMoveMs = 2000;
 
     // It outlasts the pause after which a silo tries a move again.
-    private const long FilterNoteMs = 60_000;
+    private static readonly TimeSpan WarningTime = TimeSpan.FromMinutes(1);
 
     private readonly CancellationTokenSource stop = new();
-    private readonly ConcurrentDictionary<string, long> hangsUntilMs = new();
-    private readonly ConcurrentDictionary<string, long> filteredUntilMs = new();
+    private readonly TroubledTypes hanging = new();
+    private readonly TroubledTypes failingAfterMove = new();
+    private readonly TroubledTypes filtered = new();
+    private readonly TroubledTypes withWorstGrain = new();
 
     /// <summary>A silo that uses another grain directory, or null.</summary>
     public SiloAddress? OtherDirectory { get; set; }
@@ -27,7 +29,13 @@ internal sealed class SiloNotes(Activations activations, TrackerLink link, WebFr
     private bool HasNewestBuild => link.Build is { IsTarget: true } or { IsCurrent: true, Service.Rollout: 0 };
 
     /// <summary>Notes that the placement filters of this type have refused all silos that the tracker wanted for a grain.</summary>
-    public void NoteFilter(string actorType) => filteredUntilMs[actorType] = Environment.TickCount64 + FilterNoteMs;
+    public void NoteFilter(string actorType) => filtered.Add(actorType, WarningTime);
+
+    /// <summary>Notes a failure that does not count, because the grain may only have lost its fields.</summary>
+    public void NoteFailureAfterMove(string actorType) => failingAfterMove.Add(actorType, options.Value.HangTime);
+
+    /// <summary>Notes that many failures of one grain do not count.</summary>
+    public void NoteWorstGrain(string actorType) => withWorstGrain.Add(actorType, WarningTime);
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe<SiloNotes>(ServiceLifecycleStage.Active, _ =>
     {
@@ -35,22 +43,46 @@ internal sealed class SiloNotes(Activations activations, TrackerLink link, WebFr
         return Task.CompletedTask;
     }, _ => stop.CancelAsync());
 
-    private static string? Name(ConcurrentDictionary<string, long> untilMs) =>
-        untilMs.Where(type => type.Value >= Environment.TickCount64).Select(type => type.Key).Order(StringComparer.Ordinal).Take(3).ToArray() is [_, ..] types
-            ? string.Join(", ", types)
-            : null;
-
     private async Task WatchAsync()
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
         while (await timer.WaitForNextTickAsync(stop.Token))
         {
             FindHangs();
-            Set("qvt.hold", Name(hangsUntilMs) is { } hanging ? $"grains of {hanging} hang in a move or in their activation" : null);
-            Set("qvt.warning", OtherDirectory is { } other ? $"it uses another grain directory than the silo at {other.Endpoint}, so grains can run twice"
-                : Name(filteredUntilMs) is { } filtered ? $"placement filters keep grains of {filtered} from the silos that a rollout or a drain wants for them"
-                : web.IsUnguarded && HasNewestBuild ? "the rollout does not judge its HTTP requests. Set the option WebPort (0 if it serves no users)"
-                : null);
+            Set("qvt.hold", ReasonsToHold().FirstOrDefault());
+            Set("qvt.warning", Warnings().FirstOrDefault());
+        }
+    }
+
+    private IEnumerable<string> ReasonsToHold()
+    {
+        if (hanging.Names is { } hangingTypes)
+        {
+            yield return $"grains of {hangingTypes} hang in a move or in their activation";
+        }
+        if (failingAfterMove.Names is { } failingTypes && link.Build is { IsTarget: true })
+        {
+            yield return $"grains of {failingTypes} fail after a move. Either they have lost their fields, or this build is bad";
+        }
+    }
+
+    private IEnumerable<string> Warnings()
+    {
+        if (OtherDirectory is { } other)
+        {
+            yield return $"it uses another grain directory than the silo at {other.Endpoint}, so grains can run twice";
+        }
+        if (filtered.Names is { } filteredTypes)
+        {
+            yield return $"placement filters keep grains of {filteredTypes} from the silos that a rollout or a drain wants for them";
+        }
+        if (web.IsUnguarded && HasNewestBuild)
+        {
+            yield return "the rollout does not judge its HTTP requests. Set the option WebPort (0 if it serves no users)";
+        }
+        if (withWorstGrain.Names is { } types)
+        {
+            yield return $"one grain of {types} fails more than all others, and its further failures do not count";
         }
     }
 
@@ -64,8 +96,7 @@ internal sealed class SiloNotes(Activations activations, TrackerLink link, WebFr
             if ((hangs || (isMove && nowMs - sinceMs >= SlowMoveMs)) && link.RolloutOf(grain.Class) > 0 && (isMove || link.IsTarget(grain.Class)))
             {
                 // A time-out ends a hang only until the grain starts again. The step must not end in this gap.
-                long untilMs = nowMs + (hangs ? (long)options.Value.HangTime.TotalMilliseconds : SlowMoveMs);
-                hangsUntilMs[grain.Class.ActorType] = Math.Max(untilMs, hangsUntilMs.GetValueOrDefault(grain.Class.ActorType));
+                hanging.Add(grain.Class.ActorType, hangs ? options.Value.HangTime : TimeSpan.FromMilliseconds(SlowMoveMs));
             }
         }
     }
@@ -75,6 +106,25 @@ internal sealed class SiloNotes(Activations activations, TrackerLink link, WebFr
         if (link.Lease.SetLabel(label, text) && text is not null)
         {
             logger.LogWarning("This silo tells the tracker in its label {Label}: {Text}", label, text);
+        }
+    }
+
+    /// <summary>The types that have had one kind of trouble lately.</summary>
+    private sealed class TroubledTypes
+    {
+        private readonly ConcurrentDictionary<string, long> untilMs = new();
+
+        /// <summary>The first three, with commas between them. Null if there is none.</summary>
+        public string? Names =>
+            untilMs.Where(type => type.Value >= Environment.TickCount64).Select(type => type.Key).Order(StringComparer.Ordinal).Take(3).ToArray() is [_, ..] types
+                ? string.Join(", ", types)
+                : null;
+
+        /// <summary>Keeps the type for at least this time.</summary>
+        public void Add(string actorType, TimeSpan time)
+        {
+            long endMs = Environment.TickCount64 + (long)time.TotalMilliseconds;
+            untilMs.AddOrUpdate(actorType, endMs, (_, before) => Math.Max(before, endMs));
         }
     }
 }

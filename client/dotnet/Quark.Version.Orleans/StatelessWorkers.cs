@@ -1,18 +1,55 @@
+using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Concurrency;
+using Microsoft.Extensions.Options;
 using Orleans.Runtime.GrainDirectory;
-using Quark.Version.V1;
 
 namespace Quark.Version.Orleans;
 
 /// <summary>
-/// Keeps the calls of stateless workers off silos that should be quiet: those that are staged, drain, or have a version that was
-/// rolled back. A cordoned silo keeps its workers, because its grains still call them.
+/// Says where the calls of stateless workers go. Orleans runs a worker on the silo where its call begins or enters the cluster.
+///
+/// So a new build would get no calls from the clients of an old silo, and nobody would judge its workers. An old silo therefore passes
+/// the new build's share of these calls on. The calls of grains stay local, because the grains follow the share themselves.
+///
+/// No calls go to silos that should be quiet: those that are staged, drain, or have a version that was rolled back. A cordoned silo keeps
+/// its workers, because its grains still call them.
 /// </summary>
-internal sealed class StatelessWorkers(IServiceProvider services, SiloChoice choice, GrainClasses classes, ILocalSiloDetails local)
+internal sealed class StatelessWorkers(
+    IServiceProvider services, SiloChoice choice, TrackerLink link, GrainClasses classes, ILocalSiloDetails local, IOptions<QuarkVersionOptions> options)
 {
+    // Lazy, because Orleans makes these from services that need the address cache, and the cache needs this class.
+    private readonly Lazy<IGrainContextAccessor> current = new(services.GetRequiredService<IGrainContextAccessor>);
+    private readonly Lazy<IClusterMembershipService> membership = new(services.GetRequiredService<IClusterMembershipService>);
+
     private string[]? types;
     private string[] sentAway = [];
+
+    /// <summary>The silo for the call that this thread is sending. Null if the grain is no worker, or if Orleans should place it as usual.</summary>
+    public SiloAddress? ChooseByShare(GrainId worker)
+    {
+        if (link.Build is not { IsTarget: false, Record: { Standing: V1.Standing.Proven, Slots: < RolloutSlots.Slots } } own
+            || classes.Find(worker.Type) is not { } grainClass || !FollowsShare(grainClass) || ShouldBeQuiet(worker.Type, local.SiloAddress))
+        {
+            return null;
+        }
+        if (current.Value.GrainContext is { } caller && !caller.GrainId.IsClient())
+        {
+            return local.SiloAddress;
+        }
+
+        // The call goes where a grain with this key would run. All calls of an enumeration must reach one silo, so they get one key.
+        string key = grainClass.Enumerates ? $"{local.SiloAddress}/{worker.Key}" : Random.Shared.Next().ToString(CultureInfo.InvariantCulture);
+        int slot = RolloutSlots.Slot(grainClass.ActorType, key);
+        if (own.Has(slot))
+        {
+            return local.SiloAddress;
+        }
+
+        SiloAddress[] better = [.. membership.Value.CurrentSnapshot.Members.Values
+            .Where(member => member.Status == SiloStatus.Active && choice.BuildOn(member.SiloAddress)?.IsBetterThan(own, slot) == true)
+            .Select(member => member.SiloAddress)];
+        return choice.Narrow(GrainId.Create(worker.Type, key), better).Silos.MinBy(silo => HashCode.Combine(silo, slot)) ?? local.SiloAddress;
+    }
 
     /// <summary>The result is empty if all these silos should be quiet.</summary>
     public SiloAddress[] Narrow(GrainId worker, SiloAddress[] compatible)
@@ -28,7 +65,7 @@ internal sealed class StatelessWorkers(IServiceProvider services, SiloChoice cho
     /// <summary>Orleans places a worker once, and then uses that address. So the addresses must go when this silo becomes quiet or wakes.</summary>
     public void FollowChange()
     {
-        types ??= [.. classes.All.Where(grainClass => grainClass.Type.IsDefined(typeof(StatelessWorkerAttribute), inherit: true)).Select(each => each.ActorType)];
+        types ??= [.. classes.All.Where(grainClass => grainClass.IsWorker).Select(each => each.ActorType)];
         string[] now = Array.FindAll(types, type => ShouldBeQuiet(GrainType.Create(type), local.SiloAddress));
         if (!now.SequenceEqual(Interlocked.Exchange(ref sentAway, now)))
         {
@@ -40,6 +77,10 @@ internal sealed class StatelessWorkers(IServiceProvider services, SiloChoice cho
         }
     }
 
+    // This class does not run placement filters, so it leaves the workers that have one to Orleans.
+    private bool FollowsShare(GrainClass grainClass) => grainClass is { IsWorker: true, IsImmovable: false, HasPlacementFilter: false }
+        && options.Value.RolloutMovesOf(grainClass.ActorType) != RolloutMoves.None && link.VersionsOf(grainClass) is null;
+
     private bool ShouldBeQuiet(GrainType type, SiloAddress silo) =>
-        choice.SchedulingOf(silo) is Scheduling.Staged or Scheduling.Draining || choice.IsRolledBack(type, silo);
+        choice.SchedulingOf(silo) is V1.Scheduling.Staged or V1.Scheduling.Draining || choice.IsRolledBack(type, silo);
 }

@@ -13,6 +13,7 @@ internal sealed class TrackerLink(
     private SiloLease? lease;
     private ClusterWatch? watch;
     private SiloInfo? described;
+    private volatile BuildInSnapshot? lastBuild;
     private volatile bool hasStarted;
     private volatile bool isStopping;
 
@@ -37,7 +38,7 @@ internal sealed class TrackerLink(
     public bool IsDraining => isStopping || Own is { Scheduling: Scheduling.Draining, DisplacedBy: "" };
 
     /// <summary>This silo's build, also while the silo has no record. Null if it belongs to no service.</summary>
-    public ServiceBuild? Build => Snapshot?.BuildOf(described!);
+    public ServiceBuild? Build => Snapshot is { } snapshot ? BuildIn(snapshot) : null;
 
     /// <summary>The versions and the rollout of a grain type. Null if they do not apply, because this silo names a service.</summary>
     public ActorTypeView? VersionsOf(GrainClass grainClass) => Build is { Record.Unnamed: false } ? null : Snapshot?.ActorType(grainClass.ActorType);
@@ -86,6 +87,16 @@ internal sealed class TrackerLink(
         client.Dispose();
     }
 
+    // Each call of a grain asks for the build.
+    private ServiceBuild? BuildIn(ClusterSnapshot snapshot)
+    {
+        if (lastBuild is not { } last || last.Snapshot != snapshot)
+        {
+            lastBuild = last = new(snapshot, snapshot.BuildOf(described!));
+        }
+        return last.Build;
+    }
+
     /// <summary>Lets the silo place its first grains by a fresh snapshot. Without a tracker, the silo starts all the same.</summary>
     private async Task WaitUntilSeenAsync(V1.SiloStatus status, CancellationToken cancel)
     {
@@ -122,4 +133,6 @@ internal sealed class TrackerLink(
             }
         }
     }
+
+    private sealed record BuildInSnapshot(ClusterSnapshot Snapshot, ServiceBuild? Build);
 }

@@ -35,8 +35,7 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         {
             return context.Invoke();
         }
-        var (step, takesObserver) = methods.GetOrAdd(context.Request.GetType(), static (_, request) => (StepOf(request), TakesObserver(request)), context.Request);
-        work.HasObservers |= takesObserver;
+        Step step = MethodOf(context).Step;
         work.UsesSessions |= step != Step.None;
         return step switch
         {
@@ -58,6 +57,12 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         }
         return context.Invoke();
     }
+
+    /// <summary><see cref="CallFilter"/> calls this first, because a grain with observers counts in another way.</summary>
+    public void NoteObservers(IIncomingGrainCallContext context, RunningWork work) => work.HasObservers |= MethodOf(context).TakesObserver;
+
+    private (Step Step, bool TakesObserver) MethodOf(IIncomingGrainCallContext context) =>
+        methods.GetOrAdd(context.Request.GetType(), static (_, request) => (StepOf(request), TakesObserver(request)), context.Request);
 
     private static Step StepOf(IInvokable request) => (request.GetInterfaceType().FullName, request.GetMethodName()) switch
     {
