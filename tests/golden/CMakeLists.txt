@@ -73,6 +73,9 @@ foreach(name IN ITEMS descriptors fingerprints errors names)
     qvt_script_test(generator_${name} COMMAND tests/golden/${name}.py ${plugin} NEEDS protoc-gen-qvt)
 endforeach()
 
+# HAProxy's configuration, as qvtctl writes it.
+qvt_script_test(golden_haproxy COMMAND ${QVT_PYTHON} tests/golden/haproxy/compare.py "$<TARGET_FILE:qvtctl>" NEEDS qvtctl)
+
 # The checked-in files are what `./dev generate` writes.
 qvt_script_test(generated_by_qvt COMMAND tests/golden/generated.sh own ${plugin} NEEDS protoc-gen-qvt LABELS generated)
 qvt_script_test(generated_by_others COMMAND tests/golden/generated.sh all ${plugin} LABELS generated long MAY_SKIP)
