@@ -189,10 +189,7 @@ static void set_defaults(struct haproxy_config *config, struct arena *memory)
 {
     const bool names_place = config->header != NULL || haproxy_config_has_rooms(config) || config->cookie != NULL ||
                              config->by_client_address;
-    config->has_pins |= config->pin_cookie != NULL;
-    config->pins_by_header = config->has_pins && config->header != NULL;
-    config->pins_by_cookie =
-        config->has_pins && config->pin_cookie == NULL && (config->cookie != NULL || config->header == NULL);
+    haproxy_config_choose_pin_carriers(config);
 
     if (!names_place) {
         config->header = "qvt-actor";

@@ -13,7 +13,6 @@ target_sources(qvtctl_parts PRIVATE
     roster.c
     router.c
     starting.c
-    haproxy/affinity.c
     haproxy/backend.c
     haproxy/checks.c
     haproxy/child.c
@@ -24,9 +23,13 @@ target_sources(qvtctl_parts PRIVATE
     haproxy/files.c
     haproxy/folder.c
     haproxy/names.c
-    haproxy/pin_cookie.c
+    haproxy/placeholders.c
     haproxy/requests.c
     haproxy/socket.c
+    haproxy/template.c
     haproxy/usage.c
     haproxy/voters.c
     haproxy/worker.c)
+
+add_subdirectory(haproxy/templates)
+target_link_libraries(qvtctl_parts PUBLIC qvtctl_haproxy_templates)

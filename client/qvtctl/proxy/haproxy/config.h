@@ -9,6 +9,12 @@
 
 enum { HAPROXY_NAME_MAX = 256, HAPROXY_OPTIONS_MAX = 1000 };
 
+/* The defaults of the timeouts. They are macros, so that the help can quote them. */
+#define HAPROXY_HEADER_TIMEOUT_S 10
+#define HAPROXY_CONNECT_TIMEOUT_S 3
+#define HAPROXY_IDLE_TIMEOUT_S 60
+#define HAPROXY_GRPC_IDLE_TIMEOUT_H 1 /* gRPC streams may be quiet for long */
+
 /* HAProxy waits at most so long for a request's body, before it passes the request on. */
 enum { HAPROXY_UPLOAD_WAIT_MS = 100 };
 
@@ -32,7 +38,7 @@ struct haproxy_config {
     protobuf_c_boolean is_run; /* qvtctl runs this HAProxy */
     protobuf_c_boolean has_pins;
     bool pins_by_cookie; /* the proxy sets a cookie of its own for the pin */
-    bool pins_by_header;
+    bool pins_by_header; /* the pin is a prefix of the id in `header` */
 
     /* The other members are NULL or 0 if their flag was not given. The first five say where requests have the actor's
      * id. */
@@ -53,11 +59,23 @@ struct haproxy_config {
     Google__Protobuf__Duration *connect_timeout, *client_timeout, *server_timeout, *header_timeout;
 };
 
+/* Sets has_pins, pins_by_cookie and pins_by_header from the flags. Call it before `header` gets its default. */
+void haproxy_config_choose_pin_carriers(struct haproxy_config *config);
+
 /* An id in the path or the query names a room: something whose users must all be on one silo. */
 static inline bool haproxy_config_has_rooms(const struct haproxy_config *config)
 {
     return config->path_segment > 0 || config->query != NULL;
 }
+
+/* If somebody else runs HAProxy, it may start while no qvtctl fills the map. A server for the fallback then answers. */
+static inline bool haproxy_config_has_rescue_server(const struct haproxy_config *config)
+{
+    return config->fallback != NULL && !config->is_run;
+}
+
+/* Whether --listen-options has the word `ssl`. */
+bool haproxy_config_listens_with_tls(const struct haproxy_config *config);
 
 /* own_lines go to the end of the frontend. From a line `global` on, they go before it. */
 void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_slice own_lines);

@@ -7,7 +7,8 @@
  * There, each request is the first of its connection, and gets a new connection to its silo. So the race cannot happen,
  * and HAProxy logs a drop like any other failure.
  *
- * The detour is for all silos of the backend, so that the guard sees the drops of both builds equally well. */
+ * The detour is for all silos of the backend, so that the guard sees the drops of both builds equally well.
+ * Its rules are the piece [detour] in routing.cfg.in. */
 #include "client/qvtctl/proxy/haproxy/drops.h"
 
 #include <stdlib.h>
@@ -19,39 +20,6 @@
 
 /* The detour stays on for so long after the last unlogged drop. So the guard's baseline has the current build's usual drops. */
 enum { DETOUR_MS = 600000 };
-
-/* Each detour takes two new connections. With these limits, a busy proxy does not run out of ports or connections. */
-enum { DETOURS_PER_SECOND_MAX = 100, OPEN_DETOURS_MAX = 100 };
-
-/* ---- rules ---- */
-
-/* HAProxy applies no http-response rule to an answer of its own. */
-void drops_print_frontend_rules(FILE *out)
-{
-    fputs("    http-response set-var(txn.qvt_answered) bool(1)\n"
-          "    http-after-response set-header qvt-dropped yes if { status 502 } !{ var(txn.qvt_answered) -m found }\n",
-          out);
-}
-
-/* A login by NTLM holds only for its connection, so it takes no detour. */
-void drops_print_backend_rules(FILE *out, const struct haproxy_config *config, const char *map)
-{
-    fprintf(out,
-            "\n    # If silos drop requests, qvtctl turns on a detour through the second frontend, which logs them.\n"
-            "    acl detour var(txn.qvt_detour) -m found\n"
-            "    acl no_detour fe_sess_rate(%s" HAPROXY_AGAIN ") ge %d\n"
-            "    acl no_detour fe_conn(%s" HAPROXY_AGAIN ") ge %d\n"
-            "    acl no_detour http_first_req\n"
-            "    acl no_detour stopping\n"
-            "    acl no_detour req.fhdr(authorization) -i -m beg ntlm negotiate\n"
-            "    http-request set-var(txn.qvt_detour) bool(1) unless !{ 'str(" HAPROXY_DETOUR_KEY "),%s)' -m found } "
-            "|| no_detour || again || METH_GET { be_sess_rate le " DROPS_RETRY_RATE_MAX " }\n"
-            "    # The client's connection closes as it would without the detour, so that a browser may try again.\n"
-            "    http-response deny status 502 errorfile /dev/null if detour { res.hdr(qvt-dropped) -m found }\n",
-            config->backend, DETOURS_PER_SECOND_MAX, config->backend, OPEN_DETOURS_MAX, map);
-}
-
-/* ---- counters ---- */
 
 /* HAProxy's threads go on while it prints the counters, so a single reading may be too high. Two readings may be too
  * high as well, so the count may fall again. */

@@ -2,11 +2,10 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_DROPS_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_DROPS_H
 
-#include "client/qvtctl/proxy/haproxy/config.h"
-#include "qvt/error.h"
+#include <stdbool.h>
+#include <stdint.h>
 
-/* Above this many requests a second, HAProxy does not repeat a dropped GET, because it would have to copy each one. */
-#define DROPS_RETRY_RATE_MAX "2000"
+#include "qvt/error.h"
 
 /* What qvtctl knows of the drops in one process of HAProxy. Starts zeroed. */
 struct drops {
@@ -16,12 +15,6 @@ struct drops {
 };
 
 struct worker;
-
-/* Prints the rules of the second frontend. */
-void drops_print_frontend_rules(FILE *out);
-
-/* Prints the rules of the backend, which define the condition `detour`. `map` is as in affinity.h. */
-void drops_print_backend_rules(FILE *out, const struct haproxy_config *config, const char *map);
 
 /* Takes a reading of how many requests the process has dropped since its start. Returns whether requests should take
  * the detour now. Pure. */

@@ -10,7 +10,7 @@ bool files_read_include(struct buf *lines, const struct haproxy_config *config);
 /* Prints the configuration, with these lines. */
 bool files_print_config(FILE *out, const struct haproxy_config *config);
 
-/* Writes the two files that the configuration names: an empty map, and the Lua action that lets a request wait. */
+/* Writes the two files that the configuration names: an empty map, and the Lua actions. */
 bool files_write(const struct haproxy_config *config);
 
 #endif

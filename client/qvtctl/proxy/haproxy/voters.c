@@ -5,6 +5,7 @@
  * which only the admin socket shows. */
 #include "client/qvtctl/proxy/haproxy/voters.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,37 +15,6 @@
 #include "rules/guard/votes.h"
 
 enum { SHA1_BYTES = 20 };
-
-static void print_address_rules(FILE *out, const struct haproxy_config *config)
-{
-    fputs("    # A later try comes from HAProxy itself, but votes for the client's address.\n"
-          "    http-request set-var(txn.qvt_id) req.hdr(x-forwarded-for),lower,base64 "
-          "if again !has_id || again { src,lower,base64,strcmp(txn.qvt_id) eq 0 }\n",
-          out);
-    if (config->has_pins) {
-        fputs("    # Users who share an address vote by their pins.\n"
-              "    http-request set-var(txn.qvt_voter) var(txn.qvt_pin),concat(.,txn.qvt_slot),xxh64\n",
-              out);
-    }
-}
-
-static void print_token_rule(FILE *out, const struct haproxy_config *config)
-{
-    fprintf(out,
-            "    # A client without an id votes by its credentials. The log shows neither them nor their hash.\n"
-            "    http-request set-var(txn.qvt_voter) req.fhdr(authorization),xxh64 unless %shas_id%s\n",
-            config->has_pins ? "has_pin || " : "", config->cookie != NULL ? " !{ var(txn.qvt_new) -m found }" : "");
-}
-
-void voters_print_rules(FILE *out, const struct haproxy_config *config)
-{
-    if (config->by_client_address) {
-        print_address_rules(out, config);
-    } else {
-        print_token_rule(out, config);
-    }
-    fputs("    http-request set-var(txn.qvt_nonce) rand if { var(txn.qvt_voter) -m found }\n", out);
-}
 
 qvt_status voters_ask_secret(struct voters_secret *out, struct haproxy_socket *socket, qvt_error *error)
 {
