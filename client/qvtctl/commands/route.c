@@ -18,6 +18,19 @@
 
 #define OPTIONS_RULE "1 to 1000 letters, digits, blanks and . - _ / : , @ ( ) [ ] + = * !"
 
+/* The help quotes these defaults, and those of config.h. */
+#define DEFAULT_SOCKET "/run/haproxy/admin.sock"
+#define DEFAULT_BACKEND_PREFIX "qvt."
+#define DEFAULT_CALLER "haproxy"
+#define DEFAULT_LISTEN "127.0.0.1:8000"
+#define DEFAULT_HEADER "qvt-actor"
+#define DEFAULT_CHECK_HOST "localhost"
+#define DEFAULT_STOP_TIMEOUT_S 30
+
+#define TEXT_OF(number) TEXT_OF_VALUE(number)
+#define TEXT_OF_VALUE(number) #number
+#define IDLE_TIMEOUTS TEXT_OF(HAPROXY_IDLE_TIMEOUT_S) "s; " TEXT_OF(HAPROXY_GRPC_IDLE_TIMEOUT_H) "h with --grpc"
+
 enum { TIMEOUT_MAX_MS = 24 * 86400 * 1000 };
 
 struct options {
@@ -31,24 +44,25 @@ struct options {
 
 static const struct flag flags[] = {
     {"--run", NULL, "start HAProxy when the routes are known, and start it again if it ends", CONFIG(BOOL, is_run)},
-    {"--socket", "FILE", "HAProxy's `stats socket`, with level admin (/run/haproxy/admin.sock)",
-     CONFIG(STRING, socket)},
-    {"--backend", "NAME", "the name of HAProxy's backend (qvt.ACTOR-TYPE)", CONFIG(STRING, backend)},
+    {"--socket", "FILE", "HAProxy's `stats socket`, with level admin (" DEFAULT_SOCKET ")", CONFIG(STRING, socket)},
+    {"--backend", "NAME", "the name of HAProxy's backend (" DEFAULT_BACKEND_PREFIX "ACTOR-TYPE)",
+     CONFIG(STRING, backend)},
     {"--state", "FILE", "save the routes here, and start from them if the tracker is away",
      OPTION(STRING, struct options, state)},
-    {"--stop-timeout", "DURATION", "how long open requests may take after SIGTERM (30s)",
+    {"--stop-timeout", "DURATION",
+     "how long open requests may take after SIGTERM (" TEXT_OF(DEFAULT_STOP_TIMEOUT_S) "s)",
      OPTION(MESSAGE, struct options, stop_timeout)},
     {"--version", "VERSION", "the callers' version; if left out, any version serves", .field = "version"},
     {"--range", "RANGE", "the versions that may serve, such as ^2.1", .field = "range"},
-    {"--caller", "NAME", "who asks; `qvtctl versions` and `qvtctl silo can-stop` show the name (haproxy)",
+    {"--caller", "NAME", "who asks; `qvtctl versions` and `qvtctl silo can-stop` show the name (" DEFAULT_CALLER ")",
      .field = "caller"},
     {"--print-config", NULL, "print a configuration for HAProxy, write the two files that it names, and end",
      OPTION(BOOL, struct options, print_config)},
     {"--config-dir", "DIR", "where --print-config writes these files (beside the socket)", CONFIG(STRING, folder)},
-    {"--listen", "ADDR:PORT", "where HAProxy takes requests (127.0.0.1:8000)", CONFIG(STRING, listen)},
+    {"--listen", "ADDR:PORT", "where HAProxy takes requests (" DEFAULT_LISTEN ")", CONFIG(STRING, listen)},
     {"--listen-options", "TEXT", "HAProxy's options for that port, such as 'ssl crt /etc/site.pem'",
      CONFIG(STRING, listen_options)},
-    {"--header", "NAME", "the header with the actor's id (qvt-actor, if no other place is named)",
+    {"--header", "NAME", "the header with the actor's id (" DEFAULT_HEADER ", if no other place is named)",
      CONFIG(STRING, header)},
     {"--path-segment", "N", "the segment of the path with the id; 2 for /orders/ID", CONFIG(UINT32, path_segment),
      .max = 100},
@@ -64,7 +78,8 @@ static const struct flag flags[] = {
     {"--server-options", "TEXT", "HAProxy's options for the server of each silo, such as 'ssl ca-file /etc/ca.pem'",
      CONFIG(STRING, server_options)},
     {"--check-path", "PATH", "check each silo with a GET of this path; 2xx and 3xx pass", CONFIG(STRING, check_path)},
-    {"--check-host", "HOST", "the Host header of checks, for a program that refuses other hosts (localhost)",
+    {"--check-host", "HOST",
+     "the Host header of checks, for a program that refuses other hosts (" DEFAULT_CHECK_HOST ")",
      CONFIG(STRING, check_host)},
     {"--fallback", "HOST:PORT", "where requests go if no known silo answers", CONFIG(STRING, fallback)},
     {"--access-log", "FILE", "append a line for each request; - is the standard output", CONFIG(STRING, access_log)},
@@ -72,13 +87,15 @@ static const struct flag flags[] = {
      CONFIG(STRING, status_listen)},
     {"--max-connections", "N", "further clients wait (as many as the limit of open files allows)",
      CONFIG(UINT32, max_connections), .max = 1000000},
-    {"--header-timeout", "DURATION", "how long a client may take for a request's headers (10s)",
+    {"--header-timeout", "DURATION",
+     "how long a client may take for a request's headers (" TEXT_OF(HAPROXY_HEADER_TIMEOUT_S) "s)",
      CONFIG(MESSAGE, header_timeout)},
-    {"--client-timeout", "DURATION", "how long a client may be silent (60s; 1h with --grpc)",
+    {"--client-timeout", "DURATION", "how long a client may be silent (" IDLE_TIMEOUTS ")",
      CONFIG(MESSAGE, client_timeout)},
-    {"--server-timeout", "DURATION", "how long a silo may be silent (60s; 1h with --grpc)",
+    {"--server-timeout", "DURATION", "how long a silo may be silent (" IDLE_TIMEOUTS ")",
      CONFIG(MESSAGE, server_timeout)},
-    {"--connect-timeout", "DURATION", "how long a connection to a silo may take (3s)",
+    {"--connect-timeout", "DURATION",
+     "how long a connection to a silo may take (" TEXT_OF(HAPROXY_CONNECT_TIMEOUT_S) "s)",
      CONFIG(MESSAGE, connect_timeout)},
     {"--include", "FILE", "your own lines for the end of the frontend; further sections may follow",
      CONFIG(STRING, include)},
@@ -89,9 +106,9 @@ static const char *default_backend(struct arena *memory, const char *actor_type)
 {
     struct buf encoded = BUF_INIT;
     haproxy_encode(&encoded, actor_type);
-    const size_t size = sizeof "qvt." + encoded.len;
+    const size_t size = sizeof DEFAULT_BACKEND_PREFIX + encoded.len;
     char *name = command_alloc(memory, size);
-    snprintf(name, size, "qvt.%.*s", (int)encoded.len, (const char *)encoded.data);
+    snprintf(name, size, DEFAULT_BACKEND_PREFIX "%.*s", (int)encoded.len, (const char *)encoded.data);
     buf_deinit(&encoded);
     return name;
 }
@@ -192,19 +209,19 @@ static void set_defaults(struct haproxy_config *config, struct arena *memory)
     haproxy_config_choose_pin_carriers(config);
 
     if (!names_place) {
-        config->header = "qvt-actor";
+        config->header = DEFAULT_HEADER;
     }
     if (config->backend == NULL) {
         config->backend = default_backend(memory, config->actor_type);
     }
     if (config->socket == NULL && !config->is_run) {
-        config->socket = "/run/haproxy/admin.sock";
+        config->socket = DEFAULT_SOCKET;
     }
     if (config->listen == NULL) {
-        config->listen = "127.0.0.1:8000";
+        config->listen = DEFAULT_LISTEN;
     }
     if (config->check_host == NULL) {
-        config->check_host = "localhost";
+        config->check_host = DEFAULT_CHECK_HOST;
     }
     if (config->server_options == NULL) {
         config->server_options = "";
@@ -238,10 +255,10 @@ static enum exit_code read_command_line(struct router_options *router, const str
     }
 
     router->state = options->state;
-    router->stop_timeout_ms = command_milliseconds(options->stop_timeout, 30000);
+    router->stop_timeout_ms = command_milliseconds(options->stop_timeout, DEFAULT_STOP_TIMEOUT_S * 1000);
     router->request.version = find->version;
     router->request.range = find->range;
-    router->request.caller = find->caller[0] != '\0' ? find->caller : "haproxy";
+    router->request.caller = find->caller[0] != '\0' ? find->caller : DEFAULT_CALLER;
     return EXIT_DONE;
 }
 
