@@ -65,7 +65,7 @@ MAY_INCLUDE = {
     "client/qvtctl/release": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/rollout", "client/qvtctl/wrapper/process.h",
                                           "client/qvtctl/agent/compose_build.h"],
     "client/qvtctl/proxy": BELOW_CLI + ["client/qvtctl/cli"],
-    "client/qvtctl/proxy/known.c": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy", "client/lib/cache/routes.h"],
+    "client/qvtctl/proxy/known_routes.c": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy", "client/lib/cache/routes.h"],
     "client/qvtctl/proxy/haproxy": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy", "client/qvtctl/wrapper/process.h"],
     # Only the router joins the general parts with those for HAProxy.
     "client/qvtctl/proxy/router.c": BELOW_CLI + ["client/qvtctl/cli", "client/qvtctl/proxy"],

@@ -1,10 +1,8 @@
 # The daemon behind `qvtctl route haproxy`.
 target_sources(qvtctl_parts PRIVATE
     choice.c
-    hosts.c
-    keepers.c
-    known.c
-    known_file.c
+    host_resolver.c
+    known_routes.c
     moved_users.c
     pins.c
     plan.c
@@ -13,19 +11,21 @@ target_sources(qvtctl_parts PRIVATE
     roster.c
     router.c
     starting.c
+    state_file.c
+    wrapper_poller.c
     haproxy/backend.c
     haproxy/checks.c
     haproxy/child.c
-    haproxy/closing.c
     haproxy/config.c
     haproxy/driver.c
-    haproxy/drops.c
+    haproxy/drop_detector.c
     haproxy/files.c
-    haproxy/folder.c
     haproxy/names.c
     haproxy/placeholders.c
-    haproxy/requests.c
+    haproxy/request_log.c
+    haproxy/run_folder.c
     haproxy/socket.c
+    haproxy/stream_closer.c
     haproxy/template.c
     haproxy/usage.c
     haproxy/voters.c

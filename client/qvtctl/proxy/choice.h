@@ -9,7 +9,7 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
 #define QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
 
-#include "client/qvtctl/proxy/known.h"
+#include "client/qvtctl/proxy/known_routes.h"
 #include "client/qvtctl/proxy/plan.h"
 
 struct choice_server {

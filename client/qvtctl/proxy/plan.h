@@ -3,7 +3,7 @@
 #define QVT_CLIENT_QVTCTL_PROXY_PLAN_H
 
 #include "qvt/routes.h"
-#include "client/qvtctl/proxy/hosts.h"
+#include "client/qvtctl/proxy/host_resolver.h"
 #include "rules/rollouts/rollout_plan.h"
 
 enum {

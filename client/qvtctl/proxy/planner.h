@@ -2,7 +2,7 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_PLANNER_H
 #define QVT_CLIENT_QVTCTL_PROXY_PLANNER_H
 
-#include "client/qvtctl/proxy/known_file.h"
+#include "client/qvtctl/proxy/state_file.h"
 #include "client/qvtctl/proxy/roster.h"
 
 /* Set the first five members, and leave the others zero. */

@@ -3,7 +3,7 @@
 #define QVT_CLIENT_QVTCTL_PROXY_REPORTER_H
 
 #include "client/qvtctl/cli/async_call.h"
-#include "client/qvtctl/proxy/keepers.h"
+#include "client/qvtctl/proxy/wrapper_poller.h"
 
 struct reporter {
     struct async_call call;

@@ -2,7 +2,7 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHILD_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_CHILD_H
 
-#include "client/qvtctl/proxy/haproxy/folder.h"
+#include "client/qvtctl/proxy/haproxy/run_folder.h"
 #include "client/qvtctl/wrapper/process.h"
 
 enum { CHILD_PROCESSES_MAX = 32 }; /* WebSockets keep the process of each reload alive */

@@ -16,7 +16,7 @@
 #define HAPROXY_READY_KEY "ready"     /* exists if some slot has a server */
 #define HAPROXY_FAILING_KEY "failing" /* exists if all silos fail their checks */
 #define HAPROXY_HOMES_KEY "homes"     /* exists if the type has homes */
-#define HAPROXY_DETOUR_KEY "detour"   /* exists while the detour of drops.c is on; the digest leaves it out */
+#define HAPROXY_DETOUR_KEY "detour"   /* exists while the detour of drop_detector.c is on; the digest leaves it out */
 #define HAPROXY_READS "/reads"        /* a suffix for a held slot; that key has the server for GET and HEAD */
 
 /* The map's keys for pins and testers, and their values:

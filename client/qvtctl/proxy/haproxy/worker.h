@@ -3,9 +3,9 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 
-#include "client/qvtctl/proxy/haproxy/closing.h"
-#include "client/qvtctl/proxy/haproxy/drops.h"
-#include "client/qvtctl/proxy/haproxy/requests.h"
+#include "client/qvtctl/proxy/haproxy/stream_closer.h"
+#include "client/qvtctl/proxy/haproxy/drop_detector.h"
+#include "client/qvtctl/proxy/haproxy/request_log.h"
 
 /* The release that has printed a configuration. */
 enum printed_by {

@@ -1,7 +1,7 @@
 /* What a proxy knows of the silos of its type: what the tracker says, and which silos the tracker has lost. It is one
  * block of memory without pointers, so that it can be saved as it is. All functions are pure. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_KNOWN_H
-#define QVT_CLIENT_QVTCTL_PROXY_KNOWN_H
+#ifndef QVT_CLIENT_QVTCTL_PROXY_KNOWN_ROUTES_H
+#define QVT_CLIENT_QVTCTL_PROXY_KNOWN_ROUTES_H
 
 #include "qvt/routes.h"
 #include "rules/address.h"
@@ -17,7 +17,7 @@ enum grade { GRADE_CURRENT, GRADE_PROVEN, GRADE_UNTRIED, GRADE_REJECTED };
  * lost. */
 enum contact { CONTACT_HEARD, CONTACT_SUSPECT, CONTACT_EXPIRED, CONTACT_MISSING };
 
-/* If you change one of these structs, raise FORMAT in known_file.c. */
+/* If you change one of these structs, raise FORMAT in state_file.c. */
 struct known_silo {
     uint64_t incarnation;
     uint64_t build;        /* a hash of the silo's build and version */

@@ -1,9 +1,9 @@
 /* The file of --state. It has a head with a checksum, and then a struct known as it is in memory. */
-#ifndef QVT_CLIENT_QVTCTL_PROXY_KNOWN_FILE_H
-#define QVT_CLIENT_QVTCTL_PROXY_KNOWN_FILE_H
+#ifndef QVT_CLIENT_QVTCTL_PROXY_STATE_FILE_H
+#define QVT_CLIENT_QVTCTL_PROXY_STATE_FILE_H
 
 #include "client/qvtctl/cli/command.h"
-#include "client/qvtctl/proxy/known.h"
+#include "client/qvtctl/proxy/known_routes.h"
 
 struct known_file {
     const char *path;

@@ -1,4 +1,4 @@
-#include "client/qvtctl/proxy/known.h"
+#include "client/qvtctl/proxy/known_routes.h"
 
 #include <stdio.h>
 #include <stdlib.h>

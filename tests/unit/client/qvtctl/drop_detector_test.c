@@ -1,5 +1,5 @@
 /* When HAProxy's counters turn the detour on and off. */
-#include "client/qvtctl/proxy/haproxy/drops.h"
+#include "client/qvtctl/proxy/haproxy/drop_detector.h"
 
 #include <CUnit/CUnit.h>
 

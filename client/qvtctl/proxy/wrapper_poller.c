@@ -1,4 +1,4 @@
-#include "client/qvtctl/proxy/keepers.h"
+#include "client/qvtctl/proxy/wrapper_poller.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "client/qvtctl/proxy/known_file.h"
+#include "client/qvtctl/proxy/state_file.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,7 +1,7 @@
 /* A session's id is its address in memory, which HAProxy gives to the next request as soon as the session ends. So qvtctl asks for the session's request number just before it closes the session.
  *
  * If HAProxy refuses a command, the next survey finds the stream again. */
-#include "client/qvtctl/proxy/haproxy/closing.h"
+#include "client/qvtctl/proxy/haproxy/stream_closer.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

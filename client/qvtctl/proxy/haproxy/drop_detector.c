@@ -9,7 +9,7 @@
  *
  * The detour is for all silos of the backend, so that the guard sees the drops of both builds equally well.
  * Its rules are the piece [detour] in routing.cfg.in. */
-#include "client/qvtctl/proxy/haproxy/drops.h"
+#include "client/qvtctl/proxy/haproxy/drop_detector.h"
 
 #include <stdlib.h>
 #include <string.h>

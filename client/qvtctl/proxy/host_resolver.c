@@ -1,4 +1,4 @@
-#include "client/qvtctl/proxy/hosts.h"
+#include "client/qvtctl/proxy/host_resolver.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  *
  * A Unix socket whose file was removed is still reachable through /proc, by a descriptor of that file. HAProxy always reaches its second frontend in this way. If the admin socket is removed, a link to such a descriptor takes its place. HAProxy reads the other files only when it starts, and child.c writes them before each start. */
 #define _GNU_SOURCE /* O_PATH */
-#include "client/qvtctl/proxy/haproxy/folder.h"
+#include "client/qvtctl/proxy/haproxy/run_folder.h"
 
 #include <dirent.h>
 #include <errno.h>

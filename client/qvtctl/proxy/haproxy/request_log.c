@@ -1,7 +1,7 @@
 /* Reads each line of HAProxy's log as one try of a request, and adds it to a sum of its silo. If the guard compares the
  * request, the voter gets it too, and decides how it counts. A line without the fields for votes only adds to the sums.
  * A line that cannot be read is left out. */
-#include "client/qvtctl/proxy/haproxy/requests.h"
+#include "client/qvtctl/proxy/haproxy/request_log.h"
 
 #include <errno.h>
 #include <stdio.h>
