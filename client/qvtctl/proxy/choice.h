@@ -23,16 +23,16 @@ struct choice_server {
 };
 
 /* What the checks say of a server, best first. A wrong --check-path or --check-host makes all servers doubtful. */
-enum standing { STANDING_PASSING, STANDING_DOUBTFUL, STANDING_SILENT };
+enum check_standing { STANDING_PASSING, STANDING_DOUBTFUL, STANDING_SILENT };
 
-enum standing choice_standing(const struct choice_server *server);
+enum check_standing choice_standing(const struct choice_server *server);
 
 /* The best standing among the servers that may get slots. */
-enum standing choice_best_standing(const struct choice_server *servers, uint16_t count);
+enum check_standing choice_best_standing(const struct choice_server *servers, uint16_t count);
 
 /* Fills the slots with indexes into `servers`. These are at most PLAN_SERVERS_MAX, in the order of known->silos. The
  * fallback comes last, if there is one. */
-void choice_make(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known *known,
-                 const struct choice_server *servers, uint16_t count);
+void choice_fill_slots(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known_routes *known,
+                       const struct choice_server *servers, uint16_t count);
 
 #endif

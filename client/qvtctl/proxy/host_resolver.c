@@ -8,18 +8,18 @@
 #include "rpc/net/lookup.h"
 #include "rules/address.h"
 
-enum { PATIENCE_MS = 2000, REFRESH_MS = 30000, RETRY_MS = 2000 };
+enum { FIRST_LOOKUP_WAIT_MS = 2000, REFRESH_MS = 30000, RETRY_MS = 2000 };
 
 /* When a failed look-up drops the last address. */
-enum doubt { DOUBT_NONE, DOUBT_IF_NAME_IS_GONE, DOUBT_ALWAYS };
+enum drop_rule { DROP_NEVER, DROP_IF_NAME_IS_GONE, DROP_ALWAYS };
 
 struct host_name {
     struct list node;
-    struct hosts *hosts;
+    struct host_resolver *resolver;
     struct net_lookup *lookup; /* NULL: none is under way */
     uint64_t incarnation;
     int64_t asked_ms;
-    enum doubt doubt; /* for the next answer only */
+    enum drop_rule drop_rule; /* for the next answer only */
     bool has_failed;
     bool is_used;
     char ip[INET6_ADDRSTRLEN]; /* "": none yet */
@@ -67,25 +67,25 @@ static void on_answer(void *data, const struct net_answer *answer)
         choose_ip(host, answer);
     } else {
         record_failure(host, answer->failure);
-        if (host->doubt == DOUBT_ALWAYS || (host->doubt == DOUBT_IF_NAME_IS_GONE && answer->count == 0)) {
+        if (host->drop_rule == DROP_ALWAYS || (host->drop_rule == DROP_IF_NAME_IS_GONE && answer->count == 0)) {
             host->ip[0] = '\0';
         }
     }
-    host->doubt = DOUBT_NONE;
-    host->hosts->on_looked_up(host->hosts->data);
+    host->drop_rule = DROP_NEVER;
+    host->resolver->on_looked_up(host->resolver->data);
 }
 
 static void look_up(struct host_name *host)
 {
     host->asked_ms = session_now_ms();
-    if (net_lookup_start(&host->lookup, host->hosts->loop, host->name, 0, on_answer, host) != QVT_OK) {
+    if (net_lookup_start(&host->lookup, host->resolver->loop, host->name, 0, on_answer, host) != QVT_OK) {
         command_end_without_memory();
     }
 }
 
-static struct host_name *find_name(struct hosts *hosts, const char *name, uint64_t incarnation)
+static struct host_name *find_name(struct host_resolver *resolver, const char *name, uint64_t incarnation)
 {
-    for (struct list *node = hosts->names.next; node != &hosts->names; node = node->next) {
+    for (struct list *node = resolver->names.next; node != &resolver->names; node = node->next) {
         struct host_name *host = LIST_ENTRY(node, struct host_name, node);
         if (host->incarnation == incarnation && strcmp(host->name, name) == 0) {
             return host;
@@ -97,9 +97,9 @@ static struct host_name *find_name(struct hosts *hosts, const char *name, uint64
         command_end_without_memory();
     }
 
-    *host = (struct host_name){.hosts = hosts, .incarnation = incarnation};
+    *host = (struct host_name){.resolver = resolver, .incarnation = incarnation};
     memcpy(host->name, name, strlen(name) + 1);
-    list_push_back(&hosts->names, &host->node);
+    list_push_back(&resolver->names, &host->node);
     look_up(host);
     return host;
 }
@@ -111,19 +111,21 @@ static bool read_ip(int family, const char *text, char ip[INET6_ADDRSTRLEN])
 }
 
 /* NULL: the silo has no name, and its IP address was written. */
-static struct host_name *find_host(struct hosts *hosts, const qvt_found_silo *silo, char ip[INET6_ADDRSTRLEN])
+static struct host_name *find_host(struct host_resolver *resolver, const qvt_found_silo *silo,
+                                   char ip[INET6_ADDRSTRLEN])
 {
     char name[ADDRESS_TEXT_MAX + 1];
     name[address_normalize(qvt_slice_text(silo->address), name)] = '\0';
     if (read_ip(AF_INET, name, ip) || read_ip(AF_INET6, name, ip)) {
         return NULL;
     }
-    return find_name(hosts, name, silo->incarnation);
+    return find_name(resolver, name, silo->incarnation);
 }
 
-enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN])
+enum host_state host_resolver_find(struct host_resolver *resolver, const qvt_found_silo *silo, bool is_failing,
+                                   char ip[INET6_ADDRSTRLEN])
 {
-    struct host_name *host = find_host(hosts, silo, ip);
+    struct host_name *host = find_host(resolver, silo, ip);
     if (host == NULL) {
         return HOST_KNOWN;
     }
@@ -139,25 +141,25 @@ enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool
     if (is_known) {
         return HOST_KNOWN;
     }
-    return !host->has_failed && age_ms < PATIENCE_MS ? HOST_PENDING : HOST_UNKNOWN;
+    return !host->has_failed && age_ms < FIRST_LOOKUP_WAIT_MS ? HOST_PENDING : HOST_UNKNOWN;
 }
 
-bool hosts_doubt(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing)
+bool host_resolver_recheck(struct host_resolver *resolver, const qvt_found_silo *silo, bool is_failing)
 {
     char ip[INET6_ADDRSTRLEN];
-    struct host_name *host = find_host(hosts, silo, ip);
+    struct host_name *host = find_host(resolver, silo, ip);
     if (host == NULL) {
         return false;
     }
 
-    host->doubt = is_failing ? DOUBT_ALWAYS : DOUBT_IF_NAME_IS_GONE;
-    (void)hosts_find(hosts, silo, true, ip);
+    host->drop_rule = is_failing ? DROP_ALWAYS : DROP_IF_NAME_IS_GONE;
+    (void)host_resolver_find(resolver, silo, true, ip);
     return true;
 }
 
-void hosts_forget_unused(struct hosts *hosts)
+void host_resolver_forget_unused(struct host_resolver *resolver)
 {
-    for (struct list *node = hosts->names.next, *next; node != &hosts->names; node = next) {
+    for (struct list *node = resolver->names.next, *next; node != &resolver->names; node = next) {
         struct host_name *host = LIST_ENTRY(node, struct host_name, node);
         next = node->next;
         if (host->is_used || host->lookup != NULL) {
@@ -169,9 +171,9 @@ void hosts_forget_unused(struct hosts *hosts)
     }
 }
 
-void hosts_deinit(struct hosts *hosts)
+void host_resolver_deinit(struct host_resolver *resolver)
 {
-    for (struct list *node = hosts->names.next, *next; node != &hosts->names; node = next) {
+    for (struct list *node = resolver->names.next, *next; node != &resolver->names; node = next) {
         struct host_name *host = LIST_ENTRY(node, struct host_name, node);
         next = node->next;
         net_lookup_cancel(host->lookup);

@@ -8,7 +8,7 @@
 #include "base/list.h"
 #include "qvt/find.h"
 
-struct hosts {
+struct host_resolver {
     struct list names; /* struct host_name */
     uv_loop_t *loop;
     void (*on_looked_up)(void *data); /* called when a look-up has ended */
@@ -24,16 +24,17 @@ enum host_state {
 /* Writes the silo's IP address if it is known. Never waits. It looks a name up for each new incarnation, and again from
  * time to time, or soon if the silo is failing its checks. If a later look-up fails, the last address stays. If a name
  * has both kinds of addresses, it gets the one for IPv4. */
-enum host_state hosts_find(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing, char ip[INET6_ADDRSTRLEN]);
+enum host_state host_resolver_find(struct host_resolver *resolver, const qvt_found_silo *silo, bool is_failing,
+                                   char ip[INET6_ADDRSTRLEN]);
 
 /* Looks the silo's name up again soon, because another program may get its IP address. The address is dropped if the name
  * no longer exists, or if the silo and the look-up both fail. False: the silo has no name. */
-bool hosts_doubt(struct hosts *hosts, const qvt_found_silo *silo, bool is_failing);
+bool host_resolver_recheck(struct host_resolver *resolver, const qvt_found_silo *silo, bool is_failing);
 
 /* Forgets the names that nobody has asked for since the last call. Names that are being looked up stay. */
-void hosts_forget_unused(struct hosts *hosts);
+void host_resolver_forget_unused(struct host_resolver *resolver);
 
 /* Cancels the look-ups. The loop must turn once more to free them. */
-void hosts_deinit(struct hosts *hosts);
+void host_resolver_deinit(struct host_resolver *resolver);
 
 #endif

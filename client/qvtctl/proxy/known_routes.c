@@ -9,14 +9,14 @@
 #include "client/lib/cache/routes.h"
 #include "client/qvtctl/cli/command.h"
 
-struct known *known_new(size_t room)
+struct known_routes *known_routes_new(size_t room)
 {
-    struct known *known = calloc(1, known_size(room));
+    struct known_routes *known = calloc(1, known_routes_size(room));
     if (known == NULL) {
         command_end_without_memory();
     }
     for (size_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
-        known->slots[slot].owner = KNOWN_NONE;
+        known->slots[slot].owner = KNOWN_NO_SILO;
     }
     return known;
 }
@@ -26,10 +26,10 @@ static int compare_with_silo(const void *id, const void *silo)
     return strcmp(id, ((const struct known_silo *)silo)->id);
 }
 
-static uint32_t index_of(const struct known *known, const char *id)
+static uint32_t index_of(const struct known_routes *known, const char *id)
 {
     const struct known_silo *silo = bsearch(id, known->silos, known->count, sizeof *silo, compare_with_silo);
-    return silo == NULL ? KNOWN_NONE : (uint32_t)(silo - known->silos);
+    return silo == NULL ? KNOWN_NO_SILO : (uint32_t)(silo - known->silos);
 }
 
 static bool is_closed(const struct placement_candidate *silo)
@@ -55,7 +55,7 @@ static bool may_serve(const struct placement_question *question, struct placemen
     return chosen == 1;
 }
 
-static enum grade grade_of(const struct placement_state *state, const struct placement_candidate *silo)
+static enum build_grade grade_of(const struct placement_state *state, const struct placement_candidate *silo)
 {
     if (state != NULL && state->current != NULL && placement_uses_type_state(silo) &&
         !placement_is(state->current, silo->version)) {
@@ -67,7 +67,8 @@ static enum grade grade_of(const struct placement_state *state, const struct pla
     return silo->build->standing == STANDING_REJECTED ? GRADE_REJECTED : GRADE_UNTRIED;
 }
 
-static void add_silo(struct known *known, const struct type_table *table, uint32_t index, const struct known *earlier)
+static void add_silo(struct known_routes *known, const struct type_table *table, uint32_t index,
+                     const struct known_routes *earlier)
 {
     const struct placement_candidate *candidate = &table->candidates[index];
     const struct cached_silo *record = table->hosts[index].silo;
@@ -96,12 +97,12 @@ static void add_silo(struct known *known, const struct type_table *table, uint32
     }
 
     const uint32_t before = index_of(earlier, silo->id);
-    const bool is_same = before != KNOWN_NONE && earlier->silos[before].incarnation == silo->incarnation;
+    const bool is_same = before != KNOWN_NO_SILO && earlier->silos[before].incarnation == silo->incarnation;
     silo->was_heard = silo->contact != CONTACT_EXPIRED || (is_same && earlier->silos[before].was_heard);
     silo->is_forgotten = silo->contact != CONTACT_HEARD && is_same && earlier->silos[before].is_forgotten;
 }
 
-static bool is_wanted(const struct known *known, const struct placement_question *question,
+static bool is_wanted(const struct known_routes *known, const struct placement_question *question,
                       const struct placement_candidate *silo)
 {
     if (known->has_homes) {
@@ -111,8 +112,8 @@ static bool is_wanted(const struct known *known, const struct placement_question
 }
 
 /* Merges the table's silos with the earlier ones that it lacks. Returns whether it has kept one of those. */
-static bool add_silos(struct known *known, const struct type_table *table, const struct placement_question *question,
-                      const struct known *earlier)
+static bool add_silos(struct known_routes *known, const struct type_table *table,
+                      const struct placement_question *question, const struct known_routes *earlier)
 {
     const bool is_loss = earlier->is_stale || known->store != earlier->store || known->revision < earlier->revision;
     const uint32_t floor = question->state == NULL ? 0 : question->state->state_floor;
@@ -165,7 +166,7 @@ static void forget_displaced(struct known_silo *silo, const struct type_table *t
 
 /* A tracker that has lost its data may take a rejected build for the current one. It may also reject the build of a
  * missing silo. */
-static void keep_rejections(struct known *known, const struct known *from)
+static void keep_rejections(struct known_routes *known, const struct known_routes *from)
 {
     for (const struct known_silo *other = from->silos; other < from->silos + from->count; other++) {
         for (uint32_t i = 0; other->grade == GRADE_REJECTED && i < known->count; i++) {
@@ -178,7 +179,7 @@ static void keep_rejections(struct known *known, const struct known *from)
 
 /* The tracker takes the slots from a one-way target that has no silo, but their states are still in the target's
  * schema. */
-static void add_slots(struct known *known, const qvt_routes *routes, const struct known *earlier)
+static void add_slots(struct known_routes *known, const qvt_routes *routes, const struct known_routes *earlier)
 {
     bool has_target = false;
     for (uint32_t i = 0; i < known->count; i++) {
@@ -190,16 +191,17 @@ static void add_slots(struct known *known, const qvt_routes *routes, const struc
         struct known_slot *slot = &known->slots[number];
         const struct known_slot *old = &earlier->slots[number];
         const qvt_found_silo *first = qvt_routes_silo(routes, number, 0);
-        const uint32_t kept = old->owner == KNOWN_NONE ? KNOWN_NONE : index_of(known, earlier->silos[old->owner].id);
-        if (first == NULL && kept != KNOWN_NONE && known->silos[kept].contact == CONTACT_MISSING) {
+        const uint32_t kept =
+            old->owner == KNOWN_NO_SILO ? KNOWN_NO_SILO : index_of(known, earlier->silos[old->owner].id);
+        if (first == NULL && kept != KNOWN_NO_SILO && known->silos[kept].contact == CONTACT_MISSING) {
             slot->owner = kept;
             slot->move = old->move;
         } else {
-            slot->owner = first == NULL ? KNOWN_NONE : index_of(known, first->silo_id);
+            slot->owner = first == NULL ? KNOWN_NO_SILO : index_of(known, first->silo_id);
             slot->move = qvt_routes_move(routes, number);
         }
 
-        if (known->is_one_way && slot->owner != KNOWN_NONE && known->silos[slot->owner].is_target) {
+        if (known->is_one_way && slot->owner != KNOWN_NO_SILO && known->silos[slot->owner].is_target) {
             slot->schema = known->silos[slot->owner].schema.writes;
         } else if (known->is_one_way && !has_target) {
             slot->schema = old->schema;
@@ -207,11 +209,12 @@ static void add_slots(struct known *known, const qvt_routes *routes, const struc
     }
 }
 
-struct known *known_read(const qvt_routes *routes, const qvt_find_request *request, const struct known *earlier)
+struct known_routes *known_routes_read(const qvt_routes *routes, const qvt_find_request *request,
+                                       const struct known_routes *earlier)
 {
     const struct type_table *table = routes->table;
     const qvt_position *position = &routes->answer.position;
-    struct known *known = known_new((size_t)table->count + earlier->count);
+    struct known_routes *known = known_routes_new((size_t)table->count + earlier->count);
     struct placement_asked asked;
     QVT_ASSERT(found_read_question(&asked, table, request, NULL) == QVT_OK);
 

@@ -10,7 +10,7 @@ void moved_users_apply_plan(struct moved_users *users, const struct proxy_plan *
     }
 }
 
-static enum moved_user classify_user(const struct moved_users *users, const struct moved_request *request)
+static enum user_move classify_user(const struct moved_users *users, const struct moved_request *request)
 {
     const struct moved_slot *slot = &users->slots[request->slot];
     if (!users->have_pins_ended) {
@@ -26,12 +26,12 @@ static enum moved_user classify_user(const struct moved_users *users, const stru
     return USER_HAS_NOT_MOVED;
 }
 
-enum moved_user moved_users_add_request(struct moved_users *users, const struct moved_request *request)
+enum user_move moved_users_add_request(struct moved_users *users, const struct moved_request *request)
 {
-    const enum moved_user user = classify_user(users, request);
+    const enum user_move user = classify_user(users, request);
     struct moved_slot *slot = &users->slots[request->slot];
 
-    slot->was_on_old_silo |= request->has_broken_pin || (request->is_pinned && request->side == VOTES_FOR_CURRENT);
-    slot->has_target_cookie |= users->have_pins_ended && request->sets_cookie && request->side == VOTES_FOR_TARGET;
+    slot->was_on_old_silo |= request->has_broken_pin || (request->is_pinned && request->votes_for == VOTES_FOR_CURRENT);
+    slot->has_target_cookie |= users->have_pins_ended && request->sets_cookie && request->votes_for == VOTES_FOR_TARGET;
     return user;
 }

@@ -20,15 +20,15 @@ void moved_users_apply_plan(struct moved_users *users, const struct proxy_plan *
 
 struct moved_request {
     uint16_t slot;
-    enum voted_build side;
+    enum voted_build votes_for;
     bool is_pinned;
     bool has_broken_pin;
     bool sets_cookie; /* the answer sets a cookie of the program, or its header */
 };
 
-enum moved_user { USER_HAS_NOT_MOVED, USER_MAY_LACK_LOGIN, USER_HAS_NEW_COOKIE };
+enum user_move { USER_HAS_NOT_MOVED, USER_MAY_LACK_LOGIN, USER_HAS_NEW_COOKIE };
 
 /* Returns what was true of the user before the answer. */
-enum moved_user moved_users_add_request(struct moved_users *users, const struct moved_request *request);
+enum user_move moved_users_add_request(struct moved_users *users, const struct moved_request *request);
 
 #endif

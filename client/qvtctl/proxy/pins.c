@@ -12,7 +12,8 @@ static uint64_t tag_of(const struct known_silo *silo)
 }
 
 /* The oldest silo comes first, so that a tester keeps a login while further silos join. */
-static void add_testers_servers(struct proxy_plan *plan, const struct known *known, const struct choice_server *servers)
+static void add_testers_servers(struct proxy_plan *plan, const struct known_routes *known,
+                                const struct choice_server *servers)
 {
     for (uint64_t last = 0; plan->testers.count < PLAN_PLACES;) {
         uint16_t next = PLAN_NO_SERVER;
@@ -33,19 +34,20 @@ static void add_testers_servers(struct proxy_plan *plan, const struct known *kno
     }
 }
 
-static bool reads_all_slots(const struct known *known, const struct known_silo *silo)
+static bool reads_all_slots(const struct known_routes *known, const struct known_silo *silo)
 {
     for (size_t slot = 0; known->is_one_way && slot < QVT_ROUTES_SLOTS; slot++) {
-        if (!known_reads_slot(known, silo, slot)) {
+        if (!known_silo_reads_slot(known, silo, slot)) {
             return false;
         }
     }
     return true;
 }
 
-static enum pin_rule rule_of(const struct proxy_plan *plan, const struct known *known, const struct known_silo *silo)
+static enum pin_rule rule_of(const struct proxy_plan *plan, const struct known_routes *known,
+                             const struct known_silo *silo)
 {
-    if (silo->grade != GRADE_REJECTED && !known_is_for_testers(known, silo) && reads_all_slots(known, silo)) {
+    if (silo->grade != GRADE_REJECTED && !known_silo_is_for_testers(known, silo) && reads_all_slots(known, silo)) {
         return PINS_HOLD;
     }
 
@@ -54,18 +56,18 @@ static enum pin_rule rule_of(const struct proxy_plan *plan, const struct known *
             return PINS_FOLLOW_BUILD;
         }
     }
-    return plan->testers.count > 0 && known_is_for_testers(known, silo) ? PINS_FOLLOW_BUILD : PINS_END;
+    return plan->testers.count > 0 && known_silo_is_for_testers(known, silo) ? PINS_FOLLOW_BUILD : PINS_END;
 }
 
 /* A failed check ends the pins of a silo only if its users would get a server with a better standing. */
-void pins_plan(struct proxy_plan *plan, const struct known *known, const struct choice_server *servers)
+void pins_plan(struct proxy_plan *plan, const struct known_routes *known, const struct choice_server *servers)
 {
     if (known->rollout.tester_token[0] != '\0' && !known->has_homes) {
         memcpy(plan->tester_token, known->rollout.tester_token, sizeof plan->tester_token - 1);
         add_testers_servers(plan, known, servers);
     }
 
-    enum standing best = STANDING_SILENT;
+    enum check_standing best = STANDING_SILENT;
     for (uint16_t i = 0; i < plan->server_count; i++) {
         if (plan->servers[i].has_slots && choice_standing(&servers[i]) < best) {
             best = choice_standing(&servers[i]);

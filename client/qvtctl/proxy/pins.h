@@ -4,7 +4,7 @@
 
 #include "client/qvtctl/proxy/choice.h"
 
-/* Call this after the plan's slots, and has_slots of its servers, are set. `servers` is as for choice_make. */
-void pins_plan(struct proxy_plan *plan, const struct known *known, const struct choice_server *servers);
+/* Call this after the plan's slots, and has_slots of its servers, are set. `servers` is as for choice_fill_slots. */
+void pins_plan(struct proxy_plan *plan, const struct known_routes *known, const struct choice_server *servers);
 
 #endif

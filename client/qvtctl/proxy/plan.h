@@ -13,7 +13,7 @@ enum {
 };
 
 /* What the proxy's own checks say of a server. */
-enum health { HEALTH_UNKNOWN, HEALTH_PASSING, HEALTH_FAILING };
+enum server_health { HEALTH_UNKNOWN, HEALTH_PASSING, HEALTH_FAILING };
 
 /* What becomes of a request that is pinned to a server. */
 enum pin_rule {
@@ -59,7 +59,7 @@ struct proxy_plan {
         uint64_t build;                 /* as known_silo.build */
         uint64_t tag;                   /* 48 bits that stand for the silo in pins; 0 without pins */
         bool is_starting, is_taken_out; /* as in the message ProxiedCalls */
-        enum voted_build side;
+        enum voted_build votes_for;
         enum pin_rule pins;
         bool takes_pins;     /* neither `pins` nor a drain has ended the server's pins */
         bool has_ended_pins; /* a rollout has turned PINS_HOLD into PINS_FOLLOW_BUILD */

@@ -1,4 +1,4 @@
-/* Each plan begins with a new struct known, if the tracker has told the routes. The planner looks up the silos'
+/* Each plan begins with a new struct known_routes, if the tracker has told the routes. The planner looks up the silos'
  * addresses, adds the results of their checks, and lets choice.c fill the slots.
  *
  * If the tracker is silent at the start, the first plan comes from the saved routes or the fallback. */
@@ -16,7 +16,7 @@
 
 enum { WAIT_MS = 1000 }; /* the wait for the tracker at the start, and before an address is looked up again */
 
-struct planning {
+struct plan_draft {
     struct planner *planner;
     struct proxy_plan *plan;
     bool is_pending;                                /* an address is being looked up for the first time */
@@ -41,17 +41,18 @@ static void on_timer(uv_timer_t *timer)
 enum exit_code planner_start(struct planner *planner, const char *path, const char *cluster)
 {
     enum exit_code code = EXIT_DONE;
-    planner->hosts = (struct hosts){.loop = planner->wake->loop, .on_looked_up = on_looked_up, .data = planner->wake};
-    list_init(&planner->hosts.names);
+    planner->resolver =
+        (struct host_resolver){.loop = planner->wake->loop, .on_looked_up = on_looked_up, .data = planner->wake};
+    list_init(&planner->resolver.names);
     (void)uv_timer_init(planner->wake->loop, &planner->timer);
     planner->timer.data = planner;
 
     if (path != NULL) {
-        code = known_file_open(&planner->file, path, cluster[0] == '\0' ? "default" : cluster, planner->request,
+        code = state_file_open(&planner->file, path, cluster[0] == '\0' ? "default" : cluster, planner->request,
                                &planner->known);
     }
     if (planner->known == NULL) {
-        planner->known = known_new(0);
+        planner->known = known_routes_new(0);
     }
 
     (void)uv_async_send(planner->wake);
@@ -60,7 +61,7 @@ enum exit_code planner_start(struct planner *planner, const char *path, const ch
 
 void planner_deinit(struct planner *planner)
 {
-    hosts_deinit(&planner->hosts);
+    host_resolver_deinit(&planner->resolver);
     free(planner->known);
 }
 
@@ -72,10 +73,10 @@ static void plan_again(struct planner *planner)
 }
 
 /* `entry` and `silo` may be NULL. A silo also stops being new when its time is over, so a new one needs further plans. */
-static struct choice_server describe_server(const struct planning *planning, const struct known_silo *silo,
+static struct choice_server describe_server(const struct plan_draft *draft, const struct known_silo *silo,
                                             const struct roster_entry *entry)
 {
-    struct choice_server server = {.silo = silo, .is_inherited = !planning->planner->has_planned};
+    struct choice_server server = {.silo = silo, .is_inherited = !draft->planner->has_planned};
     if (entry != NULL) {
         server.is_failing = entry->health == HEALTH_FAILING;
         server.is_silent = entry->is_silent;
@@ -83,10 +84,10 @@ static struct choice_server describe_server(const struct planning *planning, con
         server.was_routed = entry->is_routed;
     }
 
-    server.is_new = silo != NULL && planning->plan->awaits_starts &&
+    server.is_new = silo != NULL && draft->plan->awaits_starts &&
                     starting_is_new(silo, entry, session_now_ms(), clock_wall_us(clock_system()));
     if (server.is_new) {
-        plan_again(planning->planner);
+        plan_again(draft->planner);
     }
     return server;
 }
@@ -99,14 +100,14 @@ static bool is_still_needed(const struct known_silo *lost, const struct roster_e
 
 /* Adds a server, unless its IP address is not known. Forgets a lost silo that fails its check. silo is NULL for the
  * fallback. */
-static void add_server(struct planning *planning, const qvt_found_silo *found, struct known_silo *silo)
+static void add_server(struct plan_draft *draft, const qvt_found_silo *found, struct known_silo *silo)
 {
-    struct planner *planner = planning->planner;
-    struct proxy_plan *plan = planning->plan;
+    struct planner *planner = draft->planner;
+    struct proxy_plan *plan = draft->plan;
     char ip[INET6_ADDRSTRLEN];
-    const enum host_state state = hosts_find(&planner->hosts, found, false, ip);
+    const enum host_state state = host_resolver_find(&planner->resolver, found, false, ip);
     if (state != HOST_KNOWN) {
-        planning->is_pending |= state == HOST_PENDING;
+        draft->is_pending |= state == HOST_PENDING;
         if (silo != NULL && !silo->was_heard && state == HOST_UNKNOWN) {
             silo->is_forgotten = true;
         }
@@ -116,13 +117,14 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
 
     char *name = planner->name_server(planner->namer_data, found, ip);
     const struct roster_entry *entry = roster_find(planner->roster, name);
-    const struct choice_server choice = describe_server(planning, silo, entry);
+    const struct choice_server choice = describe_server(draft, silo, entry);
     const bool is_suspect = silo != NULL && silo->contact == CONTACT_SUSPECT;
-    if (is_suspect && hosts_doubt(&planner->hosts, found, choice.is_failing && !is_still_needed(silo, entry))) {
+    if (is_suspect &&
+        host_resolver_recheck(&planner->resolver, found, choice.is_failing && !is_still_needed(silo, entry))) {
         /* A container may restart while its agent is away. Only its name shows where it is then. */
         plan_again(planner);
     } else if (choice.is_failing && silo == NULL) {
-        (void)hosts_find(&planner->hosts, found, true, ip);
+        (void)host_resolver_find(&planner->resolver, found, true, ip);
         plan_again(planner);
     } else if (choice.is_failing && silo->contact != CONTACT_HEARD) {
         if (!is_still_needed(silo, entry)) {
@@ -137,29 +139,29 @@ static void add_server(struct planning *planning, const qvt_found_silo *found, s
     *server =
         (struct plan_server){.name = name, .incarnation = found->incarnation, .build = silo != NULL ? silo->build : 0};
     snprintf(server->address, sizeof server->address, strchr(ip, ':') != NULL ? "[%s]:%u" : "%s:%u", ip, found->port);
-    planning->servers[plan->server_count++] = choice;
+    draft->servers[plan->server_count++] = choice;
 }
 
-static void plan_votes(struct proxy_plan *plan, const struct known *known, const struct choice_server *servers)
+static void plan_votes(struct proxy_plan *plan, const struct known_routes *known, const struct choice_server *servers)
 {
     plan->rollout = known->rollout.is_for_testers ? 0 : known->rollout.number;
     for (uint16_t i = 0; i < plan->server_count && servers[i].silo != NULL; i++) {
         if (plan->rollout != 0 && servers[i].silo->build == known->rollout.target_key) {
-            plan->servers[i].side = VOTES_FOR_TARGET;
+            plan->servers[i].votes_for = VOTES_FOR_TARGET;
         } else if (plan->rollout == 0 || servers[i].silo->grade == GRADE_CURRENT) {
-            plan->servers[i].side = VOTES_FOR_CURRENT;
+            plan->servers[i].votes_for = VOTES_FOR_CURRENT;
         }
     }
 
     for (size_t slot = 0; plan->rollout != 0 && slot < QVT_ROUTES_SLOTS; slot++) {
         const uint32_t owner = known->slots[slot].owner;
-        if (owner != KNOWN_NONE && known->silos[owner].build == known->rollout.target_key) {
+        if (owner != KNOWN_NO_SILO && known->silos[owner].build == known->rollout.target_key) {
             plan->target_slots++;
         }
     }
 }
 
-static bool is_owner(const struct known *known, uint32_t index)
+static bool is_owner(const struct known_routes *known, uint32_t index)
 {
     size_t slot = 0;
     while (slot < QVT_ROUTES_SLOTS && known->slots[slot].owner != index) {
@@ -169,46 +171,46 @@ static bool is_owner(const struct known *known, uint32_t index)
 }
 
 /* There is always room for the owners and the fallback. Without checks, nothing shows that a lost silo lives. */
-static void add_silos(struct planning *planning, bool has_checks, bool adds_closed)
+static void add_silos(struct plan_draft *draft, bool has_checks, bool adds_closed)
 {
-    struct known *known = planning->planner->known;
+    struct known_routes *known = draft->planner->known;
     for (uint32_t i = 0; i < known->count; i++) {
         struct known_silo *silo = &known->silos[i];
         const bool may_stand_by = !known->has_homes && (!silo->is_closed || adds_closed) &&
                                   (has_checks || silo->contact == CONTACT_HEARD) &&
-                                  planning->plan->server_count + 1u < PLAN_SERVERS_MAX - QVT_ROUTES_SLOTS;
+                                  draft->plan->server_count + 1u < PLAN_SERVERS_MAX - QVT_ROUTES_SLOTS;
         if (!silo->is_forgotten && (has_checks || silo->contact < CONTACT_EXPIRED) &&
             (may_stand_by || is_owner(known, i))) {
             const qvt_found_silo found = {
                 .silo_id = silo->id, .address = silo->address, .port = silo->port, .incarnation = silo->incarnation};
-            add_server(planning, &found, silo);
+            add_server(draft, &found, silo);
         }
     }
 }
 
 /* The proxy needs closed silos only for their pinned users, or to serve while the open ones are starting. */
-static void add_needed_silos(struct planning *planning, bool has_checks)
+static void add_needed_silos(struct plan_draft *draft, bool has_checks)
 {
-    struct proxy_plan *plan = planning->plan;
-    add_silos(planning, has_checks, plan->has_pins);
-    if (plan->has_pins || !starting_needs_stand_in(planning->servers, plan->server_count)) {
+    struct proxy_plan *plan = draft->plan;
+    add_silos(draft, has_checks, plan->has_pins);
+    if (plan->has_pins || !starting_needs_stand_in(draft->servers, plan->server_count)) {
         return;
     }
 
     while (plan->server_count > 0) {
         free(plan->servers[--plan->server_count].name);
     }
-    add_silos(planning, has_checks, true);
+    add_silos(draft, has_checks, true);
 }
 
 /* No silo has an empty id, so the server's name differs from all others. */
-static void add_fallback(struct planning *planning, const char *fallback)
+static void add_fallback(struct plan_draft *draft, const char *fallback)
 {
     const char *colon = strrchr(fallback, ':');
     char host[ADDRESS_TEXT_MAX + 1];
-    if (colon != NULL && !planning->plan->has_homes) {
+    if (colon != NULL && !draft->plan->has_homes) {
         snprintf(host, sizeof host, "%.*s", (int)(colon - fallback), fallback);
-        add_server(planning,
+        add_server(draft,
                    &(qvt_found_silo){.silo_id = "", .address = host, .port = (uint16_t)strtoul(colon + 1, NULL, 10)},
                    NULL);
     }
@@ -260,7 +262,7 @@ static bool read_routes(struct planner *planner, qvt_client *client, qvt_answer 
         return false;
     }
 
-    struct known *known = known_read(routes, planner->request, planner->known);
+    struct known_routes *known = known_routes_read(routes, planner->request, planner->known);
     free(planner->known);
     planner->known = known;
     *answer = *qvt_routes_answer(routes);
@@ -270,7 +272,7 @@ static bool read_routes(struct planner *planner, qvt_client *client, qvt_answer 
 
 /* The routes that a running proxy has are better than the fallback, and than those of a tracker without any data. Saved
  * routes replace them, so that checks take effect, unless they would hold the writes of a type with homes. */
-static bool may_begin(struct planner *planner, const struct proxy_plan *plan, struct planner_proxy proxy)
+static bool may_begin(struct planner *planner, const struct proxy_plan *plan, struct proxy_traits proxy)
 {
     if (!planner->has_waited && !plan->is_from_tracker) {
         plan_again(planner);
@@ -288,24 +290,24 @@ static bool may_begin(struct planner *planner, const struct proxy_plan *plan, st
     return !keeps_routes && (plan->is_from_tracker || planner->known->count > 0 || proxy.fallback[0] != '\0');
 }
 
-struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, struct planner_proxy proxy)
+struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, struct proxy_traits proxy)
 {
     struct proxy_plan *plan = calloc(1, sizeof *plan);
     if (plan == NULL) {
         command_end_without_memory();
     }
 
-    struct planning planning = {.planner = planner, .plan = plan};
+    struct plan_draft draft = {.planner = planner, .plan = plan};
     plan->is_from_tracker = read_routes(planner, client, &plan->answer);
     plan->has_homes = planner->known->has_homes;
     plan->has_pins = proxy.has_pins && !plan->has_homes;
     plan->awaits_starts = proxy.has_checks && !plan->has_homes;
 
-    add_needed_silos(&planning, proxy.has_checks);
-    add_fallback(&planning, proxy.fallback);
-    hosts_forget_unused(&planner->hosts);
+    add_needed_silos(&draft, proxy.has_checks);
+    add_fallback(&draft, proxy.fallback);
+    host_resolver_forget_unused(&planner->resolver);
 
-    if (planning.is_pending || !(planner->has_planned || may_begin(planner, plan, proxy))) {
+    if (draft.is_pending || !(planner->has_planned || may_begin(planner, plan, proxy))) {
         plan_free(plan);
         return NULL;
     }
@@ -315,15 +317,15 @@ struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, str
                       planner->known->count > 0 ? "the saved ones" : "the fallback");
     }
     if (planner->file.path != NULL && (plan->is_from_tracker || planner->known->count > 0)) {
-        known_file_save(&planner->file, planner->known);
+        state_file_save(&planner->file, planner->known);
     }
 
     planner->has_planned = true;
-    starting_plan(plan, planning.servers);
-    plan->fails_all_checks = do_all_checks_fail(planning.servers, plan->server_count);
-    choice_make(plan->slots, planner->known, planning.servers, plan->server_count);
-    count_slots(plan, planning.servers);
-    plan_votes(plan, planner->known, planning.servers);
-    pins_plan(plan, planner->known, planning.servers);
+    starting_mark_servers(plan, draft.servers);
+    plan->fails_all_checks = do_all_checks_fail(draft.servers, plan->server_count);
+    choice_fill_slots(plan->slots, planner->known, draft.servers, plan->server_count);
+    count_slots(plan, draft.servers);
+    plan_votes(plan, planner->known, draft.servers);
+    pins_plan(plan, planner->known, draft.servers);
     return plan;
 }

@@ -12,15 +12,15 @@ struct planner {
     plan_namer *name_server;
     const void *namer_data;
     uv_async_t *wake; /* the planner sends it when a new plan is due */
-    struct known *known;
-    struct known_file file;
-    struct hosts hosts;
+    struct known_routes *known;
+    struct state_file file;
+    struct host_resolver resolver;
     uv_timer_t timer;
     bool has_waited, has_warned, has_planned;
 };
 
 /* What the planner must know of the proxy. */
-struct planner_proxy {
+struct proxy_traits {
     const char *fallback; /* HOST:PORT, or empty */
     bool has_checks, has_routes, has_pins;
 };
@@ -32,6 +32,6 @@ enum exit_code planner_start(struct planner *planner, const char *path, const ch
 void planner_deinit(struct planner *planner);
 
 /* Makes a plan, and saves the routes. Returns NULL if the proxy should keep what it has until the next plan is due. */
-struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, struct planner_proxy proxy);
+struct proxy_plan *planner_plan(struct planner *planner, qvt_client *client, struct proxy_traits proxy);
 
 #endif

@@ -23,8 +23,8 @@ enum { HURRY_EVERY_MS = 100, HURRY_FOR_MS = 3000 };
 
 void reporter_init(struct reporter *reporter, const struct invocation *invocation, char *actor_type)
 {
-    *reporter = (struct reporter){.actor_type = actor_type, .keepers.actor_type = actor_type};
-    QVT_ASSERT(qvt_rpc_runtime_new(&reporter->keepers.runtime, NULL) == QVT_OK);
+    *reporter = (struct reporter){.actor_type = actor_type, .poller.actor_type = actor_type};
+    QVT_ASSERT(qvt_rpc_runtime_new(&reporter->poller.runtime, NULL) == QVT_OK);
     async_call_init(&reporter->call, invocation);
     entropy_fill(entropy_system(), &reporter->proxy_id, sizeof reporter->proxy_id);
     reporter->proxy_id |= 1;
@@ -61,7 +61,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct voter *vo
     calls->uncompared = describe_calls(memory, &entry->uncompared);
     calls->excused = describe_calls(memory, &entry->excused);
     calls->placed = entry->placed;
-    calls->warming = entry->side == VOTES_FOR_TARGET && voter_is_warming(voter, &entry->process);
+    calls->warming = entry->votes_for == VOTES_FOR_TARGET && voter_is_warming(voter, &entry->process);
 
     calls->takes_pins = entry->takes_pins;
     calls->connected = entry->takes_pins && entry->is_connected;
@@ -191,7 +191,7 @@ static void send_report(struct reporter *reporter, struct roster *roster, const 
 }
 
 /* A proxy that may not report still needs to know which slots to hold, and which streams to close. */
-static void send_question(struct reporter *reporter, const struct roster *roster)
+static void send_get_proxies(struct reporter *reporter, const struct roster *roster)
 {
     struct arena *memory = &reporter->call.memory;
     Quark__Version__V1__GetProxiesRequest *request = command_alloc(memory, sizeof *request);
@@ -237,7 +237,7 @@ bool reporter_send_if_due(struct reporter *reporter, struct roster *roster, cons
 {
     const uint64_t digest = digest_of(roster, plan);
     reporter->has_pins = plan->has_pins;
-    keepers_ask(&reporter->keepers, roster, plan, now_ms);
+    wrapper_poller_poll(&reporter->poller, roster, plan, now_ms);
 
     const uint64_t revision = plan->answer.position.revision;
     bool may_drain = false; /* a silo has pins but no slots, and the tracker has not said yet whether it drains */
@@ -271,7 +271,7 @@ bool reporter_send_if_due(struct reporter *reporter, struct roster *roster, cons
     }
 
     if (reporter->denied_ms != 0 && now_ms - reporter->denied_ms < DENIED_PAUSE_MS) {
-        send_question(reporter, roster);
+        send_get_proxies(reporter, roster);
     } else {
         send_report(reporter, roster, plan, now_ms);
     }
@@ -285,7 +285,7 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster)
         send_report(reporter, roster, NULL, session_now_ms());
     }
     async_call_deinit(&reporter->call);
-    keepers_deinit(&reporter->keepers);
+    wrapper_poller_deinit(&reporter->poller);
 }
 
 /* ---- answers ---- */
@@ -337,7 +337,7 @@ static bool update_roster(struct reporter *reporter, struct roster *roster, prox
     roster->unanswered_ms = 0;
 
     for (size_t i = 0; i < count; i++) {
-        keepers_add(&reporter->keepers, silos[i]->incarnation, silos[i]->peer_port, silos[i]->peer_certificate);
+        wrapper_poller_add(&reporter->poller, silos[i]->incarnation, silos[i]->peer_port, silos[i]->peer_certificate);
         for (size_t j = 0; j < roster->count; j++) {
             if (roster->entries[j]->incarnation == silos[i]->incarnation) {
                 is_changed |= update_entry(roster->entries[j], silos[i]);

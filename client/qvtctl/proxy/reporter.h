@@ -7,7 +7,7 @@
 
 struct reporter {
     struct async_call call;
-    struct keepers keepers;
+    struct wrapper_poller poller;
     char *actor_type;
     bool has_pins;        /* as in the last plan */
     bool has_stopped;     /* as ReportProxyRequest.stopped; the router sets it */

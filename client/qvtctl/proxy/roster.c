@@ -71,7 +71,7 @@ static struct roster_entry *enter_server(struct roster *roster, const struct pla
     }
     entry->tag = server->tag;
     entry->build = server->build;
-    entry->side = server->side;
+    entry->votes_for = server->votes_for;
     entry->is_starting = server->is_starting;
     entry->is_taken_out = server->is_taken_out;
 
@@ -121,7 +121,7 @@ static void enter_servers(struct roster *roster, const struct proxy_plan *plan, 
     }
 }
 
-static void forget_needless(struct roster *roster, int64_t now_ms)
+static void forget_unneeded_entries(struct roster *roster, int64_t now_ms)
 {
     size_t kept = 0;
     for (size_t i = 0; i < roster->count; i++) {
@@ -141,15 +141,15 @@ static void forget_needless(struct roster *roster, int64_t now_ms)
 static bool must_hold(const struct roster *roster, const struct roster_entry *holder, const struct proxy_plan *plan,
                       uint32_t slot, int64_t now_ms)
 {
-    const struct roster_keep_answer *word = &holder->word;
+    const struct roster_keep_answer *keep_answer = &holder->keep_answer;
     if (roster->is_new && (roster->known_ms == 0 || holder->holds_moves || holder->holds_drain)) {
         return true;
     }
 
-    if (word->until_ms != 0 && !word->kept[slot]) {
+    if (keep_answer->until_ms != 0 && !keep_answer->kept[slot]) {
         return true;
     }
-    if (roster->is_cut_off && word->is_promise && now_ms < word->until_ms) {
+    if (roster->is_cut_off && keep_answer->is_promise && now_ms < keep_answer->until_ms) {
         return false;
     }
 
@@ -190,15 +190,15 @@ void roster_apply_plan(struct roster *roster, struct proxy_plan *plan, bool may_
     roster->is_cut_off = roster->unanswered_ms != 0 && now_ms - roster->unanswered_ms >= CUT_OFF_MS;
 
     enter_servers(roster, plan, entries, now_ms);
-    forget_needless(roster, now_ms);
+    forget_unneeded_entries(roster, now_ms);
 
     for (size_t i = 0; i < roster->count; i++) {
         struct roster_entry *entry = roster->entries[i];
-        const bool is_fresh = now_ms < entry->word.until_ms;
+        const bool is_fresh = now_ms < entry->keep_answer.until_ms;
         entry->is_routed = entry->takes_pins = false;
         entry->cuts_requests &= is_fresh;
         if (!is_fresh && !roster->is_cut_off) {
-            entry->word.until_ms = 0;
+            entry->keep_answer.until_ms = 0;
         }
     }
 
@@ -216,7 +216,7 @@ void roster_apply_plan(struct roster *roster, struct proxy_plan *plan, bool may_
         roster->may_write[number] = !slot->is_held || (roster->may_write[number] && !roster->is_quiet[number]);
 
         /* While a wrapper waits for the last write, reads would hide its end. */
-        const bool is_awaited = holder != NULL && roster->may_write[number] && now_ms < holder->word.until_ms;
+        const bool is_awaited = holder != NULL && roster->may_write[number] && now_ms < holder->keep_answer.until_ms;
         const bool passes_reads = slot->is_held && roster->is_cut_off && !is_awaited;
         plan->is_translated &= slot->passes_reads == passes_reads;
         slot->passes_reads = passes_reads;

@@ -8,8 +8,8 @@
 
 struct roster_entry {
     uint64_t incarnation; /* 0 for the fallback, or if the silo has another server now */
-    enum voted_build side;
-    enum health health;
+    enum voted_build votes_for;
+    enum server_health health;
     bool is_silent;                 /* as in choice_server */
     uint16_t check_status;          /* the HTTP status of the answer to the last check, or 0 */
     bool is_planned;                /* the last plan has the server */
@@ -45,7 +45,7 @@ struct roster_entry {
         int64_t until_ms;             /* when the answer becomes too old, or 0 without an answer */
         bool is_promise;              /* the proxy was cut off from the trackers when it asked */
         uint8_t kept[QVT_ROUTES_SLOTS];
-    } word;
+    } keep_answer;
     char server[]; /* the server's name */
 };
 

@@ -30,10 +30,10 @@ enum {
     FIRST_CHECK_EVERY_MS = 35, /* so a healthy new silo gets visitors right after its first check */
     COUNT_EVERY_MS = 20,       /* requests are counted in batches, because waking for each one would cost far more */
     RECONNECT_MAX_MS = 2000,
-    ROUTES_PATIENCE_MS = 1500, /* if the routes take longer, the port of somebody else's HAProxy closes */
-    SILOS_PATIENCE_MS = 10000, /* within this time, silos come back to a tracker that has lost its data */
-    START_PAUSE_MS = 1000,     /* the pause between two starts of the child */
-    LAST_REQUEST_MS = 2000     /* in a stop, idle connections have so long for one more request */
+    FIRST_ROUTES_WAIT_MS = 1500,        /* if the routes take longer, the port of somebody else's HAProxy closes */
+    SILOS_FIRST_LOOKUP_WAIT_MS = 10000, /* within this time, silos come back to a tracker that has lost its data */
+    START_PAUSE_MS = 1000,              /* the pause between two starts of the child */
+    LAST_REQUEST_MS = 2000              /* in a stop, idle connections have so long for one more request */
 };
 
 struct router {
@@ -143,11 +143,11 @@ static bool check_pins(struct router *router, const struct proxy_plan *plan)
 static void make_plan(struct router *router)
 {
     const struct driver *driver = &router->driver;
-    const struct planner_proxy proxy = {.fallback = driver->fallback,
-                                        .has_checks =
-                                            driver->newest == NULL || driver->newest->printed_by == PRINTED_BY_0_4,
-                                        .has_routes = driver->has_routes,
-                                        .has_pins = driver->has_pins};
+    const struct proxy_traits proxy = {.fallback = driver->fallback,
+                                       .has_checks =
+                                           driver->newest == NULL || driver->newest->printed_by == PRINTED_BY_0_4,
+                                       .has_routes = driver->has_routes,
+                                       .has_pins = driver->has_pins};
     struct proxy_plan *plan = planner_plan(&router->planner, router->client, proxy);
     router->is_plan_due = false;
 
@@ -176,11 +176,11 @@ static bool has_moves(const struct proxy_plan *plan)
     return slot < QVT_ROUTES_SLOTS;
 }
 
-static void log_routes(struct router *router, const struct driver_news *news)
+static void log_routes(struct router *router, const struct driver_result *result)
 {
     const struct proxy_plan *plan = router->plan;
-    router->is_log_due |= news->is_changed;
-    if ((router->is_log_due && !has_moves(plan) && !news->awaits_checks) || news->was_empty ||
+    router->is_log_due |= result->is_changed;
+    if ((router->is_log_due && !has_moves(plan) && !result->awaits_checks) || result->was_empty ||
         router->failure.status != QVT_OK) {
         char starting[sizeof "; 4294967295 of these silos still starting"] = "";
         if (plan->starting_count > 0) {
@@ -196,12 +196,12 @@ static void log_routes(struct router *router, const struct driver_news *news)
 }
 
 /* While HAProxy starts or stops, an unreachable socket is not reported. */
-static bool steer_haproxy(struct router *router, struct driver_news *news)
+static bool apply_plan_to_haproxy(struct router *router, struct driver_result *result)
 {
     const struct child *child = router->options->child;
     qvt_error error;
-    const qvt_status status = driver_apply(&router->driver, router->plan, &router->roster, news, &error);
-    if (news->needs_plan) {
+    const qvt_status status = driver_apply(&router->driver, router->plan, &router->roster, result, &error);
+    if (result->needs_plan) {
         (void)uv_async_send(&router->snapshot);
     }
     if (status == QVT_OK) {
@@ -217,20 +217,20 @@ static bool steer_haproxy(struct router *router, struct driver_news *news)
 }
 
 /* Without a plan, the driver can only close the port. */
-static bool may_steer(const struct router *router)
+static bool may_apply_plan(const struct router *router)
 {
     const struct child *child = router->options->child;
     if (child != NULL) {
         return child->started_ms != 0;
     }
-    return router->plan != NULL || session_now_ms() - router->began_ms >= ROUTES_PATIENCE_MS;
+    return router->plan != NULL || session_now_ms() - router->began_ms >= FIRST_ROUTES_WAIT_MS;
 }
 
 static void on_timer(uv_timer_t *timer);
 
 static void apply_routes(struct router *router)
 {
-    struct driver_news news;
+    struct driver_result result;
     on_count_timer(&router->count_timer);
     if (router->is_plan_due) {
         make_plan(router);
@@ -244,15 +244,15 @@ static void apply_routes(struct router *router)
     if (plan != NULL) {
         roster_apply_plan(&router->roster, plan, router->driver.is_current, session_now_ms());
     }
-    if (!may_steer(router)) {
+    if (!may_apply_plan(router)) {
         return;
     }
-    const bool is_applied = steer_haproxy(router, &news);
+    const bool is_applied = apply_plan_to_haproxy(router, &result);
     if (!is_applied || plan == NULL) {
         return;
     }
 
-    if (news.awaits_checks) {
+    if (result.awaits_checks) {
         (void)uv_timer_start(&router->timer, on_timer, FIRST_CHECK_EVERY_MS, COMPARE_EVERY_MS);
     }
     if (!router->driver.has_applied) {
@@ -268,7 +268,7 @@ static void apply_routes(struct router *router)
         (void)!qvt_client_acknowledge(router->client, &plan->answer);
     }
 
-    log_routes(router, &news);
+    log_routes(router, &result);
 }
 
 /* ---- HAProxy's start and end ---- */
@@ -286,7 +286,7 @@ static bool may_open_port(struct router *router)
     /* A silo that drains has no slot, but may have pinned users. It waits only some seconds for a proxy to return. */
     const bool may_have_pinned_users = router->plan->has_pins && router->plan->server_count > 0;
     return plan_serves(router->plan) || may_have_pinned_users ||
-           session_now_ms() - router->planned_ms >= SILOS_PATIENCE_MS;
+           session_now_ms() - router->planned_ms >= SILOS_FIRST_LOOKUP_WAIT_MS;
 }
 
 static void reload_child(struct router *router, struct child *child)

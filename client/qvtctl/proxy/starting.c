@@ -44,7 +44,7 @@ bool starting_needs_stand_in(const struct choice_server *servers, uint16_t count
 }
 
 /* A silo that gets no requests any more does not stand in, because its program may have saved its state by now. */
-void starting_plan(struct proxy_plan *plan, struct choice_server *servers)
+void starting_mark_servers(struct proxy_plan *plan, struct choice_server *servers)
 {
     const bool needs_stand_in = starting_needs_stand_in(servers, plan->server_count);
     for (struct choice_server *server = servers; server < servers + plan->server_count; server++) {
@@ -52,7 +52,7 @@ void starting_plan(struct proxy_plan *plan, struct choice_server *servers)
         plan->has_stand_in |= server->stands_in;
     }
 
-    const enum standing best = choice_best_standing(servers, plan->server_count);
+    const enum check_standing best = choice_best_standing(servers, plan->server_count);
     for (uint16_t i = 0; i < plan->server_count; i++) {
         servers[i].is_starting = servers[i].is_new && best == STANDING_PASSING;
         plan->servers[i].is_starting = servers[i].is_starting;

@@ -16,7 +16,7 @@ bool starting_is_new(const struct known_silo *silo, const struct roster_entry *e
 bool starting_needs_stand_in(const struct choice_server *servers, uint16_t count);
 
 /* Sets is_starting and stands_in for the servers, and tells the plan how the checks stand. The servers are in the order
- * of the plan's. Call this before choice_make. */
-void starting_plan(struct proxy_plan *plan, struct choice_server *servers);
+ * of the plan's. Call this before choice_fill_slots. */
+void starting_mark_servers(struct proxy_plan *plan, struct choice_server *servers);
 
 #endif

@@ -13,23 +13,23 @@
 
 #define FORMAT "qvt-routes 2\n"
 
-struct head {
+struct state_file_header {
     char format[16];
     uint64_t subject, checksum;
 };
 
 /* Hashes all bytes from this offset on. */
-static uint64_t hash_known(const struct known *known, size_t offset)
+static uint64_t hash_known(const struct known_routes *known, size_t offset)
 {
     const struct slot_key key = slot_key_make(qvt_slice_text(FORMAT));
-    return slot_hash(&key, qvt_slice_make((const char *)known + offset, known_size(known->count) - offset));
+    return slot_hash(&key, qvt_slice_make((const char *)known + offset, known_routes_size(known->count) - offset));
 }
 
-static bool is_whole(const struct known *known, size_t count, uint64_t checksum)
+static bool is_whole(const struct known_routes *known, size_t count, uint64_t checksum)
 {
     bool is_valid = known->count == count && hash_known(known, 0) == checksum;
     for (size_t slot = 0; is_valid && slot < QVT_ROUTES_SLOTS; slot++) {
-        is_valid = known->slots[slot].owner < count || known->slots[slot].owner == KNOWN_NONE;
+        is_valid = known->slots[slot].owner < count || known->slots[slot].owner == KNOWN_NO_SILO;
     }
     for (const struct known_silo *silo = known->silos; is_valid && silo < known->silos + count; silo++) {
         is_valid =
@@ -39,21 +39,21 @@ static bool is_whole(const struct known *known, size_t count, uint64_t checksum)
 }
 
 /* Returns why the file is of no use, or NULL. */
-static const char *read_known(struct known_file *file, FILE *stream, size_t size, struct known **out)
+static const char *read_known(struct state_file *file, FILE *stream, size_t size, struct known_routes **out)
 {
-    struct head head;
-    if (fread(&head, sizeof head, 1, stream) != 1 || memcmp(head.format, FORMAT, sizeof FORMAT) != 0) {
+    struct state_file_header header;
+    if (fread(&header, sizeof header, 1, stream) != 1 || memcmp(header.format, FORMAT, sizeof FORMAT) != 0) {
         return "it has no routes that this qvtctl can read";
     }
-    if (head.subject != file->subject) {
+    if (header.subject != file->subject) {
         return "it is for another cluster, type, version or range";
     }
 
-    const size_t least = sizeof head + known_size(0),
+    const size_t least = sizeof header + known_routes_size(0),
                  count = size < least ? 0 : (size - least) / sizeof(struct known_silo);
-    struct known *known = known_new(count);
-    if (fread(known, known_size(count), 1, stream) != 1 || fgetc(stream) != EOF ||
-        !is_whole(known, count, head.checksum)) {
+    struct known_routes *known = known_routes_new(count);
+    if (fread(known, known_routes_size(count), 1, stream) != 1 || fgetc(stream) != EOF ||
+        !is_whole(known, count, header.checksum)) {
         free(known);
         return "it is damaged";
     }
@@ -64,7 +64,7 @@ static const char *read_known(struct known_file *file, FILE *stream, size_t size
 }
 
 /* mkstemp gives the mode 0600. -1: errno says why. */
-static int make_temporary(const struct known_file *file, char name[PATH_MAX])
+static int make_temporary(const struct state_file *file, char name[PATH_MAX])
 {
     errno = ENAMETOOLONG;
     if (snprintf(name, PATH_MAX, "%s.XXXXXX", file->path) >= PATH_MAX) {
@@ -73,15 +73,15 @@ static int make_temporary(const struct known_file *file, char name[PATH_MAX])
     return mkstemp(name);
 }
 
-enum exit_code known_file_open(struct known_file *file, const char *path, const char *cluster,
-                               const qvt_find_request *request, struct known **out)
+enum exit_code state_file_open(struct state_file *file, const char *path, const char *cluster,
+                               const qvt_find_request *request, struct known_routes **out)
 {
     const char *const parts[] = {cluster, request->version, request->range};
     const struct slot_key key = slot_key_make(qvt_slice_text(request->actor_type));
     char temporary[PATH_MAX];
     struct stat found;
 
-    *file = (struct known_file){.path = path};
+    *file = (struct state_file){.path = path};
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         file->subject = file->subject * 31 + slot_hash(&key, qvt_slice_text(parts[i]));
     }
@@ -117,7 +117,7 @@ enum exit_code known_file_open(struct known_file *file, const char *path, const 
 
 /* There is no fsync, because it would delay the routes. The checksum shows if a crash of the machine has damaged the
  * file. */
-void known_file_save(struct known_file *file, const struct known *known)
+void state_file_save(struct state_file *file, const struct known_routes *known)
 {
     const uint64_t content = hash_known(known, sizeof known->revision);
     char temporary[PATH_MAX];
@@ -125,13 +125,14 @@ void known_file_save(struct known_file *file, const struct known *known)
         return;
     }
 
-    const struct head head = {FORMAT, file->subject, hash_known(known, 0)};
+    const struct state_file_header header = {FORMAT, file->subject, hash_known(known, 0)};
     const int descriptor = make_temporary(file, temporary);
     bool is_saved = descriptor >= 0;
     if (is_saved) {
         errno = ENOSPC; /* a short write does not set errno */
-        is_saved = write(descriptor, &head, sizeof head) == (ssize_t)sizeof head &&
-                   write(descriptor, known, known_size(known->count)) == (ssize_t)known_size(known->count);
+        is_saved =
+            write(descriptor, &header, sizeof header) == (ssize_t)sizeof header &&
+            write(descriptor, known, known_routes_size(known->count)) == (ssize_t)known_routes_size(known->count);
         is_saved = close(descriptor) == 0 && is_saved && rename(temporary, file->path) == 0;
     }
 

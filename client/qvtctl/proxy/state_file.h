@@ -1,11 +1,11 @@
-/* The file of --state. It has a head with a checksum, and then a struct known as it is in memory. */
+/* The file of --state. It has a head with a checksum, and then a struct known_routes as it is in memory. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_STATE_FILE_H
 #define QVT_CLIENT_QVTCTL_PROXY_STATE_FILE_H
 
 #include "client/qvtctl/cli/command.h"
 #include "client/qvtctl/proxy/known_routes.h"
 
-struct known_file {
+struct state_file {
     const char *path;
     uint64_t subject; /* a hash of the cluster, the type, the version and the range */
     uint64_t saved;   /* a hash of what the file has, without its revision */
@@ -14,10 +14,10 @@ struct known_file {
 
 /* Reports an error if the path cannot be written. Sets *out if the file has routes for this request; the caller frees
  * them. Warns if it has something else. The path is borrowed. */
-enum exit_code known_file_open(struct known_file *file, const char *path, const char *cluster,
-                               const qvt_find_request *request, struct known **out);
+enum exit_code state_file_open(struct state_file *file, const char *path, const char *cluster,
+                               const qvt_find_request *request, struct known_routes **out);
 
 /* Replaces the file in one step, if more than the revision has changed. A failure is only a warning. */
-void known_file_save(struct known_file *file, const struct known *known);
+void state_file_save(struct state_file *file, const struct known_routes *known);
 
 #endif

@@ -6,19 +6,20 @@
 #include "qvt/rpc/runtime.h"
 #include "client/qvtctl/proxy/roster.h"
 
-struct keepers {
+struct wrapper_poller {
     qvt_rpc_runtime *runtime; /* the runtime has a loop of its own, which runs only in these functions */
     const char *actor_type;
-    struct keeper *first;
+    struct polled_wrapper *first;
 };
 
 /* Frees the runtime too. */
-void keepers_deinit(struct keepers *keepers);
+void wrapper_poller_deinit(struct wrapper_poller *poller);
 
 /* Records how to reach the wrapper of a silo, unless the port is 0. */
-void keepers_add(struct keepers *keepers, uint64_t incarnation, uint32_t port, const char *certificate);
+void wrapper_poller_add(struct wrapper_poller *poller, uint64_t incarnation, uint32_t port, const char *certificate);
 
 /* Applies the answers that have come, begins the calls that are due, and forgets the silos that the plan lacks. */
-void keepers_ask(struct keepers *keepers, struct roster *roster, const struct proxy_plan *plan, int64_t now_ms);
+void wrapper_poller_poll(struct wrapper_poller *poller, struct roster *roster, const struct proxy_plan *plan,
+                         int64_t now_ms);
 
 #endif

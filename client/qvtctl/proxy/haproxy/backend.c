@@ -30,7 +30,7 @@ enum {
     EARLIER_PLACE_STEP = 2048
 };
 
-static void need_memory(bool is_there)
+static void require_memory(bool is_there)
 {
     if (!is_there) {
         command_end_without_memory();
@@ -44,12 +44,12 @@ char *backend_name_server(const void *data, const qvt_found_silo *silo, const ch
     const struct haproxy_config *config = data;
     struct buf name = BUF_INIT;
     haproxy_encode(&name, silo->silo_id);
-    need_memory(buf_printf(&name, "_%s_%u%s", ip, silo->port, config->is_grpc ? "_h2" : "") == QVT_OK);
+    require_memory(buf_printf(&name, "_%s_%u%s", ip, silo->port, config->is_grpc ? "_h2" : "") == QVT_OK);
     if (config->server_options[0] != '\0') {
         const uint32_t hash = (uint32_t)haproxy_hash("options", config->server_options);
-        need_memory(buf_printf(&name, "_%08" PRIx32, hash) == QVT_OK);
+        require_memory(buf_printf(&name, "_%08" PRIx32, hash) == QVT_OK);
     }
-    need_memory(buf_append_byte(&name, '\0') == QVT_OK);
+    require_memory(buf_append_byte(&name, '\0') == QVT_OK);
     return (char *)name.data;
 }
 
@@ -69,14 +69,14 @@ static void write_place(struct worker *worker, const struct proxy_plan *plan, ui
     struct buf *lines = &worker->lines;
     if (worker->printed_by != PRINTED_BY_0_4) {
         if (place < EARLIER_PLACES) {
-            need_memory(buf_printf(lines, "%u %s\n", number + place * EARLIER_PLACE_STEP, value) == QVT_OK);
+            require_memory(buf_printf(lines, "%u %s\n", number + place * EARLIER_PLACE_STEP, value) == QVT_OK);
         }
         return;
     }
 
-    need_memory(buf_printf(lines, "%u%.*s %s\n", number, (int)place, HOPS, value) == QVT_OK);
+    require_memory(buf_printf(lines, "%u%.*s %s\n", number, (int)place, HOPS, value) == QVT_OK);
     if (place == 0 && slot->is_held && slot->passes_reads) {
-        need_memory(buf_printf(lines, "%u" HAPROXY_READS " %s\n", number, server) == QVT_OK);
+        require_memory(buf_printf(lines, "%u" HAPROXY_READS " %s\n", number, server) == QVT_OK);
     }
 }
 
@@ -84,12 +84,12 @@ static void write_testers(struct buf *lines, const struct proxy_plan *plan)
 {
     const bool knows_rollouts = plan->is_from_tracker || plan->answer.position.revision != 0;
     if (knows_rollouts) {
-        need_memory(buf_append_text(lines, HAPROXY_TESTERS " yes\n") == QVT_OK);
+        require_memory(buf_append_text(lines, HAPROXY_TESTERS " yes\n") == QVT_OK);
     }
 
     for (uint32_t place = 0; plan->tester_token[0] != '\0' && (place == 0 || place < plan->testers.count); place++) {
-        need_memory(buf_printf(lines, HAPROXY_TESTERS "%s%.*s %s\n", plan->tester_token, (int)place, HOPS,
-                               server_at(plan, &plan->testers, place)) == QVT_OK);
+        require_memory(buf_printf(lines, HAPROXY_TESTERS "%s%.*s %s\n", plan->tester_token, (int)place, HOPS,
+                                  server_at(plan, &plan->testers, place)) == QVT_OK);
     }
 }
 
@@ -97,15 +97,15 @@ static void write_pins(struct buf *lines, const struct proxy_plan *plan)
 {
     for (const struct plan_server *each = plan->servers; each < plan->servers + plan->server_count; each++) {
         if (each->tag != 0) {
-            need_memory(buf_printf(lines, "%s %012" PRIx64 ".%" PRIu64 "\n%s" HAPROXY_BUILD " %" PRIx64 "\n",
-                                   each->name, each->tag, plan->rollout, each->name, each->build) == QVT_OK);
+            require_memory(buf_printf(lines, "%s %012" PRIx64 ".%" PRIu64 "\n%s" HAPROXY_BUILD " %" PRIx64 "\n",
+                                      each->name, each->tag, plan->rollout, each->name, each->build) == QVT_OK);
         }
 
         if (each->takes_pins) {
-            need_memory(buf_printf(lines, "%" PRIx64 "/%012" PRIx64 " %s\n", each->build, each->tag, each->name) ==
-                        QVT_OK);
+            require_memory(buf_printf(lines, "%" PRIx64 "/%012" PRIx64 " %s\n", each->build, each->tag, each->name) ==
+                           QVT_OK);
             if (each->pins == PINS_HOLD && !each->has_ended_pins) {
-                need_memory(buf_printf(lines, "%012" PRIx64 " %s\n", each->tag, each->name) == QVT_OK);
+                require_memory(buf_printf(lines, "%012" PRIx64 " %s\n", each->tag, each->name) == QVT_OK);
             }
         }
     }
@@ -121,15 +121,15 @@ static char *digest_of(const struct worker *worker)
 static void write_map(struct worker *worker, const struct proxy_plan *plan)
 {
     const struct slot_key key = slot_key_make(qvt_slice_text("digest"));
-    need_memory(buf_printf(&worker->lines, HAPROXY_DIGEST_KEY " %*s\n", DIGEST_LEN, "") == QVT_OK);
+    require_memory(buf_printf(&worker->lines, HAPROXY_DIGEST_KEY " %*s\n", DIGEST_LEN, "") == QVT_OK);
 
     if (worker->printed_by == PRINTED_BY_0_4 && plan_serves(plan)) {
-        need_memory(buf_append_text(&worker->lines, HAPROXY_READY_KEY " yes\n") == QVT_OK);
+        require_memory(buf_append_text(&worker->lines, HAPROXY_READY_KEY " yes\n") == QVT_OK);
         if (plan->fails_all_checks) {
-            need_memory(buf_append_text(&worker->lines, HAPROXY_FAILING_KEY " yes\n") == QVT_OK);
+            require_memory(buf_append_text(&worker->lines, HAPROXY_FAILING_KEY " yes\n") == QVT_OK);
         }
         if (plan->has_homes) {
-            need_memory(buf_append_text(&worker->lines, HAPROXY_HOMES_KEY " yes\n") == QVT_OK);
+            require_memory(buf_append_text(&worker->lines, HAPROXY_HOMES_KEY " yes\n") == QVT_OK);
         }
     }
     if (worker->printed_by == PRINTED_BY_0_4) {
@@ -172,7 +172,7 @@ static void read_server(struct worker *worker, const struct proxy_plan *plan, en
     }
 
     if (!haproxy_is_own_server(columns[NAME]) && !worker->is_stopping) {
-        need_memory(buf_append(&worker->others, columns[NAME], strlen(columns[NAME]) + 1) == QVT_OK);
+        require_memory(buf_append(&worker->others, columns[NAME], strlen(columns[NAME]) + 1) == QVT_OK);
     }
 }
 

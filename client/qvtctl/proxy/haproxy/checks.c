@@ -93,7 +93,7 @@ static qvt_status update_probes(struct worker *worker, const struct proxy_plan *
     return QVT_OK;
 }
 
-static enum health health_of(const struct roster_entry *entry, char *const row[COLUMNS])
+static enum server_health health_of(const struct roster_entry *entry, char *const row[COLUMNS])
 {
     if (entry->fails_probe || strstr(row[STATUS], "DOWN") != NULL) {
         return HEALTH_FAILING;
@@ -104,7 +104,7 @@ static enum health health_of(const struct roster_entry *entry, char *const row[C
 /* Returns whether the plan must change. The result is INI until this process has checked the server. */
 static bool record_check(struct roster_entry *entry, char *const row[COLUMNS])
 {
-    const enum health earlier = entry->health;
+    const enum server_health earlier = entry->health;
     const bool was_silent = entry->is_silent;
     entry->health = health_of(entry, row);
 

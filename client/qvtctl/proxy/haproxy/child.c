@@ -15,7 +15,7 @@
 bool child_init(struct child *child, struct haproxy_config *config)
 {
     child->config = config;
-    return folder_init(&child->folder, config) && child_prepare(child);
+    return run_folder_init(&child->folder, config) && child_prepare(child);
 }
 
 /* Sets argv[0]. Debian has HAProxy in /usr/sbin, which is not in the PATH of ordinary users. */
@@ -64,7 +64,7 @@ static bool open_log(struct child *child)
 
 static bool restore_folder(struct child *child)
 {
-    const bool has_folder = folder_restore(&child->folder);
+    const bool has_folder = run_folder_restore(&child->folder);
     if (!has_folder) {
         (void)report(EXIT_REFUSED, "--run: HAProxy's folder was removed, and qvtctl cannot make a new one: %s",
                      strerror(errno));
@@ -184,7 +184,7 @@ void child_start(struct child *child, bool takes_over)
 
 void child_reap(struct child *child)
 {
-    (void)folder_restore(&child->folder); /* the next start reports a failure */
+    (void)run_folder_restore(&child->folder); /* the next start reports a failure */
 
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
@@ -201,7 +201,7 @@ void child_reap(struct child *child)
 
 void child_stop(struct child *child)
 {
-    folder_stop_listening(&child->folder);
+    run_folder_stop_listening(&child->folder);
     for (size_t i = 0; i < child->count; i++) {
         (void)kill(child->processes[i].pid, SIGUSR1);
     }
@@ -219,7 +219,7 @@ void child_deinit(struct child *child)
         (void)close(child->log);
     }
 
-    folder_deinit(&child->folder);
+    run_folder_deinit(&child->folder);
     buf_deinit(&child->own_lines);
     *child = (struct child){.count = 0};
 }

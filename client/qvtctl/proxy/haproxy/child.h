@@ -10,7 +10,7 @@ enum { CHILD_PROCESSES_MAX = 32 }; /* WebSockets keep the process of each reload
 /* Starts zeroed. */
 struct child {
     const struct haproxy_config *config;
-    struct folder folder;
+    struct run_folder folder;
     struct buf own_lines;                          /* the last lines of --include that HAProxy has accepted */
     struct process processes[CHILD_PROCESSES_MAX]; /* the oldest first */
     size_t count;
@@ -19,7 +19,7 @@ struct child {
     int log;            /* the descriptor of the access log, or 0 */
 };
 
-/* Calls folder_init and child_prepare. */
+/* Calls run_folder_init and child_prepare. */
 bool child_init(struct child *child, struct haproxy_config *config);
 
 /* Opens the access log, writes the configuration, and lets HAProxy check it. If this returns false, it has reported
@@ -29,7 +29,7 @@ bool child_prepare(struct child *child);
 /* Starts a process. With takes_over, it gets the ports of the running one, which ends with its last request. */
 void child_start(struct child *child, bool takes_over);
 
-/* Forgets the processes that have ended, and logs that. Calls folder_restore too. */
+/* Forgets the processes that have ended, and logs that. Calls run_folder_restore too. */
 void child_reap(struct child *child);
 
 /* HAProxy takes no new connections, and ends with its last request. */

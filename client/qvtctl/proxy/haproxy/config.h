@@ -19,7 +19,7 @@ enum { HAPROXY_NAME_MAX = 256, HAPROXY_OPTIONS_MAX = 1000 };
 enum { HAPROXY_UPLOAD_WAIT_MS = 100 };
 
 /* The Unix socket of the second frontend, as two descriptors that each process of HAProxy inherits. 0: HAProxy makes the socket. */
-struct haproxy_again {
+struct haproxy_retry_socket {
     int listener;
     int file;
 };
@@ -30,7 +30,7 @@ struct haproxy_config {
     const char *backend;
     const char *socket;
     const char *folder; /* has the files of files.h */
-    struct haproxy_again again;
+    struct haproxy_retry_socket retry_socket;
     const char *listen;
     const char *check_host;
     const char *server_options; /* may be empty */

@@ -74,7 +74,7 @@ static qvt_status refresh_workers(struct driver *driver, const struct proxy_plan
         if (status == QVT_OK && (!worker->is_stopping || worker->has_clients)) {
             link = &worker->older;
         } else {
-            (void)requests_count(&worker->requests, plan, roster, session_now_ms());
+            (void)request_log_count(&worker->log, plan, roster, session_now_ms());
             *link = worker->older;
             worker_free(worker);
         }
@@ -159,7 +159,7 @@ static qvt_status close_streams(struct driver *driver, qvt_error *error)
 {
     const int64_t end_ms = session_now_ms() + CLOSING_TURN_MS;
     for (struct worker *worker = driver->newest; worker != NULL; worker = worker->older) {
-        QVT_TRY(closing_take_turn(&worker->closing, &worker->socket, end_ms, error));
+        QVT_TRY(stream_closer_take_turn(&worker->closer, &worker->socket, end_ms, error));
     }
     return QVT_OK;
 }
@@ -180,7 +180,7 @@ static qvt_status vote_if_due(struct driver *driver, const struct proxy_plan *pl
             QVT_TRY(usage_vote(worker, roster, is_for_all, error));
         }
     }
-    driver->votes_due_ms = session_now_ms() + REQUESTS_DROP_MS + (session_now_ms() - began_ms) * VOTES_REST_FACTOR;
+    driver->votes_due_ms = session_now_ms() + REQUEST_LOG_DROP_MS + (session_now_ms() - began_ms) * VOTES_REST_FACTOR;
     return QVT_OK;
 }
 
@@ -200,11 +200,11 @@ static void log_checks(struct driver *driver, const struct proxy_plan *plan, con
 }
 
 static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, struct roster *roster,
-                             struct driver_news *out, qvt_error *error)
+                             struct driver_result *out, qvt_error *error)
 {
     struct worker *newest = driver->newest;
     if (driver->is_current && !newest->is_stopping) {
-        QVT_TRY(requests_open(&newest->requests, driver->config, driver->timeout_ms, error));
+        QVT_TRY(request_log_open(&newest->log, driver->config, driver->timeout_ms, error));
     }
 
     for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
@@ -214,7 +214,7 @@ static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, str
         QVT_TRY(backend_apply(worker, plan, error));
         out->is_changed |= worker->is_changed;
         if (worker->is_changed) {
-            closing_clear(&worker->closing); /* the new routes may let these streams stay */
+            stream_closer_clear(&worker->closer); /* the new routes may let these streams stay */
         }
     }
     plan->is_translated = driver->has_routes = driver->has_applied = true;
@@ -226,7 +226,7 @@ static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, str
         driver->checks_due_ms = session_now_ms() + CHECKS_PAUSE_MS + plan->server_count;
         if (!newest->is_stopping) {
             QVT_TRY(checks_update_health(newest, plan, roster, &out->needs_plan, error));
-            QVT_TRY(drops_watch(newest, plan->rollout != 0, session_now_ms(), error));
+            QVT_TRY(drop_detector_poll(newest, plan->rollout != 0, session_now_ms(), error));
         }
         if (plan->has_pins) {
             QVT_TRY(checks_record_connections(newest, roster, error));
@@ -253,13 +253,13 @@ static bool awaits_checks(struct driver *driver, const struct proxy_plan *plan)
 
 /* A proxy that has just started cannot tell a starting silo from one that has users. So it checks before it routes. */
 static qvt_status run_first_checks(struct driver *driver, const struct proxy_plan *plan, struct roster *roster,
-                                   struct driver_news *out, qvt_error *error)
+                                   struct driver_result *out, qvt_error *error)
 {
     QVT_TRY(backend_add_servers(driver->newest, plan, error));
     return checks_update_health(driver->newest, plan, roster, &out->needs_plan, error);
 }
 
-static qvt_status await_plan(struct driver *driver, struct driver_news *out, qvt_error *error)
+static qvt_status await_plan(struct driver *driver, struct driver_result *out, qvt_error *error)
 {
     QVT_TRY(backend_apply(driver->newest, NULL, error));
     out->needs_plan |= driver->has_routes && driver->newest->was_empty;
@@ -272,12 +272,12 @@ static qvt_status await_plan(struct driver *driver, struct driver_news *out, qvt
 }
 
 /* A process that stops has closed its socket, so a refused connection is no error then. */
-qvt_status driver_apply(struct driver *driver, struct proxy_plan *plan, struct roster *roster, struct driver_news *out,
-                        qvt_error *error)
+qvt_status driver_apply(struct driver *driver, struct proxy_plan *plan, struct roster *roster,
+                        struct driver_result *out, qvt_error *error)
 {
     char fallback[sizeof driver->fallback];
     const bool had_pins = driver->has_pins;
-    *out = (struct driver_news){.was_empty = false};
+    *out = (struct driver_result){.was_empty = false};
     memcpy(fallback, driver->fallback, sizeof fallback);
 
     QVT_TRY(refresh_workers(driver, plan, roster, error));
@@ -298,7 +298,7 @@ qvt_status driver_apply(struct driver *driver, struct proxy_plan *plan, struct r
 
     const qvt_status applied = apply_plan(driver, plan, roster, out, error);
     for (struct worker *worker = driver->newest; applied != QVT_OK && worker != NULL; worker = worker->older) {
-        closing_clear(&worker->closing); /* the list would be stale when HAProxy answers again */
+        stream_closer_clear(&worker->closer); /* the list would be stale when HAProxy answers again */
     }
     return applied;
 }
@@ -307,7 +307,7 @@ bool driver_count(struct driver *driver, const struct proxy_plan *plan, struct r
 {
     bool has_lines = false;
     for (struct worker *worker = driver->newest; worker != NULL; worker = worker->older) {
-        has_lines |= requests_count(&worker->requests, plan, roster, session_now_ms());
+        has_lines |= request_log_count(&worker->log, plan, roster, session_now_ms());
     }
     return has_lines;
 }

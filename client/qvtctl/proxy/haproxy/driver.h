@@ -26,7 +26,7 @@ struct driver {
 };
 
 /* What driver_apply has found. */
-struct driver_news {
+struct driver_result {
     bool was_empty;     /* HAProxy had no routes, so it has started or reloaded */
     bool is_changed;    /* HAProxy had other routes */
     bool awaits_checks; /* the first check of a new silo will probably change the plan in a moment */
@@ -40,9 +40,9 @@ enum exit_code driver_start(struct driver *driver);
 /* Brings the plan into HAProxy. Records in the roster how the checks went, and which servers and slots are in use.
  * Without a plan, it closes the port of an HAProxy that has no routes. The first plan waits while awaits_checks is true. The errors are those of socket.h. */
 QVT_MUST_CHECK qvt_status driver_apply(struct driver *driver, struct proxy_plan *plan, struct roster *roster,
-                                       struct driver_news *out, qvt_error *error);
+                                       struct driver_result *out, qvt_error *error);
 
-/* Calls requests_count for each process. */
+/* Calls request_log_count for each process. */
 bool driver_count(struct driver *driver, const struct proxy_plan *plan, struct roster *roster);
 
 /* Whether some process takes new connections. */

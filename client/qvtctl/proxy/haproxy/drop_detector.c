@@ -23,19 +23,19 @@ enum { DETOUR_MS = 600000 };
 
 /* HAProxy's threads go on while it prints the counters, so a single reading may be too high. Two readings may be too
  * high as well, so the count may fall again. */
-bool drops_update(struct drops *drops, int64_t reading, bool has_rollout, int64_t now_ms)
+bool drop_detector_update(struct drop_detector *detector, int64_t reading, bool has_rollout, int64_t now_ms)
 {
-    const int64_t count = shorter_of(reading, drops->last_reading);
-    const bool is_on = now_ms < drops->until_ms;
-    if (count > drops->count || (is_on && has_rollout)) {
-        drops->until_ms = now_ms + DETOUR_MS;
+    const int64_t count = shorter_of(reading, detector->last_reading);
+    const bool is_on = now_ms < detector->until_ms;
+    if (count > detector->count || (is_on && has_rollout)) {
+        detector->until_ms = now_ms + DETOUR_MS;
     }
 
-    if (count > drops->count || reading == drops->last_reading) {
-        drops->count = longer_of(count, 0);
+    if (count > detector->count || reading == detector->last_reading) {
+        detector->count = longer_of(count, 0);
     }
-    drops->last_reading = reading;
-    return now_ms < drops->until_ms;
+    detector->last_reading = reading;
+    return now_ms < detector->until_ms;
 }
 
 /* Returns how many requests have begun, are not open, and have not ended with a status. */
@@ -81,9 +81,10 @@ static qvt_status set_detour(struct worker *worker, bool is_on, qvt_error *error
     return QVT_OK;
 }
 
-qvt_status drops_watch(struct worker *worker, bool has_rollout, int64_t now_ms, qvt_error *error)
+qvt_status drop_detector_poll(struct worker *worker, bool has_rollout, int64_t now_ms, qvt_error *error)
 {
     QVT_TRY(haproxy_ask(&worker->socket, error, "show stat %s 2 -1", worker->config->backend));
-    const bool is_wanted = drops_update(&worker->drops, count_unlogged(worker->socket.answer), has_rollout, now_ms);
+    const bool is_wanted =
+        drop_detector_update(&worker->drop_detector, count_unlogged(worker->socket.answer), has_rollout, now_ms);
     return set_detour(worker, is_wanted && may_take_detour(worker), error);
 }

@@ -8,7 +8,7 @@
 #include "qvt/error.h"
 
 /* What qvtctl knows of the drops in one process of HAProxy. Starts zeroed. */
-struct drops {
+struct drop_detector {
     int64_t last_reading; /* what the counters have said last */
     int64_t count;        /* how many drops two readings in a row have shown */
     int64_t until_ms;     /* when the detour ends */
@@ -18,10 +18,10 @@ struct worker;
 
 /* Takes a reading of how many requests the process has dropped since its start. Returns whether requests should take
  * the detour now. Pure. */
-bool drops_update(struct drops *drops, int64_t reading, bool has_rollout, int64_t now_ms);
+bool drop_detector_update(struct drop_detector *detector, int64_t reading, bool has_rollout, int64_t now_ms);
 
 /* Reads the backend's counters, and turns the detour on or off. A configuration of an earlier release ignores that.
  * The errors are those of socket.h. */
-QVT_MUST_CHECK qvt_status drops_watch(struct worker *worker, bool has_rollout, int64_t now_ms, qvt_error *error);
+QVT_MUST_CHECK qvt_status drop_detector_poll(struct worker *worker, bool has_rollout, int64_t now_ms, qvt_error *error);
 
 #endif

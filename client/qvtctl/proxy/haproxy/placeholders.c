@@ -172,9 +172,9 @@ static void set_servers(struct template_values *values, const struct haproxy_con
 
 static void set_retries_by_unix_socket(struct template_values *values, const struct haproxy_config *config)
 {
-    if (config->again.listener != 0) {
-        template_set_format(values, "RETRY_BIND", "fd@%d", config->again.listener);
-        template_set_format(values, "RETRY_ADDRESS", "unix@/proc/self/fd/%d", config->again.file);
+    if (config->retry_socket.listener != 0) {
+        template_set_format(values, "RETRY_BIND", "fd@%d", config->retry_socket.listener);
+        template_set_format(values, "RETRY_ADDRESS", "unix@/proc/self/fd/%d", config->retry_socket.file);
     } else {
         template_set_format(values, "RETRY_BIND", "unix@%s/again.sock", config->folder);
         template_set_format(values, "RETRY_ADDRESS", "unix@%s/again.sock", config->folder);

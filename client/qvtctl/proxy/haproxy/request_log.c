@@ -29,7 +29,7 @@ struct attempt {
     bool has_token;     /* it has sent neither, but an Authorization header */
     bool is_last_there; /* if this try has failed, the next one goes to another silo */
     bool sets_cookie;   /* as in moved_request */
-    enum moved_user moved;
+    enum user_move moved;
 };
 
 enum {
@@ -37,7 +37,7 @@ enum {
     LARGE_REQUEST_BYTES = 64 * 1024,
     LARGE_ANSWER_BYTES = 256 * 1024,
     LONG_STREAM_MS = 10000, /* such a stream has voted while it was open */
-    READS_MAX = 64          /* requests_count stops after so many reads, so that the routes get their turn */
+    READS_MAX = 64          /* request_log_count stops after so many reads, so that the routes get their turn */
 };
 
 /* UNKNOWN, DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE and DATA_LOSS. The other codes blame the caller. */
@@ -97,11 +97,11 @@ static bool has_earlier_pin(const struct attempt *attempt, uint64_t rollout)
            strtoull(attempt->user, NULL, 10) != rollout;
 }
 
-static enum moved_user follow_user(struct roster *roster, const struct roster_entry *entry,
-                                   const struct attempt *attempt)
+static enum user_move follow_user(struct roster *roster, const struct roster_entry *entry,
+                                  const struct attempt *attempt)
 {
     const struct moved_request request = {.slot = (uint16_t)attempt->slot,
-                                          .side = entry->side,
+                                          .votes_for = entry->votes_for,
                                           .is_pinned = is_pinned(attempt),
                                           .has_broken_pin = has_broken_pin(attempt),
                                           .sets_cookie = attempt->sets_cookie};
@@ -118,7 +118,7 @@ static struct vote vote_of(const struct attempt *attempt, bool is_failure)
     if (is_failure) {
         vote.kind = VOTE_KIND_FAILED;
         vote.status = attempt->status >= 500 && !is_ended_by(attempt, "Cc") ? (uint16_t)attempt->status : 0;
-    } else if (attempt->is_stream && attempt->status <= 200 && attempt->total_ms < REQUESTS_DROP_MS &&
+    } else if (attempt->is_stream && attempt->status <= 200 && attempt->total_ms < REQUEST_LOG_DROP_MS &&
                is_ended_by(attempt, "-S")) {
         vote.kind = VOTE_KIND_DROPPED;
     } else if (attempt->grpc_status > 0) {
@@ -140,8 +140,8 @@ static struct vote vote_of(const struct attempt *attempt, bool is_failure)
 static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entry, const struct attempt *attempt,
                                 bool is_failure)
 {
-    if (attempt->path == NULL || entry->side == VOTES_FOR_NONE || is_tester(attempt) || attempt->ending[1] == 'C' ||
-        is_ended_by(attempt, "K") || (attempt->answer_ms < 0 && !is_failure)) {
+    if (attempt->path == NULL || entry->votes_for == VOTES_FOR_NONE || is_tester(attempt) ||
+        attempt->ending[1] == 'C' || is_ended_by(attempt, "K") || (attempt->answer_ms < 0 && !is_failure)) {
         return VOTER_TIMED;
     }
 
@@ -154,7 +154,7 @@ static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entr
                                           .has_id = attempt->has_id && !has_voted,
                                           .has_token = attempt->has_token && !has_voted,
                                           .is_of_earlier_user = is_left_out || has_moved,
-                                          .is_target = entry->side == VOTES_FOR_TARGET,
+                                          .is_target = entry->votes_for == VOTES_FOR_TARGET,
                                           .id_hash = (uint32_t)attempt->id_hash,
                                           .process = &entry->process};
     if (is_left_out) {
@@ -297,14 +297,14 @@ static void read_voter(struct attempt *out, char *const *fields, char *path, con
     }
 }
 
-void requests_vote_for_stream(const struct requests *requests, struct roster *roster, const char *server, uint16_t slot,
-                              char *details)
+void request_log_vote_for_stream(const struct request_log *log, struct roster *roster, const char *server,
+                                 uint16_t slot, char *details)
 {
     struct roster_entry *entry = roster_find(roster, server);
     struct attempt attempt = {.method = "GET", .ending = "--", .slot = slot, .status = 200, .silo_ms = -1};
     char *fields[4];
     if (entry != NULL && split(details, '|', fields, 4)) {
-        read_voter(&attempt, fields, fields[3], &requests->secret);
+        read_voter(&attempt, fields, fields[3], &log->secret);
         attempt.moved = follow_user(roster, entry, &attempt);
         (void)cast_vote(roster, entry, &attempt, false);
     }
@@ -329,7 +329,7 @@ static void read_sizes(struct attempt *out, char *const *sizes, long answer_byte
 /* A line has HAProxy's usual format for HTTP, with our values in the place of captured headers. Its first time includes
  * the waits for the body and for a slot that moves. A stream may stay open for hours, so only the time to its headers
  * counts. */
-static bool read_line(struct attempt *out, char *line, const struct requests *requests)
+static bool read_line(struct attempt *out, char *line, const struct request_log *log)
 {
     enum { FRONTEND = 2, SERVER, TIMES, STATUS, BYTES, ENDING = 9, VALUES = 12, METHOD, PATH, FIELDS };
     enum { REQUEST_MS, ANSWER_MS = 3, ACTIVE_MS, TIME_COUNT };
@@ -337,7 +337,7 @@ static bool read_line(struct attempt *out, char *line, const struct requests *re
     char *fields[FIELDS] = {NULL}, *names[2], *times[TIME_COUNT], *values[VALUE_COUNT] = {NULL};
 
     const bool has_path = split(line, ' ', fields, FIELDS) && fields[METHOD][0] == '"';
-    if (fields[VALUES] == NULL || !split(fields[SERVER], '/', names, 2) || strcmp(names[0], requests->backend) != 0 ||
+    if (fields[VALUES] == NULL || !split(fields[SERVER], '/', names, 2) || strcmp(names[0], log->backend) != 0 ||
         !split(fields[TIMES], '/', times, TIME_COUNT) || fields[VALUES][0] != '{') {
         return false;
     }
@@ -362,7 +362,7 @@ static bool read_line(struct attempt *out, char *line, const struct requests *re
 
     if (has_path && values[SIZES] != NULL) {
         out->method = fields[METHOD] + 1;
-        read_voter(out, values + USER, fields[PATH], &requests->secret);
+        read_voter(out, values + USER, fields[PATH], &log->secret);
         read_sizes(out, values + SIZES, number_of(fields[BYTES]), number_of(times[REQUEST_MS]));
     }
     return true;
@@ -397,44 +397,43 @@ static bool has_date(const char *line)
     return blank != NULL && blank[1] == '[';
 }
 
-static bool read_attempt(struct attempt *out, char *line, const struct requests *requests)
+static bool read_attempt(struct attempt *out, char *line, const struct request_log *log)
 {
     if (has_date(line)) {
-        return read_line(out, line, requests);
+        return read_line(out, line, log);
     }
     return read_earlier_line(out, line);
 }
 
-static void count_lines(struct requests *requests, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms)
+static void count_lines(struct request_log *log, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms)
 {
-    char *line = requests->text, *const end = requests->text + requests->len;
+    char *line = log->text, *const end = log->text + log->len;
     for (char *line_end; (line_end = memchr(line, '\n', (size_t)(end - line))) != NULL; line = line_end + 1) {
         struct attempt attempt;
         *line_end = '\0';
-        if (read_attempt(&attempt, line, requests)) {
+        if (read_attempt(&attempt, line, log)) {
             count_attempt(&attempt, plan, roster, now_ms);
         }
     }
 
-    requests->len = (size_t)(end - line) < sizeof requests->text ? (size_t)(end - line) : 0;
-    memmove(requests->text, line, requests->len);
+    log->len = (size_t)(end - line) < sizeof log->text ? (size_t)(end - line) : 0;
+    memmove(log->text, line, log->len);
 }
 
-bool requests_count(struct requests *requests, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms)
+bool request_log_count(struct request_log *log, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms)
 {
     int reads = 0;
-    for (; requests->is_open && reads < READS_MAX; reads++) {
-        const ssize_t len =
-            recv(requests->socket.fd, requests->text + requests->len, sizeof requests->text - requests->len, 0);
+    for (; log->is_open && reads < READS_MAX; reads++) {
+        const ssize_t len = recv(log->socket.fd, log->text + log->len, sizeof log->text - log->len, 0);
         if (len <= 0) {
             if (len == 0 || (errno != EAGAIN && errno != EINTR)) {
-                requests_close(requests);
+                request_log_close(log);
             }
             break;
         }
 
-        requests->len += (size_t)len;
-        count_lines(requests, plan, roster, now_ms);
+        log->len += (size_t)len;
+        count_lines(log, plan, roster, now_ms);
     }
     return reads > 0;
 }
@@ -451,27 +450,27 @@ static qvt_status follow_ring(struct haproxy_socket *socket, const struct haprox
     return haproxy_send(socket, command, error);
 }
 
-qvt_status requests_open(struct requests *requests, const struct haproxy_config *config, uint32_t timeout_ms,
-                         qvt_error *error)
+qvt_status request_log_open(struct request_log *log, const struct haproxy_config *config, uint32_t timeout_ms,
+                            qvt_error *error)
 {
-    if (requests->is_open) {
+    if (log->is_open) {
         return QVT_OK;
     }
 
-    const qvt_status status = follow_ring(&requests->socket, config, timeout_ms, error);
-    requests->backend = config->backend;
-    requests->is_open = true;
-    requests->len = 0;
+    const qvt_status status = follow_ring(&log->socket, config, timeout_ms, error);
+    log->backend = config->backend;
+    log->is_open = true;
+    log->len = 0;
     if (status != QVT_OK) {
-        requests_close(requests);
+        request_log_close(log);
     }
     return status;
 }
 
-void requests_close(struct requests *requests)
+void request_log_close(struct request_log *log)
 {
-    if (requests->is_open) {
-        haproxy_close(&requests->socket);
-        requests->is_open = false;
+    if (log->is_open) {
+        haproxy_close(&log->socket);
+        log->is_open = false;
     }
 }

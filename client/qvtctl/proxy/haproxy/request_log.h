@@ -10,10 +10,10 @@
 #include "client/qvtctl/proxy/haproxy/voters.h"
 #include "client/qvtctl/proxy/roster.h"
 
-enum { REQUESTS_DROP_MS = 1500 }; /* a stream that ends sooner was dropped */
+enum { REQUEST_LOG_DROP_MS = 1500 }; /* a stream that ends sooner was dropped */
 
 /* Starts zeroed. */
-struct requests {
+struct request_log {
     struct haproxy_socket socket;
     const char *backend;
     struct voters_secret secret; /* the owner sets it */
@@ -23,17 +23,17 @@ struct requests {
 };
 
 /* Connects unless it is open. Only requests that end from then on are counted. The errors are those of socket.h. */
-QVT_MUST_CHECK qvt_status requests_open(struct requests *requests, const struct haproxy_config *config,
-                                        uint32_t timeout_ms, qvt_error *error);
+QVT_MUST_CHECK qvt_status request_log_open(struct request_log *log, const struct haproxy_config *config,
+                                           uint32_t timeout_ms, qvt_error *error);
 
-void requests_close(struct requests *requests);
+void request_log_close(struct request_log *log);
 
 /* Counts the lines that have come, and never waits. False: there were none. Closes the connection if it has ended. */
-bool requests_count(struct requests *requests, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms);
+bool request_log_count(struct request_log *log, const struct proxy_plan *plan, struct roster *roster, int64_t now_ms);
 
 /* Casts a good vote for a stream that has stayed open. `details` is its key from USER on (see names.h), and gets
  * changed. */
-void requests_vote_for_stream(const struct requests *requests, struct roster *roster, const char *server, uint16_t slot,
-                              char *details);
+void request_log_vote_for_stream(const struct request_log *log, struct roster *roster, const char *server,
+                                 uint16_t slot, char *details);
 
 #endif

@@ -36,7 +36,7 @@ static bool is_file_at(int fd, const char *path)
 
 /* ---- the folder ---- */
 
-static bool lock_folder(struct folder *folder)
+static bool lock_folder(struct run_folder *folder)
 {
     replace_descriptor(&folder->fd, open(folder->path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (folder->fd == 0) {
@@ -47,7 +47,7 @@ static bool lock_folder(struct folder *folder)
     return true;
 }
 
-static bool make_folder_in(struct folder *folder, const char *parent)
+static bool make_folder_in(struct run_folder *folder, const char *parent)
 {
     snprintf(folder->path, sizeof folder->path, "%s/qvt-XXXXXX", parent);
     if (mkdtemp(folder->path) == NULL) {
@@ -59,7 +59,7 @@ static bool make_folder_in(struct folder *folder, const char *parent)
 }
 
 /* The path of a socket must be short, and must fit into HAProxy's configuration. */
-static const char *choose_parent(const struct folder *folder)
+static const char *choose_parent(const struct run_folder *folder)
 {
     const char *parent = getenv("TMPDIR");
     if (parent == NULL || parent[0] != '/' || !haproxy_is_plain(parent, "/") ||
@@ -70,7 +70,7 @@ static const char *choose_parent(const struct folder *folder)
 }
 
 /* Another user may have taken the name since, and the cleaner may have removed TMPDIR too. */
-static bool make_folder_again(struct folder *folder)
+static bool make_folder_again(struct run_folder *folder)
 {
     if (mkdir(folder->path, 0700) == 0) {
         return lock_folder(folder);
@@ -95,27 +95,28 @@ static bool is_reachable_by_proc(int socket_file)
 }
 
 /* Without /proc, the listener stays 0, and HAProxy binds a file itself. */
-static void open_second_frontend(struct folder *folder)
+static void open_second_frontend(struct run_folder *folder)
 {
-    struct haproxy_again *again = &folder->again;
+    struct haproxy_retry_socket *retry_socket = &folder->retry_socket;
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     snprintf(address.sun_path, sizeof address.sun_path, "%s/again.sock", folder->path);
 
-    replace_descriptor(&again->listener, socket(AF_UNIX, SOCK_STREAM, 0));
-    if (again->listener != 0 && bind(again->listener, (const struct sockaddr *)&address, sizeof address) == 0 &&
-        listen(again->listener, SOMAXCONN) == 0) {
-        replace_descriptor(&again->file, open(address.sun_path, O_PATH));
+    replace_descriptor(&retry_socket->listener, socket(AF_UNIX, SOCK_STREAM, 0));
+    if (retry_socket->listener != 0 &&
+        bind(retry_socket->listener, (const struct sockaddr *)&address, sizeof address) == 0 &&
+        listen(retry_socket->listener, SOMAXCONN) == 0) {
+        replace_descriptor(&retry_socket->file, open(address.sun_path, O_PATH));
     }
 
-    if (again->file == 0 || !is_reachable_by_proc(again->file)) {
-        folder_stop_listening(folder);
+    if (retry_socket->file == 0 || !is_reachable_by_proc(retry_socket->file)) {
+        run_folder_stop_listening(folder);
         return;
     }
-    (void)close(accept(again->listener, NULL, NULL)); /* HAProxy would log the trial as a bad request */
+    (void)close(accept(retry_socket->listener, NULL, NULL)); /* HAProxy would log the trial as a bad request */
 }
 
 /* The link outlasts a reload, because the new process takes the socket over. After a crash, the new process replaces the link with a new socket. */
-static void restore_socket(struct folder *folder)
+static void restore_socket(struct run_folder *folder)
 {
     struct stat file;
     if (lstat(folder->socket, &file) == 0) {
@@ -131,7 +132,7 @@ static void restore_socket(struct folder *folder)
 
 /* ---- start and end ---- */
 
-bool folder_init(struct folder *folder, struct haproxy_config *config)
+bool run_folder_init(struct run_folder *folder, struct haproxy_config *config)
 {
     if (descriptors_prepare() != QVT_OK) {
         (void)report(EXIT_REFUSED, "--run: too few file descriptors are free; raise the limit of open files");
@@ -149,11 +150,11 @@ bool folder_init(struct folder *folder, struct haproxy_config *config)
 
     config->folder = folder->path;
     config->socket = folder->socket;
-    config->again = folder->again;
+    config->retry_socket = folder->retry_socket;
     return true;
 }
 
-bool folder_restore(struct folder *folder)
+bool run_folder_restore(struct run_folder *folder)
 {
     if (!is_file_at(folder->fd, folder->path) && !make_folder_again(folder)) {
         return false;
@@ -163,10 +164,10 @@ bool folder_restore(struct folder *folder)
     return true;
 }
 
-void folder_stop_listening(struct folder *folder)
+void run_folder_stop_listening(struct run_folder *folder)
 {
-    replace_descriptor(&folder->again.listener, -1);
-    replace_descriptor(&folder->again.file, -1);
+    replace_descriptor(&folder->retry_socket.listener, -1);
+    replace_descriptor(&folder->retry_socket.file, -1);
 }
 
 static void remove_folder(const char *path)
@@ -183,13 +184,13 @@ static void remove_folder(const char *path)
     (void)rmdir(path);
 }
 
-void folder_deinit(struct folder *folder)
+void run_folder_deinit(struct run_folder *folder)
 {
     if (is_file_at(folder->fd, folder->path)) {
         remove_folder(folder->path);
     }
 
-    folder_stop_listening(folder);
+    run_folder_stop_listening(folder);
     replace_descriptor(&folder->socket_file, -1);
     replace_descriptor(&folder->fd, -1);
 }

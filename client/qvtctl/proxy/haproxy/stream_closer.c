@@ -10,31 +10,31 @@
 #include "base/check.h"
 #include "client/qvtctl/cli/session.h"
 
-void closing_add_number(struct closing *closing, uint32_t number)
+void stream_closer_add_number(struct stream_closer *closer, uint32_t number)
 {
-    if (buf_append(&closing->numbers, &number, sizeof number) != QVT_OK) {
+    if (buf_append(&closer->numbers, &number, sizeof number) != QVT_OK) {
         command_end_without_memory();
     }
 }
 
-void closing_add_session(struct closing *closing, struct closing_session session)
+void stream_closer_add_session(struct stream_closer *closer, struct session_to_close session)
 {
-    if (buf_append(&closing->sessions, &session, sizeof session) != QVT_OK) {
+    if (buf_append(&closer->sessions, &session, sizeof session) != QVT_OK) {
         command_end_without_memory();
     }
 }
 
-void closing_clear(struct closing *closing)
+void stream_closer_clear(struct stream_closer *closer)
 {
-    buf_deinit(&closing->numbers);
-    buf_deinit(&closing->sessions);
-    *closing = (struct closing){.done = 0};
+    buf_deinit(&closer->numbers);
+    buf_deinit(&closer->sessions);
+    *closer = (struct stream_closer){.done = 0};
 }
 
 /* For each command, HAProxy stops all its threads and searches its list from the beginning. In the order of that list, the searches are shortest. */
 static int compare_sessions(const void *a, const void *b)
 {
-    const struct closing_session *first = a, *second = b;
+    const struct session_to_close *first = a, *second = b;
     if (first->is_certain != second->is_certain) {
         return first->is_certain ? -1 : 1;
     }
@@ -42,7 +42,7 @@ static int compare_sessions(const void *a, const void *b)
 }
 
 /* `details` is the answer to `show sess ID`. */
-static bool has_listed_number(const struct closing *closing, const char *details)
+static bool has_listed_number(const struct stream_closer *closer, const char *details)
 {
     static const char NAME[] = " id=";
     const char *text = strstr(details, NAME);
@@ -50,9 +50,9 @@ static bool has_listed_number(const struct closing *closing, const char *details
         return false;
     }
 
-    const uint32_t *numbers = (const void *)closing->numbers.data;
+    const uint32_t *numbers = (const void *)closer->numbers.data;
     const uint32_t number = (uint32_t)strtoul(text + strlen(NAME), NULL, 10);
-    for (size_t i = 0; i < closing->numbers.len / sizeof *numbers; i++) {
+    for (size_t i = 0; i < closer->numbers.len / sizeof *numbers; i++) {
         if (numbers[i] == number) {
             return true;
         }
@@ -60,21 +60,22 @@ static bool has_listed_number(const struct closing *closing, const char *details
     return false;
 }
 
-qvt_status closing_take_turn(struct closing *closing, struct haproxy_socket *socket, int64_t end_ms, qvt_error *error)
+qvt_status stream_closer_take_turn(struct stream_closer *closer, struct haproxy_socket *socket, int64_t end_ms,
+                                   qvt_error *error)
 {
-    struct closing_session *sessions = (void *)closing->sessions.data;
-    const size_t count = closing->sessions.len / sizeof *sessions;
-    const bool is_first_turn = closing->done == 0;
+    struct session_to_close *sessions = (void *)closer->sessions.data;
+    const size_t count = closer->sessions.len / sizeof *sessions;
+    const bool is_first_turn = closer->done == 0;
     if (is_first_turn && count > 0) {
         qsort(sessions, count, sizeof *sessions, compare_sessions);
     }
 
-    while (closing->done < count) {
-        const struct closing_session *session = &sessions[closing->done++];
+    while (closer->done < count) {
+        const struct session_to_close *session = &sessions[closer->done++];
         bool ends = session->is_certain && is_first_turn;
         if (!session->is_certain) {
             QVT_TRY(haproxy_ask(socket, error, "show sess 0x%" PRIx64, session->id));
-            ends = has_listed_number(closing, socket->answer);
+            ends = has_listed_number(closer, socket->answer);
         }
         if (ends) {
             QVT_TRY(haproxy_ask(socket, error, "shutdown session 0x%" PRIx64, session->id));
@@ -85,6 +86,6 @@ qvt_status closing_take_turn(struct closing *closing, struct haproxy_socket *soc
         }
     }
 
-    closing_clear(closing);
+    stream_closer_clear(closer);
     return QVT_OK;
 }

@@ -20,7 +20,7 @@ struct session_line {
     const char *id;
     const char *client; /* ADDRESS:PORT */
     const char *server;
-    enum { FATE_STAYS, FATE_ENDS_IF_DOOMED, FATE_ENDS } fate;
+    enum { FATE_STAYS, FATE_ENDS_IF_LISTED, FATE_ENDS } fate;
 };
 
 struct survey {
@@ -33,10 +33,10 @@ struct survey {
     struct buf lines;              /* the memory of `sessions` */
     struct session_line *sessions; /* in the order of their clients */
     size_t count;
-    struct closing *closing;
+    struct stream_closer *closer;
     bool is_busy;
     int64_t vote_from, vote_below, seen_below; /* request numbers, for usage_vote */
-    const struct requests *requests;           /* for usage_vote */
+    const struct request_log *log;             /* for usage_vote */
 };
 
 static void append(struct buf *list, const void *item, size_t size)
@@ -161,7 +161,7 @@ static void mark_slot_busy(struct survey *survey, char *key, long requests)
 /* With HTTP/2, a client has many requests on one connection, so the request's number tells which one is the stream. A
  * configuration of 0.3.0 gives no number, and shows one of HAProxy's own servers for a stream that had to wait or was
  * refused. */
-static void doom_sessions(struct survey *survey, const char *client, const char *server, const char *number)
+static void mark_sessions_to_close(struct survey *survey, const char *client, const char *server, const char *number)
 {
     const struct session_line wanted = {.client = client}, *const end = survey->sessions + survey->count;
     struct session_line *each = bsearch(&wanted, survey->sessions, survey->count, sizeof wanted, compare_clients);
@@ -171,12 +171,12 @@ static void doom_sessions(struct survey *survey, const char *client, const char 
 
     for (; each != NULL && each < end && compare_clients(each, &wanted) == 0; each++) {
         if (strcmp(each->server, server) == 0 || haproxy_is_own_server(each->server)) {
-            each->fate = number == NULL || each->fate == FATE_ENDS ? FATE_ENDS : FATE_ENDS_IF_DOOMED;
+            each->fate = number == NULL || each->fate == FATE_ENDS ? FATE_ENDS : FATE_ENDS_IF_LISTED;
         }
     }
 
     if (number != NULL) {
-        closing_add_number(survey->closing, (uint32_t)strtoul(number, NULL, 10));
+        stream_closer_add_number(survey->closer, (uint32_t)strtoul(number, NULL, 10));
     }
 }
 
@@ -232,21 +232,21 @@ static void survey_stream(struct survey *survey, char *text, long requests)
     struct roster_entry *entry = roster_find(survey->roster, key.server);
     const struct plan_slot *slot = &survey->plan->slots[key.slot];
     if (must_close(survey, slot, key.server, key.room)) {
-        doom_sessions(survey, client_of(key.client), key.server, key.request);
+        mark_sessions_to_close(survey, client_of(key.client), key.server, key.request);
     } else if (entry != NULL && !slot->is_held) {
         entry->open -= requests;
     }
 }
 
-static void list_doomed(struct survey *survey)
+static void list_sessions_to_close(struct survey *survey)
 {
     for (size_t i = 0; i < survey->count; i++) {
         const struct session_line *line = &survey->sessions[i];
         if (line->fate != FATE_STAYS) {
-            const struct closing_session session = {.id = strtoull(line->id, NULL, 16),
-                                                    .place = (size_t)(line->id - (const char *)survey->text.data),
-                                                    .is_certain = line->fate == FATE_ENDS};
-            closing_add_session(survey->closing, session);
+            const struct session_to_close session = {.id = strtoull(line->id, NULL, 16),
+                                                     .place = (size_t)(line->id - (const char *)survey->text.data),
+                                                     .is_certain = line->fate == FATE_ENDS};
+            stream_closer_add_session(survey->closer, session);
         }
     }
 }
@@ -268,12 +268,12 @@ static qvt_status delete_unused(struct survey *survey, const struct buf *servers
 
 static qvt_status run_survey(struct survey *survey, const struct worker *worker)
 {
-    closing_clear(survey->closing);
+    stream_closer_clear(survey->closer);
     QVT_TRY(read_sessions(survey));
     if (worker->printed_by != PRINTED_BY_0_2) {
         QVT_TRY(read_table(survey, "", mark_slot_busy));
         QVT_TRY(read_table(survey, HAPROXY_STREAMS, survey_stream));
-        list_doomed(survey);
+        list_sessions_to_close(survey);
     }
     return delete_unused(survey, &worker->others);
 }
@@ -292,7 +292,7 @@ qvt_status usage_survey(struct worker *newest, const struct proxy_plan *plan, st
         struct survey survey = {.socket = &worker->socket,
                                 .backend = worker->config->backend,
                                 .plan = plan,
-                                .closing = &worker->closing,
+                                .closer = &worker->closer,
                                 .roster = roster,
                                 .error = error};
         const qvt_status status = run_survey(&survey, worker);
@@ -316,7 +316,7 @@ static void vote_for_stream(struct survey *survey, char *text, long requests)
     const int64_t number = key.request == NULL ? -1 : (int64_t)(uint32_t)strtoul(key.request, NULL, 10);
     survey->seen_below = later_of(survey->seen_below, number + 1);
     if (number >= survey->vote_from && number < survey->vote_below) {
-        requests_vote_for_stream(survey->requests, survey->roster, key.server, key.slot, key.details);
+        request_log_vote_for_stream(survey->log, survey->roster, key.server, key.slot, key.details);
     }
 }
 
@@ -327,7 +327,7 @@ qvt_status usage_vote(struct worker *worker, struct roster *roster, bool is_for_
                             .backend = worker->config->backend,
                             .roster = roster,
                             .error = error,
-                            .requests = &worker->requests,
+                            .log = &worker->log,
                             .vote_from = is_for_all ? 0 : worker->voted_below,
                             .vote_below = is_first ? 0 : worker->seen_below};
     QVT_TRY(read_table(&survey, HAPROXY_STREAMS, vote_for_stream));

@@ -102,15 +102,15 @@ qvt_status worker_read_config(struct worker *worker, qvt_error *error)
 
     worker->printed_by = strstr(socket->answer, " " HAPROXY_WAIT " ") != NULL ? PRINTED_BY_0_3 : PRINTED_BY_0_2;
     QVT_TRY(find_map(worker, &names, error));
-    QVT_TRY(voters_ask_secret(&worker->requests.secret, socket, error));
+    QVT_TRY(voters_ask_secret(&worker->log.secret, socket, error));
     return read_flags(worker, &names, error);
 }
 
 void worker_free(struct worker *worker)
 {
     haproxy_close(&worker->socket);
-    requests_close(&worker->requests);
-    closing_clear(&worker->closing);
+    request_log_close(&worker->log);
+    stream_closer_clear(&worker->closer);
     buf_deinit(&worker->lines);
     buf_deinit(&worker->others);
     free(worker);

@@ -18,9 +18,9 @@ struct worker {
     struct worker *older;
     const struct haproxy_config *config;
     struct haproxy_socket socket;
-    struct requests requests;
-    struct drops drops;
-    struct closing closing;
+    struct request_log log;
+    struct drop_detector drop_detector;
+    struct stream_closer closer;
 
     /* worker_refresh sets these. */
     long pid;

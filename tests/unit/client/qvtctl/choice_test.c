@@ -13,7 +13,7 @@
 
 enum { SILOS_MAX = 1000, SLOTS = QVT_ROUTES_SLOTS, SCENES = 60, BUILDS = GRADE_REJECTED + 1 };
 
-static struct known *known;
+static struct known_routes *known;
 static struct choice_server servers[SILOS_MAX + 1]; /* as known->silos, and then the fallback */
 static struct plan_slot slots[SLOTS];
 static uint64_t seed;
@@ -29,13 +29,13 @@ static void begin(uint32_t count)
 {
     const uint32_t name = pick(100000);
     free(known);
-    known = known_new(count);
+    known = known_routes_new(count);
     known->count = count;
     known->max_load = 2;
     for (uint32_t i = 0; i < count; i++) {
         struct known_silo *silo = &known->silos[i];
         snprintf(silo->id, sizeof silo->id, "%u-%04u", name, i);
-        silo->grade = (enum grade)pick(BUILDS);
+        silo->grade = (enum build_grade)pick(BUILDS);
         silo->was_heard = true;
         servers[i] = (struct choice_server){.silo = silo};
     }
@@ -68,14 +68,14 @@ static void route(uint32_t share)
         abort();
     }
     for (uint32_t i = 0; i < SLOTS; i++) {
-        known->slots[i].owner = routes->slots[i].count == 0 ? KNOWN_NONE : routes->silos[routes->slots[i].silos[0]];
+        known->slots[i].owner = routes->slots[i].count == 0 ? KNOWN_NO_SILO : routes->silos[routes->slots[i].silos[0]];
     }
     free(routes);
 }
 
 static void choose(void)
 {
-    choice_make(slots, known, servers, (uint16_t)(known->count + 1));
+    choice_fill_slots(slots, known, servers, (uint16_t)(known->count + 1));
 }
 
 static uint32_t load_of(uint32_t server)
@@ -93,7 +93,7 @@ static uint32_t cost_of(uint32_t slot, uint32_t server)
     if (servers[server].is_failing || server == known->count) {
         return servers[server].is_failing ? BUILDS + 2 : BUILDS + 1;
     }
-    const enum grade grade = known->silos[server].grade;
+    const enum build_grade grade = known->silos[server].grade;
     return grade == known->silos[known->slots[slot].owner].grade ? 0 : 1 + grade;
 }
 
@@ -141,7 +141,7 @@ static void a_slot_gets_the_best_server_that_answers_and_blames_the_build_that_i
 }
 
 /* The first silos are expired and current. The others are heard, and have this grade. */
-static void begin_with_lost(uint32_t lost, uint32_t heard, enum grade grade)
+static void begin_with_lost(uint32_t lost, uint32_t heard, enum build_grade grade)
 {
     begin(lost + heard);
     for (uint32_t i = 0; i < known->count; i++) {
@@ -218,7 +218,7 @@ static void a_slot_with_a_home_lists_only_its_holder(void)
     begin_with_lost(0, 3, GRADE_CURRENT);
     known->has_homes = servers[1].is_failing = true;
     known->slots[0] = (struct known_slot){.owner = 1, .move = 9};
-    known->slots[1].owner = KNOWN_NONE;
+    known->slots[1].owner = KNOWN_NO_SILO;
     choose();
     EXPECT_EQUAL(slots[0].count, 1);
     EXPECT_EQUAL(slots[0].servers[0], 1);
@@ -304,7 +304,7 @@ static const struct proxy_plan *plan_starts(void)
 {
     static struct proxy_plan plan;
     plan.server_count = (uint16_t)(known->count + 1);
-    starting_plan(&plan, servers);
+    starting_mark_servers(&plan, servers);
     return plan_pins();
 }
 

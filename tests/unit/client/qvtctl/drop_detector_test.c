@@ -10,30 +10,30 @@
 static void one_wrong_reading_is_no_drop(void)
 {
     static const int64_t READINGS[] = {0, 3, 0, 0, -2, 0, 0, -1, -1, 0, 0};
-    struct drops drops = {0};
+    struct drop_detector detector = {0};
     for (size_t i = 0; i < sizeof READINGS / sizeof READINGS[0]; i++) {
-        CU_ASSERT_FALSE(drops_update(&drops, READINGS[i], true, MINUTE_MS));
+        CU_ASSERT_FALSE(drop_detector_update(&detector, READINGS[i], true, MINUTE_MS));
     }
 }
 
 static void the_detour_ends_ten_minutes_after_the_last_drop(void)
 {
-    struct drops drops = {0};
-    CU_ASSERT_FALSE(drops_update(&drops, 1, false, 0));
-    CU_ASSERT(drops_update(&drops, 1, false, MINUTE_MS));
-    CU_ASSERT(drops_update(&drops, 1, false, 10 * MINUTE_MS));
-    CU_ASSERT_FALSE(drops_update(&drops, 1, false, 11 * MINUTE_MS));
+    struct drop_detector detector = {0};
+    CU_ASSERT_FALSE(drop_detector_update(&detector, 1, false, 0));
+    CU_ASSERT(drop_detector_update(&detector, 1, false, MINUTE_MS));
+    CU_ASSERT(drop_detector_update(&detector, 1, false, 10 * MINUTE_MS));
+    CU_ASSERT_FALSE(drop_detector_update(&detector, 1, false, 11 * MINUTE_MS));
 }
 
 static void the_detour_does_not_end_in_a_rollout(void)
 {
-    struct drops drops = {0};
-    CU_ASSERT_FALSE(drops_update(&drops, 1, true, 0));
+    struct drop_detector detector = {0};
+    CU_ASSERT_FALSE(drop_detector_update(&detector, 1, true, 0));
     for (int minute = 1; minute < 60; minute++) {
-        CU_ASSERT(drops_update(&drops, 1, true, minute * MINUTE_MS));
+        CU_ASSERT(drop_detector_update(&detector, 1, true, minute * MINUTE_MS));
     }
 }
 
-SUITE_MAIN("qvtctl/drops", SUITE_CASE(one_wrong_reading_is_no_drop),
+SUITE_MAIN("proxy/drop_detector", SUITE_CASE(one_wrong_reading_is_no_drop),
            SUITE_CASE(the_detour_ends_ten_minutes_after_the_last_drop),
            SUITE_CASE(the_detour_does_not_end_in_a_rollout))
