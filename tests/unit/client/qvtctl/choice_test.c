@@ -1,5 +1,8 @@
-/* The proxy's choice of a silo, for random services. */
-#include "client/qvtctl/proxy/pins.h"
+/* How the proxy plans slots and pins: choice.c, pins.c and starting.c.
+ *
+ * A test makes a scene with some silos, lets the tracker route the slots, and says what the checks have found.
+ * make_plan then takes the planner's steps, and the test looks at the plan. */
+#include "client/qvtctl/proxy/choice.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,55 +10,83 @@
 
 #include <CUnit/CUnit.h>
 
+#include "base/check.h"
+#include "client/qvtctl/proxy/pins.h"
 #include "client/qvtctl/proxy/starting.h"
 #include "rules/routes.h"
 #include "tests/support/suite.h"
 
-enum { SILOS_MAX = 1000, SLOTS = QVT_ROUTES_SLOTS, SCENES = 60, BUILDS = GRADE_REJECTED + 1 };
+enum { SILOS_MAX = 1000, SLOTS = QVT_ROUTES_SLOTS, RANDOM_SCENES = 60, BUILDS = GRADE_REJECTED + 1 };
 
-static struct known_routes *known;
-static struct choice_server servers[SILOS_MAX + 1]; /* as known->silos, and then the fallback */
-static struct plan_slot slots[SLOTS];
-static uint64_t seed;
+/* There is one build of each grade, and the grade is its key. */
+struct scene {
+    struct known_routes *known;
+    struct known_silo *silos;
+    struct choice_server servers[SILOS_MAX + 1]; /* one for each silo, and then the fallback */
+    uint16_t fallback;                           /* its index, which is also the number of silos */
+    struct proxy_plan plan;
+};
 
-static uint32_t pick(uint32_t count)
+static uint32_t random_below(uint32_t bound)
 {
+    static uint64_t seed;
     seed = (seed == 0 ? suite_seed() : seed) * UINT64_C(6364136223846793005) + 1;
-    return (uint32_t)(seed >> 33) % count;
+    return (uint32_t)(seed >> 33) % bound;
 }
 
-/* There is one build of each grade. */
-static void begin(uint32_t count)
+/* The first silos have the current build, and the others have the build of other_grade. The tracker hears all silos,
+ * and all servers pass their checks. The silos' ids are random, and maxLoad is 2. */
+static struct scene *scene_new(uint32_t current_count, uint32_t other_count, enum build_grade other_grade)
 {
-    const uint32_t name = pick(100000);
-    free(known);
-    known = known_routes_new(count);
-    known->count = count;
-    known->max_load = 2;
-    for (uint32_t i = 0; i < count; i++) {
-        struct known_silo *silo = &known->silos[i];
+    struct scene *scene = calloc(1, sizeof *scene);
+    QVT_ASSERT(scene != NULL);
+    scene->fallback = (uint16_t)(current_count + other_count);
+    scene->known = known_routes_new(scene->fallback);
+    scene->known->count = scene->fallback;
+    scene->known->max_load = 2;
+    scene->silos = scene->known->silos;
+
+    const uint32_t name = random_below(100000);
+    for (uint32_t i = 0; i < scene->fallback; i++) {
+        struct known_silo *silo = &scene->silos[i];
         snprintf(silo->id, sizeof silo->id, "%u-%04u", name, i);
-        silo->grade = (enum build_grade)pick(BUILDS);
+        silo->incarnation = 1 + i;
+        silo->grade = i < current_count ? GRADE_CURRENT : other_grade;
         silo->was_heard = true;
-        servers[i] = (struct choice_server){.silo = silo};
+        scene->servers[i].silo = silo;
     }
-    servers[count] = (struct choice_server){.silo = NULL};
+    return scene;
 }
 
-/* Takes the owners from the routes. The untried build has so many slots, and the current one has the others. */
-static void route(uint32_t share)
+static struct scene *scene_new_with_random_grades(uint32_t count)
 {
-    static struct placement_candidate candidates[SILOS_MAX];
+    struct scene *scene = scene_new(count, 0, GRADE_CURRENT);
+    for (uint32_t i = 0; i < count; i++) {
+        scene->silos[i].grade = (enum build_grade)random_below(BUILDS);
+    }
+    return scene;
+}
+
+static void scene_free(struct scene *scene)
+{
+    free(scene->known);
+    free(scene);
+}
+
+/* Gives each slot an owner, as the tracker does. The untried build gets so many slots, and the current one the rest. */
+static void route_slots(struct scene *scene, uint32_t untried_slots)
+{
     static const struct semver version = {.part = {1}};
-    static struct placement_build builds[BUILDS];
-    struct routes *routes;
+    struct placement_build builds[BUILDS];
     for (uint32_t i = 0; i < BUILDS; i++) {
         builds[i] = (struct placement_build){.service = builds, .slot_order = 7, .trust = i};
     }
-    builds[GRADE_UNTRIED].slots = builds[GRADE_CURRENT].first_rank = share;
-    builds[GRADE_CURRENT].slots = SLOTS - share;
-    for (uint32_t i = 0; i < known->count; i++) {
-        struct known_silo *silo = &known->silos[i];
+    builds[GRADE_UNTRIED].slots = builds[GRADE_CURRENT].first_rank = untried_slots;
+    builds[GRADE_CURRENT].slots = SLOTS - untried_slots;
+
+    static struct placement_candidate candidates[SILOS_MAX];
+    for (uint32_t i = 0; i < scene->known->count; i++) {
+        struct known_silo *silo = &scene->silos[i];
         silo->build = silo->grade;
         candidates[i] = (struct placement_candidate){.silo_id = qvt_slice_text(silo->id),
                                                      .version = &version,
@@ -64,340 +95,449 @@ static void route(uint32_t share)
                                                      .status = silo->contact == CONTACT_HEARD ? SILO_STATUS_ACTIVE
                                                                                               : SILO_STATUS_DEAD};
     }
-    if (routes_new(&routes, &(struct placement_question){.limit = 0}, candidates, known->count, NULL) != QVT_OK) {
-        abort();
-    }
+
+    struct routes *routes;
+    const struct placement_question question = {.limit = 0};
+    QVT_ASSERT(routes_new(&routes, &question, candidates, scene->known->count, NULL) == QVT_OK);
     for (uint32_t i = 0; i < SLOTS; i++) {
-        known->slots[i].owner = routes->slots[i].count == 0 ? KNOWN_NO_SILO : routes->silos[routes->slots[i].silos[0]];
+        const bool has_owner = routes->slots[i].count > 0;
+        scene->known->slots[i].owner = has_owner ? routes->silos[routes->slots[i].silos[0]] : KNOWN_NO_SILO;
     }
     free(routes);
 }
 
-static void choose(void)
-{
-    choice_fill_slots(slots, known, servers, (uint16_t)(known->count + 1));
-}
-
-static uint32_t load_of(uint32_t server)
+/* Returns how many slots list the server first. */
+static uint32_t load_of(const struct proxy_plan *plan, uint32_t server)
 {
     uint32_t load = 0;
-    for (uint32_t i = 0; i < SLOTS; i++) {
-        load += slots[i].count > 0 && slots[i].servers[0] == server;
+    for (const struct plan_slot *slot = plan->slots; slot < plan->slots + SLOTS; slot++) {
+        load += slot->count > 0 && slot->servers[0] == server;
     }
     return load;
 }
 
-/* The order that the manual promises. Lower is better. */
-static uint32_t cost_of(uint32_t slot, uint32_t server)
+/* The plan lives until the scene's next plan. */
+static const struct proxy_plan *make_plan(struct scene *scene)
 {
-    if (servers[server].is_failing || server == known->count) {
-        return servers[server].is_failing ? BUILDS + 2 : BUILDS + 1;
+    struct proxy_plan *plan = &scene->plan;
+    *plan = (struct proxy_plan){.has_pins = true, .server_count = scene->fallback + 1};
+
+    starting_mark_servers(plan, scene->servers);
+    choice_fill_slots(plan->slots, scene->known, scene->servers, plan->server_count);
+
+    for (uint16_t i = 0; i < plan->server_count; i++) {
+        plan->servers[i].has_slots = load_of(plan, i) > 0;
+        plan->servers[i].build = i == scene->fallback ? BUILDS : scene->silos[i].build;
     }
-    const enum build_grade grade = known->silos[server].grade;
-    return grade == known->silos[known->slots[slot].owner].grade ? 0 : 1 + grade;
+    pins_plan(plan, scene->known, scene->servers);
+    return plan;
 }
 
-static void while_all_is_well_a_slot_follows_its_route_and_lists_another_build_and_the_fallback(void)
+/* ---- the order of a slot's servers ---- */
+
+/* The order that the manual promises. Lower is better. The other builds follow the owner's by their grades. */
+enum { COST_OWN_BUILD, COST_OTHER_BUILD, COST_FALLBACK = COST_OTHER_BUILD + BUILDS, COST_FAILING };
+
+static uint32_t cost_of(const struct scene *scene, uint32_t slot, uint32_t server)
 {
-    for (int scene = 0; scene < SCENES; scene++) {
-        begin(scene == 0 ? SILOS_MAX : 2 + pick(40));
-        known->silos[0].grade = GRADE_CURRENT;
-        known->silos[1].grade = GRADE_UNTRIED;
-        known->silos[pick(known->count)].is_unhealthy = true;
-        route(pick(SLOTS + 1));
-        choose();
-        for (uint32_t i = 0; i < SLOTS; i++) {
-            EXPECT_COMPARE_FATAL(slots[i].count, >=, 3);
-            EXPECT_EQUAL_FATAL(slots[i].servers[0], known->slots[i].owner);
-            EXPECT_EQUAL_FATAL(slots[i].blamed, PLAN_NO_SERVER);
-            EXPECT_COMPARE_FATAL(cost_of(i, slots[i].servers[slots[i].count - 2]), >, 0);
-            EXPECT_EQUAL_FATAL(slots[i].servers[slots[i].count - 1], known->count);
+    if (scene->servers[server].is_failing) {
+        return COST_FAILING;
+    }
+    if (server == scene->fallback) {
+        return COST_FALLBACK;
+    }
+
+    const enum build_grade grade = scene->silos[server].grade;
+    if (grade == scene->silos[scene->known->slots[slot].owner].grade) {
+        return COST_OWN_BUILD;
+    }
+    return COST_OTHER_BUILD + (uint32_t)grade;
+}
+
+static void slot_lists_its_owner_then_another_build_then_the_fallback(void)
+{
+    for (int round = 0; round < RANDOM_SCENES; round++) {
+        struct scene *scene = scene_new_with_random_grades(round == 0 ? SILOS_MAX : 2 + random_below(40));
+        scene->silos[0].grade = GRADE_CURRENT;
+        scene->silos[1].grade = GRADE_UNTRIED;
+        scene->silos[random_below(scene->known->count)].is_unhealthy = true;
+        route_slots(scene, random_below(SLOTS + 1));
+
+        const struct proxy_plan *plan = make_plan(scene);
+
+        for (uint32_t number = 0; number < SLOTS; number++) {
+            const struct plan_slot *slot = &plan->slots[number];
+            EXPECT_COMPARE_FATAL(slot->count, >=, 3);
+            EXPECT_EQUAL_FATAL(slot->servers[0], scene->known->slots[number].owner);
+            EXPECT_COMPARE_FATAL(cost_of(scene, number, slot->servers[slot->count - 2]), >, COST_OWN_BUILD);
+            EXPECT_EQUAL_FATAL(slot->servers[slot->count - 1], scene->fallback);
+            EXPECT_EQUAL_FATAL(slot->blamed, PLAN_NO_SERVER);
         }
+        scene_free(scene);
     }
 }
 
-static void a_slot_gets_the_best_server_that_answers_and_blames_the_build_that_it_leaves(void)
+static void expect_cheapest_servers_first(const struct scene *scene, uint32_t number)
 {
-    for (uint32_t scene = 0; scene < SCENES; scene++) {
-        begin(1 + pick(12));
-        route(pick(SLOTS + 1));
-        for (uint32_t i = 0; i <= known->count; i++) {
-            servers[i].is_failing = pick(SCENES) <= scene;
+    const struct plan_slot *slot = &scene->plan.slots[number];
+    EXPECT_COMPARE_FATAL(slot->count, >, 1);
+
+    for (uint32_t server = 0; server <= scene->fallback; server++) {
+        EXPECT_COMPARE_FATAL(cost_of(scene, number, slot->servers[0]), <=, cost_of(scene, number, server));
+    }
+    for (uint32_t place = 1; place < slot->count; place++) {
+        const uint32_t earlier_cost = cost_of(scene, number, slot->servers[place - 1]);
+        EXPECT_COMPARE_FATAL(earlier_cost, <=, cost_of(scene, number, slot->servers[place]));
+    }
+}
+
+static void slot_gets_the_best_passing_server_and_blames_the_build_that_it_leaves(void)
+{
+    for (uint32_t round = 0; round < RANDOM_SCENES; round++) {
+        struct scene *scene = scene_new_with_random_grades(1 + random_below(12));
+        route_slots(scene, random_below(SLOTS + 1));
+        for (uint32_t i = 0; i <= scene->fallback; i++) {
+            scene->servers[i].is_failing = random_below(RANDOM_SCENES) <= round; /* more fail in each round */
         }
-        choose();
-        for (uint32_t i = 0; i < SLOTS; i++) {
-            const uint32_t owner = known->slots[i].owner, cost = cost_of(i, slots[i].servers[0]);
-            EXPECT_COMPARE_FATAL(slots[i].count, >, 1);
-            CU_ASSERT_FATAL((servers[owner].is_failing || slots[i].servers[0] == owner));
-            EXPECT_EQUAL_FATAL(slots[i].blamed, (cost > 0 && cost < BUILDS + 2 ? owner : PLAN_NO_SERVER));
-            for (uint32_t other = 0; other <= known->count; other++) {
-                EXPECT_COMPARE_FATAL(cost, <=, cost_of(i, other));
+
+        const struct proxy_plan *plan = make_plan(scene);
+
+        for (uint32_t number = 0; number < SLOTS; number++) {
+            const uint32_t owner = scene->known->slots[number].owner, first = plan->slots[number].servers[0];
+            expect_cheapest_servers_first(scene, number);
+            if (!scene->servers[owner].is_failing) {
+                EXPECT_EQUAL_FATAL(first, owner);
             }
-            for (uint32_t place = 1; place < slots[i].count; place++) {
-                EXPECT_COMPARE_FATAL(cost_of(i, slots[i].servers[place - 1]), <=, cost_of(i, slots[i].servers[place]));
-            }
+
+            const uint32_t cost = cost_of(scene, number, first);
+            const bool has_left_build = cost != COST_OWN_BUILD && cost != COST_FAILING;
+            EXPECT_EQUAL_FATAL(plan->slots[number].blamed, has_left_build ? owner : PLAN_NO_SERVER);
         }
+        scene_free(scene);
     }
 }
 
-/* The first silos are expired and current. The others are heard, and have this grade. */
-static void begin_with_lost(uint32_t lost, uint32_t heard, enum build_grade grade)
+static void slots_of_a_failing_silo_spread_over_the_others(void)
 {
-    begin(lost + heard);
-    for (uint32_t i = 0; i < known->count; i++) {
-        known->silos[i].grade = i < lost ? GRADE_CURRENT : grade;
-        known->silos[i].contact = i < lost ? CONTACT_EXPIRED : CONTACT_HEARD;
+    struct scene *scene = scene_new(4, 0, GRADE_CURRENT);
+    route_slots(scene, 0);
+    const struct proxy_plan *plan = make_plan(scene);
+    const uint32_t loads_before[] = {load_of(plan, 0), load_of(plan, 1), load_of(plan, 2)};
+
+    scene->servers[3].is_failing = true;
+    plan = make_plan(scene);
+
+    EXPECT_EQUAL(load_of(plan, 3), 0);
+    FOR_EACH_ROW(i, loads_before) {
+        EXPECT_COMPARE(load_of(plan, (uint32_t)i), >, loads_before[i]);
     }
-    route(0);
-    choose();
+    scene_free(scene);
 }
 
-static void the_slots_of_a_failing_silo_spread_over_the_others(void)
+static void one_way_slot_lists_only_silos_that_read_its_schema(void)
 {
-    begin_with_lost(0, 4, GRADE_CURRENT);
-    const uint32_t before[] = {load_of(0), load_of(1), load_of(2)};
-    servers[3].is_failing = true;
-    choose();
-    EXPECT_COMPARE(load_of(0), >, before[0]);
-    EXPECT_COMPARE(load_of(1), >, before[1]);
-    EXPECT_COMPARE(load_of(2), >, before[2]);
-    EXPECT_EQUAL(load_of(3), 0);
+    struct scene *scene = scene_new(1, 1, GRADE_UNTRIED);
+    scene->silos[0].contact = CONTACT_EXPIRED;
+    scene->silos[0].schema = state_schema_make(1, 1, 1);
+    scene->silos[1].schema = state_schema_make(1, 2, 2);
+    scene->servers[1].is_failing = true;
+    route_slots(scene, 0);
+    scene->known->is_one_way = true;
+    scene->known->slots[5].schema = 2;
+
+    const struct proxy_plan *plan = make_plan(scene);
+
+    EXPECT_EQUAL(plan->slots[5].count, 1);
+    EXPECT_EQUAL(plan->slots[5].servers[0], 1);
+
+    EXPECT_EQUAL(plan->slots[6].count, 2);
+    EXPECT_EQUAL(plan->slots[6].servers[0], 0);
+    EXPECT_EQUAL(plan->slots[6].servers[1], 1);
+    scene_free(scene);
 }
 
-static void a_lost_silo_takes_the_slots_of_a_rejected_build_within_max_load(void)
+static void slot_with_a_home_lists_only_its_holder(void)
 {
-    begin_with_lost(1, 8, GRADE_REJECTED);
-    EXPECT_EQUAL(load_of(0), SLOTS / 4);
-    known->max_load = 8;
-    choose();
-    EXPECT_EQUAL(load_of(0), SLOTS);
-    known->silos[0].contact = CONTACT_HEARD; /* so the cache shows a missing silo for one lease time */
-    known->is_stale = true;
-    choose();
-    EXPECT_EQUAL(load_of(0), SLOTS);
-    known->max_load = 2;
-    for (uint32_t i = 1; i < known->count; i++) {
-        servers[i].is_failing = true;
-    }
-    choose();
-    EXPECT_EQUAL(load_of(0), SLOTS);
+    struct scene *scene = scene_new(3, 0, GRADE_CURRENT);
+    scene->servers[1].is_failing = true;
+    route_slots(scene, 0);
+    scene->known->has_homes = true;
+    scene->known->slots[0] = (struct known_slot){.owner = 1, .move = 9};
+    scene->known->slots[1].owner = KNOWN_NO_SILO;
+
+    const struct proxy_plan *plan = make_plan(scene);
+
+    EXPECT_EQUAL(plan->slots[0].count, 1);
+    EXPECT_EQUAL(plan->slots[0].servers[0], 1);
+    EXPECT_EQUAL(plan->slots[0].move, 9);
+    EXPECT_EQUAL(plan->slots[1].count, 0);
+    scene_free(scene);
 }
 
-static void lost_silos_serve_if_the_heard_ones_are_too_few(void)
-{
-    begin_with_lost(1, 0, GRADE_CURRENT);
-    EXPECT_EQUAL(load_of(0), SLOTS);
-    begin_with_lost(1, 1, GRADE_CURRENT);
-    EXPECT_EQUAL(load_of(0), 0);
-    begin_with_lost(2, 1, GRADE_CURRENT);
-    EXPECT_COMPARE(load_of(0), >, 0);
-    EXPECT_COMPARE(load_of(1), >, 0);
-    EXPECT_COMPARE(load_of(2), >, 0);
-    known->silos[0].was_heard = known->silos[1].was_heard = false;
-    choose();
-    EXPECT_EQUAL(load_of(2), SLOTS);
-}
+/* ---- silos whose leases have expired ---- */
 
-static void a_one_way_slot_lists_only_silos_that_read_its_states(void)
+static void expired_silo_takes_the_slots_of_a_rejected_build_within_max_load(void)
 {
-    begin_with_lost(1, 1, GRADE_UNTRIED);
-    known->is_one_way = servers[1].is_failing = true;
-    known->silos[0].schema = state_schema_make(1, 1, 1);
-    known->silos[1].schema = state_schema_make(1, 2, 2);
-    known->slots[5].schema = 2;
-    choose();
-    EXPECT_EQUAL(slots[5].count, 1);
-    EXPECT_EQUAL(slots[5].servers[0], 1);
-    EXPECT_EQUAL(slots[6].count, 2);
-    EXPECT_EQUAL(slots[6].servers[0], 0);
-    EXPECT_EQUAL(slots[6].servers[1], 1);
-}
+    static const struct {
+        const char *label;
+        double max_load;
+        bool is_stale, do_others_fail;
+        uint32_t load;
+    } rows[] = {
+        {"twice the load of one of 8 silos", .max_load = 2, .load = SLOTS / 4},
+        {"maxLoad allows all slots", .max_load = 8, .load = SLOTS},
+        {"a stale cache shows the silo as heard", .max_load = 8, .is_stale = true, .load = SLOTS},
+        {"the rejected build fails its checks", .max_load = 2, .is_stale = true, .do_others_fail = true, .load = SLOTS},
+    };
 
-static void a_slot_with_a_home_lists_only_its_holder(void)
-{
-    begin_with_lost(0, 3, GRADE_CURRENT);
-    known->has_homes = servers[1].is_failing = true;
-    known->slots[0] = (struct known_slot){.owner = 1, .move = 9};
-    known->slots[1].owner = KNOWN_NO_SILO;
-    choose();
-    EXPECT_EQUAL(slots[0].count, 1);
-    EXPECT_EQUAL(slots[0].servers[0], 1);
-    EXPECT_EQUAL(slots[0].move, 9);
-    EXPECT_EQUAL(slots[1].count, 0);
-}
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i].label);
+        struct scene *scene = scene_new(1, 8, GRADE_REJECTED);
+        scene->silos[0].contact = CONTACT_EXPIRED;
+        route_slots(scene, 0);
 
-static const struct proxy_plan *plan_pins(void)
-{
-    static struct proxy_plan plan;
-    choose();
-    plan = (struct proxy_plan){.has_pins = true, .server_count = (uint16_t)(known->count + 1)};
-    for (uint32_t i = 0; i <= known->count; i++) {
-        plan.servers[i] = (struct plan_server){.has_slots = load_of(i) > 0,
-                                               .build = i < known->count ? known->silos[i].build : BUILDS};
-    }
-    pins_plan(&plan, known, servers);
-    return &plan;
-}
+        scene->known->max_load = rows[i].max_load;
+        scene->known->is_stale = rows[i].is_stale;
+        scene->silos[0].contact = rows[i].is_stale ? CONTACT_HEARD : CONTACT_EXPIRED;
+        for (uint32_t other = 1; other < scene->fallback; other++) {
+            scene->servers[other].is_failing = rows[i].do_others_fail;
+        }
 
-/* Silo 0 has the current build, and the two others have the target. Silo 2 is the oldest. */
-static void begin_with_target(uint32_t share)
-{
-    begin(3);
-    for (uint32_t i = 0; i < 3; i++) {
-        known->silos[i].grade = i == 0 ? GRADE_CURRENT : GRADE_UNTRIED;
-        known->silos[i].incarnation = 9 - i;
-    }
-    route(share);
-}
-
-static void pins_on_a_rejected_build_end_with_its_slots(void)
-{
-    for (uint32_t share = 0; share <= 1; share++) {
-        begin_with_target(share);
-        EXPECT_EQUAL(plan_pins()->servers[1].pins, PINS_HOLD);
-        known->silos[1].grade = known->silos[2].grade = GRADE_REJECTED;
-        EXPECT_EQUAL(plan_pins()->servers[1].pins, (share == 0 ? PINS_END : PINS_FOLLOW_BUILD));
+        EXPECT_EQUAL(load_of(make_plan(scene), 0), rows[i].load);
+        scene_free(scene);
     }
 }
 
-static void a_pin_does_not_lead_a_one_way_slot_to_a_silo_that_cannot_read_it(void)
+static void expired_silo_serves_only_if_the_heard_ones_would_exceed_max_load(void)
 {
-    begin_with_target(100);
-    known->is_one_way = true;
-    known->slots[5].schema = 2;
-    known->silos[1].schema = state_schema_make(1, 2, 2);
-    EXPECT_EQUAL(plan_pins()->servers[0].pins, PINS_FOLLOW_BUILD);
-    EXPECT_EQUAL(plan_pins()->servers[1].pins, PINS_HOLD);
+    static const struct {
+        uint32_t heard_count, expired_load;
+    } rows[] = {{0, SLOTS}, {1, 0}};
+
+    FOR_EACH_ROW(i, rows) {
+        struct scene *scene = scene_new(1 + rows[i].heard_count, 0, GRADE_CURRENT);
+        scene->silos[0].contact = CONTACT_EXPIRED;
+        route_slots(scene, 0);
+
+        EXPECT_EQUAL(load_of(make_plan(scene), 0), rows[i].expired_load);
+        scene_free(scene);
+    }
 }
 
-static void a_failing_silo_keeps_its_pins_only_if_all_fail(void)
+static void expired_silos_share_the_load_only_if_this_proxy_has_heard_them(void)
 {
-    begin_with_target(100);
-    servers[0].is_failing = servers[1].is_failing = servers[3].is_failing = true;
-    EXPECT_EQUAL(plan_pins()->servers[0].pins, PINS_END);
-    servers[2].is_failing = true;
-    EXPECT_EQUAL(plan_pins()->servers[0].pins, PINS_HOLD);
+    struct scene *scene = scene_new(3, 0, GRADE_CURRENT);
+    scene->silos[0].contact = scene->silos[1].contact = CONTACT_EXPIRED;
+    route_slots(scene, 0);
+
+    const struct proxy_plan *plan = make_plan(scene);
+    EXPECT_COMPARE(load_of(plan, 0), >, 0);
+    EXPECT_COMPARE(load_of(plan, 1), >, 0);
+    EXPECT_COMPARE(load_of(plan, 2), >, 0);
+
+    scene->silos[0].was_heard = scene->silos[1].was_heard = false;
+    plan = make_plan(scene);
+    EXPECT_EQUAL(load_of(plan, 2), SLOTS);
+    scene_free(scene);
 }
 
-static void a_target_for_testers_gets_visitors_last_even_if_it_has_their_slots(void)
+/* ---- pins and testers ---- */
+
+/* The indexes of the silos in scene_new_with_target. */
+enum { CURRENT, TARGET_A, TARGET_B };
+
+static struct scene *scene_new_with_target(uint32_t target_slots)
 {
-    begin_with_target(SLOTS);
-    known->rollout =
-        (struct type_rollout){.number = 7, .target_key = GRADE_UNTRIED, .is_for_testers = true, .tester_token = "ab"};
-    const struct proxy_plan *plan = plan_pins();
-    EXPECT_EQUAL(load_of(0), SLOTS);
-    EXPECT_EQUAL(slots[0].servers[1], 3);
-    EXPECT_EQUAL(slots[0].count, 4);
+    struct scene *scene = scene_new(1, 2, GRADE_UNTRIED);
+    route_slots(scene, target_slots);
+    return scene;
+}
+
+static void pins_on_a_rejected_build_end_with_its_last_slot(void)
+{
+    static const struct {
+        uint32_t target_slots;
+        enum pin_rule pins;
+    } rows[] = {{0, PINS_END}, {1, PINS_FOLLOW_BUILD}};
+
+    FOR_EACH_ROW(i, rows) {
+        struct scene *scene = scene_new_with_target(rows[i].target_slots);
+        EXPECT_EQUAL(make_plan(scene)->servers[TARGET_A].pins, PINS_HOLD);
+
+        scene->silos[TARGET_A].grade = scene->silos[TARGET_B].grade = GRADE_REJECTED;
+        EXPECT_EQUAL(make_plan(scene)->servers[TARGET_A].pins, rows[i].pins);
+        scene_free(scene);
+    }
+}
+
+static void pins_follow_the_build_if_their_silo_cannot_read_a_one_way_slot(void)
+{
+    struct scene *scene = scene_new_with_target(100);
+    scene->known->is_one_way = true;
+    scene->known->slots[5].schema = 2;
+    scene->silos[TARGET_A].schema = state_schema_make(1, 2, 2);
+
+    const struct proxy_plan *plan = make_plan(scene);
+
+    EXPECT_EQUAL(plan->servers[CURRENT].pins, PINS_FOLLOW_BUILD);
+    EXPECT_EQUAL(plan->servers[TARGET_A].pins, PINS_HOLD);
+    scene_free(scene);
+}
+
+static void failing_silo_keeps_its_pins_only_if_all_servers_fail(void)
+{
+    struct scene *scene = scene_new_with_target(100);
+    scene->servers[CURRENT].is_failing = true;
+    scene->servers[TARGET_A].is_failing = true;
+    scene->servers[scene->fallback].is_failing = true;
+    EXPECT_EQUAL(make_plan(scene)->servers[CURRENT].pins, PINS_END);
+
+    scene->servers[TARGET_B].is_failing = true;
+    EXPECT_EQUAL(make_plan(scene)->servers[CURRENT].pins, PINS_HOLD);
+    scene_free(scene);
+}
+
+static void only_a_silent_silo_loses_its_slots_and_pins_if_all_checks_fail(void)
+{
+    struct scene *scene = scene_new_with_target(100);
+    scene->known->rollout = (struct type_rollout){.number = 7, .target_key = GRADE_UNTRIED, .tester_token = "ab"};
+    for (uint32_t i = 0; i <= scene->fallback; i++) {
+        scene->servers[i].is_failing = true;
+    }
+    scene->servers[CURRENT].is_silent = true;
+
+    const struct proxy_plan *plan = make_plan(scene);
+
+    EXPECT_EQUAL(plan->servers[CURRENT].pins, PINS_END);
+    EXPECT_EQUAL(plan->servers[TARGET_A].pins, PINS_HOLD);
+    EXPECT_EQUAL(load_of(plan, TARGET_A) + load_of(plan, TARGET_B), SLOTS);
     EXPECT_EQUAL(plan->testers.count, 2);
-    EXPECT_EQUAL(plan->testers.servers[0], 2);
-    EXPECT_EQUAL(plan->servers[2].pins, PINS_FOLLOW_BUILD);
+    scene_free(scene);
 }
 
-/* Silo 0 is current. Silos 1 and 2 are new, and own all slots. The fallback fails. */
-static void begin_with_new_silos(void)
+static void target_for_testers_comes_after_the_fallback_even_if_it_owns_the_slots(void)
 {
-    begin_with_target(SLOTS);
-    servers[1].is_new = servers[2].is_new = servers[3].is_failing = true;
+    struct scene *scene = scene_new_with_target(SLOTS);
+    scene->silos[TARGET_A].incarnation = 8;
+    scene->silos[TARGET_B].incarnation = 7;
+    scene->known->rollout =
+        (struct type_rollout){.number = 7, .target_key = GRADE_UNTRIED, .is_for_testers = true, .tester_token = "ab"};
+
+    const struct proxy_plan *plan = make_plan(scene);
+
+    EXPECT_EQUAL(load_of(plan, CURRENT), SLOTS);
+    EXPECT_EQUAL(plan->slots[0].servers[1], scene->fallback);
+    EXPECT_EQUAL(plan->slots[0].count, 4);
+
+    EXPECT_EQUAL(plan->testers.count, 2);
+    EXPECT_EQUAL(plan->testers.servers[0], TARGET_B); /* the older silo */
+    EXPECT_EQUAL(plan->servers[TARGET_B].pins, PINS_FOLLOW_BUILD);
+    scene_free(scene);
 }
 
-static const struct proxy_plan *plan_starts(void)
-{
-    static struct proxy_plan plan;
-    plan.server_count = (uint16_t)(known->count + 1);
-    starting_mark_servers(&plan, servers);
-    return plan_pins();
-}
+/* ---- silos that are starting ---- */
 
-static void a_starting_silo_gets_no_slot_no_pin_and_no_blame(void)
+static void starting_silo_gets_no_slot_no_pin_and_no_blame(void)
 {
-    begin_with_new_silos();
-    servers[1].is_failing = true;
-    EXPECT_EQUAL(plan_starts()->servers[2].pins, PINS_END);
-    EXPECT_EQUAL(load_of(0), SLOTS);
-    for (uint32_t i = 0; i < SLOTS; i++) {
-        EXPECT_EQUAL_FATAL(slots[i].blamed, PLAN_NO_SERVER);
+    struct scene *scene = scene_new_with_target(SLOTS);
+    scene->servers[TARGET_A].is_new = scene->servers[TARGET_B].is_new = true;
+    scene->servers[TARGET_A].is_failing = scene->servers[scene->fallback].is_failing = true;
+
+    const struct proxy_plan *plan = make_plan(scene);
+    EXPECT_EQUAL(plan->servers[TARGET_B].pins, PINS_END);
+    EXPECT_EQUAL(load_of(plan, CURRENT), SLOTS);
+    for (uint32_t number = 0; number < SLOTS; number++) {
+        EXPECT_EQUAL_FATAL(plan->slots[number].blamed, PLAN_NO_SERVER);
     }
 
-    servers[2].is_new = false;
-    EXPECT_EQUAL(plan_starts()->servers[2].pins, PINS_HOLD);
-    EXPECT_EQUAL(load_of(2), SLOTS);
+    scene->servers[TARGET_B].is_new = false;
+    plan = make_plan(scene);
+    EXPECT_EQUAL(plan->servers[TARGET_B].pins, PINS_HOLD);
+    EXPECT_EQUAL(load_of(plan, TARGET_B), SLOTS);
+    scene_free(scene);
 }
 
 static void new_silos_serve_if_no_other_server_passes(void)
 {
-    begin_with_new_silos();
-    servers[0].is_failing = true;
-    (void)plan_starts();
-    CU_ASSERT_FALSE(servers[1].is_starting);
-    EXPECT_EQUAL(load_of(1) + load_of(2), SLOTS);
+    struct scene *scene = scene_new_with_target(SLOTS);
+    scene->servers[TARGET_A].is_new = scene->servers[TARGET_B].is_new = true;
+    scene->servers[CURRENT].is_failing = scene->servers[scene->fallback].is_failing = true;
+
+    const struct proxy_plan *plan = make_plan(scene);
+
+    CU_ASSERT_FALSE(scene->servers[TARGET_A].is_starting);
+    EXPECT_EQUAL(load_of(plan, TARGET_A) + load_of(plan, TARGET_B), SLOTS);
+    scene_free(scene);
 }
 
-static void an_unchecked_silo_takes_no_users_from_silos_that_all_fail(void)
+static void failing_silo_keeps_its_slots_and_pins_if_the_others_are_unchecked(void)
 {
-    begin_with_target(100);
-    servers[0].is_failing = servers[3].is_failing = true;
-    servers[1].is_new = servers[2].is_new = true;
-    EXPECT_EQUAL(plan_starts()->servers[0].pins, PINS_HOLD);
-    EXPECT_EQUAL(load_of(0), SLOTS - 100);
+    struct scene *scene = scene_new_with_target(100);
+    scene->servers[TARGET_A].is_new = scene->servers[TARGET_B].is_new = true;
+    scene->servers[CURRENT].is_failing = scene->servers[scene->fallback].is_failing = true;
+
+    const struct proxy_plan *plan = make_plan(scene);
+
+    EXPECT_EQUAL(plan->servers[CURRENT].pins, PINS_HOLD);
+    EXPECT_EQUAL(load_of(plan, CURRENT), SLOTS - 100);
+    scene_free(scene);
 }
 
-static void if_all_checks_fail_only_a_silent_silo_loses_its_users(void)
+static void closed_silo_serves_for_starting_ones_only_if_the_last_plan_routed_to_it(void)
 {
-    begin_with_target(100);
-    known->rollout = (struct type_rollout){.number = 7, .target_key = GRADE_UNTRIED, .tester_token = "ab"};
-    for (uint32_t i = 0; i <= known->count; i++) {
-        servers[i].is_failing = true;
+    static const struct {
+        bool was_routed;
+        uint32_t load;
+    } rows[] = {{false, 0}, {true, SLOTS}};
+
+    FOR_EACH_ROW(i, rows) {
+        struct scene *scene = scene_new_with_target(SLOTS);
+        scene->servers[TARGET_A].is_new = scene->servers[TARGET_B].is_new = true;
+        scene->servers[scene->fallback].is_failing = true;
+        scene->silos[CURRENT].is_closed = true;
+        scene->servers[CURRENT].was_routed = rows[i].was_routed;
+
+        EXPECT_EQUAL(load_of(make_plan(scene), CURRENT), rows[i].load);
+        scene_free(scene);
     }
-    servers[0].is_silent = true;
-
-    const struct proxy_plan *plan = plan_starts();
-    EXPECT_EQUAL(plan->servers[0].pins, PINS_END);
-    EXPECT_EQUAL(load_of(1) + load_of(2), SLOTS);
-    EXPECT_EQUAL(plan->servers[1].pins, PINS_HOLD);
-    EXPECT_EQUAL(plan->testers.count, 2);
 }
 
-static void a_closed_silo_stands_in_only_if_it_still_gets_requests(void)
+/* An incarnation is the wall time of the silo's registration. The roster has known the silo since its time 0. */
+static void silo_is_new_until_either_clock_shows_five_minutes(void)
 {
-    begin_with_new_silos();
-    known->silos[0].is_closed = true;
-    (void)plan_starts();
-    EXPECT_EQUAL(load_of(0), 0);
+    static const struct roster_entry entry = {.incarnation = 7, .health = HEALTH_FAILING};
+    const struct known_silo silo = {.incarnation = 7};
 
-    servers[0].was_routed = true;
-    (void)plan_starts();
-    EXPECT_EQUAL(load_of(0), SLOTS);
+    CU_ASSERT_TRUE(starting_is_new(&silo, &entry, 299999, 6 + SILO_START_MAX_US));
+    CU_ASSERT_FALSE(starting_is_new(&silo, NULL, 0, 7 + SILO_START_MAX_US));
+    CU_ASSERT_FALSE(starting_is_new(&silo, &entry, 300000, 0));
 }
 
-static void a_silo_is_new_until_it_passes_or_either_clock_shows_five_minutes(void)
+static void silo_is_new_until_its_own_incarnation_has_passed_a_check(void)
 {
-    static struct roster_entry entry = {.incarnation = 7, .health = HEALTH_FAILING};
-    struct known_silo silo = {.incarnation = 7};
-    CU_ASSERT(starting_is_new(&silo, &entry, 299999, 6 + SILO_START_MAX_US));
-    CU_ASSERT(!starting_is_new(&silo, NULL, 0, 7 + SILO_START_MAX_US));
-    CU_ASSERT(!starting_is_new(&silo, &entry, 300000, 0));
+    static const struct roster_entry entry = {.incarnation = 7, .health = HEALTH_FAILING, .has_passed = true};
+    const struct known_silo same = {.incarnation = 7}, restarted = {.incarnation = 8};
 
-    entry.has_passed = true;
-    CU_ASSERT(!starting_is_new(&silo, &entry, 0, 8));
-    silo.incarnation++;
-    CU_ASSERT(starting_is_new(&silo, &entry, 0, 8));
+    CU_ASSERT_FALSE(starting_is_new(&same, &entry, 0, 8));
+    CU_ASSERT_TRUE(starting_is_new(&restarted, &entry, 0, 8));
 }
 
-SUITE_MAIN("proxy/choice",
-           SUITE_CASE(while_all_is_well_a_slot_follows_its_route_and_lists_another_build_and_the_fallback),
-           SUITE_CASE(a_slot_gets_the_best_server_that_answers_and_blames_the_build_that_it_leaves),
-           SUITE_CASE(the_slots_of_a_failing_silo_spread_over_the_others),
-           SUITE_CASE(a_lost_silo_takes_the_slots_of_a_rejected_build_within_max_load),
-           SUITE_CASE(lost_silos_serve_if_the_heard_ones_are_too_few),
-           SUITE_CASE(a_one_way_slot_lists_only_silos_that_read_its_states),
-           SUITE_CASE(a_slot_with_a_home_lists_only_its_holder),
-           SUITE_CASE(pins_on_a_rejected_build_end_with_its_slots),
-           SUITE_CASE(a_pin_does_not_lead_a_one_way_slot_to_a_silo_that_cannot_read_it),
-           SUITE_CASE(a_starting_silo_gets_no_slot_no_pin_and_no_blame),
+SUITE_MAIN("proxy/choice", SUITE_CASE(slot_lists_its_owner_then_another_build_then_the_fallback),
+           SUITE_CASE(slot_gets_the_best_passing_server_and_blames_the_build_that_it_leaves),
+           SUITE_CASE(slots_of_a_failing_silo_spread_over_the_others),
+           SUITE_CASE(one_way_slot_lists_only_silos_that_read_its_schema),
+           SUITE_CASE(slot_with_a_home_lists_only_its_holder),
+           SUITE_CASE(expired_silo_takes_the_slots_of_a_rejected_build_within_max_load),
+           SUITE_CASE(expired_silo_serves_only_if_the_heard_ones_would_exceed_max_load),
+           SUITE_CASE(expired_silos_share_the_load_only_if_this_proxy_has_heard_them),
+           SUITE_CASE(pins_on_a_rejected_build_end_with_its_last_slot),
+           SUITE_CASE(pins_follow_the_build_if_their_silo_cannot_read_a_one_way_slot),
+           SUITE_CASE(failing_silo_keeps_its_pins_only_if_all_servers_fail),
+           SUITE_CASE(only_a_silent_silo_loses_its_slots_and_pins_if_all_checks_fail),
+           SUITE_CASE(target_for_testers_comes_after_the_fallback_even_if_it_owns_the_slots),
+           SUITE_CASE(starting_silo_gets_no_slot_no_pin_and_no_blame),
            SUITE_CASE(new_silos_serve_if_no_other_server_passes),
-           SUITE_CASE(an_unchecked_silo_takes_no_users_from_silos_that_all_fail),
-           SUITE_CASE(if_all_checks_fail_only_a_silent_silo_loses_its_users),
-           SUITE_CASE(a_closed_silo_stands_in_only_if_it_still_gets_requests),
-           SUITE_CASE(a_silo_is_new_until_it_passes_or_either_clock_shows_five_minutes),
-           SUITE_CASE(a_failing_silo_keeps_its_pins_only_if_all_fail),
-           SUITE_CASE(a_target_for_testers_gets_visitors_last_even_if_it_has_their_slots))
+           SUITE_CASE(failing_silo_keeps_its_slots_and_pins_if_the_others_are_unchecked),
+           SUITE_CASE(closed_silo_serves_for_starting_ones_only_if_the_last_plan_routed_to_it),
+           SUITE_CASE(silo_is_new_until_either_clock_shows_five_minutes),
+           SUITE_CASE(silo_is_new_until_its_own_incarnation_has_passed_a_check))
