@@ -1,11 +1,11 @@
 /* Chooses the servers of each slot from what the tracker says and what the proxy's checks say. Pure.
  *
  * A slot lists the silos that answer: those of its owner's build, and then the others by the grade of their builds.
- * Then comes the fallback, a target at 0 %, and the silos that fail their checks or are starting. Equally good silos have the order of
- * rules/routes.h. A failed check counts only if another server has a better standing.
+ * Then comes the fallback, a target at 0 %, and the silos that fail their checks or are starting. Equally good silos
+ * have the order of rules/routes.h. A failed check counts only if another server has a better standing.
  *
- * Lost silos come after the heard ones of their grade, unless those would then carry more than maxLoad. Within maxLoad,
- * lost silos also take the slots of a rejected build. A slot of a type with homes lists only its holder. */
+ * Lost silos come after the heard ones of their grade, unless those would then carry more than maxLoad. Within
+ * maxLoad, lost silos also take the slots of a rejected build. A slot of a type with homes lists only its holder. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
 #define QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
 

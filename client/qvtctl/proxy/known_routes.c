@@ -1,3 +1,8 @@
+/* Merges the tracker's routes with what the proxy knew before. The tracker's silos are copied first. A silo that the
+ * tracker no longer lists stays if it was lost already, or if the tracker may have lost data. Then each slot gets
+ * its owner.
+ *
+ * Only lack of memory can fail here, and that ends qvtctl. */
 #include "client/qvtctl/proxy/known_routes.h"
 
 #include <stdio.h>

@@ -92,7 +92,8 @@ static struct choice_server describe_server(const struct plan_draft *draft, cons
     return server;
 }
 
-/* A silo that answers its check with an error still lives. If it were forgotten although no server is better, a wrong check and a lost link to the tracker would end the site. */
+/* A silo that answers its check with an error still lives. If it were forgotten although no server is better, a
+ * wrong check and a lost link to the tracker would end the site. */
 static bool is_still_needed(const struct known_silo *lost, const struct roster_entry *entry)
 {
     return lost->was_heard && entry->check_status != 0 && !entry->is_taken_out;

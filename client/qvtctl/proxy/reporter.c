@@ -1,3 +1,8 @@
+/* Sends the roster to the tracker with ReportProxy, about once a second, and sooner if a silo may wait for a change.
+ * The answer says which silos drain, and whose pins have ended. Only one call runs at a time.
+ *
+ * If the tracker denies a report, the proxy calls GetProxies for a while, so it still learns of drains. If no
+ * tracker answers, the roster records since when. */
 #include "client/qvtctl/proxy/reporter.h"
 
 #include <stdio.h>

@@ -1,3 +1,7 @@
+/* Keeps one entry for each server, across plans. roster_apply_plan adds the plan's servers, and forgets those that
+ * have been idle and unplanned for a while. It then decides which slots are held, and which silos still take pins.
+ *
+ * Only lack of memory can fail here, and that ends qvtctl. */
 #include "client/qvtctl/proxy/roster.h"
 
 #include <stdlib.h>

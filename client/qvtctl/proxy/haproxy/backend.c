@@ -18,7 +18,8 @@
 /* A program may close an idle connection just as a POST comes, which HAProxy must not repeat. So HAProxy closes idle
  * connections first: gunicorn waits 2 s, and Node 5 s.
  *
- * With downinter, all proxies see a silo pass within the second for which a new pin waits. It is also the longest wait for a server's first check. */
+ * With downinter, all proxies see a silo pass within the second for which a new pin waits. It is also the longest
+ * wait for a server's first check. */
 #define SERVER_DEFAULTS                                                                                                \
     "check inter 1s fastinter 300ms downinter 300ms fall 3 rise 2 pool-max-conn 1000 pool-purge-delay 200ms"
 

@@ -1,3 +1,9 @@
+/* Starts and reloads the HAProxy of --run. qvtctl writes a draft of the configuration, lets HAProxy check it, and
+ * only then replaces the accepted one. In a reload, the new process takes the ports over, and the old one ends with
+ * its last request.
+ *
+ * If HAProxy refuses a draft, the accepted configuration stays. If a process ends, the router decides when to start
+ * the next one. */
 #include "client/qvtctl/proxy/haproxy/child.h"
 
 #include <errno.h>

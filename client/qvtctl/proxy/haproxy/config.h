@@ -18,7 +18,8 @@ enum { HAPROXY_NAME_MAX = 256, HAPROXY_OPTIONS_MAX = 1000 };
 /* HAProxy waits at most so long for a request's body, before it passes the request on. */
 enum { HAPROXY_UPLOAD_WAIT_MS = 100 };
 
-/* The Unix socket of the second frontend, as two descriptors that each process of HAProxy inherits. 0: HAProxy makes the socket. */
+/* The Unix socket of the second frontend, as two descriptors that each process of HAProxy inherits. 0: HAProxy makes
+ * the socket. */
 struct haproxy_retry_socket {
     int listener;
     int file;

@@ -1,3 +1,8 @@
+/* Brings the plan into each process of HAProxy. driver_apply first forgets the processes that have ended, and looks
+ * for a new one. It then updates the servers and the map of each process. If they are due, it also reads the checks,
+ * lets open streams vote, and surveys the open requests.
+ *
+ * If a command fails or times out, driver_apply returns that error, and the router calls it again later. */
 #include "client/qvtctl/proxy/haproxy/driver.h"
 
 #include <string.h>

@@ -38,7 +38,8 @@ struct driver_result {
 enum exit_code driver_start(struct driver *driver);
 
 /* Brings the plan into HAProxy. Records in the roster how the checks went, and which servers and slots are in use.
- * Without a plan, it closes the port of an HAProxy that has no routes. The first plan waits while awaits_checks is true. The errors are those of socket.h. */
+ * Without a plan, it closes the port of an HAProxy that has no routes. The first plan waits while awaits_checks is
+ * true. The errors are those of socket.h. */
 QVT_MUST_CHECK qvt_status driver_apply(struct driver *driver, struct proxy_plan *plan, struct roster *roster,
                                        struct driver_result *out, qvt_error *error);
 

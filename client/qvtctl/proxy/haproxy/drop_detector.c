@@ -18,7 +18,8 @@
 #include "base/minmax.h"
 #include "client/qvtctl/proxy/haproxy/worker.h"
 
-/* The detour stays on for so long after the last unlogged drop. So the guard's baseline has the current build's usual drops. */
+/* The detour stays on for so long after the last unlogged drop. So the guard's baseline has the current build's
+ * usual drops. */
 enum { DETOUR_MS = 600000 };
 
 /* HAProxy's threads go on while it prints the counters, so a single reading may be too high. Two readings may be too

@@ -1,6 +1,9 @@
-/* systemd-tmpfiles spares a folder that is locked. Other cleaners may remove anything, so no request depends on a file.
+/* systemd-tmpfiles spares a folder that is locked. Other cleaners may remove anything, so no request depends on a
+ * file.
  *
- * A Unix socket whose file was removed is still reachable through /proc, by a descriptor of that file. HAProxy always reaches its second frontend in this way. If the admin socket is removed, a link to such a descriptor takes its place. HAProxy reads the other files only when it starts, and child.c writes them before each start. */
+ * A Unix socket whose file was removed is still reachable through /proc, by a descriptor of that file. HAProxy
+ * always reaches its second frontend in this way. If the admin socket is removed, a link to such a descriptor takes
+ * its place. HAProxy reads the other files only when it starts, and child.c writes them before each start. */
 #define _GNU_SOURCE /* O_PATH */
 #include "client/qvtctl/proxy/haproxy/run_folder.h"
 
@@ -115,7 +118,8 @@ static void open_second_frontend(struct run_folder *folder)
     (void)close(accept(retry_socket->listener, NULL, NULL)); /* HAProxy would log the trial as a bad request */
 }
 
-/* The link outlasts a reload, because the new process takes the socket over. After a crash, the new process replaces the link with a new socket. */
+/* The link outlasts a reload, because the new process takes the socket over. After a crash, the new process replaces
+ * the link with a new socket. */
 static void restore_socket(struct run_folder *folder)
 {
     struct stat file;

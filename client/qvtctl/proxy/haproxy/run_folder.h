@@ -15,10 +15,12 @@ struct run_folder {
     struct haproxy_retry_socket retry_socket;
 };
 
-/* Makes the folder. Sets the configuration's `folder` and `retry_socket`, and its `socket` if that is NULL. If this returns false, it has reported why. */
+/* Makes the folder. Sets the configuration's `folder` and `retry_socket`, and its `socket` if that is NULL. If this
+ * returns false, it has reported why. */
 bool run_folder_init(struct run_folder *folder, struct haproxy_config *config);
 
-/* Brings the folder and the admin socket back if they were removed. The texts of their paths may change then. Call it often, because it can only restore a socket that it has seen. False: there is no folder, and errno says why. */
+/* Brings the folder and the admin socket back if they were removed. The texts of their paths may change then. Call
+ * it often, because it can only restore a socket that it has seen. False: there is no folder, and errno says why. */
 bool run_folder_restore(struct run_folder *folder);
 
 /* Call it when HAProxy stops for good. A retry is then refused, and does not wait for a further process. */

@@ -1,4 +1,5 @@
-/* A session's id is its address in memory, which HAProxy gives to the next request as soon as the session ends. So qvtctl asks for the session's request number just before it closes the session.
+/* A session's id is its address in memory, which HAProxy gives to the next request as soon as the session ends. So
+ * qvtctl asks for the session's request number just before it closes the session.
  *
  * If HAProxy refuses a command, the next survey finds the stream again. */
 #include "client/qvtctl/proxy/haproxy/stream_closer.h"
@@ -31,7 +32,8 @@ void stream_closer_clear(struct stream_closer *closer)
     *closer = (struct stream_closer){.done = 0};
 }
 
-/* For each command, HAProxy stops all its threads and searches its list from the beginning. In the order of that list, the searches are shortest. */
+/* For each command, HAProxy stops all its threads and searches its list from the beginning. In the order of that
+ * list, the searches are shortest. */
 static int compare_sessions(const void *a, const void *b)
 {
     const struct session_to_close *first = a, *second = b;
