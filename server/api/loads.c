@@ -32,7 +32,7 @@ static bool has_eligible_silos(const struct lineup *lineup)
 
 /* How many of the build's silos a find offers. It offers suspect silos only if there are no others. build may be
  * NULL. */
-static uint32_t count_offered(const struct lineup *lineup, const struct build *build)
+static uint32_t count_offered_silos(const struct lineup *lineup, const struct build *build)
 {
     if (build == NULL || build->lacks_states) {
         return 0;
@@ -48,7 +48,7 @@ static bool give_to_any(struct lineup *lineup, bool to_rejected)
         const struct build *build = &lineup->builds[i];
         silos[i] = 0;
         if ((build->standing == STANDING_REJECTED) == to_rejected) {
-            silos[i] = count_offered(lineup, build);
+            silos[i] = count_offered_silos(lineup, build);
         }
         all += silos[i];
     }
@@ -72,7 +72,8 @@ static void give_type_shares(struct lineup *lineup, const struct cluster *cluste
 
     struct build *current = lineup_find(lineup, version_text_key(image_key(record), shares.current_version));
     struct build *target = lineup_find(lineup, version_text_key(image_key(record), shares.target_version));
-    const bool has_current = count_offered(lineup, current) > 0, has_target = count_offered(lineup, target) > 0;
+    const bool has_current = count_offered_silos(lineup, current) > 0,
+               has_target = count_offered_silos(lineup, target) > 0;
 
     for (uint32_t i = 0; i < lineup->count; i++) {
         lineup->builds[i].basis_points = 0;
@@ -102,7 +103,7 @@ static void give_real_shares(struct lineup *lineup, const struct cluster *cluste
     }
 
     shares_give(lineup);
-    if (lineup->count > 0 && count_offered(lineup, lineup->builds) == 0) {
+    if (lineup->count > 0 && count_offered_silos(lineup, lineup->builds) == 0) {
         lineup->builds[0].basis_points = 0; /* shares_give gave it the actors that no silo can take */
     }
 }
@@ -116,7 +117,7 @@ void loads_read_lineup(struct lineup *out, const struct cluster *cluster, const 
 /* ---- the builds of a rollout ---- */
 
 /* One owner of a rollout, with its real shares. */
-struct scene {
+struct owner_shares {
     struct transition transition;
     const struct image *record;
     struct lineup lineup;
@@ -124,7 +125,8 @@ struct scene {
 };
 
 /* False: the owner has no record. */
-static bool read_scene(struct scene *scene, const struct cluster *cluster, const rollout_message *rollout, size_t index)
+static bool read_scene(struct owner_shares *scene, const struct cluster *cluster, const rollout_message *rollout,
+                       size_t index)
 {
     scene->words = finding_words(rollout);
     scene->transition = rollout_transition(rollout, index);
@@ -137,7 +139,7 @@ static bool read_scene(struct scene *scene, const struct cluster *cluster, const
 
 /* Changes the scene as the write of this rollout would. A completion raises the state floor to what the target
  * saves. */
-static void apply_preview(struct scene *scene, const struct cluster *cluster, const rollout_message *after)
+static void apply_preview(struct owner_shares *scene, const struct cluster *cluster, const rollout_message *after)
 {
     struct lineup *lineup = &scene->lineup;
     const rollout_type_message *type = scene->transition.type;
@@ -165,7 +167,7 @@ static uint32_t share_of(struct lineup *lineup, uint64_t key)
 
 /* ---- words ---- */
 
-static void append_build(char out[LOADS_EFFECT_MAX], const struct scene *scene, const struct build *build)
+static void append_build(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, const struct build *build)
 {
     (void)utf8_append(out, LOADS_EFFECT_MAX, "%s%s %s", build->standing == STANDING_REJECTED ? "the rejected " : "",
                       scene->transition.owner.kind->build_noun,
@@ -173,7 +175,7 @@ static void append_build(char out[LOADS_EFFECT_MAX], const struct scene *scene, 
 }
 
 /* Names the first builds that have a share, the least trusted first. False: no build has one. */
-static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene, bool is_preview)
+static bool append_shares(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, bool is_preview)
 {
     enum { NAMED = 2 };
     uint32_t named = 0, left = ALL;
@@ -202,7 +204,7 @@ static bool append_shares(char out[LOADS_EFFECT_MAX], const struct scene *scene,
 }
 
 /* Says why the shares are not those that a reader expects: a build that should have actors lacks silos. */
-static void append_cause(char out[LOADS_EFFECT_MAX], const struct scene *scene)
+static void append_cause(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene)
 {
     const struct lineup *lineup = &scene->lineup;
     const struct build *current = lineup_current(lineup), *target = lineup_target(lineup);
@@ -222,7 +224,7 @@ static void append_cause(char out[LOADS_EFFECT_MAX], const struct scene *scene)
     }
 }
 
-static void append_overload(char out[LOADS_EFFECT_MAX], const struct scene *scene, bool is_preview)
+static void append_overload(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, bool is_preview)
 {
     const struct lineup *lineup = &scene->lineup;
     const struct build *busiest = lineup->builds;
@@ -240,7 +242,7 @@ static void append_overload(char out[LOADS_EFFECT_MAX], const struct scene *scen
     }
 }
 
-static void describe_scene(char out[LOADS_EFFECT_MAX], const struct scene *scene, bool is_preview)
+static void describe_scene(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene, bool is_preview)
 {
     out[0] = '\0';
     if (append_shares(out, scene, is_preview)) {
@@ -284,7 +286,7 @@ static void append_homes_left(char out[LOADS_EFFECT_MAX], const struct cluster *
 static void describe_rollout(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, const rollout_message *rollout,
                              const rollout_message *after)
 {
-    struct scene scene;
+    struct owner_shares scene;
     uint32_t most = 0;
     out[0] = '\0';
     for (size_t i = 0; i < rollout_owner_count(rollout); i++) {
@@ -314,7 +316,8 @@ void loads_describe(char out[LOADS_EFFECT_MAX], const struct cluster *cluster, c
 /* ---- numbers ---- */
 
 /* before: NULL if it is no preview. */
-static void encode_scene(struct encoder *encoder, uint32_t field, const struct scene *scene, struct lineup *before)
+static void encode_scene(struct encoder *encoder, uint32_t field, const struct owner_shares *scene,
+                         struct lineup *before)
 {
     const rollout_type_message *type = scene->transition.type;
     const struct lineup *lineup = &scene->lineup;
@@ -340,7 +343,7 @@ void loads_encode(struct encoder *encoder, struct loads_fields fields, const str
                   const rollout_message *rollout, const rollout_message *after)
 {
     char effect[LOADS_EFFECT_MAX];
-    struct scene scene;
+    struct owner_shares scene;
     struct lineup before;
     for (size_t i = 0; i < rollout_owner_count(rollout) && i < TYPES_LISTED; i++) {
         if (!read_scene(&scene, cluster, rollout, i)) {

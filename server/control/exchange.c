@@ -25,7 +25,7 @@ static void publish_value(const struct exchange *exchange, const char *name, con
 }
 
 /* Publishes this tracker's value under its name, and its next page under "NAME/NUMBER". */
-static void publish_own(const struct exchange *exchange)
+static void publish_own_value(const struct exchange *exchange)
 {
     struct buf value = BUF_INIT;
     struct encoder encoder = {.out = &value};
@@ -49,7 +49,7 @@ static bool is_own(const struct exchange *exchange, const char *name)
 }
 
 /* Hands the values of the other trackers to the subject. */
-static qvt_status deliver_others(const struct exchange *exchange, const struct store_value *values, size_t count)
+static qvt_status deliver_other_values(const struct exchange *exchange, const struct store_value *values, size_t count)
 {
     size_t others = 0;
     struct store_value *of_others = malloc((count + 1) * sizeof *of_others);
@@ -69,7 +69,7 @@ static qvt_status deliver_others(const struct exchange *exchange, const struct s
 }
 
 /* One call of exchange_ask. */
-struct asking {
+struct exchange_request {
     struct exchange *exchange;
     exchange_on_done on_done;
     void *data;
@@ -77,14 +77,14 @@ struct asking {
 
 static void on_collect(void *data, qvt_status status, const struct store_value *values, size_t count)
 {
-    const struct asking asking = *(struct asking *)data;
+    const struct exchange_request request = *(struct exchange_request *)data;
     free(data);
 
     if (status == QVT_OK) {
-        status = deliver_others(asking.exchange, values, count);
+        status = deliver_other_values(request.exchange, values, count);
     }
-    asking.exchange->is_heard = status == QVT_OK;
-    asking.on_done(asking.data, status);
+    request.exchange->is_heard = status == QVT_OK;
+    request.on_done(request.data, status);
 }
 
 static bool may_have_others(const struct exchange *exchange)
@@ -99,15 +99,15 @@ void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *dat
         return;
     }
 
-    struct asking *asking = malloc(sizeof *asking);
-    if (asking == NULL) {
+    struct exchange_request *request = malloc(sizeof *request);
+    if (request == NULL) {
         on_done(data, QVT_NO_MEMORY);
         return;
     }
-    *asking = (struct asking){exchange, on_done, data};
+    *request = (struct exchange_request){exchange, on_done, data};
 
-    publish_own(exchange);
-    replica_collect(exchange->replica, exchange->subject->key, on_collect, asking);
+    publish_own_value(exchange);
+    replica_collect(exchange->replica, exchange->subject->key, on_collect, request);
 }
 
 /* If the store failed, the next turn asks again. */

@@ -20,7 +20,7 @@
 /* ---- a cluster that does not exist ---- */
 
 /* Returns the answer to an RPC without parameters, or NULL. The session's error stays as it is. */
-static const void *ask_aside(struct session *session, const struct rpc *rpc)
+static const void *ask_without_error(struct session *session, const struct rpc *rpc)
 {
     ProtobufCMessage *request = ask_new_request(session, rpc), *answer;
     qvt_error error;
@@ -30,7 +30,7 @@ static const void *ask_aside(struct session *session, const struct rpc *rpc)
 
 static bool has_only_other_clusters(struct session *session)
 {
-    const Quark__Version__V1__ListClustersResponse *list = ask_aside(session, &rpc_list_clusters);
+    const Quark__Version__V1__ListClustersResponse *list = ask_without_error(session, &rpc_list_clusters);
     for (size_t i = 0; list != NULL && i < list->n_clusters; i++) {
         if (strcmp(list->clusters[i]->cluster, "default") == 0) {
             return false;
@@ -52,7 +52,7 @@ static void check_cluster(struct session *session, const struct rpc *rpc, const 
 {
     if (session->error.status == QVT_NOT_FOUND && !session->has_checked_cluster) {
         rpc = &rpc_get_policy;
-        answer = ask_aside(session, rpc);
+        answer = ask_without_error(session, rpc);
     }
 
     const Quark__Version__V1__Position *position = answer != NULL ? request_read_pointer(answer, "position") : NULL;
@@ -73,14 +73,14 @@ static void check_cluster(struct session *session, const struct rpc *rpc, const 
 /* ---- calls ---- */
 
 /* The items of one repeated field, from all pages so far. */
-struct gathered {
+struct page_items {
     const ProtobufCFieldDescriptor *field; /* NULL: the answer has no such field */
     void *items;
     size_t count;
 };
 
 /* Adds the items of the page, and gives all items to the page. */
-static void gather(struct arena *memory, struct gathered *all, ProtobufCMessage *page)
+static void gather(struct arena *memory, struct page_items *all, ProtobufCMessage *page)
 {
     if (all->field == NULL) {
         return;
@@ -112,8 +112,8 @@ static void *ask_once(struct session *session, const struct rpc *rpc, const Prot
 static void *ask_pages(struct session *session, const struct rpc *rpc, ProtobufCMessage *request)
 {
     const ProtobufCMessageDescriptor *type = rpc->answer->descriptor;
-    struct gathered list = {.field = protobuf_c_message_descriptor_get_field_by_name(type, rpc->list)};
-    struct gathered warnings = {.field = protobuf_c_message_descriptor_get_field_by_name(type, "warnings")};
+    struct page_items list = {.field = protobuf_c_message_descriptor_get_field_by_name(type, rpc->list)};
+    struct page_items warnings = {.field = protobuf_c_message_descriptor_get_field_by_name(type, "warnings")};
     char **page_token = request_field(&session->memory, request, "page_token").member;
     ProtobufCMessage *page;
 

@@ -42,8 +42,8 @@ static void log_refused_incarnation(const struct api *api, const struct command 
 }
 
 /* Encodes the silo's record. A silo of a service also gets its claim: what was decided about the service's builds. */
-static void encode_registered(struct encoder *encoder, const struct cluster *cluster, const struct command *command,
-                              const struct image *record)
+static void encode_registered_silo(struct encoder *encoder, const struct cluster *cluster,
+                                   const struct command *command, const struct image *record)
 {
     if (record == NULL) {
         return;
@@ -60,9 +60,9 @@ static void encode_registered(struct encoder *encoder, const struct cluster *clu
 API_HANDLER(handle_register_silo, RegisterSilo)
 {
     const struct command command = {.kind = COMMAND_REGISTER_SILO, .register_silo = request};
-    write_serve(
-        self, unary,
-        &WRITE_PLAN(request, .command = command, .answer = encode_registered, .on_refused = log_refused_incarnation));
+    write_serve(self, unary,
+                &WRITE_PLAN(request, .command = command, .answer = encode_registered_silo,
+                            .on_refused = log_refused_incarnation));
 }
 
 API_HANDLER(handle_update_silo, UpdateSilo)
@@ -204,7 +204,7 @@ static uint64_t fingerprint_filter(const struct read *read, const struct silo_fi
 }
 
 /* A list that has looked at many silos, and continues in later turns. */
-struct listing {
+struct silo_listing {
     struct read_rest rest;
     struct silo_filter filter;
     struct page page;
@@ -234,9 +234,9 @@ static bool is_turn_over(const struct read *read, uint32_t silos, size_t offset)
     return silos >= read->api->silos_a_turn || read->encoder.out->len - offset >= BYTES_A_TURN;
 }
 
-static qvt_status list_some(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
+static qvt_status list_next_silos(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
 {
-    struct listing *listing = (struct listing *)rest;
+    struct silo_listing *listing = (struct silo_listing *)rest;
     (void)error;
     listing->page.encoder = &read->encoder;
 
@@ -253,7 +253,7 @@ static qvt_status list_some(struct read_rest *rest, struct read *read, bool *is_
 
 static void free_listing(struct read_rest *rest)
 {
-    struct listing *listing = (struct listing *)rest;
+    struct silo_listing *listing = (struct silo_listing *)rest;
     free(listing->silos);
     free(listing);
 }
@@ -263,13 +263,13 @@ static void free_listing(struct read_rest *rest)
 static qvt_status continue_listing(struct read *read, const struct silo_filter *filter, const struct page *page,
                                    qvt_slice after, qvt_error *error)
 {
-    struct listing *listing = calloc(1, sizeof(*listing) + page->after.len);
+    struct silo_listing *listing = calloc(1, sizeof(*listing) + page->after.len);
     if (listing == NULL || mirror_all_silos(read->mirror, after, &listing->silos, &listing->count) != QVT_OK) {
         free(listing);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the list");
     }
 
-    listing->rest = (struct read_rest){list_some, free_listing};
+    listing->rest = (struct read_rest){list_next_silos, free_listing};
     listing->filter = *filter;
     listing->page = *page;
     if (page->after.len > 0) {

@@ -139,7 +139,7 @@ static struct version entry_of(const struct demand_question *question)
 static enum proto_empty_reason judge_question(const struct type_silos *silos, const struct type_offers *holders,
                                               const struct demand_question *question)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     if (holders->count == 0 || !question_read(&asked, question, holders)) {
         return type_silos_left(silos, question, &holders->rules).empty;
     }
@@ -162,7 +162,7 @@ static enum proto_empty_reason unserved_reason(const struct mirror *mirror, cons
     return is_unserved ? empty : EMPTY_REASON_UNSPECIFIED;
 }
 
-static qvt_status add_callers(const struct versions *versions, const struct demand_asked *asked,
+static qvt_status add_callers(const struct versions *versions, const struct asked_question *asked,
                               enum proto_empty_reason empty)
 {
     const struct version key = entry_of(&asked->question);
@@ -196,7 +196,7 @@ static qvt_status add_questions(struct versions *versions, const struct type_sil
                                 const struct demand_type *questions, const struct type_offers *holders)
 {
     for (size_t i = 0; i < questions->count; i++) {
-        const struct demand_asked *asked = questions->list[i];
+        const struct asked_question *asked = questions->list[i];
         if (demand_was_asked(asked, versions->wall_us)) {
             QVT_TRY(add_callers(versions, asked, judge_question(silos, holders, &asked->question)));
         }
@@ -213,7 +213,7 @@ static qvt_status add_questions(struct versions *versions, const struct type_sil
 /* ---- the state of a version ---- */
 
 /* The version that most eligible silos offer. The newest comes first. */
-static struct version *most_offered(const struct versions *versions)
+static struct version *most_offered_version(const struct versions *versions)
 {
     struct version *most = NULL;
     for (size_t i = 0; i < versions->count; i++) {
@@ -233,7 +233,7 @@ static void set_states(struct versions *versions, const struct mirror_type_state
     if (has_current) {
         current = find_version(versions, state->placement.current);
     } else if (!has_service) {
-        current = most_offered(versions);
+        current = most_offered_version(versions);
     }
 
     bool has_target = state != NULL && state->placement.target != NULL;
@@ -302,7 +302,7 @@ static void keep_last_resorts(struct versions *versions, const struct type_silos
                               const struct demand_type *questions, const struct placement_rules *rules)
 {
     for (size_t i = 0; i < questions->count; i++) {
-        const struct demand_asked *asked = questions->list[i];
+        const struct asked_question *asked = questions->list[i];
         if (demand_was_asked(asked, versions->wall_us) && type_silos_left(silos, &asked->question, rules).all > 0) {
             struct version *version = last_resort(versions, silos);
             if (version != NULL) {
@@ -392,8 +392,8 @@ const char *versions_reason_name(enum proto_empty_reason reason)
            strlen("EMPTY_REASON_");
 }
 
-static void count_unserved(struct caller_troubles *out, const struct demand_caller *caller,
-                           enum proto_empty_reason reason)
+static void count_unserved_caller(struct caller_troubles *out, const struct demand_caller *caller,
+                                  enum proto_empty_reason reason)
 {
     out->unserved[reason]++;
     if (out->last == NULL || caller->last_us > out->last->last_us) {
@@ -417,7 +417,7 @@ static qvt_status count_troubles(struct caller_troubles *out, struct type_silos 
         const struct demand_caller *caller = empty == EMPTY_REASON_UNSPECIFIED ? NULL : type->list[i]->callers;
         for (; caller != NULL; caller = caller->next) {
             if (plan->wall_us - caller->last_us < TROUBLE_US && unserved_reason(plan->mirror, caller, empty) == empty) {
-                count_unserved(out, caller, empty);
+                count_unserved_caller(out, caller, empty);
             }
         }
     }

@@ -108,15 +108,16 @@ static void search_if_due(struct missing_versions *missing, const struct mirror 
 /* ---- one rollout ---- */
 
 /* What the two builds of a rollout get of one type. */
-struct sides {
+struct served_sides {
     const struct demand_question *missed; /* a question of the target that nobody serves */
     bool is_target_served;
     bool is_current_served;
 };
 
 /* The target's questions from before the rollout belong to an earlier try. */
-static void add_question(struct sides *sides, const struct missing_versions *missing, const struct mirror *mirror,
-                         const rollout_message *rollout, const struct demand_asked *asked)
+static void add_question(struct served_sides *sides, const struct missing_versions *missing,
+                         const struct mirror *mirror, const rollout_message *rollout,
+                         const struct asked_question *asked)
 {
     const bool is_served = question_is_served(&asked->question, &missing->offers);
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
@@ -139,10 +140,11 @@ static void add_question(struct sides *sides, const struct missing_versions *mis
 }
 
 /* NULL: the target misses nothing of the type, or some of its questions may be in the rest. */
-static const struct demand_question *find_missed(struct missing_versions *missing, const struct mirror *mirror,
-                                                 const rollout_message *rollout, const struct demand_type *type)
+static const struct demand_question *find_missed_question(struct missing_versions *missing, const struct mirror *mirror,
+                                                          const rollout_message *rollout,
+                                                          const struct demand_type *type)
 {
-    struct sides sides = {.missed = NULL};
+    struct served_sides sides = {.missed = NULL};
     if (demand_may_have_rest(type, missing->searched_us) ||
         type_offers_read_serving(&missing->offers, mirror, type->name) != QVT_OK) {
         return NULL;
@@ -167,7 +169,7 @@ void missing_versions_find(char out[ROLLOUT_MISSING_MAX], struct missing_version
         }
 
         const struct demand_type *type = demand_about(demand, qvt_slice_make(build->actor_type, build->len));
-        const struct demand_question *missed = find_missed(missing, mirror, rollout, type);
+        const struct demand_question *missed = find_missed_question(missing, mirror, rollout, type);
         if (missed != NULL) {
             (void)utf8_format(out, ROLLOUT_MISSING_MAX, "\"%s\" %s", UTF8_SHORT(missed->actor_type),
                               UTF8_SHORT(question_version(missed)));

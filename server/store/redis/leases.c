@@ -188,7 +188,7 @@ void redis_leases_refresh(struct redis_log *log)
 
 /* ---- lapsed ---- */
 
-struct lapsed {
+struct lapsed_call {
     struct redis_call call;
     store_on_lapsed on_lapsed;
     void *data;
@@ -196,7 +196,7 @@ struct lapsed {
 
 static void on_lapsed(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
 {
-    const struct lapsed *lapsed = (const struct lapsed *)(const void *)call;
+    const struct lapsed_call *lapsed = (const struct lapsed_call *)(const void *)call;
     (void)why;
     if (result != REDIS_ANSWERED || reply->elements <= ANSWER_MORE) {
         lapsed->on_lapsed(lapsed->data, QVT_UNAVAILABLE, NULL, 0);
@@ -218,10 +218,10 @@ static void on_lapsed(struct redis_call *call, enum redis_result result, const r
     free(incarnations);
 }
 
-static void ask_lapsed(struct store_log *base, size_t max, store_on_lapsed callback, void *data)
+static void ask_for_lapsed_leases(struct store_log *base, size_t max, store_on_lapsed callback, void *data)
 {
     struct redis_log *log = redis_log_of(base);
-    struct lapsed *lapsed = redis_call_new(sizeof *lapsed, log, "lapsed", on_lapsed);
+    struct lapsed_call *lapsed = redis_call_new(sizeof *lapsed, log, "lapsed", on_lapsed);
     if (lapsed == NULL) {
         callback(data, QVT_NO_MEMORY, NULL, 0);
         return;
@@ -282,7 +282,7 @@ static void drop(struct store_log *base, const uint64_t *incarnations, size_t co
 const struct store_lease_ops redis_lease_ops = {
     .renew = renew,
     .drop = drop,
-    .lapsed = ask_lapsed,
+    .lapsed = ask_for_lapsed_leases,
     .next_lapse_us = next_lapse_us,
     .remaining_ms = remaining_ms,
     .count = count_leases,

@@ -17,6 +17,7 @@ static void name_or_prefix_matches_and_nothing_else(void)
     watch_names_sort(&names[WATCH_TYPES]);
     EXPECT_EQUAL(names[WATCH_TYPES].count, 2);
     EXPECT_EQUAL(watch_names_check(names, NULL), QVT_OK);
+
     CU_ASSERT(watch_names_type(names, TEXT("Cart")) && watch_names_type(names, TEXT("Order")));
     CU_ASSERT(watch_names_type(names, TEXT("Invoice")) && !watch_names_type(names, TEXT("I")));
     CU_ASSERT(!watch_names_type(names, TEXT("Orders")) && !watch_names_type(names, TEXT("a")));
@@ -24,7 +25,7 @@ static void name_or_prefix_matches_and_nothing_else(void)
     CU_ASSERT(!watch_names_nothing(names));
 }
 
-static void silo_is_deleted_for_a_watch_that_it_no_longer_concerns(void)
+static void silo_is_reported_as_deleted_when_it_stops_matching_a_watch(void)
 {
     qvt_slice types[] = {TEXT("Order")}, silos[] = {TEXT("a")};
     const struct watch_names all[WATCH_NAME_KINDS] = {{NULL, 0}}, names[WATCH_NAME_KINDS] = {{types, 1}, {silos, 1}};
@@ -40,7 +41,8 @@ static void silo_is_deleted_for_a_watch_that_it_no_longer_concerns(void)
         {{TEXT("b"), true, false, false}, WATCH_REPORTS_NOTHING, WATCH_REPORTS_PUT},
         {{TEXT("b"), false, false, false}, WATCH_REPORTS_NOTHING, WATCH_REPORTS_DELETE},
     };
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+
+    FOR_EACH_ROW(i, cases) {
         EXPECT_EQUAL(watch_names_report(names, &cases[i].silo), cases[i].by_name);
         EXPECT_EQUAL(watch_names_report(all, &cases[i].silo), cases[i].of_all);
     }
@@ -52,6 +54,7 @@ static void bad_name_is_refused_with_its_list(void)
     qvt_error error;
     qvt_slice name = TEXT("");
     memset(longest, 'x', sizeof longest);
+
     for (unsigned kind = 0; kind < WATCH_NAME_KINDS; kind++) {
         static const char *const fields[] = {"actor_types", "silo_ids", "actor_type_prefixes", "silo_id_prefixes"};
         struct watch_names names[WATCH_NAME_KINDS] = {{NULL, 0}};
@@ -90,14 +93,16 @@ static void message_names_its_field_once(void)
     qvt_error_field(&error, "silo.port", "0: a port is 1 to 65535");
     error_field_show(&error);
     EXPECT_TEXT(error.message, "silo.port: 0: a port is 1 to 65535");
+
     error_field_show(&error);
     EXPECT_TEXT(error.message, "silo.port: 0: a port is 1 to 65535");
+
     qvt_error_set(&error, QVT_ABORTED, NULL, "gone");
     error_field_show(&error);
     EXPECT_TEXT(error.message, "gone");
 }
 
 SUITE_MAIN("rules/watch_names", SUITE_CASE(name_or_prefix_matches_and_nothing_else),
-           SUITE_CASE(silo_is_deleted_for_a_watch_that_it_no_longer_concerns),
+           SUITE_CASE(silo_is_reported_as_deleted_when_it_stops_matching_a_watch),
            SUITE_CASE(bad_name_is_refused_with_its_list), SUITE_CASE(more_names_than_4096_are_refused),
            SUITE_CASE(only_silos_with_types_show_capabilities), SUITE_CASE(message_names_its_field_once))

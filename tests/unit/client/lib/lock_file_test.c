@@ -74,19 +74,23 @@ static void forked_child_keeps_the_lock_and_the_file_as_they_are(void)
     char nothing;
     make_file(path, "", 0);
     (void)start(&file, 'a');
+
     EXPECT_EQUAL_FATAL(pipe(alive), 0);
     const pid_t child = fork();
     if (child == 0) {
         (void)close(alive[1]);
         _exit((int)read(alive[0], &nothing, 1));
     }
+
     lock_file_close(&file);
     CU_ASSERT_STRING_EQUAL(start(&file, 'b'), "");
     CU_ASSERT_PTR_NOT_NULL(file.why_not);
+
     (void)close(alive[0]);
     (void)close(alive[1]);
     EXPECT_EQUAL(waitpid(child, NULL, 0), child);
     EXPECT_TEXT(start_and_crash('c'), "a"); /* b still lives */
+
     lock_file_close(&file);
     (void)unlink(path);
 }
@@ -127,7 +131,7 @@ static void copy_proves_nothing(void)
     (void)unlink(path);
 }
 
-static void file_that_is_cut_off_proves_nothing(void)
+static void truncated_file_proves_nothing(void)
 {
     char text[1024];
     make_file(path, "", 0);
@@ -139,7 +143,7 @@ static void file_that_is_cut_off_proves_nothing(void)
     (void)unlink(path);
 }
 
-static void other_file_is_refused_and_left_alone(void)
+static void other_file_is_refused_and_not_modified(void)
 {
     const uint8_t id[INSTANCE_ID_BYTES] = {1};
     struct lock_file file;
@@ -147,10 +151,13 @@ static void other_file_is_refused_and_left_alone(void)
     make_file(path, "savings", 7);
     (void)snprintf(below, sizeof below, "%s/folder/lock", path);
     const char *const paths[] = {path, ".", below};
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+
+    FOR_EACH_ROW(i, paths) {
+        suite_label_row(paths[i]);
         EXPECT_EQUAL(lock_file_open(&file, paths[i], id, NULL), QVT_INVALID_ARGUMENT);
         lock_file_close(&file);
     }
+
     EXPECT_EQUAL(read_file(text, sizeof text), 7);
     CU_ASSERT(memcmp(text, "savings", 7) == 0);
     (void)unlink(path);
@@ -159,4 +166,4 @@ static void other_file_is_refused_and_left_alone(void)
 SUITE_MAIN("lock file", SUITE_CASE(proof_is_kept_until_the_tracker_has_it),
            SUITE_CASE(forked_child_keeps_the_lock_and_the_file_as_they_are),
            SUITE_CASE(lock_that_was_held_is_taken_later), SUITE_CASE(copy_proves_nothing),
-           SUITE_CASE(file_that_is_cut_off_proves_nothing), SUITE_CASE(other_file_is_refused_and_left_alone))
+           SUITE_CASE(truncated_file_proves_nothing), SUITE_CASE(other_file_is_refused_and_not_modified))

@@ -154,7 +154,7 @@ static void new_process_of_a_silent_silo_is_not_silent(void)
     end(silos);
 }
 
-static void silence_ends(void)
+static void silent_silo_gets_its_place_back_after_the_timeout(void)
 {
     qvt_client *silos[SILOS], *client;
     uint64_t incarnations[SILOS];
@@ -162,11 +162,14 @@ static void silence_ends(void)
     client = connect_as(NULL, true);
     char before[8];
     snprintf(before, sizeof before, "%s", find(client, 0, incarnations));
+
     qvt_client_note_silence(client, 0);
     CU_ASSERT_FALSE(silence_is_known(&client->silences));
+
     qvt_client_note_silence(client, incarnations[0]);
     CU_ASSERT_TRUE(silence_is_known(&client->silences));
     EXPECT_EQUAL(find(client, 0, NULL)[2], before[0]);
+
     atomic_store(&client->silences.until_us, 1); /* as if the time had passed */
     EXPECT_TEXT(find(client, 0, NULL), before);
     CU_ASSERT_FALSE(silence_is_known(&client->silences));
@@ -179,7 +182,7 @@ static qvt_find_result *result_of(const uint64_t *incarnations, size_t count)
 {
     const qvt_answer answer = {.age_ms = 0};
     qvt_find_result *result = NULL;
-    struct found *found = calloc(1, sizeof *found);
+    struct found_silos *found = calloc(1, sizeof *found);
     CU_ASSERT_PTR_NOT_NULL_FATAL(found);
     atomic_init(&found->refs, 1);
     arena_init(&found->arena, 1 << 16);
@@ -240,9 +243,11 @@ static void finds_go_on_while_silos_change_and_are_silent(void)
     client = connect_as(NULL, false);
     await_cache(client);
     (void)find(client, 0, incarnations);
+
     for (size_t i = 0; i < THREADS; i++) {
         EXPECT_EQUAL_FATAL(pthread_create(&threads[i], NULL, find_often, client), 0);
     }
+
     for (size_t i = 0; i < CHANGES; i++) {
         char build_id[16];
         snprintf(build_id, sizeof build_id, "%zu", i);
@@ -250,6 +255,7 @@ static void finds_go_on_while_silos_change_and_are_silent(void)
         qvt_client_note_silence(client, incarnations[i % SILOS]);
         EXPECT_EQUAL(qvt_client_set_versions(silos[i % SILOS], &order, 1, NULL), QVT_OK);
     }
+
     for (size_t i = 0; i < THREADS; i++) {
         void *failed = client;
         pthread_join(threads[i], &failed);
@@ -261,6 +267,7 @@ static void finds_go_on_while_silos_change_and_are_silent(void)
 
 SUITE_MAIN("client/silence", SUITE_CASE(silent_silo_comes_last_in_finds_from_the_snapshot),
            SUITE_CASE(silent_silo_comes_last_in_finds_that_ask_the_tracker),
-           SUITE_CASE(new_process_of_a_silent_silo_is_not_silent), SUITE_CASE(silence_ends),
+           SUITE_CASE(new_process_of_a_silent_silo_is_not_silent),
+           SUITE_CASE(silent_silo_gets_its_place_back_after_the_timeout),
            SUITE_CASE(finds_go_on_while_silos_change_and_are_silent),
            SUITE_CASE(silo_that_is_noted_often_displaces_no_other))

@@ -176,16 +176,15 @@ static struct rollout_plan plan_rollout(void)
                                            .target = target->silos,
                                            .current = lineup_current(&play.lineup)->silos,
                                            .flags = is_found ? ROLLOUT_WORSE : 0};
-    return rollout_plan_make(
-        &(struct rollout_plan_question){.state = ROLLOUT_STATE_RUNNING,
-                                        .step_basis_points = STEPS[play.step],
-                                        .next_basis_points = STEPS[play.step + 1],
-                                        .basis_points = play.lineup.rollout.basis_points,
-                                        .has_passed = play.has_passed,
-                                        .left_us = (STEP_TICKS - (int64_t)play.step_ticks) * TICK_US,
-                                        .rolls_back = true,
-                                        .types = &type,
-                                        .count = 1});
+    return rollout_plan_make(&(struct rollout_plan_input){.state = ROLLOUT_STATE_RUNNING,
+                                                          .step_basis_points = STEPS[play.step],
+                                                          .next_basis_points = STEPS[play.step + 1],
+                                                          .basis_points = play.lineup.rollout.basis_points,
+                                                          .has_passed = play.has_passed,
+                                                          .left_us = (STEP_TICKS - (int64_t)play.step_ticks) * TICK_US,
+                                                          .rolls_back = true,
+                                                          .types = &type,
+                                                          .count = 1});
 }
 
 static struct shares_ranks ranks_of(uint64_t key)
@@ -462,7 +461,7 @@ static bool play_story(const struct story *story, const struct way *way, unsigne
     return play.broken == NULL;
 }
 
-static void named_stories_keep_the_promises_and_need_no_person(void)
+static void named_stories_keep_the_promises_and_need_no_operator(void)
 {
     for (const struct story *story = STORIES; story < STORIES + COUNT(STORIES); story++) {
         for (const struct way *way = WAYS; way < WAYS + COUNT(WAYS); way++) {
@@ -501,11 +500,12 @@ static void invent_story(struct story *story, struct dice *dice)
     }
 }
 
-static void random_stories_keep_the_promises_and_seldom_need_a_person(void)
+static void random_stories_keep_the_promises_and_seldom_need_an_operator(void)
 {
     static const unsigned REPLICAS[] = {1, 2, 3, 5, 10, 20};
     const uint64_t first = suite_seed();
     unsigned persons = 0;
+
     for (uint64_t seed = first; seed - first < RANDOM_STORIES; seed++) {
         char name[64];
         struct dice dice;
@@ -513,13 +513,15 @@ static void random_stories_keep_the_promises_and_seldom_need_a_person(void)
         (void)snprintf(name, sizeof name, "the first story of QVT_SEED=%" PRIu64, seed);
         dice_init(&dice, seed);
         invent_story(&story, &dice);
+
         const struct way *way = &WAYS[dice_roll(&dice, COUNT(WAYS))];
         CU_ASSERT_FATAL(play_story(&story, way, REPLICAS[dice_roll(&dice, COUNT(REPLICAS))], ~seed));
         persons += play.needed_person;
     }
+
     (void)printf("%u of %d stories need a person ", persons, RANDOM_STORIES);
     EXPECT_COMPARE(persons, <=, RANDOM_STORIES / 200);
 }
 
-SUITE_MAIN("rules/builds_stories", SUITE_CASE(named_stories_keep_the_promises_and_need_no_person),
-           SUITE_CASE(random_stories_keep_the_promises_and_seldom_need_a_person))
+SUITE_MAIN("rules/builds_stories", SUITE_CASE(named_stories_keep_the_promises_and_need_no_operator),
+           SUITE_CASE(random_stories_keep_the_promises_and_seldom_need_an_operator))

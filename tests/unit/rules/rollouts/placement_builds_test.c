@@ -72,7 +72,7 @@ static void an_actor_goes_to_the_build_that_has_its_slot(void)
     EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){0}), "current target rejected");
 }
 
-static void if_that_build_lacks_the_type_the_most_trusted_one_serves(void)
+static void the_most_trusted_build_serves_if_the_build_of_the_slot_lacks_the_type(void)
 {
     struct placement_question question = {0};
     given_orders();
@@ -80,6 +80,7 @@ static void if_that_build_lacks_the_type_the_most_trusted_one_serves(void)
     placement_ask_for_slot(&question, slot_at(0));
     EXPECT_TEXT(scene_ask(&scene, &question), "current");
     CU_ASSERT(placement_is_other_version(&question, scene.silo, scene.order, scene.chosen));
+
     scene.count--;
     EXPECT_TEXT(find_rank(0), "earlier");
     EXPECT_TEXT(find_rank(300), "earlier");
@@ -146,10 +147,12 @@ static void services_share_the_routes_of_a_type_whatever_their_versions(void)
     (void)add_silo("o-current", "1.0.0", &ORDERS_CURRENT);
     (void)add_silo("c-current", "1.1.0", &CARTS_CURRENT);
     (void)add_silo("plain", "1.2.0", NULL);
+
     EXPECT_EQUAL_FATAL(routes_new(&routes, &(struct placement_question){0}, scene.silo, scene.count, NULL), QVT_OK);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         slots[routes->silos[routes->slots[slot].silos[0]]]++;
     }
+
     EXPECT_COMPARE(slots[0], >, 300);
     EXPECT_COMPARE(slots[1], >, 300);
     EXPECT_COMPARE(slots[2], >, 300);
@@ -177,8 +180,10 @@ static void a_route_has_the_silos_that_a_find_gives_for_its_slot(void)
     const struct semver current = given_version("1.0.0"), target = given_version("2.0.0");
     given_two_services();
     expect_routes_like_finds(NULL);
+
     scene.silo[0].suspect = true;
     expect_routes_like_finds(NULL);
+
     (void)add_silo("plain-1", "1.0.0", NULL);
     (void)add_silo("plain-2", "2.0.0", NULL);
     expect_routes_like_finds(
@@ -186,7 +191,7 @@ static void a_route_has_the_silos_that_a_find_gives_for_its_slot(void)
 }
 
 SUITE_MAIN("rules/placement_builds", SUITE_CASE(an_actor_goes_to_the_build_that_has_its_slot),
-           SUITE_CASE(if_that_build_lacks_the_type_the_most_trusted_one_serves),
+           SUITE_CASE(the_most_trusted_build_serves_if_the_build_of_the_slot_lacks_the_type),
            SUITE_CASE(compatibility_comes_before_the_slot),
            SUITE_CASE(the_state_of_the_type_applies_only_to_silos_without_a_service),
            SUITE_CASE(services_that_share_a_type_each_follow_their_own_slots),

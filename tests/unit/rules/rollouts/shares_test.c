@@ -77,8 +77,10 @@ static void actors_go_to_the_most_trusted_builds_that_can_carry_them(void)
         {"proven a: 0 silos, absolutely rejected b: 9 silos", .step_percent = 0, "a 0%, b 100%"},
         {"proven b: 0 silos, proven a: 9 silos (lacks states)", .step_percent = 0, "b 100%, a 0%"},
     };
-    for (const struct share_case *each = CASES; each < CASES + sizeof CASES / sizeof CASES[0]; each++) {
-        EXPECT_TEXT(give(given_step(each->lineup, each->step_percent)), each->percents);
+
+    FOR_EACH_ROW(i, CASES) {
+        suite_label_row(CASES[i].lineup);
+        EXPECT_TEXT(give(given_step(CASES[i].lineup, CASES[i].step_percent)), CASES[i].percents);
     }
 }
 
@@ -101,7 +103,7 @@ static void suspect_silos_count_only_if_all_are_suspect(void)
     EXPECT_TEXT(give(lineup), "a 100%, b 0%");
 }
 
-static void of_versions_at_most_two_have_actors(void)
+static void at_most_two_versions_of_a_type_have_actors(void)
 {
     static const struct {
         struct share_case shares;
@@ -133,7 +135,9 @@ static void of_versions_at_most_two_have_actors(void)
         {{"proven a: 1 silo, untried b: 1 silo, rejected c: 3 silos", .step_percent = 0, "a 25%, b 0%, c 75%"},
          .second = 'c'},
     };
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+
+    FOR_EACH_ROW(i, CASES) {
+        suite_label_row(CASES[i].shares.lineup);
         struct lineup *lineup = given_step(CASES[i].shares.lineup, CASES[i].shares.step_percent);
         const struct build *second = shares_give_to_two(lineup);
         EXPECT_TEXT(percents_of(lineup), CASES[i].shares.percents);
@@ -180,6 +184,7 @@ static void the_status_knows_how_many_proven_silos_are_missing(void)
 SUITE_MAIN("rules/shares", SUITE_CASE(size_changes_only_to_stay_within_its_bounds),
            SUITE_CASE(actors_go_to_the_most_trusted_builds_that_can_carry_them),
            SUITE_CASE(a_policy_may_raise_the_limit_and_a_one_way_target_has_none),
-           SUITE_CASE(suspect_silos_count_only_if_all_are_suspect), SUITE_CASE(of_versions_at_most_two_have_actors),
+           SUITE_CASE(suspect_silos_count_only_if_all_are_suspect),
+           SUITE_CASE(at_most_two_versions_of_a_type_have_actors),
            SUITE_CASE(the_last_target_has_the_first_ranks_and_the_current_build_the_last),
            SUITE_CASE(the_status_knows_how_many_proven_silos_are_missing))

@@ -108,6 +108,7 @@ static void a_fault_names_the_flag_the_value_and_the_rule(void)
     expect_fault(parse("--bogus=1", NULL), "unknown flag --bogus; see qvtd --help");
     expect_fault(parse("extra", NULL), "unexpected argument \"extra\"; see qvtd --help");
     expect_fault(parse("--store", NULL), "--store needs a value (STORE)");
+
     expect_fault(parse("--log-level", "loud"), "--log-level: \"loud\" is not one of debug, info, warn, error");
     expect_fault(parse("--lease-ttl=15", NULL),
                  "--lease-ttl: \"15\" is not a duration such as 500ms, 10s, 1.5h, 1h30m or 7d");
@@ -117,7 +118,9 @@ static void a_fault_names_the_flag_the_value_and_the_rule(void)
     expect_fault(parse("--max-silos=99999999999999999999999", NULL),
                  "--max-silos: \"99999999999999999999999\" is not a whole number");
     expect_fault(parse("--max-message-bytes=1GiB", NULL), "--max-message-bytes: 1GiB is not within 1KiB and 64MiB");
+
     expect_fault(parse("--min-lease-ttl", "20m"), "--min-lease-ttl is above --max-lease-ttl");
+
     expect_fault(parse("--store=", NULL), "--store needs a value (STORE)");
     expect_fault(parse("--auth-file=", NULL), "--auth-file needs a value (FILE); to serve without identity, leave "
                                               "auth-file out: anyone may then do everything");
@@ -129,7 +132,8 @@ static void a_fault_names_the_flag_the_value_and_the_rule(void)
 static void an_empty_variable_counts_as_not_set(void)
 {
     static const char *const names[] = {"QVT_LOG_LEVEL", "QVT_STORE", "QVT_CACHE_TTL", "QVT_INSECURE", "QVT_TLS_CERT"};
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    FOR_EACH_ROW(i, names) {
+        suite_label_row(names[i]);
         set_environment(names[i], i % 2 == 0 ? "" : " ");
         EXPECT_EQUAL(parse(NULL, NULL), QVT_OK);
         CU_ASSERT_PTR_NULL(settings.store);
@@ -139,7 +143,7 @@ static void an_empty_variable_counts_as_not_set(void)
     EXPECT_EQUAL(parse(NULL, NULL), QVT_INVALID_ARGUMENT);
 }
 
-static void blanks_and_quotes_around_a_value_do_not_count(void)
+static void blanks_and_quotes_around_a_value_are_ignored(void)
 {
     set_environment("QVT_STORE", "\"memory\"\r");
     EXPECT_EQUAL(parse("--http-listen= 127.0.0.1:1 ", NULL), QVT_OK);
@@ -159,7 +163,7 @@ static void collect(void *data, enum log_level level, qvt_slice line)
     snprintf(warned + len, sizeof(warned) - len, "%.*s", (int)line.len, (const char *)line.data);
 }
 
-static void an_unknown_variable_is_told(void)
+static void an_unknown_variable_gets_a_warning(void)
 {
     const struct log log = {LOG_WARN, LOG_TEXT, collect, NULL, clock_system()};
     static const char *const known[] = {"QVT_AUTH_FILE",
@@ -171,13 +175,16 @@ static void an_unknown_variable_is_told(void)
                                         "QVT_STABLE_SERVICE_HOST",
                                         "QVT_STABLE_SERVICE_PORT_GRPC",
                                         "QVT_STABLE_PORT_7070_TCP_ADDR"};
+
     environ = (char *[]){NULL};
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         setenv(known[i], "x", 1);
     }
+
     setenv("QVT_PORT", "tcp://10.0.0.1:7070", 1);
     flags_warn(&log);
     EXPECT_TEXT(warned, "");
+
     setenv("QVT_AUTHFILE", "/etc/qvt/auth", 1);
     flags_warn(&log);
     CU_ASSERT_PTR_NOT_NULL(strstr(warned, "name=QVT_AUTHFILE"));
@@ -219,7 +226,7 @@ static void the_state_directory_is_made_for_its_owner_alone(void)
     }
 }
 
-static void without_a_home_the_user_is_told_what_to_set(void)
+static void without_a_home_directory_the_error_says_what_to_set(void)
 {
     char path[64];
     set_environment("XDG_STATE_HOME", "relative");
@@ -250,6 +257,7 @@ static void every_number_has_a_member_of_its_own_with_room_for_it(void)
 {
     enum { NUMBERS_MIN = 60 };
     size_t numbers = 0;
+
     for (size_t i = 0; i < flag_count; i++) {
         const struct flag *flag = &flag_table[i];
         const void *member = (const char *)&settings + flag->offset;
@@ -257,6 +265,7 @@ static void every_number_has_a_member_of_its_own_with_room_for_it(void)
         for (size_t j = 0; j < i; j++) {
             EXPECT_COMPARE(flag_table[j].offset, !=, flag->offset);
         }
+
         if (flag->max > 0) {
             uint64_t number = flag->kind == FLAG_DURATION_US ? flag->max / 1000 : flag->max;
             bool is_time = flag->kind == FLAG_DURATION || flag->kind == FLAG_DURATION_US;
@@ -266,18 +275,21 @@ static void every_number_has_a_member_of_its_own_with_room_for_it(void)
             numbers++;
         }
     }
+
     EXPECT_COMPARE(numbers, >=, NUMBERS_MIN);
 }
 
-static void beyond_loopback_needs_a_word(void)
+static void public_listener_needs_tls_and_auth_or_insecure(void)
 {
     struct settings asked = {.grpc_listen = "127.0.0.1:1", .http_listen = "localhost:1"};
     EXPECT_EQUAL(listening_check(&asked, &error), QVT_OK);
+
     asked.http_listen = "[::]:1";
     EXPECT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "--http-listen [::]:1"));
     asked.insecure = true;
     EXPECT_EQUAL(listening_check(&asked, &error), QVT_OK);
+
     asked = (struct settings){.grpc_listen = "10.0.0.1:1", .http_listen = "no address"};
     EXPECT_EQUAL(listening_check(&asked, &error), QVT_FAILED_PRECONDITION);
     asked.tls.certificate_file = "server.pem";
@@ -304,12 +316,12 @@ static void localhost_is_the_loopback_address(void)
 }
 
 SUITE_MAIN("server/app", SUITE_CASE(every_number_has_a_member_of_its_own_with_room_for_it),
-           SUITE_CASE(localhost_is_the_loopback_address), SUITE_CASE(beyond_loopback_needs_a_word),
+           SUITE_CASE(localhost_is_the_loopback_address), SUITE_CASE(public_listener_needs_tls_and_auth_or_insecure),
            SUITE_CASE(without_flags_the_defaults_of_the_specification_hold),
            SUITE_CASE(a_value_follows_as_next_word_or_after_an_equals_sign),
            SUITE_CASE(the_command_line_wins_over_the_environment), SUITE_CASE(help_and_version_win_over_faults),
            SUITE_CASE(a_fault_names_the_flag_the_value_and_the_rule), SUITE_CASE(an_empty_variable_counts_as_not_set),
-           SUITE_CASE(blanks_and_quotes_around_a_value_do_not_count), SUITE_CASE(the_help_names_every_default),
+           SUITE_CASE(blanks_and_quotes_around_a_value_are_ignored), SUITE_CASE(the_help_names_every_default),
            SUITE_CASE(the_state_directory_is_made_for_its_owner_alone),
-           SUITE_CASE(without_a_home_the_user_is_told_what_to_set), SUITE_CASE(random_bytes_are_given_once),
-           SUITE_CASE(an_unknown_variable_is_told))
+           SUITE_CASE(without_a_home_directory_the_error_says_what_to_set), SUITE_CASE(random_bytes_are_given_once),
+           SUITE_CASE(an_unknown_variable_gets_a_warning))

@@ -51,7 +51,7 @@ static void times_are_seconds_without_trailing_zeros(void)
         const char *expected;
     } CASES[] = {{0, "0"},       {1, "0.000001"},  {250000, "0.25"},
                  {1000000, "1"}, {10000000, "10"}, {61000001, "61.000001"}};
-    for (size_t i = 0; i < sizeof(CASES) / sizeof(CASES[0]); i++) {
+    FOR_EACH_ROW(i, CASES) {
         char expected[64];
         begin();
         prometheus.name = "t";
@@ -79,7 +79,7 @@ static void buckets_of_a_histogram_add_up(void)
     buf_deinit(&text);
 }
 
-static void the_kernel_knows_this_process(void)
+static void process_statistics_are_read_from_the_kernel(void)
 {
     struct process_stats stats;
     process_stats_read(&stats);
@@ -92,4 +92,4 @@ static void the_kernel_knows_this_process(void)
 
 SUITE_MAIN("server/gateway/prometheus", SUITE_CASE(a_family_has_help_type_and_samples), SUITE_CASE(labels_are_escaped),
            SUITE_CASE(times_are_seconds_without_trailing_zeros), SUITE_CASE(buckets_of_a_histogram_add_up),
-           SUITE_CASE(the_kernel_knows_this_process))
+           SUITE_CASE(process_statistics_are_read_from_the_kernel))

@@ -42,11 +42,13 @@ static void a_newcomer_displaces_the_silo_at_its_address_in_the_same_change(void
 {
     scene_init(&scene);
     arrive("old", 1, "10.0.0.5", 5000, "1.0.0");
+
     arrive("new", 2, "10.0.0.5", 5000, "2.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "");
     EXPECT_TEXT(scene_find(&scene, "Order", "2.0.0"), "new");
     EXPECT_EQUAL(scene.last.change->put_count, 2);
     EXPECT_SLICE(image_key(scene.last.image), "new");
+
     const struct mirror_silo *old = scene_silo(&scene, "old");
     EXPECT_EQUAL(old->status, SILO_STATUS_ACTIVE);
     EXPECT_EQUAL(old->scheduling, SCHEDULING_DRAINING);
@@ -55,7 +57,7 @@ static void a_newcomer_displaces_the_silo_at_its_address_in_the_same_change(void
     scene_deinit(&scene);
 }
 
-static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
+static void a_displaced_silo_is_offered_again_after_a_heartbeat(void)
 {
     struct mirror_conflict found;
     scene_init(&scene);
@@ -64,6 +66,7 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     arrive("new", 2, "host", 5000, "2.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "");
     CU_ASSERT_FALSE(conflict("old", &found));
+
     offer_again("old");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "old");
     EXPECT_EQUAL(scene_silo(&scene, "old")->scheduling, SCHEDULING_STAGED);
@@ -72,15 +75,17 @@ static void a_displaced_silo_is_offered_again_once_it_was_heard(void)
     CU_ASSERT(found.should_log);
     EXPECT_SLICE(found.other.id, "new");
     EXPECT_SLICE(mirror_shares_address(scene_silo(&scene, "new")), "old");
+
     offer_again("old");
     CU_ASSERT_PTR_NULL(scene.last.change);
+
     /* Another change of the record is no news. */
     (void)scene_update(&scene, "old", "scheduling", SCHEDULING_SCHEDULABLE);
     CU_ASSERT_FALSE(conflict("old", &found));
     scene_deinit(&scene);
 }
 
-static void a_registration_is_a_sign_of_life_too(void)
+static void a_displaced_silo_is_offered_again_after_a_registration(void)
 {
     scene_init(&scene);
     arrive("old", 1, "10.0.0.5", 5000, "1.0.0");
@@ -91,7 +96,7 @@ static void a_registration_is_a_sign_of_life_too(void)
     scene_deinit(&scene);
 }
 
-static void silos_that_share_an_address_on_purpose_stay(void)
+static void silos_that_share_an_address_on_purpose_are_all_offered(void)
 {
     scene_init(&scene);
     arrive("a", 1, "proxy", 443, "1.0.0");
@@ -99,8 +104,10 @@ static void silos_that_share_an_address_on_purpose_stay(void)
     offer_again("a");
     arrive("c", 3, "proxy", 443, "1.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a b c");
+
     arrive("d", 4, "proxy", 444, "1.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a b c d");
+
     /* Once two of three are gone, the third may be gone as well. */
     (void)scene_unregister(&scene, "a");
     (void)scene_unregister(&scene, "b");
@@ -116,18 +123,20 @@ static void the_last_of_many_newcomers_is_offered(void)
     arrive("b", 2, "10.0.0.5", 5000, "1.0.0");
     arrive("c", 3, "10.0.0.5", 5000, "1.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "c");
+
     /* It leaves, and those before it still have not been heard. */
     (void)scene_unregister(&scene, "c");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "");
     scene_deinit(&scene);
 }
 
-static void silos_of_one_batch_see_each_other(void)
+static void a_silo_displaces_an_earlier_silo_of_the_same_batch(void)
 {
     struct given_silo given[2];
     struct batch *batch;
     qvt_error error;
     scene_init(&scene);
+
     EXPECT_EQUAL_FATAL(batch_new(&batch, scene.mirror), QVT_OK);
     for (int i = 0; i < 2; i++) {
         struct proposal proposal;
@@ -138,25 +147,29 @@ static void silos_of_one_batch_see_each_other(void)
         EXPECT_EQUAL(batch_propose(batch, &command, scene.now_us, &scene.entropy, &proposal, &error), QVT_OK);
         proposal_deinit(&proposal);
     }
+
     size_t count;
     struct change *const *changes = batch_changes(batch, &count);
     for (size_t i = 0; i < count; i++) {
         EXPECT_EQUAL_FATAL(mirror_apply(scene.mirror, changes[i], scene.now_us), QVT_OK);
     }
     batch_free(batch);
+
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "new");
     scene_deinit(&scene);
 }
 
-static void a_silo_that_moves_displaces_and_is_displaced_no_more(void)
+static void a_silo_that_changes_its_port_displaces_another_and_is_offered_again(void)
 {
     scene_init(&scene);
     arrive("a", 1, "10.0.0.5", 5000, "1.0.0");
     arrive("b", 2, "10.0.0.5", 5000, "1.0.0");
     arrive("c", 3, "10.0.0.5", 6000, "1.0.0");
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "b c");
+
     (void)scene_update(&scene, "a", "port", 6000);
     EXPECT_TEXT(scene_find(&scene, "Order", "1.0.0"), "a b");
+
     /* Whoever says anew which callers get it decides. */
     (void)scene_update(&scene, "c", "scheduling", SCHEDULING_DRAINING);
     offer_again("c");
@@ -166,27 +179,32 @@ static void a_silo_that_moves_displaces_and_is_displaced_no_more(void)
 
 /* ---- one silo id ---- */
 
-static void a_process_that_comes_back_contests_the_id(void)
+static void a_superseded_process_that_returns_causes_an_id_conflict(void)
 {
     struct mirror_conflict found;
     scene_init(&scene);
     arrive("s", 1, "10.0.0.1", 5000, "1.0.0");
     arrive("s", 2, "10.0.0.2", 5000, "1.0.0");
     CU_ASSERT_FALSE(conflict("s", &found));
+
     arrive("s", 3, "10.0.0.1", 5000, "1.0.0");
     CU_ASSERT_FATAL(conflict("s", &found));
     EXPECT_EQUAL(found.kind, MIRROR_CONFLICT_ID);
     CU_ASSERT(found.should_log);
     EXPECT_SLICE(found.silo->address, "10.0.0.1");
     EXPECT_SLICE(found.other.address, "10.0.0.2");
+
+    /* The conflict is logged again only after ten minutes. */
     for (uint8_t turn = 0; turn < 9; turn++) {
         scene.now_us += MINUTE_US;
         arrive("s", (uint8_t)(4 + turn), turn % 2 == 0 ? "10.0.0.2" : "10.0.0.1", 5000, "1.0.0");
         CU_ASSERT(conflict("s", &found) && !found.should_log);
     }
+
     scene.now_us += MINUTE_US;
     arrive("s", 20, "10.0.0.1", 5000, "1.0.0");
     CU_ASSERT(conflict("s", &found) && found.should_log);
+
     (void)scene_update(&scene, "s", "scheduling", SCHEDULING_CORDONED);
     CU_ASSERT_FALSE(conflict("s", &found));
     scene_deinit(&scene);
@@ -200,13 +218,14 @@ static void processes_at_one_address_are_told_apart_by_their_instance(void)
     arrive("s", 2, "10.0.0.1", 5000, "1.0.0");
     arrive("s", 3, "10.0.0.1", 5000, "1.0.0"); /* a process that crashes again and again */
     CU_ASSERT_FALSE(conflict("s", &found));
+
     arrive("s", 2, "10.0.0.2", 5000, "1.0.0");
     arrive("s", 3, "10.0.0.2", 5000, "1.0.0");
     CU_ASSERT(conflict("s", &found));
     scene_deinit(&scene);
 }
 
-static void a_silo_that_is_deployed_anew_contests_nothing(void)
+static void a_redeployed_silo_causes_no_id_conflict(void)
 {
     static const char *const addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.1", "10.0.0.3"};
     struct mirror_conflict found;
@@ -216,6 +235,7 @@ static void a_silo_that_is_deployed_anew_contests_nothing(void)
         CU_ASSERT_FALSE(conflict("s", &found));
         scene.now_us += 11 * MINUTE_US;
     }
+
     /* Who leaves before the next one comes is not superseded. */
     for (uint8_t i = 0; i < 4; i++) {
         (void)scene_unregister(&scene, "s");
@@ -225,7 +245,7 @@ static void a_silo_that_is_deployed_anew_contests_nothing(void)
     scene_deinit(&scene);
 }
 
-static void more_than_two_processes_contest_an_id_too(void)
+static void three_processes_also_cause_an_id_conflict(void)
 {
     static const char *const addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3"};
     struct mirror_conflict found;
@@ -238,11 +258,12 @@ static void more_than_two_processes_contest_an_id_too(void)
 }
 
 SUITE_MAIN("server/mirror/conflict", SUITE_CASE(a_newcomer_displaces_the_silo_at_its_address_in_the_same_change),
-           SUITE_CASE(a_displaced_silo_is_offered_again_once_it_was_heard),
-           SUITE_CASE(a_registration_is_a_sign_of_life_too), SUITE_CASE(silos_that_share_an_address_on_purpose_stay),
-           SUITE_CASE(the_last_of_many_newcomers_is_offered), SUITE_CASE(silos_of_one_batch_see_each_other),
-           SUITE_CASE(a_silo_that_moves_displaces_and_is_displaced_no_more),
-           SUITE_CASE(a_process_that_comes_back_contests_the_id),
+           SUITE_CASE(a_displaced_silo_is_offered_again_after_a_heartbeat),
+           SUITE_CASE(a_displaced_silo_is_offered_again_after_a_registration),
+           SUITE_CASE(silos_that_share_an_address_on_purpose_are_all_offered),
+           SUITE_CASE(the_last_of_many_newcomers_is_offered),
+           SUITE_CASE(a_silo_displaces_an_earlier_silo_of_the_same_batch),
+           SUITE_CASE(a_silo_that_changes_its_port_displaces_another_and_is_offered_again),
+           SUITE_CASE(a_superseded_process_that_returns_causes_an_id_conflict),
            SUITE_CASE(processes_at_one_address_are_told_apart_by_their_instance),
-           SUITE_CASE(a_silo_that_is_deployed_anew_contests_nothing),
-           SUITE_CASE(more_than_two_processes_contest_an_id_too))
+           SUITE_CASE(a_redeployed_silo_causes_no_id_conflict), SUITE_CASE(three_processes_also_cause_an_id_conflict))

@@ -44,7 +44,7 @@ static uint32_t dead(const struct world *world)
     return world_counts(world)->silos_by_status[SILO_STATUS_DEAD];
 }
 
-static void three_silos_with_one_killed_it_expires(void)
+static void one_killed_silo_of_three_expires(void)
 {
     struct world world;
     given_cluster(&world, 3);
@@ -60,6 +60,7 @@ static void among_slow_silos_a_dead_one_expires(void)
 {
     struct world world;
     given_cluster(&world, 20);
+
     for (int second = 0; second < 120; second++) {
         world_advance_ms(&world, 1000);
         for (int i = 0; i < 20; i++) {
@@ -68,12 +69,13 @@ static void among_slow_silos_a_dead_one_expires(void)
             }
         }
     }
+
     EXPECT_EQUAL(world_silo(&world, name(0))->status, SILO_STATUS_DEAD);
     EXPECT_EQUAL(dead(&world), 1);
     world_deinit(&world);
 }
 
-static void ten_with_two_killed_both_expire(void)
+static void two_killed_silos_of_ten_expire(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -94,20 +96,23 @@ static void silos_that_were_judged_together_expire_in_several_changes(void)
         EXPECT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
     }
     run_for(&world, 50, 50, 2 * WINDOW_MS);
+
     run_for(&world, 50, 43, 20000);
     EXPECT_EQUAL(dead(&world), 7);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
+
     run_for(&world, 50, 30, 20000); /* others are judged anew */
     EXPECT_EQUAL(dead(&world), 7);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     world_deinit(&world);
 }
 
-static void ten_with_five_killed_expiry_pauses_and_only_they_are_suspect(void)
+static void five_killed_silos_of_ten_pause_expiry_and_become_suspect(void)
 {
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
+
     run_for(&world, 10, 5, 60000);
     EXPECT_EQUAL(dead(&world), 0);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
@@ -118,13 +123,14 @@ static void ten_with_five_killed_expiry_pauses_and_only_they_are_suspect(void)
     world_deinit(&world);
 }
 
-static void the_pause_ends_when_they_come_back(void)
+static void the_pause_ends_when_enough_silos_send_heartbeats_again(void)
 {
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 60000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
+
     run_for(&world, 10, 8, 20000);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
     EXPECT_EQUAL(dead(&world), 2);
@@ -151,13 +157,15 @@ static uint32_t offered(const struct world *world)
 }
 
 /* After a power cut, half of the silos come back. Expiry pauses for the others. */
-static void silos_that_nobody_heard_since_the_start_are_not_offered_beside_others(void)
+static void silos_without_a_heartbeat_since_the_start_are_not_offered_beside_others(void)
 {
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
+
     world_advance_ms(&world, 5000);
     world_restart(&world);
+
     for (int i = 5; i < 10; i++) {
         EXPECT_EQUAL(world_unregister(&world, name(i)), QVT_OK);
         EXPECT_EQUAL(world_register(&world, name(i), 2, 15000), QVT_OK);
@@ -168,6 +176,7 @@ static void silos_that_nobody_heard_since_the_start_are_not_offered_beside_other
             EXPECT_EQUAL(world_beat(&world, name(i), -1), QVT_OK);
         }
     }
+
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     EXPECT_EQUAL(dead(&world), 0);
     EXPECT_EQUAL(offered(&world), 5);
@@ -189,32 +198,37 @@ static void a_pause_that_an_operator_ends_does_not_begin_again(void)
     Quark__Version__V1__ResumeExpiryRequest request;
     const struct command command = {.kind = COMMAND_RESUME_ON_REQUEST, .resume_expiry = &request};
     quark__version__v1__resume_expiry_request__init(&request);
+
     given_cluster(&world, 9);
     run_for(&world, 9, 9, 2 * WINDOW_MS);
     run_for(&world, 9, 6, 17000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
+
     const struct replica_options options = {
         .store = world.store, .cluster = "default", .entropy = &world.entropy, .limits = world.limits};
     EXPECT_EQUAL_FATAL(replica_new(&asked, &options), QVT_OK);
     replica_submit(asked, &command, on_outcome, &status);
     replica_turn(asked);
     EXPECT_EQUAL(status, QVT_OK);
+
     run_for(&world, 9, 6, 1000);
     EXPECT_EQUAL(dead(&world), 3);
     run_for(&world, 9, 6, 2 * WINDOW_MS);
     EXPECT_EQUAL(dead(&world), 3);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
+
     replica_close(asked, NULL, NULL);
     world_deinit(&world);
 }
 
-static void after_ten_minutes_the_lapsed_expire(void)
+static void lapsed_silos_expire_after_a_pause_of_ten_minutes(void)
 {
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 600000);
     EXPECT_EQUAL(dead(&world), 0);
+
     run_for(&world, 10, 5, 30000);
     EXPECT_EQUAL(dead(&world), 5);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
@@ -222,13 +236,14 @@ static void after_ten_minutes_the_lapsed_expire(void)
 }
 
 /* The clock is set 15 min forward: the pause goes on as if nothing had happened. */
-static void a_wall_clock_put_forward_does_not_end_the_pause(void)
+static void a_wall_clock_that_steps_forward_does_not_end_the_pause(void)
 {
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 60000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
+
     world.clock.wall_us += INT64_C(900) * 1000000;
     run_for(&world, 10, 5, 5000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
@@ -236,7 +251,7 @@ static void a_wall_clock_put_forward_does_not_end_the_pause(void)
     world_deinit(&world);
 }
 
-static void a_wall_clock_put_back_does_not_prolong_the_pause(void)
+static void a_wall_clock_that_steps_back_does_not_prolong_the_pause(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -249,12 +264,13 @@ static void a_wall_clock_put_back_does_not_prolong_the_pause(void)
     world_deinit(&world);
 }
 
-static void a_tracker_that_starts_in_a_pause_counts_what_has_passed(void)
+static void a_tracker_that_starts_in_a_pause_counts_the_elapsed_time(void)
 {
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 5, 300000);
+
     world_restart(&world);
     run_for(&world, 10, 5, 200000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
@@ -263,7 +279,7 @@ static void a_tracker_that_starts_in_a_pause_counts_what_has_passed(void)
     world_deinit(&world);
 }
 
-static void a_thousand_with_two_hundred_killed_expiry_pauses_before_any_expires(void)
+static void two_hundred_killed_silos_of_a_thousand_pause_expiry_before_any_expires(void)
 {
     struct world world;
     given_cluster(&world, 1000);
@@ -275,7 +291,7 @@ static void a_thousand_with_two_hundred_killed_expiry_pauses_before_any_expires(
     world_deinit(&world);
 }
 
-static void a_thousand_with_a_hundred_killed_they_expire(void)
+static void a_hundred_killed_silos_of_a_thousand_expire(void)
 {
     struct world world;
     given_cluster(&world, 1000);
@@ -285,17 +301,19 @@ static void a_thousand_with_a_hundred_killed_they_expire(void)
     world_deinit(&world);
 }
 
-static void planned_leaves_of_all_never_pause(void)
+static void planned_shutdowns_of_all_silos_never_pause_expiry(void)
 {
     struct world world;
     given_cluster(&world, 10);
     run_for(&world, 10, 10, 2 * WINDOW_MS);
+
     for (int i = 0; i < 5; i++) {
         EXPECT_EQUAL(world_update_status(&world, name(i), SILO_STATUS_SHUTTING_DOWN), QVT_OK);
     }
     for (int i = 5; i < 10; i++) {
         EXPECT_EQUAL(world_unregister(&world, name(i)), QVT_OK);
     }
+
     run_for(&world, 10, 0, 20000);
     EXPECT_EQUAL(dead(&world), 10);
     CU_ASSERT_PTR_NULL(strstr(world.events, "EXPIRY_PAUSED"));
@@ -309,11 +327,14 @@ static void silos_that_expired_count_in_their_window_until_they_register_again(v
     run_for(&world, 10, 10, 2 * WINDOW_MS);
     run_for(&world, 10, 8, 20000);
     EXPECT_EQUAL(dead(&world), 2);
+
     run_for(&world, 10, 7, 16000);
     CU_ASSERT_TRUE(world_counts(&world)->expiry_paused);
     EXPECT_EQUAL(dead(&world), 2);
+
     run_for(&world, 10, 7, 60000);
     EXPECT_EQUAL(world_counts(&world)->suspect, 1);
+
     EXPECT_EQUAL(world_register(&world, name(9), 2, 15000), QVT_OK);
     run_for(&world, 10, 7, 1000);
     CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
@@ -321,7 +342,7 @@ static void silos_that_expired_count_in_their_window_until_they_register_again(v
     world_deinit(&world);
 }
 
-static void a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_takes(void)
+static void a_replica_that_has_just_loaded_counts_more_lapsed_silos_than_fit_into_one_change(void)
 {
     struct world world;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
@@ -330,8 +351,10 @@ static void a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_take
     for (int i = 0; i < 40; i++) {
         EXPECT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
     }
+
     run_for(&world, 40, 40, 2 * WINDOW_MS);
     run_for(&world, 40, 20, 10000);
+
     world_restart(&world);
     run_for(&world, 40, 20, 10000);
     EXPECT_EQUAL(dead(&world), 0);
@@ -339,7 +362,7 @@ static void a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_take
     world_deinit(&world);
 }
 
-static void a_replica_that_has_just_loaded_does_not_expire_the_first_of_many(void)
+static void a_replica_that_has_just_loaded_does_not_expire_the_first_of_many_lapsed_silos(void)
 {
     struct world world;
     given_cluster(&world, 10);
@@ -358,12 +381,14 @@ static void silos_that_came_within_the_window_are_not_expected_after_a_restart_e
         struct world world;
         given_cluster(&world, 10);
         run_for(&world, 10, 10, 2 * WINDOW_MS);
+
         for (int i = 10; i < 30; i++) {
             EXPECT_EQUAL(world_register(&world, name(i), 1, 15000), QVT_OK);
         }
         if (restarts == 1) {
             world_restart(&world);
         }
+
         run_for(&world, 30, 22, 20000);
         EXPECT_EQUAL(dead(&world), 8);
         CU_ASSERT_FALSE(world_counts(&world)->expiry_paused);
@@ -371,7 +396,7 @@ static void silos_that_came_within_the_window_are_not_expected_after_a_restart_e
     }
 }
 
-static void the_rule_needs_three_and_more_than_fifteen_percent(void)
+static void a_pause_needs_three_lapsed_silos_and_more_than_fifteen_percent(void)
 {
     static const struct {
         uint32_t expected;
@@ -380,7 +405,8 @@ static void the_rule_needs_three_and_more_than_fifteen_percent(void)
     } rows[] = {{10, 2, LAPSE_EXPIRE}, {3, 3, LAPSE_PAUSE},     {20, 3, LAPSE_EXPIRE},
                 {19, 3, LAPSE_PAUSE},  {100, 15, LAPSE_EXPIRE}, {100, 16, LAPSE_PAUSE}};
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+
+    FOR_EACH_ROW(i, rows) {
         struct lapse_counts scene = {.expected = rows[i].expected, .lapsed = rows[i].lapsed};
         EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), rows[i].verdict);
         scene.paused = true;
@@ -391,7 +417,7 @@ static void the_rule_needs_three_and_more_than_fifteen_percent(void)
     }
 }
 
-static void a_pause_that_another_began_holds_while_the_others_are_late(void)
+static void a_pause_that_another_tracker_began_holds_while_more_silos_are_late(void)
 {
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     struct lapse_counts scene = {.expected = 10, .lapsed = 2, .late = 3, .paused = true};
@@ -400,21 +426,24 @@ static void a_pause_that_another_began_holds_while_the_others_are_late(void)
     EXPECT_EQUAL(expiry_delay_decide(&limits, &scene), LAPSE_RESUME);
 }
 
-SUITE_MAIN("server/replica/expiry_delay", SUITE_CASE(a_replica_that_has_just_loaded_does_not_expire_the_first_of_many),
-           SUITE_CASE(a_replica_that_has_just_loaded_sees_more_lapsed_than_one_change_takes),
+SUITE_MAIN("server/replica/expiry_delay",
+           SUITE_CASE(a_replica_that_has_just_loaded_does_not_expire_the_first_of_many_lapsed_silos),
+           SUITE_CASE(a_replica_that_has_just_loaded_counts_more_lapsed_silos_than_fit_into_one_change),
            SUITE_CASE(silos_that_came_within_the_window_are_not_expected_after_a_restart_either),
-           SUITE_CASE(a_pause_that_another_began_holds_while_the_others_are_late),
-           SUITE_CASE(three_silos_with_one_killed_it_expires), SUITE_CASE(among_slow_silos_a_dead_one_expires),
-           SUITE_CASE(ten_with_two_killed_both_expire),
+           SUITE_CASE(a_pause_that_another_tracker_began_holds_while_more_silos_are_late),
+           SUITE_CASE(one_killed_silo_of_three_expires), SUITE_CASE(among_slow_silos_a_dead_one_expires),
+           SUITE_CASE(two_killed_silos_of_ten_expire),
            SUITE_CASE(silos_that_were_judged_together_expire_in_several_changes),
-           SUITE_CASE(ten_with_five_killed_expiry_pauses_and_only_they_are_suspect),
-           SUITE_CASE(the_pause_ends_when_they_come_back),
-           SUITE_CASE(silos_that_nobody_heard_since_the_start_are_not_offered_beside_others),
+           SUITE_CASE(five_killed_silos_of_ten_pause_expiry_and_become_suspect),
+           SUITE_CASE(the_pause_ends_when_enough_silos_send_heartbeats_again),
+           SUITE_CASE(silos_without_a_heartbeat_since_the_start_are_not_offered_beside_others),
            SUITE_CASE(a_pause_that_an_operator_ends_does_not_begin_again),
-           SUITE_CASE(after_ten_minutes_the_lapsed_expire), SUITE_CASE(a_wall_clock_put_forward_does_not_end_the_pause),
-           SUITE_CASE(a_wall_clock_put_back_does_not_prolong_the_pause),
-           SUITE_CASE(a_tracker_that_starts_in_a_pause_counts_what_has_passed),
-           SUITE_CASE(a_thousand_with_two_hundred_killed_expiry_pauses_before_any_expires),
-           SUITE_CASE(a_thousand_with_a_hundred_killed_they_expire), SUITE_CASE(planned_leaves_of_all_never_pause),
+           SUITE_CASE(lapsed_silos_expire_after_a_pause_of_ten_minutes),
+           SUITE_CASE(a_wall_clock_that_steps_forward_does_not_end_the_pause),
+           SUITE_CASE(a_wall_clock_that_steps_back_does_not_prolong_the_pause),
+           SUITE_CASE(a_tracker_that_starts_in_a_pause_counts_the_elapsed_time),
+           SUITE_CASE(two_hundred_killed_silos_of_a_thousand_pause_expiry_before_any_expires),
+           SUITE_CASE(a_hundred_killed_silos_of_a_thousand_expire),
+           SUITE_CASE(planned_shutdowns_of_all_silos_never_pause_expiry),
            SUITE_CASE(silos_that_expired_count_in_their_window_until_they_register_again),
-           SUITE_CASE(the_rule_needs_three_and_more_than_fifteen_percent))
+           SUITE_CASE(a_pause_needs_three_lapsed_silos_and_more_than_fifteen_percent))

@@ -91,25 +91,23 @@ struct example {
     const char *expected;
 };
 
-static void expect_all(const struct example *examples, size_t count, bool is_known)
+static void expect_example(const struct example *example, bool is_known)
 {
-    for (size_t i = 0; i < count; i++) {
-        asking_open(&asking);
-        asking_register(&asking, examples[i].silos);
-        if (is_known) {
-            asking_wait(&asking);
-        }
-        asking_ask(&asking, examples[i].asked);
-        EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, examples[i].stops), examples[i].expected);
-        asking_close(&asking);
+    suite_label_row(example->silos);
+    asking_open(&asking);
+    asking_register(&asking, example->silos);
+    if (is_known) {
+        asking_wait(&asking);
     }
-}
+    asking_ask(&asking, example->asked);
 
-#define EXPECT_ALL(examples, is_known) expect_all((examples), sizeof(examples) / sizeof((examples)[0]), (is_known))
+    EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, example->stops), example->expected);
+    asking_close(&asking);
+}
 
 /* ---- the rules ---- */
 
-static void a_question_that_keeps_too_few_silos_is_told(void)
+static void a_question_that_keeps_too_few_silos_is_reported(void)
 {
     static const struct example EXAMPLES[] = {
         /* one silo */
@@ -139,7 +137,10 @@ static void a_question_that_keeps_too_few_silos_is_told(void)
         /* nobody could serve the question before either */
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 3.0.0", "b", "SAFE"},
     };
-    EXPECT_ALL(EXAMPLES, true);
+
+    FOR_EACH_ROW(i, EXAMPLES) {
+        expect_example(&EXAMPLES[i], true);
+    }
 }
 
 static void callers_that_stop_too_do_not_count(void)
@@ -153,7 +154,10 @@ static void callers_that_stop_too_do_not_count(void)
         {"a Order=1.0.0; b Order=1.0.0", "a Order 1.0.0; b Order 1.0.0", "a b",
          "DEGRADED: DEGRADED Order (0 of 2 silos left) assumed"},
     };
-    EXPECT_ALL(EXAMPLES, true);
+
+    FOR_EACH_ROW(i, EXAMPLES) {
+        expect_example(&EXAMPLES[i], true);
+    }
 }
 
 static void a_type_that_nobody_called_may_keep_one_silo(void)
@@ -163,7 +167,9 @@ static void a_type_that_nobody_called_may_keep_one_silo(void)
         {"a Order=1.0.0; b Order=2.0.0", "", "a b", "DEGRADED: DEGRADED Order (0 of 2 silos left) assumed"},
         {"a Order=1.0.0; b Cart=2.0.0", "", "a", "DEGRADED: DEGRADED Order (0 of 1 silos left) assumed"},
     };
-    EXPECT_ALL(EXAMPLES, true);
+    FOR_EACH_ROW(i, EXAMPLES) {
+        expect_example(&EXAMPLES[i], true);
+    }
 }
 
 static void an_unknown_demand_makes_every_version_count(void)
@@ -176,19 +182,24 @@ static void an_unknown_demand_makes_every_version_count(void)
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 1.0.0", "a",
          "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web"},
     };
-    EXPECT_ALL(EXAMPLES, false);
+
+    FOR_EACH_ROW(i, EXAMPLES) {
+        expect_example(&EXAMPLES[i], false);
+    }
 }
 
-static void silos_that_take_no_calls_do_not_count_as_left(void)
+static void silos_that_take_no_calls_do_not_count_as_remaining(void)
 {
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0; b Order=1.0.0; c Order=1.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
+
     EXPECT_EQUAL(scene_update(&asking.scene, "b", "scheduling", SCHEDULING_CORDONED), QVT_OK);
     EXPECT_EQUAL(scene_update(&asking.scene, "c", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
+
     EXPECT_EQUAL(scene_update(&asking.scene, "a", "scheduling", SCHEDULING_DRAINING), QVT_OK);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
@@ -201,6 +212,7 @@ static void callers_that_died_do_not_count(void)
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0; web Cart=1.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
+
     EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
     asking.scene.now_us = demand_now_us(&asking.demand);
     EXPECT_EQUAL(scene_unregister(&asking.scene, "web"), QVT_OK);
@@ -224,11 +236,13 @@ static void finds_that_found_no_room_keep_the_last_silo_of_each_version(void)
     asking_open(&asking);
     asking_register(&asking, "a Order=1.2.0; b Order=2.0.0; c Order=2.0.0; d Order=2.0.0; e Cart=1.0.0; f Cart=2.0.0");
     asking_wait(&asking);
+
     asking_flood(&asking, "? Order 7.0.#", 2000);
     asking_ask(&asking, "? Order 1.0.0 MINOR");
     EXPECT_TEXT(stop("a"), "BLOCKED: BLOCKED Order 1.2.0 (0 of 1 silos left) assumed rest");
     EXPECT_TEXT(stop("b"), "SAFE");
     EXPECT_TEXT(stop("e"), "SAFE");
+
     asking_wait(&asking);
     EXPECT_TEXT(stop("a"), "SAFE");
     asking_close(&asking);
@@ -242,6 +256,7 @@ static void questions_of_more_than_10_minutes_ago_do_not_count(void)
     virtual_clock_advance_ms(&asking.clock, DEMAND_TIME_US / 1000 - 10000);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
+
     virtual_clock_advance_ms(&asking.clock, 10000);
     EXPECT_TEXT(judge((struct stop_plan){.silo_count = 0}, "a"), "SAFE");
     asking_close(&asking);
@@ -262,10 +277,12 @@ static void other_policies_and_more_silos_are_taken_into_account(void)
         {qvt_slice_text("Order"), {.version = &version, .status = SILO_STATUS_ACTIVE}},
         {qvt_slice_text("Order"), {.version = &version, .status = SILO_STATUS_ACTIVE}},
     };
+
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0");
+
     EXPECT_TEXT(judge((struct stop_plan){.policies = &lax, .policy_count = 1}, "a"), "SAFE");
     EXPECT_TEXT(judge((struct stop_plan){.policies = both, .policy_count = 2}, "a"),
                 "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web");
@@ -308,7 +325,7 @@ static void a_canary_does_not_get_the_actors_of_the_current_version(void)
     asking_close(&asking);
 }
 
-static void a_third_version_does_not_get_them_either(void)
+static void a_third_version_does_not_get_the_actors_of_the_current_version(void)
 {
     begin_rollout(100, 0);
     asking_register(&asking, "third Order=3.0.0");
@@ -331,9 +348,11 @@ static void what_if_questions_follow_the_shares(void)
     const struct stop_plan with_share = {.shares = &share, .share_count = 1};
     begin_rollout(100, 2);
     EXPECT_TEXT(judge(with_share, ALL_OLD), "DEGRADED: DEGRADED Order 2.0.0 (2 of 2 silos left) half");
+
     share.basis_points = 5000;
     EXPECT_TEXT(judge(with_share, ""), "SAFE");
     EXPECT_TEXT(judge(with_share, ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-target");
+
     const struct semver *current = mirror_type_state(asking.scene.mirror, share.actor_type)->placement.current;
     const struct stop_added added = {share.actor_type, {.version = current, .status = SILO_STATUS_ACTIVE}};
     EXPECT_TEXT(judge((struct stop_plan){.added = &added, .added_count = 1}, ALL_OLD),
@@ -372,12 +391,15 @@ static void the_last_old_silo_may_make_room_for_the_last_step(void)
     for (size_t i = 0; i < sizeof REPLACED / sizeof REPLACED[0]; i++) {
         EXPECT_EQUAL(scene_unregister(&asking.scene, REPLACED[i]), QVT_OK);
     }
+
     EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) to-target");
     pass_step();
     EXPECT_TEXT(stop("old6"), "DEGRADED: DEGRADED Order 1.0.0 (0 of 1 silos left) half");
+
     EXPECT_EQUAL(scene_control(&asking.scene, "Order", ACTION(PAUSE)), QVT_OK);
     EXPECT_TEXT(stop("old6"), "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) to-target");
     asking_close(&asking);
+
     begin_rollout(100, 5);
     pass_step();
     EXPECT_TEXT(stop(ALL_OLD), "BLOCKED: BLOCKED Order 1.0.0 (0 of 6 silos left) to-target");
@@ -416,22 +438,23 @@ static void a_silo_is_needed_if_no_other_version_serves_a_caller(void)
     asking_register(&asking, "a Order=1.0.0; b Order=1.0.0; c Order=1.0.0; d Order=1.1.0");
     asking_wait(&asking);
     asking_ask(&asking, "web Order 1.0.0 MINOR; a Order 1.0.0");
+
     EXPECT_TEXT(judge(plan, "a"), "SAFE");
     EXPECT_TEXT(judge(plan, "b"), "SAFE, needed");
     EXPECT_TEXT(judge(plan, "d"), "SAFE, last of version");
     asking_close(&asking);
 }
 
-SUITE_MAIN("server/control/stop_check", SUITE_CASE(a_question_that_keeps_too_few_silos_is_told),
+SUITE_MAIN("server/control/stop_check", SUITE_CASE(a_question_that_keeps_too_few_silos_is_reported),
            SUITE_CASE(callers_that_stop_too_do_not_count), SUITE_CASE(a_type_that_nobody_called_may_keep_one_silo),
            SUITE_CASE(an_unknown_demand_makes_every_version_count),
-           SUITE_CASE(silos_that_take_no_calls_do_not_count_as_left), SUITE_CASE(callers_that_died_do_not_count),
+           SUITE_CASE(silos_that_take_no_calls_do_not_count_as_remaining), SUITE_CASE(callers_that_died_do_not_count),
            SUITE_CASE(finds_that_found_no_room_keep_the_last_silo_of_each_version),
            SUITE_CASE(questions_of_more_than_10_minutes_ago_do_not_count),
            SUITE_CASE(other_policies_and_more_silos_are_taken_into_account),
            SUITE_CASE(a_canary_does_not_get_the_actors_of_the_current_version),
-           SUITE_CASE(a_third_version_does_not_get_them_either), SUITE_CASE(at_the_full_share_the_old_silos_may_stop),
-           SUITE_CASE(what_if_questions_follow_the_shares),
+           SUITE_CASE(a_third_version_does_not_get_the_actors_of_the_current_version),
+           SUITE_CASE(at_the_full_share_the_old_silos_may_stop), SUITE_CASE(what_if_questions_follow_the_shares),
            SUITE_CASE(after_a_rollback_only_good_versions_replace_the_current_one),
            SUITE_CASE(the_last_old_silo_may_make_room_for_the_last_step), SUITE_CASE(an_overflow_is_no_rollout),
            SUITE_CASE(a_type_retires_only_if_it_is_known_that_nobody_calls_it),
