@@ -1,5 +1,5 @@
-/* The agent's loop. feed.c reads from Docker, containers.c decides what has happened, container_silo.c tells the tracker,
- * and sweep.c removes what an earlier agent has left.
+/* The agent's loop. feed.c reads from Docker, containers.c decides what has happened, container_silo.c tells the
+ * tracker, and sweep.c removes what an earlier agent has left.
  *
  * The containers go on serving when the agent ends. So it unregisters nothing then. */
 #include "client/qvtctl/agent/agent.h"
@@ -103,7 +103,7 @@ static void advance_silos(struct agent *agent)
 {
     /* Only the tracker knows whether a script in a container has started the wrapper. */
     sweep_advance(&agent->sweep, session_now_ms());
-    if (!agent->sweep.has_looked) {
+    if (!agent->sweep.has_finished_round) {
         return;
     }
 

@@ -2,7 +2,7 @@
 #ifndef QVT_CLIENT_QVTCTL_AGENT_AGENT_H
 #define QVT_CLIENT_QVTCTL_AGENT_AGENT_H
 
-#include "client/qvtctl/wrapper/draining.h"
+#include "client/qvtctl/wrapper/silo_drain.h"
 
 /* What Compose allows in the names of projects and services. */
 #define COMPOSE_NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -21,8 +21,8 @@ struct agent_options {
     struct agent_service *services;
     size_t service_count;
     qvt_client_options client;
-    qvt_silo_options silo;         /* what all silos have in common */
-    struct draining_options drain; /* only the times are set */
+    qvt_silo_options silo;           /* what all silos have in common */
+    struct silo_drain_options drain; /* only the times are set */
     char *name; /* the value of AGENT_LABEL in `silo`: an empty text of AGENT_NAME_MAX that the agent fills */
 };
 

@@ -16,11 +16,11 @@
 
 enum {
     CHECK_EVERY_MS = 1000,
-    HURRIED_CHECK_MS = 100,   /* while a container starts or stops, each pause adds to the downtime */
-    HURRIED_FOR_MS = 30000,   /* a container that never listens must not keep the agent busy */
-    START_PATIENCE_MS = 3000, /* for so long, the log does not mention that a new container is not ready */
-    FIRST_HEALTH_MS = 15000,  /* a health check that never passes must not keep a site down when it gets qvt */
-    REFUSED_PAUSE_MS = 10000  /* a silo that the tracker refuses must not flood the log */
+    FAST_CHECK_EVERY_MS = 100,  /* while a container starts or stops, each pause adds to the downtime */
+    FAST_CHECKS_FOR_MS = 30000, /* a container that never listens must not keep the agent busy */
+    START_PATIENCE_MS = 3000,   /* for so long, the log does not mention that a new container is not ready */
+    FIRST_HEALTH_MS = 15000,    /* a health check that never passes must not keep a site down when it gets qvt */
+    REFUSED_PAUSE_MS = 10000    /* a silo that the tracker refuses must not flood the log */
 };
 
 struct container_silo {
@@ -32,13 +32,13 @@ struct container_silo {
     struct arena memory;
     qvt_actor_version type;
     struct detached_program program;
-    struct member_options member_options;
-    struct member member;
-    struct lookout lookout;
+    struct membership_options membership_options;
+    struct membership membership;
+    struct tracker_poller poller;
     struct readiness readiness;
     struct periodic_command no_save;
-    struct draining_options drain_options;
-    struct draining drain;
+    struct silo_drain_options drain_options;
+    struct silo_drain drain;
     enum port_state port;      /* the last clear answer of the port */
     enum check_result verdict; /* what Docker said at the last check */
     int64_t began_ms, check_due_ms, due_ms;
@@ -60,7 +60,7 @@ static void run_container_check(struct container_silo *silo, int64_t now_ms)
 {
     const struct container_listing *listing = &silo->container->listing;
     enum port_state port = PORT_UNKNOWN;
-    if (!listing->is_apart && !listing->is_paused) {
+    if (!listing->lacks_shared_network && !listing->is_paused) {
         port = port_probe(silo->registered.address, silo->service->port);
     }
     if (port != PORT_UNKNOWN) {
@@ -74,13 +74,13 @@ static void run_container_check(struct container_silo *silo, int64_t now_ms)
         readiness_record(&silo->readiness, silo->verdict);
     }
 
-    const bool is_starting = !silo->member.state.is_offered && now_ms - silo->began_ms < HURRIED_FOR_MS;
-    silo->check_due_ms = now_ms + (is_starting && silo->port != PORT_OPEN ? HURRIED_CHECK_MS : CHECK_EVERY_MS);
+    const bool is_starting = !silo->membership.state.is_offered && now_ms - silo->began_ms < FAST_CHECKS_FOR_MS;
+    silo->check_due_ms = now_ms + (is_starting && silo->port != PORT_OPEN ? FAST_CHECK_EVERY_MS : CHECK_EVERY_MS);
 }
 
 static void log_wait(const struct container_silo *silo)
 {
-    if (silo->container->listing.is_apart) {
+    if (silo->container->listing.lacks_shared_network) {
         report_notice("warning: %sthe silo stays JOINING, because the container shares no network with the agent; "
                       "add a network of the service %s to the agent and the proxy",
                       silo->log_prefix, silo->service->name);
@@ -102,12 +102,12 @@ static bool is_needed_now(struct container_silo *silo, int64_t now_ms)
 }
 
 /* A silo that is ACTIVE at the tracker counts as offered, whatever its check says. Only then can it withdraw. */
-static void advance_joining(struct container_silo *silo, int64_t now_ms)
+static void advance_joining_silo(struct container_silo *silo, int64_t now_ms)
 {
     const bool is_active =
-        silo->program.is_serving || silo->container->active_incarnation == member_incarnation(&silo->member);
+        silo->program.is_serving || silo->container->active_incarnation == membership_incarnation(&silo->membership);
     if (is_active || is_needed_now(silo, now_ms)) {
-        member_let_pass(&silo->member);
+        membership_open_gate(&silo->membership);
     } else if (!silo->has_logged_wait && silo->verdict != CHECK_UNFIT && now_ms - silo->began_ms >= START_PATIENCE_MS) {
         silo->has_logged_wait = true;
         log_wait(silo);
@@ -132,8 +132,8 @@ static void describe_container(struct container_silo *silo, const struct agent_o
     described.build_id = silo->registered.build;
     described.versions = &silo->type;
     described.version_count = 1;
-    silo->member_options =
-        (struct member_options){.client = options->client, .silo = described, .detached = &silo->program};
+    silo->membership_options =
+        (struct membership_options){.client = options->client, .silo = described, .detached = &silo->program};
 }
 
 static void init_modules(struct container_silo *silo, const struct agent_options *options)
@@ -142,23 +142,24 @@ static void init_modules(struct container_silo *silo, const struct agent_options
     struct invocation invocation = *options->invocation;
     invocation.memory = &silo->memory;
     arena_init(&silo->memory, SIZE_MAX);
-    lookout_init(&silo->lookout, &invocation, &silo->member_options.silo);
+    tracker_poller_init(&silo->poller, &invocation, &silo->membership_options.silo);
 
-    silo->readiness = (struct readiness){.member = &silo->member,
-                                         .lookout = &silo->lookout,
+    silo->readiness = (struct readiness){.membership = &silo->membership,
+                                         .poller = &silo->poller,
                                          .log_prefix = silo->log_prefix,
                                          .condition = "the container is healthy, and is neither paused nor stopping"};
 
     silo->drain_options = options->drain;
-    silo->drain_options.lookout = &silo->lookout;
+    silo->drain_options.poller = &silo->poller;
     silo->drain_options.log_prefix = silo->log_prefix;
-    silo->drain = (struct draining){.options = &silo->drain_options, .member = &silo->member, .save = &silo->no_save};
+    silo->drain =
+        (struct silo_drain){.options = &silo->drain_options, .membership = &silo->membership, .save = &silo->no_save};
 }
 
 static void report_crash(struct container_silo *silo)
 {
     report_notice("%sthe container has crashed with exit code %d", silo->log_prefix, silo->container->exit_code);
-    member_leave(&silo->member, true);
+    membership_leave(&silo->membership, true);
 }
 
 struct container_silo *container_silo_new(const struct agent_options *options, struct container *container,
@@ -175,36 +176,36 @@ struct container_silo *container_silo_new(const struct agent_options *options, s
     silo->port = PORT_UNKNOWN;
     silo->began_ms = session_now_ms();
     describe_container(silo, options);
-    if (!member_init(&silo->member, &silo->member_options)) {
+    if (!membership_init(&silo->membership, &silo->membership_options)) {
         free(silo);
         return NULL;
     }
 
     init_modules(silo, options);
-    silo->lookout.call.on_done = wake;
-    silo->lookout.call.data = data;
+    silo->poller.call.on_done = wake;
+    silo->poller.call.data = data;
 
     if (has_crashed) {
-        member_join(&silo->member);
+        membership_join(&silo->membership);
         report_crash(silo);
     } else {
         run_container_check(silo, silo->began_ms);
         silo->program.is_serving = silo->readiness.last == CHECK_PASSED;
-        member_join(&silo->member);
+        membership_join(&silo->membership);
     }
     return silo;
 }
 
 void container_silo_free(struct container_silo *silo)
 {
-    draining_deinit(&silo->drain);
-    member_deinit(&silo->member);
-    async_call_deinit(&silo->lookout.call);
+    silo_drain_deinit(&silo->drain);
+    membership_deinit(&silo->membership);
+    async_call_deinit(&silo->poller.call);
     arena_deinit(&silo->memory);
     free(silo);
 }
 
-static void leave_if_over(struct container_silo *silo)
+static void leave_if_container_is_gone(struct container_silo *silo)
 {
     struct container *container = silo->container;
     const enum container_end end = container_take_end(container);
@@ -212,60 +213,60 @@ static void leave_if_over(struct container_silo *silo)
         report_crash(silo);
     } else if (end == END_STOP) {
         report_notice("%sthe container has stopped", silo->log_prefix);
-        member_leave(&silo->member, false);
+        membership_leave(&silo->membership, false);
     } else if (container_runs_wrapper(container) || strcmp(container->listing.address, silo->registered.address) != 0) {
-        member_leave(&silo->member, false);
+        membership_leave(&silo->membership, false);
     }
 }
 
-static void advance_living(struct container_silo *silo, int64_t now_ms)
+static void advance_registered_silo(struct container_silo *silo, int64_t now_ms)
 {
     if (now_ms >= silo->check_due_ms || docker_verdict(silo->container, now_ms) != silo->verdict) {
         run_container_check(silo, now_ms);
     }
     readiness_advance(&silo->readiness, now_ms);
-    if (silo->member.state.gate == GATE_OFFER) {
-        advance_joining(silo, now_ms);
+    if (silo->membership.state.gate == GATE_OFFER) {
+        advance_joining_silo(silo, now_ms);
     }
 
     silo->due_ms = silo->check_due_ms;
-    if (!silo->member.state.is_offered) {
+    if (!silo->membership.state.is_offered) {
         return;
     }
 
     silo->service->has_served = true;
-    draining_advance(&silo->drain, (struct program_facts){.was_ready = true}, now_ms);
-    silo->due_ms = earlier_of(silo->due_ms, draining_due_ms(&silo->drain));
+    silo_drain_advance(&silo->drain, (struct program_facts){.was_ready = true}, now_ms);
+    silo->due_ms = earlier_of(silo->due_ms, silo_drain_due_ms(&silo->drain));
     if (silo->verdict == CHECK_UNFIT) {
         /* The silo withdraws after the answer to a heartbeat, which does not wake the agent. */
-        silo->due_ms = earlier_of(silo->due_ms, now_ms + HURRIED_CHECK_MS);
+        silo->due_ms = earlier_of(silo->due_ms, now_ms + FAST_CHECK_EVERY_MS);
     }
 }
 
 bool container_silo_advance(struct container_silo *silo, int64_t now_ms)
 {
-    const struct member_state *state = &silo->member.state;
-    member_read_events(&silo->member);
-    lookout_apply_answer(&silo->lookout);
+    const struct membership_state *state = &silo->membership.state;
+    membership_read_events(&silo->membership);
+    tracker_poller_apply_answer(&silo->poller);
     silo->due_ms = INT64_MAX;
 
     if (state->has_left) {
         const bool was_refused = !state->is_leaving && !state->is_superseded;
-        return silo->lookout.call.is_running || (was_refused && now_ms - silo->began_ms < REFUSED_PAUSE_MS);
+        return silo->poller.call.is_running || (was_refused && now_ms - silo->began_ms < REFUSED_PAUSE_MS);
     }
 
     if (!state->is_leaving) {
-        leave_if_over(silo);
+        leave_if_container_is_gone(silo);
     }
     if (!state->is_leaving) {
-        advance_living(silo, now_ms);
+        advance_registered_silo(silo, now_ms);
     }
     return true;
 }
 
 int container_silo_descriptor(const struct container_silo *silo)
 {
-    return silo->member.events[0];
+    return silo->membership.events[0];
 }
 
 int64_t container_silo_due_ms(const struct container_silo *silo)
@@ -275,7 +276,7 @@ int64_t container_silo_due_ms(const struct container_silo *silo)
 
 void container_silo_heartbeat(struct container_silo *silo)
 {
-    if (silo->member.silo != NULL) {
-        qvt_client_heartbeat(qvt_silo_client(silo->member.silo));
+    if (silo->membership.silo != NULL) {
+        qvt_client_heartbeat(qvt_silo_client(silo->membership.silo));
     }
 }

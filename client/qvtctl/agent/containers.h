@@ -1,7 +1,9 @@
 /* What the agent knows of its containers, from Docker's lists and events. Pure. Times are those of session_now_ms.
  *
  * Only a list describes a container. But a list lags behind the events, misses short lives, and cannot tell a stop from
- * a crash. So events decide whether a container runs. Lists overrule them only if they disagree for some seconds. */
+ * a crash. So events decide whether a container runs. Lists overrule them only if they disagree for some seconds.
+ *
+ * A "life" of a container lasts from one of its starts to its next end. */
 #ifndef QVT_CLIENT_QVTCTL_AGENT_CONTAINERS_H
 #define QVT_CLIENT_QVTCTL_AGENT_CONTAINERS_H
 
@@ -28,7 +30,7 @@ struct container_listing {
     bool is_paused;
     bool lacks_health; /* Docker's health check is starting, or fails */
     bool runs_wrapper;
-    bool is_apart; /* the container shares no network with the agent */
+    bool lacks_shared_network; /* the container shares no network with the agent */
 };
 
 enum container_action { CONTAINER_START, CONTAINER_KILL, CONTAINER_DIE };
@@ -49,7 +51,7 @@ struct container {
     int64_t disputed_ms;              /* since when the lists disagree with is_running; 0: they agree */
     int64_t stopped_ms;               /* when this life got a stop signal; 0: it got none */
     int signal;                       /* the last signal that this life got; 0: none */
-    int exit_code;                    /* of the last crash */
+    int exit_code;                    /* the exit code of the last crash */
     unsigned crashes;                 /* the crashes that container_take_end has not returned yet */
     bool has_ended;                   /* a life has ended since the last container_take_end */
     bool is_running;
@@ -61,18 +63,19 @@ struct container {
 struct containers {
     struct container items[CONTAINERS_MAX];
     int64_t listed_ms; /* when the agent asked for the last list; 0: none has come */
-    bool was_full;     /* a container found no room */
+    bool was_full;     /* `items` had no free entry for some container */
 };
 
 void containers_apply_event(struct containers *containers, const char *id, struct container_event event,
                             int64_t now_ms);
 
-/* Call the first for each entry of a list, and then the second. asked_ms is when the agent asked for the list. */
+/* Call containers_apply_listing for each entry of a list, and then containers_end_list. asked_ms is when the agent
+ * asked for the list. */
 void containers_apply_listing(struct containers *containers, const char *id, const struct container_listing *listing,
                               int64_t asked_ms);
 void containers_end_list(struct containers *containers, int64_t asked_ms);
 
-/* Returns each end once. Several stops in a row are one. */
+/* Says how the container has ended, and returns each end only once. Several stops in a row count as one stop. */
 enum container_end container_take_end(struct container *container);
 
 bool container_runs_wrapper(const struct container *container);

@@ -26,7 +26,8 @@ bool docker_is_socket_stale(const char *path);
  * it is not running afterwards, and http.fault says why. */
 void docker_get(struct docker_call *call, const char *socket_path, const char *target, const char *filters);
 
-/* Adds to the body what has come. If the call no longer runs afterwards, http.fault is empty or says what went wrong. */
+/* Adds to the body what has come. If the call no longer runs afterwards, http.fault is empty or says what went
+ * wrong. */
 void docker_read(struct docker_call *call);
 
 /* Ends a running call with this fault. */
@@ -44,7 +45,7 @@ struct docker_json {
 const struct json_value *docker_json_parse(struct docker_json *json, qvt_slice text);
 void docker_json_deinit(struct docker_json *json);
 
-/* These take NULL and values of any kind. They return NULL or "" for what is missing. */
+/* These functions take NULL and values of any kind. They return NULL or "" for a missing value. */
 const struct json_value *docker_member(const struct json_value *object, const char *name);
 const struct json_value *docker_first(const struct json_value *array_or_object);
 const char *docker_text(const struct json_value *object, const char *name);

@@ -1,6 +1,6 @@
 /* The first list has the agent's own container, whose label names the project. The second one tells Docker's host from
- * others. From then on, the agent follows the project's events. It lists the containers after each event, and also every
- * few seconds. It never inspects a container, so it sees no environment.
+ * others. From then on, the agent follows the project's events. It lists the containers after each event, and also
+ * every few seconds. It never inspects a container, so it sees no environment.
  *
  * If Docker fails or hangs, the containers stay as they are, and the agent asks again. */
 #include "client/qvtctl/agent/feed.h"
@@ -19,7 +19,7 @@
 
 enum {
     LIST_EVERY_MS = 5000,   /* these lists make up for lost events */
-    HURRIED_PAUSE_MS = 200, /* a list may lag behind an event, so several follow it */
+    REFRESH_PAUSE_MS = 200, /* a list may lag behind an event, so several follow it */
     RETRY_MS = 1000,
     LIST_TIMEOUT_MS = 10000,
     FILTERS_SIZE = 512
@@ -122,7 +122,7 @@ static const struct json_value *networks_of(const struct json_value *entry)
     return docker_member(docker_member(entry, "NetworkSettings"), "Networks");
 }
 
-static bool is_apart(const struct json_value *entry, const struct json_value *own)
+static bool lacks_shared_network(const struct json_value *entry, const struct json_value *own)
 {
     const struct json_value *first = docker_first(networks_of(own));
     for (const struct json_value *network = first; network != NULL; network = network->next) {
@@ -154,7 +154,7 @@ static void read_entry(struct feed *feed, const struct json_value *entry, const 
         .is_paused = strcmp(state, "paused") == 0,
         .lacks_health = strstr(status, "(health: starting)") != NULL || strstr(status, "(unhealthy)") != NULL,
         .runs_wrapper = strstr(docker_text(entry, "Command"), "qvtctl silo run") != NULL,
-        .is_apart = is_apart(entry, own),
+        .lacks_shared_network = lacks_shared_network(entry, own),
     };
     if (!is_id(id, CONTAINER_ID_SIZE) || !find_service(feed, labels, &listing.service)) {
         return;
@@ -206,10 +206,10 @@ static enum exit_code handle_failed_list(struct feed *feed, const char *fault)
                       "Docker has removed its socket, so the agent ends; its next start mounts the new one");
     }
 
-    if (!feed->is_away) {
+    if (!feed->is_docker_unreachable) {
         report_notice("warning: Docker sends no list, so the silos stay as they are: %s", fault);
     }
-    feed->is_away = true;
+    feed->is_docker_unreachable = true;
     return EXIT_DONE;
 }
 
@@ -228,10 +228,10 @@ static enum exit_code apply_list(struct feed *feed, const struct json_value *lis
         return handle_failed_list(feed, "got an answer that is no JSON array");
     }
 
-    if (feed->is_away) {
+    if (feed->is_docker_unreachable) {
         report_notice("Docker answers again");
     }
-    feed->is_away = false;
+    feed->is_docker_unreachable = false;
 
     switch (feed->stage) {
     case FEED_SELF: return read_project(feed, list);
@@ -260,20 +260,20 @@ int64_t feed_due_ms(const struct feed *feed)
     if (feed->list.is_running) {
         return feed->asked_ms + LIST_TIMEOUT_MS;
     }
-    if (feed->is_away) {
+    if (feed->is_docker_unreachable) {
         return feed->asked_ms + RETRY_MS;
     }
     if (feed->containers->listed_ms == 0) {
         return 0;
     }
 
-    const bool is_hurried = feed->asked_ms - feed->hurried_ms <= CONTAINER_LAG_MS + RETRY_MS;
-    return feed->asked_ms + (is_hurried ? HURRIED_PAUSE_MS : LIST_EVERY_MS);
+    const bool is_refreshing = feed->asked_ms - feed->refresh_wanted_ms <= CONTAINER_LAG_MS + RETRY_MS;
+    return feed->asked_ms + (is_refreshing ? REFRESH_PAUSE_MS : LIST_EVERY_MS);
 }
 
-void feed_hurry(struct feed *feed, int64_t now_ms)
+void feed_refresh_soon(struct feed *feed, int64_t now_ms)
 {
-    feed->hurried_ms = now_ms;
+    feed->refresh_wanted_ms = now_ms;
 }
 
 static enum exit_code advance_list(struct feed *feed, int64_t now_ms)
@@ -309,7 +309,7 @@ static void read_event(struct feed *feed, const struct json_value *message, int6
     if (!is_id(id, CONTAINER_ID_SIZE) || !find_service(feed, facts, &service)) {
         return;
     }
-    feed_hurry(feed, now_ms);
+    feed_refresh_soon(feed, now_ms);
 
     const int64_t happened_us = strtoll(docker_text(message, "timeNano"), NULL, 10) / 1000;
     struct container_event event = {.is_replayed = happened_us < feed->listened_us};
@@ -356,14 +356,14 @@ static void ask_for_events(struct feed *feed, int64_t now_ms)
 
     docker_get(&feed->events, feed->socket_path, target, filters);
     feed->events_due_ms = now_ms + RETRY_MS;
-    feed_hurry(feed, now_ms);
+    feed_refresh_soon(feed, now_ms);
 }
 
 static void advance_events(struct feed *feed, int64_t now_ms)
 {
     docker_read(&feed->events);
     read_events(feed, now_ms);
-    if (feed->events.is_running || feed->is_away || now_ms < feed->events_due_ms) {
+    if (feed->events.is_running || feed->is_docker_unreachable || now_ms < feed->events_due_ms) {
         return;
     }
 

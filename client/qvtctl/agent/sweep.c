@@ -76,7 +76,7 @@ static void add_orphan(struct sweep *sweep, const silo_message *silo, int64_t no
     snprintf(orphan->id, sizeof orphan->id, "%s", silo->silo_id);
     orphan->incarnation = silo->incarnation;
     sweep->found_ms = now_ms;
-    feed_hurry(sweep->feed, now_ms);
+    feed_refresh_soon(sweep->feed, now_ms);
 }
 
 /* A DEAD silo is suspect if it has expired, and proxies still try it then. */
@@ -112,7 +112,7 @@ static void compare_page(struct sweep *sweep, const Quark__Version__V1__ListSilo
     if (sweep->service < sweep->feed->options->service_count) {
         ask_for_silos(sweep, page->next_page_token);
     } else {
-        sweep->has_looked = true;
+        sweep->has_finished_round = true;
     }
 }
 
@@ -120,7 +120,7 @@ static void compare_page(struct sweep *sweep, const Quark__Version__V1__ListSilo
 static void handle_failed_call(struct sweep *sweep, int64_t now_ms)
 {
     const qvt_error *error = &sweep->call.error;
-    sweep->has_looked = true;
+    sweep->has_finished_round = true;
     if (session_is_unreachable(error->status)) {
         sweep->orphan_count = 0;
         sweep->due_ms = now_ms + RETRY_MS;

@@ -19,9 +19,9 @@ struct sweep {
     size_t service; /* the service whose silos are being listed */
     struct orphan orphans[CONTAINERS_MAX];
     size_t orphan_count;
-    int64_t found_ms; /* when the last orphan was found */
-    int64_t due_ms;   /* when the next round begins */
-    bool has_looked;  /* a round has listed all services, or has failed */
+    int64_t found_ms;        /* when the last orphan was found */
+    int64_t due_ms;          /* when the next round begins */
+    bool has_finished_round; /* a round has listed all services, or has failed */
     bool has_logged_failure;
 };
 

@@ -67,8 +67,9 @@ static enum exit_code describe_silos(struct agent_options *options)
         info = (const void *)request_new_message(invocation->memory, &quark__version__v1__silo_info__descriptor);
     }
 
-    qvt_label *labels = command_alloc(invocation->memory, (DRAINING_LABELS_MAX + 1 + info->n_labels) * sizeof *labels);
-    size_t count = draining_make_labels(labels, invocation->memory, given->drain_timeout, given->pin_idle);
+    qvt_label *labels =
+        command_alloc(invocation->memory, (SILO_DRAIN_LABELS_MAX + 1 + info->n_labels) * sizeof *labels);
+    size_t count = silo_drain_make_labels(labels, invocation->memory, given->drain_timeout, given->pin_idle);
     labels[count++] = (qvt_label){AGENT_LABEL, options->name};
     for (size_t i = 0; i < info->n_labels; i++) {
         if (strcmp(info->labels[i]->key, AGENT_LABEL) == 0) {

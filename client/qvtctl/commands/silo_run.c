@@ -10,10 +10,10 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/silo.h"
-#include "client/qvtctl/wrapper/draining.h"
-#include "client/qvtctl/wrapper/homed.h"
+#include "client/qvtctl/wrapper/home_hooks.h"
 #include "client/qvtctl/wrapper/identity.h"
 #include "client/qvtctl/wrapper/signals.h"
+#include "client/qvtctl/wrapper/silo_drain.h"
 #include "client/qvtctl/wrapper/wrapper.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/rollouts/build_key.h"
@@ -138,7 +138,7 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
 
     if (!given->homed) {
         silo.label_count +=
-            draining_make_labels(labels + silo.label_count, memory, given->drain_timeout, given->pin_idle);
+            silo_drain_make_labels(labels + silo.label_count, memory, given->drain_timeout, given->pin_idle);
     }
     if (given->give != NULL) {
         labels[silo.label_count++] = (qvt_label){HOME_LABEL_HOLD_MOVES, "true"};
@@ -156,7 +156,7 @@ static qvt_silo_options describe_silo(struct arena *memory, const silo_info *inf
 }
 
 /* Finds what every tracker would refuse, and the endpoints and files that libqvt cannot use. */
-static qvt_status check_options(const struct member_options *options, qvt_error *error)
+static qvt_status check_options(const struct membership_options *options, qvt_error *error)
 {
     const qvt_silo_options *silo = &options->silo;
     const qvt_slice cluster = qvt_slice_text(options->client.cluster);
@@ -229,26 +229,26 @@ static bool can_run(const char *flag, const char *text, const char *slot)
 }
 
 /* False: the failure was reported. */
-static bool read_member(struct member_options *member, const struct invocation *invocation)
+static bool read_membership(struct membership_options *membership, const struct invocation *invocation)
 {
     silo_info *silo = ((const Quark__Version__V1__RegisterSiloRequest *)invocation->request)->silo;
     qvt_error error;
     if (silo_split_address(invocation, silo) != EXIT_DONE || silo_complete_types(invocation, silo) != EXIT_DONE ||
-        library_options(&member->client, invocation) != EXIT_DONE) {
+        library_options(&membership->client, invocation) != EXIT_DONE) {
         return false;
     }
 
     if (invocation->argument == NULL) {
         silo->silo_id = identity_find_id(invocation->memory, silo->port);
     }
-    member->silo = describe_silo(invocation->memory, silo, invocation->options);
+    membership->silo = describe_silo(invocation->memory, silo, invocation->options);
 
     const char *fault = find_fault(silo, invocation->options);
     if (fault != NULL) {
         (void)report(EXIT_USAGE, "%s", fault);
         return false;
     }
-    if (check_options(member, &error) != QVT_OK) {
+    if (check_options(membership, &error) != QVT_OK) {
         (void)report_error(&error);
         return false;
     }
@@ -271,11 +271,11 @@ static enum exit_code run(const struct invocation *invocation)
     const struct run_options *given = invocation->options;
     struct slots_file slots_file;
     struct handover handover;
-    struct lookout lookout;
+    struct tracker_poller poller;
     struct wrapper_options options = {
         .program = invocation->program,
-        .member.slots_file = given->slots_file != NULL ? &slots_file : NULL,
-        .lookout = &lookout,
+        .membership.slots_file = given->slots_file != NULL ? &slots_file : NULL,
+        .poller = &poller,
         .handover = given->homed && (given->give != NULL || given->on_drain != NULL) ? &handover : NULL,
         .stop_signal = given->stop_signal != NULL ? signals_find(given->stop_signal) : 0,
         .check = given->check,
@@ -287,38 +287,38 @@ static enum exit_code run(const struct invocation *invocation)
         .pinned_timeout_ms = command_milliseconds(given->drain_timeout, DRAIN_PINNED_TIMEOUT_MS),
         .pin_idle_ms = command_milliseconds(given->pin_idle, DRAIN_PIN_IDLE_MS),
     };
-    struct member_options *member = &options.member;
+    struct membership_options *membership = &options.membership;
 
-    if (!read_member(member, invocation) || !can_run("--check", given->check, NULL) ||
+    if (!read_membership(membership, invocation) || !can_run("--check", given->check, NULL) ||
         !can_run("--calls", given->calls, NULL) || !can_run("--on-drain", given->on_drain, NULL) ||
         !can_run("--give", given->give, "0") || !can_run("--take", given->take, "0")) {
         return EXIT_USAGE;
     }
     if (given->slots_file != NULL &&
-        !slots_file_init(&slots_file, invocation->memory, given->slots_file, &member->silo)) {
+        !slots_file_init(&slots_file, invocation->memory, given->slots_file, &membership->silo)) {
         return EXIT_USAGE;
     }
 
-    if (member->silo.address[0] == '\0') {
-        member->silo.address = options.found_address = command_alloc(invocation->memory, NET_ADDRESS_TEXT_MAX);
+    if (membership->silo.address[0] == '\0') {
+        membership->silo.address = options.found_address = command_alloc(invocation->memory, NET_ADDRESS_TEXT_MAX);
     }
-    warn_without_build(invocation->memory, &member->silo);
+    warn_without_build(invocation->memory, &membership->silo);
 
-    lookout_init(&lookout, invocation, &member->silo);
-    handover_init(&handover, invocation->memory, &member->silo, given->give, given->take, options.check_timeout_ms);
-    struct homed homed = {member->slots_file, options.handover};
-    qvt_homes_options homes = homed_options(invocation->memory, &member->silo, &homed);
+    tracker_poller_init(&poller, invocation, &membership->silo);
+    handover_init(&handover, invocation->memory, &membership->silo, given->give, given->take, options.check_timeout_ms);
+    struct home_hooks hooks = {membership->slots_file, options.handover};
+    qvt_homes_options homes = home_hooks_make_options(invocation->memory, &membership->silo, &hooks);
     if (given->peer_listen != NULL) {
         homes.peer_listen = given->peer_listen;
     }
     homes.lock_file = given->lock_file;
-    member->homes = given->homed ? &homes : NULL;
+    membership->homes = given->homed ? &homes : NULL;
 
     hide_credentials();
     const int exit_code = wrapper_run(&options);
 
     handover_deinit(&handover);
-    async_call_deinit(&lookout.call);
+    async_call_deinit(&poller.call);
     return (enum exit_code)exit_code;
 }
 

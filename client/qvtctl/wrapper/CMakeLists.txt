@@ -1,12 +1,10 @@
 # The daemon behind `qvtctl silo run`.
 target_sources(qvtctl_parts PRIVATE
-    draining.c
     handover.c
-    homed.c
+    home_hooks.c
     http_call.c
     identity.c
-    lookout.c
-    member.c
+    membership.c
     periodic_command.c
     pin_wait.c
     port.c
@@ -15,7 +13,9 @@ target_sources(qvtctl_parts PRIVATE
     process.c
     readiness.c
     signals.c
+    silo_drain.c
     slots_file.c
     totals.c
+    tracker_poller.c
     url.c
     wrapper.c)

@@ -195,22 +195,23 @@ bool handover_keep_slots(struct handover *handover, const char *actor_type, cons
 
 /* --- on the wrapper's thread --- */
 
-/* False: it is too soon after the last complaint. */
-static bool may_complain(struct handover *handover, int64_t now_ms)
+/* False: it is too soon after the last logged fault. */
+static bool may_log_fault(struct handover *handover, int64_t now_ms)
 {
-    if (handover->complained_ms != 0 && now_ms - handover->complained_ms < COMPLAINT_PAUSE_MS) {
+    if (handover->fault_logged_ms != 0 && now_ms - handover->fault_logged_ms < COMPLAINT_PAUSE_MS) {
         return false;
     }
-    handover->complained_ms = now_ms;
+    handover->fault_logged_ms = now_ms;
     return true;
 }
 
 /* The tracker's answer about the proxies counts only if the wrapper asked after the move began, and after its
  * last promise to keep the slot had ended. */
-static void advance_waiting(struct handover *handover, struct transfer *transfer, const struct handover_facts *facts)
+static void advance_waiting_transfer(struct handover *handover, struct transfer *transfer,
+                                     const struct handover_facts *facts)
 {
     const size_t index = (size_t)(transfer - handover->transfers), slot = index % HOME_SLOTS;
-    const struct proxies_view *view = &facts->lookout->views[index / HOME_SLOTS];
+    const struct proxies_view *view = &facts->poller->views[index / HOME_SLOTS];
     const bool is_known = view->asked_ms > transfer->since_ms && view->asked_ms > transfer->kept_until_ms;
     const bool awaits_save = facts->save != SAVE_NEEDLESS && (facts->is_draining || view->is_draining);
     const bool is_quiet = view->is_complete && (!view->has_proxies || view->quiet_moves[slot] == transfer->term);
@@ -223,13 +224,13 @@ static void advance_waiting(struct handover *handover, struct transfer *transfer
         transfer->stage = STAGE_QUEUED;
     } else if (facts->save != SAVE_RUNNING && facts->now_ms - transfer->since_ms >= PROXIES_PATIENCE_MS) {
         finish_transfer(transfer, QVT_DEADLINE_EXCEEDED);
-        if (may_complain(handover, facts->now_ms)) {
+        if (may_log_fault(handover, facts->now_ms)) {
             report_notice("slot %zu stays for now: a proxy may still have a request in flight", slot);
         }
     }
 }
 
-static void give_up_queued(struct handover *handover, bool is_leaving)
+static void give_up_queued_transfers(struct handover *handover, bool is_leaving)
 {
     for (struct transfer *transfer = handover->transfers; transfer < handover->transfers + transfer_count(handover);
          transfer++) {
@@ -244,10 +245,10 @@ static void fail_run(struct handover *handover, struct runner *runner, const cha
 {
     finish_transfer(runner->transfer, QVT_INTERNAL);
     qvt_client_note_calls(facts->client, runner->command.arguments[1], 0, 1);
-    runner->command.has_complained = !may_complain(handover, facts->now_ms);
-    periodic_command_complain(&runner->command, fault);
+    runner->command.has_logged_fault = !may_log_fault(handover, facts->now_ms);
+    periodic_command_log_fault(&runner->command, fault);
     if (!runner->command.has_exited) {
-        give_up_queued(handover, runner->transfer->is_leaving);
+        give_up_queued_transfers(handover, runner->transfer->is_leaving);
     }
 }
 
@@ -287,7 +288,7 @@ static void advance_run(struct handover *handover, struct runner *runner, const 
 }
 
 /* Returns a file in memory with the transfer's bytes. -1: out of memory or descriptors. */
-static int open_file(const struct transfer *transfer)
+static int open_state_file(const struct transfer *transfer)
 {
     const int file = memfd_create("state", MFD_CLOEXEC);
     const size_t len = transfer->bytes.len;
@@ -301,7 +302,7 @@ static int open_file(const struct transfer *transfer)
 static void begin_run(struct handover *handover, struct runner *runner, struct transfer *transfer)
 {
     const size_t index = (size_t)(transfer - handover->transfers);
-    runner->file = open_file(transfer);
+    runner->file = open_state_file(transfer);
     if (runner->file < 0) {
         finish_transfer(transfer, QVT_NO_MEMORY);
         return;
@@ -360,7 +361,7 @@ static void advance_transfer(struct handover *handover, struct transfer *transfe
     if (facts->is_program_down) {
         finish_transfer(transfer, transfer->is_leaving ? QVT_OK : QVT_FAILED_PRECONDITION);
     } else if (transfer->stage == STAGE_WAITING) {
-        advance_waiting(handover, transfer, facts);
+        advance_waiting_transfer(handover, transfer, facts);
     } else if (transfer->stage == STAGE_QUEUED &&
                facts->now_ms - transfer->since_ms >= (transfer->is_leaving ? GIVE_PATIENCE_MS : TAKE_PATIENCE_MS)) {
         finish_transfer(transfer, QVT_DEADLINE_EXCEEDED);

@@ -5,9 +5,9 @@
 #include "qvt/homes.h"
 #include "base/buf.h"
 #include "client/qvtctl/wrapper/periodic_command.h"
-#include "client/qvtctl/wrapper/lookout.h"
+#include "client/qvtctl/wrapper/tracker_poller.h"
 
-enum { HANDOVER_RUNNERS = 8 }; /* so many commands run at a time */
+enum { HANDOVER_RUNNERS = 8 }; /* at most this many commands run at a time */
 
 /* One slot's state on its way to or from the program, in the slot's last move. */
 struct transfer {
@@ -37,12 +37,12 @@ struct handover {
         int file; /* a file in memory: the input of --take, or the output of --give */
         char slot[8];
     } runners[HANDOVER_RUNNERS];
-    _Atomic int64_t kept_until_ms;    /* the latest of all transfers */
+    _Atomic int64_t kept_until_ms;    /* the latest kept_until_ms of all transfers */
     _Atomic int64_t leaving_until_ms; /* until then, the slots of a drain leave, so the silo promises to keep none */
     atomic_bool is_late;              /* the wrapper sets it when a stop is short of time */
-    int64_t complained_ms;
-    bool has_waiting; /* a transfer is WAITING */
-    bool is_busy;     /* handover_advance must be called again soon */
+    int64_t fault_logged_ms;          /* when the wrapper last logged a fault of a transfer */
+    bool has_waiting;                 /* a transfer is WAITING */
+    bool is_busy;                     /* handover_advance must be called again soon */
 };
 
 /* The commands and the silo are borrowed. Set `wake` afterwards: other threads call it when handover_advance has
@@ -53,12 +53,16 @@ void handover_init(struct handover *handover, struct arena *memory, const qvt_si
 /* Kills the commands that run. The silo must have ended. */
 void handover_deinit(struct handover *handover);
 
-/* libqvt calls these on its thread, through qvt_homes_options. The first two begin the transfer of a slot that leaves
- * or comes, and return UNAVAILABLE until it is done. The third forgets the transfer of a slot that has left or stays.
- * The last one records which slots the program has had. */
+/* libqvt calls the next five functions on its thread, through qvt_homes_options. */
+
+/* These two begin the transfer of a slot that leaves or comes, and return UNAVAILABLE until it is done. */
 qvt_status handover_give_slot(struct handover *handover, const qvt_move *move, qvt_slice *state);
 qvt_status handover_take_slot(struct handover *handover, const qvt_move *move, qvt_slice state);
+
+/* Forgets the transfer of a slot that has left, or that stays after all. */
 void handover_on_move(struct handover *handover, const qvt_move *move);
+
+/* Records which slots the program has had. */
 void handover_on_held(struct handover *handover, const qvt_held_slots *held);
 
 /* Implements keep_slots of qvt_homes_options. */
@@ -68,7 +72,7 @@ bool handover_keep_slots(struct handover *handover, const char *actor_type, cons
 enum handover_save { SAVE_NEEDLESS, SAVE_DUE, SAVE_RUNNING, SAVE_FAILED };
 
 struct handover_facts {
-    const struct lookout *lookout;
+    const struct tracker_poller *poller;
     enum handover_save save;
     bool is_draining;     /* the wrapper knows that its silo drains */
     bool is_program_down; /* the program has no state to give, and takes none */

@@ -124,7 +124,7 @@ static enum periodic_result advance_run(struct periodic_command *command, int64_
         (void)end_run(command, PERIODIC_NO_RESULT, now_ms);
         command->has_exited = true;
         /* A refused connection at the start must not hide a later 404. */
-        command->has_complained &= command->call.fault[0] == '\0' || strcmp(command->fault, command->call.fault) == 0;
+        command->has_logged_fault &= command->call.fault[0] == '\0' || strcmp(command->fault, command->call.fault) == 0;
         snprintf(command->fault, sizeof command->fault, "%s", command->call.fault);
         return command->fault[0] == '\0' ? PERIODIC_PASSED : PERIODIC_FAILED;
     }
@@ -182,12 +182,12 @@ int64_t periodic_command_due_ms(const struct periodic_command *command)
     return command->is_wanted ? command->due_ms : INT64_MAX;
 }
 
-void periodic_command_complain(struct periodic_command *command, const char *fault)
+void periodic_command_log_fault(struct periodic_command *command, const char *fault)
 {
     const qvt_slice output = trim_blanks(qvt_slice_text(command->output));
-    if (!command->has_complained) {
+    if (!command->has_logged_fault) {
         report_notice("%s %s%s%.*s", command->flag, fault, output.len > 0 ? "; it printed: " : "", (int)output.len,
                       (const char *)output.data);
     }
-    command->has_complained = true;
+    command->has_logged_fault = true;
 }

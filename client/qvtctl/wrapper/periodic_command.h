@@ -32,8 +32,8 @@ struct periodic_command {
     int exit_code;
     char output[PERIODIC_OUTPUT_MAX + 1]; /* the beginning of what the run has printed */
     size_t output_len;
-    char fault[100];     /* why the last run failed */
-    bool has_complained; /* a fault was logged since the last good run */
+    char fault[100];       /* why the last run failed */
+    bool has_logged_fault; /* a fault was logged since the last good run */
 };
 
 enum periodic_result { PERIODIC_NO_RESULT, PERIODIC_PASSED, PERIODIC_FAILED };
@@ -49,7 +49,7 @@ void periodic_command_on_exit(struct periodic_command *command, pid_t pid, int e
 int periodic_command_descriptor(const struct periodic_command *command);
 int64_t periodic_command_due_ms(const struct periodic_command *command);
 
-/* Logs the fault and the output, unless it has done so since has_complained was last cleared. */
-void periodic_command_complain(struct periodic_command *command, const char *fault);
+/* Logs the fault and the output, unless it has done so since has_logged_fault was last cleared. */
+void periodic_command_log_fault(struct periodic_command *command, const char *fault);
 
 #endif

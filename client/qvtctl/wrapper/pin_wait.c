@@ -1,4 +1,4 @@
-/* The proxies report pinned users to the tracker, and the lookout reads them there. If the tracker or a proxy is
+/* The proxies report pinned users to the tracker, and the poller reads them there. If the tracker or a proxy is
  * silent, a drain watches the program's port instead. It does not do so otherwise, because a scraper looks like a user
  * there. */
 #include "client/qvtctl/wrapper/pin_wait.h"
@@ -6,7 +6,7 @@
 #include "base/minmax.h"
 
 enum {
-    LOOK_EVERY_MS = 300,
+    POLL_EVERY_MS = 300,
     TRACKER_SILENT_MS = 3000 /* one slow answer must not count as a missing tracker */
 };
 
@@ -16,26 +16,26 @@ void pin_wait_deinit(struct pin_wait *wait)
 }
 
 /* After a reload, connections stay in the old HAProxy, and the next qvtctl cannot see them. */
-static void forget_closed_unseen(struct pin_wait *wait, uint32_t port)
+static void forget_closed_connections(struct pin_wait *wait, uint32_t port)
 {
     struct port_clients open, all;
     port_list_clients(port, &open, &all);
 
-    wait->has_unseen = false;
+    wait->has_unreported = false;
     for (size_t i = 0; i < PORT_CLIENT_WORDS; i++) {
-        wait->unseen.bits[i] &= open.bits[i];
-        wait->has_unseen |= wait->unseen.bits[i] != 0;
+        wait->unreported.bits[i] &= open.bits[i];
+        wait->has_unreported |= wait->unreported.bits[i] != 0;
     }
 }
 
-static void look_at_port(struct pin_wait *wait, uint32_t port, int64_t now_ms)
+static void poll_port(struct pin_wait *wait, uint32_t port, int64_t now_ms)
 {
-    wait->looked_ms = now_ms;
-    if (wait->has_unseen) {
-        forget_closed_unseen(wait, port);
+    wait->polled_ms = now_ms;
+    if (wait->has_unreported) {
+        forget_closed_connections(wait, port);
     }
     if (wait->watch.is_running) {
-        port_watch_look(&wait->watch, now_ms);
+        port_watch_poll(&wait->watch, now_ms);
         wait->used_ms = later_of(wait->used_ms, wait->watch.use.visited_ms);
     }
 }
@@ -45,8 +45,8 @@ static void follow_proxies(struct pin_wait *wait, const struct pins_view *pins, 
 {
     if (wait->used_ms != 0 && wait->has_digest && pins->proxies_digest != wait->proxies_digest) {
         struct port_clients all;
-        port_list_clients(port, &wait->unseen, &all);
-        wait->has_unseen = true;
+        port_list_clients(port, &wait->unreported, &all);
+        wait->has_unreported = true;
         wait->used_ms = now_ms;
     }
 
@@ -55,21 +55,21 @@ static void follow_proxies(struct pin_wait *wait, const struct pins_view *pins, 
     if (!pins->have_proxies_stopped) {
         wait->proxied_ms = now_ms;
         if (!wait->lacks_tracker) {
-            wait->told_ms = now_ms;
+            wait->confirmed_proxied_ms = now_ms;
         }
     }
 }
 
-void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool may_watch, int64_t now_ms)
+void pin_wait_update(struct pin_wait *wait, const struct tracker_poller *poller, bool may_watch, int64_t now_ms)
 {
-    const struct pins_view pins = lookout_pins(lookout);
-    const uint32_t port = lookout->silo->port;
+    const struct pins_view pins = tracker_poller_merge_pins(poller);
+    const uint32_t port = poller->silo->port;
     follow_proxies(wait, &pins, port, now_ms);
-    wait->used_ms = later_of(wait->used_ms, lookout->pinned_ms);
-    wait->lacks_tracker = now_ms - lookout->pins_answered_ms >= TRACKER_SILENT_MS;
+    wait->used_ms = later_of(wait->used_ms, poller->pinned_ms);
+    wait->lacks_tracker = now_ms - poller->pins_answered_ms >= TRACKER_SILENT_MS;
 
     /* An agent that has restarted in a drain has forgotten the users, and the proxy may have restarted too. */
-    if (wait->used_ms == 0 && lookout->drain.pins == DRAIN_PINS_AWAITED) {
+    if (wait->used_ms == 0 && poller->drain.pins == DRAIN_PINS_AWAITED) {
         wait->used_ms = now_ms;
     }
 
@@ -83,12 +83,12 @@ void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool 
         port_watch_start(&wait->watch, (uint16_t)port, pins.check_bytes, now_ms);
     }
 
-    if (may_watch && now_ms - wait->looked_ms >= LOOK_EVERY_MS) {
-        look_at_port(wait, port, now_ms);
+    if (may_watch && now_ms - wait->polled_ms >= POLL_EVERY_MS) {
+        poll_port(wait, port, now_ms);
     }
 
     const bool is_connected = pins.is_connected && !wait->lacks_tracker;
-    const bool may_be_unreported = may_watch ? wait->has_unseen : lacks_reports;
+    const bool may_be_unreported = may_watch ? wait->has_unreported : lacks_reports;
     if (had_users && (is_connected || may_be_unreported)) {
         wait->used_ms = now_ms;
     }
@@ -98,7 +98,7 @@ bool pin_wait_is_port_idle(const struct pin_wait *wait, int64_t idle_ms)
 {
     const struct port_watch *watch = &wait->watch;
     return wait->lacks_tracker && watch->is_running && watch->sees_listener &&
-           wait->looked_ms - later_of(wait->used_ms, watch->use.since_ms) >= idle_ms;
+           wait->polled_ms - later_of(wait->used_ms, watch->use.since_ms) >= idle_ms;
 }
 
 /* If the tracker has ended before the proxies, only the port shows their end. It also shows a proxy that has started
@@ -112,7 +112,7 @@ bool pin_wait_have_proxies_stopped(const struct pin_wait *wait)
     }
 
     if (wait->lacks_tracker && use->check_bytes != 0) {
-        return port_use_shows_stop(use, wait->told_ms, wait->looked_ms);
+        return port_use_shows_stop(use, wait->confirmed_proxied_ms, wait->polled_ms);
     }
-    return port_use_confirms_stop(use, wait->proxied_ms, wait->looked_ms);
+    return port_use_confirms_stop(use, wait->proxied_ms, wait->polled_ms);
 }

@@ -3,27 +3,27 @@
 #ifndef QVT_CLIENT_QVTCTL_WRAPPER_PIN_WAIT_H
 #define QVT_CLIENT_QVTCTL_WRAPPER_PIN_WAIT_H
 
-#include "client/qvtctl/wrapper/lookout.h"
 #include "client/qvtctl/wrapper/port_watch.h"
+#include "client/qvtctl/wrapper/tracker_poller.h"
 
 /* Start from all zero. */
 struct pin_wait {
-    int64_t used_ms;    /* when the silo may last have had a pinned user; 0: it never had one */
-    int64_t proxied_ms; /* when the wrapper last had no word from the tracker that all proxies have stopped */
-    int64_t told_ms;    /* the same, but only while a tracker answered */
-    int64_t looked_ms;
+    int64_t used_ms;              /* when the silo may last have had a pinned user; 0: it never had one */
+    int64_t proxied_ms;           /* the last time at which the tracker had not reported all proxies as stopped */
+    int64_t confirmed_proxied_ms; /* as proxied_ms, but it stands still while no tracker answers */
+    int64_t polled_ms;            /* when the wrapper last polled the port */
     uint64_t proxies_digest;
-    bool has_digest, has_unseen;
-    bool lacks_tracker;         /* no tracker has told about the proxies for some seconds */
-    struct port_clients unseen; /* the connections that were open when a proxy last started or ended */
-    struct port_watch watch;    /* runs in a drain, while the tracker or the reports of a proxy are missing */
+    bool has_digest, has_unreported;
+    bool lacks_tracker;             /* no tracker has answered about the proxies for some seconds */
+    struct port_clients unreported; /* the connections that were open when a proxy last started or ended */
+    struct port_watch watch;        /* runs in a drain, while the tracker or the reports of a proxy are missing */
 };
 
 void pin_wait_deinit(struct pin_wait *wait);
 
-/* Applies the lookout's last answers. With may_watch, also looks at the port for connections that no proxy reports.
- * Without it, missing reports count as a user. */
-void pin_wait_update(struct pin_wait *wait, const struct lookout *lookout, bool may_watch, int64_t now_ms);
+/* Applies the poller's last answers. With may_watch, also polls the port for connections that no proxy reports.
+ * Without may_watch, missing reports count as a user. */
+void pin_wait_update(struct pin_wait *wait, const struct tracker_poller *poller, bool may_watch, int64_t now_ms);
 
 /* Whether no tracker answers, and the port has had no user for idle_ms. */
 bool pin_wait_is_port_idle(const struct pin_wait *wait, int64_t idle_ms);

@@ -18,7 +18,7 @@ struct port_use {
     int64_t since_ms;     /* when the wrapper began to watch the port */
     uint32_t check_bytes; /* as PinnedUsers.check_bytes; 0: the checks of proxies cannot be recognized */
     int64_t busy_ms;      /* when the program last worked on any request */
-    int64_t visited_ms;   /* when it last had a connection that may be a pinned user's */
+    int64_t visited_ms;   /* when the program last had a connection that may be a pinned user's */
     int64_t check_ms;     /* when the last connection came that was as small as a proxy's check */
     int64_t proxy_ms;     /* when such connections last came as often as a proxy sends them */
 };

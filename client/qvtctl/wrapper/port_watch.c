@@ -150,7 +150,7 @@ static int subscribe_to_closings(uint16_t port)
 
 /* ---- /proc ---- */
 
-static void look_at_proc(struct port_watch *watch, int64_t now_ms)
+static void poll_proc(struct port_watch *watch, int64_t now_ms)
 {
     const struct port_connection unknown = {.received_bytes = UINT64_MAX, .received_ms = now_ms, .sent_ms = now_ms};
     struct port_clients open, all;
@@ -184,10 +184,10 @@ void port_watch_start(struct port_watch *watch, uint16_t port, uint32_t check_by
     }
 }
 
-void port_watch_look(struct port_watch *watch, int64_t now_ms)
+void port_watch_poll(struct port_watch *watch, int64_t now_ms)
 {
     if (watch->closings < 0) {
-        look_at_proc(watch, now_ms);
+        poll_proc(watch, now_ms);
     } else if (!read_sockets(watch, watch->closings, now_ms) || !list_sockets(watch, now_ms)) {
         port_use_record_gap(&watch->use, now_ms);
     }

@@ -19,7 +19,7 @@ static bool kill_group_at_close(int end)
 static void exec_in_child(const struct process *process, char *const *argv, const int streams[3])
 {
     sigset_t none;
-    if (setsid() < 0 || !kill_group_at_close(process->leash[0]) || !kill_group_at_close(process->leash[1])) {
+    if (setsid() < 0 || !kill_group_at_close(process->kill_pipe[0]) || !kill_group_at_close(process->kill_pipe[1])) {
         return;
     }
 
@@ -64,7 +64,7 @@ static int fork_and_exec(struct process *process, char *const *argv, const int s
 
 int process_start(struct process *process, char *const *argv, const int streams[3])
 {
-    if (pipe2(process->leash, O_CLOEXEC) != 0) {
+    if (pipe2(process->kill_pipe, O_CLOEXEC) != 0) {
         return errno;
     }
     const int failure = fork_and_exec(process, argv, streams);
@@ -77,8 +77,8 @@ int process_start(struct process *process, char *const *argv, const int streams[
 void process_end(struct process *process)
 {
     if (process->pid != 0) {
-        (void)close(process->leash[0]);
-        (void)close(process->leash[1]);
+        (void)close(process->kill_pipe[0]);
+        (void)close(process->kill_pipe[1]);
         process->pid = 0;
     }
 }

@@ -6,8 +6,8 @@
 #include <sys/types.h>
 
 struct process {
-    pid_t pid;    /* also the id of the process group; 0: the process does not run */
-    int leash[2]; /* a pipe; when it closes, the kernel kills the group */
+    pid_t pid;        /* also the id of the process group; 0: the process does not run */
+    int kill_pipe[2]; /* when this pipe closes, the kernel kills the group */
 };
 
 /* Starts argv[0], which is searched in $PATH. The process gets a session of its own, so Ctrl-C does not reach it. It

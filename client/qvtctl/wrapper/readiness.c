@@ -20,9 +20,9 @@ bool readiness_is_port_closed(const struct readiness *readiness)
 
 void readiness_record(struct readiness *readiness, enum check_result result)
 {
-    struct member *member = readiness->member;
+    struct membership *membership = readiness->membership;
     readiness->last = result;
-    readiness->lookout->others = OTHERS_UNKNOWN;
+    readiness->poller->others = OTHERS_UNKNOWN;
     if (result == CHECK_PASSED) {
         readiness->failures = 0;
         readiness->was_ready = true;
@@ -33,11 +33,11 @@ void readiness_record(struct readiness *readiness, enum check_result result)
         readiness->failures++;
     }
 
-    if (readiness->failures == 1 && member->state.is_offered) {
-        member_ask_tracker(member); /* withdraw needs to know whether the silo drains */
+    if (readiness->failures == 1 && membership->state.is_offered) {
+        membership_send_heartbeat(membership); /* withdraw needs to know whether the silo drains */
     }
     if (result != CHECK_CLOSED) {
-        member_set_unhealthy(member, member->state.is_offered && is_unhealthy(readiness));
+        membership_set_unhealthy(membership, membership->state.is_offered && is_unhealthy(readiness));
     }
 }
 
@@ -47,10 +47,10 @@ bool readiness_is_last_resort(struct readiness *readiness, int64_t now_ms)
         return false;
     }
 
-    if (readiness->lookout->others == OTHERS_UNKNOWN) {
-        lookout_ask_others(readiness->lookout, now_ms);
+    if (readiness->poller->others == OTHERS_UNKNOWN) {
+        tracker_poller_ask_others(readiness->poller, now_ms);
     }
-    return readiness->lookout->others == OTHERS_UNWELL;
+    return readiness->poller->others == OTHERS_UNHEALTHY;
 }
 
 /* Each silo reports that it is unhealthy before it looks at the others. So the last one that looks stays. */
@@ -64,30 +64,30 @@ static bool must_withdraw(struct readiness *readiness, int64_t now_ms)
         readiness->has_logged_others = true;
         report_notice("%sthe silo goes on serving, because no other silo is healthy", readiness->log_prefix);
     }
-    return readiness->lookout->others == OTHERS_WELL && readiness->failures >= FAILURES_AMONG_OTHERS;
+    return readiness->poller->others == OTHERS_HEALTHY && readiness->failures >= FAILURES_AMONG_OTHERS;
 }
 
 /* A silo that drains does not leave, because its next incarnation would not drain. While the tracker is unreachable,
  * the silo cannot leave, and its next registration would count as a crash. */
 static void withdraw(struct readiness *readiness, int64_t now_ms)
 {
-    struct member *member = readiness->member;
-    if (member->state.drain == QVT_DRAIN_QUEUED) {
-        member_drain(member);
-    } else if (member->state.drain == QVT_DRAIN_NONE && !member->state.is_leaving && member_is_answered(member) &&
-               must_withdraw(readiness, now_ms)) {
+    struct membership *membership = readiness->membership;
+    if (membership->state.drain == QVT_DRAIN_QUEUED) {
+        membership_drain(membership);
+    } else if (membership->state.drain == QVT_DRAIN_NONE && !membership->state.is_leaving &&
+               membership_is_heartbeat_answered(membership) && must_withdraw(readiness, now_ms)) {
         report_notice("%sthe silo is JOINING again until %s", readiness->log_prefix,
                       readiness->last == CHECK_CLOSED ? "its port takes connections" : readiness->condition);
-        member_leave(member, false);
+        membership_leave(membership, false);
     }
 }
 
 void readiness_advance(struct readiness *readiness, int64_t now_ms)
 {
-    struct member *member = readiness->member;
-    if (readiness->last == CHECK_PASSED && member->state.gate == GATE_OFFER) {
-        member_let_pass(member);
-    } else if (readiness->failures >= FAILURES_TO_WITHDRAW && member->state.is_offered) {
+    struct membership *membership = readiness->membership;
+    if (readiness->last == CHECK_PASSED && membership->state.gate == GATE_OFFER) {
+        membership_open_gate(membership);
+    } else if (readiness->failures >= FAILURES_TO_WITHDRAW && membership->state.is_offered) {
         withdraw(readiness, now_ms);
     }
 }

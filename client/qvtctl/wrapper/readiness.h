@@ -5,20 +5,20 @@
 #ifndef QVT_CLIENT_QVTCTL_WRAPPER_READINESS_H
 #define QVT_CLIENT_QVTCTL_WRAPPER_READINESS_H
 
-#include "client/qvtctl/wrapper/lookout.h"
-#include "client/qvtctl/wrapper/member.h"
+#include "client/qvtctl/wrapper/membership.h"
+#include "client/qvtctl/wrapper/tracker_poller.h"
 
 enum check_result {
     CHECK_CLOSED, /* the port refuses connections, so the program serves nobody */
-    CHECK_FAILED, /* the program may still serve most requests, so its silo stays if no other one is healthy */
-    CHECK_UNFIT,  /* as FAILED, but no further check needs to confirm it */
+    CHECK_FAILED, /* the program may still serve most requests, so its silo stays if no other silo is healthy */
+    CHECK_UNFIT,  /* as CHECK_FAILED, but no further check needs to confirm the failure */
     CHECK_PASSED
 };
 
 /* Set the first four members, which are borrowed, and leave the others zero. */
 struct readiness {
-    struct member *member;
-    struct lookout *lookout;
+    struct membership *membership;
+    struct tracker_poller *poller;
     const char *log_prefix;
     const char *condition; /* what ends CHECK_FAILED, for the log, such as "--check passes" */
     enum check_result last;

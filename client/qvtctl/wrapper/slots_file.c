@@ -60,7 +60,7 @@ static bool write_slots(struct slots_file *file, int64_t until_ms)
     struct buf text = BUF_INIT;
     const bool is_written = format_slots(file, until_ms, &text) == QVT_OK && replace_file(file, buf_slice(&text));
 
-    if (!is_written && !file->has_complained) {
+    if (!is_written && !file->has_logged_fault) {
         report_notice("--slots-file: cannot write %s: %s", file->path, strerror(errno));
     }
     if (!is_written) {
@@ -68,7 +68,7 @@ static bool write_slots(struct slots_file *file, int64_t until_ms)
         (void)unlink(file->path);
     }
 
-    file->has_complained = !is_written;
+    file->has_logged_fault = !is_written;
     buf_deinit(&text);
     return is_written;
 }

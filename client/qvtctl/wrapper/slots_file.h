@@ -16,7 +16,7 @@ struct slots_file {
     pthread_mutex_t lock;     /* guards what follows, and both files */
     bool (*held)[HOME_SLOTS]; /* the slots that the silo holds, for each of its types */
     bool is_frozen;
-    bool has_complained;
+    bool has_logged_fault;
 };
 
 /* Writes a file without slots. path and silo are borrowed. Reports the failure and returns false if the file cannot be

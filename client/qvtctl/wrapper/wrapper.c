@@ -9,7 +9,7 @@
  *   any --the program and its group end--> LEAVING --the silo has left--> the loop ends
  *
  * A program that ends with an error before it got the signal to stop has crashed. If no tracker answers, the program
- * runs, and a drain waits only for pinned users. readiness.c decides when the silo is offered, and draining.c has the
+ * runs, and a drain waits only for pinned users. readiness.c decides when the silo is offered, and silo_drain.c has the
  * steps of a drain. */
 #include "client/qvtctl/wrapper/wrapper.h"
 
@@ -25,13 +25,13 @@
 
 #include "base/minmax.h"
 #include "client/qvtctl/cli/output/report.h"
-#include "client/qvtctl/wrapper/draining.h"
+#include "client/qvtctl/cli/session.h"
 #include "client/qvtctl/wrapper/identity.h"
 #include "client/qvtctl/wrapper/periodic_command.h"
 #include "client/qvtctl/wrapper/readiness.h"
 #include "client/qvtctl/wrapper/signals.h"
+#include "client/qvtctl/wrapper/silo_drain.h"
 #include "client/qvtctl/wrapper/totals.h"
-#include "client/qvtctl/cli/session.h"
 
 enum {
     ZEROS_TO_WARN = 30, /* the wrapper warns after so many readings of --calls without a call */
@@ -50,13 +50,13 @@ enum { CHECK, CALLS, SAVE, PERIODIC_COUNT };
 struct wrapper {
     const struct wrapper_options *options;
     struct process program;
-    struct member member;
+    struct membership membership;
     struct periodic_command commands[PERIODIC_COUNT];
     struct totals totals;
     struct readiness readiness;
-    struct draining drain;
+    struct silo_drain drain;
     int signals;
-    int wake; /* an eventfd for the lookout and the handover */
+    int wake; /* an eventfd for the poller and the handover */
     enum stage stage;
     int64_t now_ms;
     int64_t started_ms;
@@ -78,7 +78,7 @@ static bool is_slow_to_start(const struct wrapper *wrapper)
 
 static bool wants_checks(const struct wrapper *wrapper)
 {
-    return wrapper->stage == SERVING && wrapper->member.silo != NULL && !draining_watches_port(&wrapper->drain);
+    return wrapper->stage == SERVING && wrapper->membership.silo != NULL && !silo_drain_watches_port(&wrapper->drain);
 }
 
 static bool probes_port(const struct wrapper *wrapper)
@@ -88,13 +88,13 @@ static bool probes_port(const struct wrapper *wrapper)
 
 static void try_port(struct wrapper *wrapper)
 {
-    const qvt_silo_options *silo = &wrapper->options->member.silo;
+    const qvt_silo_options *silo = &wrapper->options->membership.silo;
     const enum port_state state = port_probe(silo->address, silo->port);
     if (state != PORT_UNKNOWN) {
         readiness_record(&wrapper->readiness, state == PORT_OPEN ? CHECK_PASSED : CHECK_CLOSED);
     }
 
-    const bool is_offered = wrapper->readiness.last == CHECK_PASSED || wrapper->member.state.is_offered;
+    const bool is_offered = wrapper->readiness.last == CHECK_PASSED || wrapper->membership.state.is_offered;
     wrapper->port_due_ms = wrapper->now_ms + (is_offered ? wrapper->options->interval_ms : PORT_PAUSE_MS);
 
     if (!wrapper->readiness.was_ready && !wrapper->has_logged_port && is_slow_to_start(wrapper)) {
@@ -109,14 +109,14 @@ static void run_check(struct wrapper *wrapper)
     struct periodic_command *check = &wrapper->commands[CHECK];
     const enum periodic_result result = periodic_command_advance(check, wants_checks(wrapper), wrapper->now_ms);
     if (result == PERIODIC_PASSED) {
-        if (check->has_complained) {
+        if (check->has_logged_fault) {
             report_notice("--check passes");
         }
-        check->has_complained = false;
+        check->has_logged_fault = false;
         readiness_record(&wrapper->readiness, CHECK_PASSED);
     } else if (result == PERIODIC_FAILED) {
         if (wrapper->readiness.was_ready || is_slow_to_start(wrapper)) {
-            periodic_command_complain(check, check->fault);
+            periodic_command_log_fault(check, check->fault);
         }
         readiness_record(&wrapper->readiness, CHECK_FAILED);
     }
@@ -138,9 +138,9 @@ static void update_readiness(struct wrapper *wrapper)
 
 static void report_calls(struct wrapper *wrapper, struct new_calls calls)
 {
-    const qvt_silo_options *silo = &wrapper->options->member.silo;
-    for (size_t i = 0; i < silo->version_count && wrapper->member.silo != NULL; i++) {
-        qvt_client_note_calls(qvt_silo_client(wrapper->member.silo), silo->versions[i].actor_type, calls.ok,
+    const qvt_silo_options *silo = &wrapper->options->membership.silo;
+    for (size_t i = 0; i < silo->version_count && wrapper->membership.silo != NULL; i++) {
+        qvt_client_note_calls(qvt_silo_client(wrapper->membership.silo), silo->versions[i].actor_type, calls.ok,
                               calls.failed);
     }
 }
@@ -150,15 +150,15 @@ static void count_calls(struct wrapper *wrapper)
     struct periodic_command *command = &wrapper->commands[CALLS];
     struct new_calls calls;
     const bool is_wanted =
-        wrapper->readiness.was_ready && wrapper->stage <= DRAINING && !draining_watches_port(&wrapper->drain);
+        wrapper->readiness.was_ready && wrapper->stage <= DRAINING && !silo_drain_watches_port(&wrapper->drain);
     const enum periodic_result result = periodic_command_advance(command, is_wanted, wrapper->now_ms);
 
     if (result == PERIODIC_FAILED) {
-        periodic_command_complain(command, command->fault);
+        periodic_command_log_fault(command, command->fault);
     } else if (result == PERIODIC_PASSED && !totals_read(&wrapper->totals, command->output, &calls)) {
-        periodic_command_complain(command, "must print two numbers: all calls, and the failed ones among them");
+        periodic_command_log_fault(command, "must print two numbers: all calls, and the failed ones among them");
     } else if (result == PERIODIC_PASSED) {
-        command->has_complained = false;
+        command->has_logged_fault = false;
         report_calls(wrapper, calls);
         if (wrapper->totals.calls != 0) {
             return;
@@ -200,7 +200,7 @@ static void advance_drain(struct wrapper *wrapper)
         .is_port_closed = readiness_is_port_closed(&wrapper->readiness),
         .is_ending = wrapper->stage > DRAINING,
     };
-    draining_advance(&wrapper->drain, program, wrapper->now_ms);
+    silo_drain_advance(&wrapper->drain, program, wrapper->now_ms);
 
     if (wrapper->stage == DRAINING && wrapper->drain.is_drained) {
         stop_program(wrapper, wrapper->stop_signal);
@@ -229,15 +229,15 @@ static void enforce_deadline(struct wrapper *wrapper)
 static void join_with_address(struct wrapper *wrapper)
 {
     const struct wrapper_options *options = wrapper->options;
-    if (options->found_address == NULL || identity_find_address(options->found_address, &options->member.client)) {
+    if (options->found_address == NULL || identity_find_address(options->found_address, &options->membership.client)) {
         wrapper->join_due_ms = INT64_MAX;
-        member_join(&wrapper->member);
+        membership_join(&wrapper->membership);
         return;
     }
 
     if (wrapper->join_due_ms == 0) {
         report_notice("the silo registers when the tracker's address %s resolves and has a route",
-                      options->member.client.endpoints[0]);
+                      options->membership.client.endpoints[0]);
     }
     wrapper->join_due_ms = session_now_ms() + ADDRESS_PAUSE_MS;
 }
@@ -245,14 +245,14 @@ static void join_with_address(struct wrapper *wrapper)
 /* If the silo has left by itself, libqvt has logged why. */
 static void update_membership(struct wrapper *wrapper)
 {
-    const struct member_state *state = &wrapper->member.state;
+    const struct membership_state *state = &wrapper->membership.state;
     if (wrapper->stage == SERVING && wrapper->now_ms >= wrapper->join_due_ms) {
         join_with_address(wrapper);
         wrapper->now_ms = session_now_ms();
     }
 
     if (wrapper->stage == SERVING && state->has_left && state->is_leaving && !state->is_superseded) {
-        member_join(&wrapper->member);
+        membership_join(&wrapper->membership);
     }
 
     if (wrapper->stage <= DRAINING && (state->is_superseded || (state->has_left && !state->is_leaving))) {
@@ -265,7 +265,7 @@ static void update_membership(struct wrapper *wrapper)
 static void leave(struct wrapper *wrapper, bool has_crashed)
 {
     process_end(&wrapper->program);
-    member_leave(&wrapper->member, has_crashed);
+    membership_leave(&wrapper->membership, has_crashed);
     enter_stage(wrapper, LEAVING);
 }
 
@@ -328,7 +328,7 @@ static void on_signal(struct wrapper *wrapper, struct caught_signal caught)
     } else if (is_stop && wrapper->stage == SERVING) {
         report_notice("the silo drains before the program gets the signal; a second signal does not wait");
         wrapper->stop_signal = caught.number;
-        draining_begin_stop(&wrapper->drain, wrapper->now_ms);
+        silo_drain_begin_stop(&wrapper->drain, wrapper->now_ms);
         enter_stage(wrapper, DRAINING);
     } else if (is_stop && wrapper->stage == DRAINING) {
         stop_program(wrapper, caught.number);
@@ -347,11 +347,11 @@ static void await_work(const struct wrapper *wrapper)
 {
     const struct handover *handover = wrapper->options->handover;
     struct pollfd sources[3 + PERIODIC_COUNT + HANDOVER_RUNNERS] = {
-        {wrapper->signals, POLLIN, 0}, {wrapper->member.events[0], POLLIN, 0}, {wrapper->wake, POLLIN, 0}};
+        {wrapper->signals, POLLIN, 0}, {wrapper->membership.events[0], POLLIN, 0}, {wrapper->wake, POLLIN, 0}};
     nfds_t count = 3;
     eventfd_t wakes;
 
-    int64_t due_ms = earlier_of(wrapper->deadline_ms, draining_due_ms(&wrapper->drain));
+    int64_t due_ms = earlier_of(wrapper->deadline_ms, silo_drain_due_ms(&wrapper->drain));
     if (wrapper->stage == LINGERING) {
         due_ms = earlier_of(due_ms, wrapper->now_ms + GROUP_PAUSE_MS);
     }
@@ -385,8 +385,8 @@ static void run_due_steps(struct wrapper *wrapper)
 {
     struct caught_signal caught;
     wrapper->now_ms = session_now_ms();
-    member_read_events(&wrapper->member);
-    lookout_apply_answer(wrapper->options->lookout);
+    membership_read_events(&wrapper->membership);
+    tracker_poller_apply_answer(wrapper->options->poller);
     while (signals_next(wrapper->signals, &caught)) {
         on_signal(wrapper, caught);
     }
@@ -407,8 +407,8 @@ static void supervise(struct wrapper *wrapper)
     (void)setenv("QVT_PROGRAM_PID", pid, 1);
 
     wrapper->started_ms = session_now_ms();
-    wrapper->options->lookout->call.on_done = wake_loop;
-    wrapper->options->lookout->call.data = wrapper;
+    wrapper->options->poller->call.on_done = wake_loop;
+    wrapper->options->poller->call.data = wrapper;
     if (wrapper->options->handover != NULL) {
         wrapper->options->handover->wake = wake_loop;
         wrapper->options->handover->data = wrapper;
@@ -416,7 +416,7 @@ static void supervise(struct wrapper *wrapper)
 
     join_with_address(wrapper);
     run_due_steps(wrapper);
-    while (wrapper->stage != LEAVING || !wrapper->member.state.has_left) {
+    while (wrapper->stage != LEAVING || !wrapper->membership.state.has_left) {
         await_work(wrapper);
         run_due_steps(wrapper);
     }
@@ -426,8 +426,8 @@ int wrapper_run(const struct wrapper_options *options)
 {
     static const int streams[3] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
     const uint32_t pause_ms = options->interval_ms;
-    const struct draining_options drain = {
-        .lookout = options->lookout,
+    const struct silo_drain_options drain = {
+        .poller = options->poller,
         .handover = options->handover,
         .log_prefix = "",
         .check_timeout_ms = options->check_timeout_ms,
@@ -442,17 +442,17 @@ int wrapper_run(const struct wrapper_options *options)
         .commands[CALLS] = {.flag = "--calls", options->calls, pause_ms, options->check_timeout_ms, true},
         .commands[SAVE] =
             {.flag = "--on-drain", options->on_drain, pause_ms, options->drain_timeout_ms, .method = "POST"},
-        .readiness = {.member = &wrapper.member,
-                      .lookout = options->lookout,
+        .readiness = {.membership = &wrapper.membership,
+                      .poller = options->poller,
                       .log_prefix = "",
                       .condition = "--check passes"},
-        .drain = {.options = &drain, .member = &wrapper.member, .save = &wrapper.commands[SAVE]},
+        .drain = {.options = &drain, .membership = &wrapper.membership, .save = &wrapper.commands[SAVE]},
         .signals = signals_catch(),
         .wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
         .deadline_ms = INT64_MAX,
     };
 
-    if (wrapper.signals < 0 || wrapper.wake < 0 || !member_init(&wrapper.member, &options->member)) {
+    if (wrapper.signals < 0 || wrapper.wake < 0 || !membership_init(&wrapper.membership, &options->membership)) {
         return (int)report(EXIT_REFUSED, "cannot watch over a program: %s", strerror(errno));
     }
 
@@ -464,9 +464,9 @@ int wrapper_run(const struct wrapper_options *options)
         wrapper.exit_code = failure == ENOENT ? EXIT_NO_PROGRAM : EXIT_CANNOT_RUN;
     }
 
-    draining_deinit(&wrapper.drain);
-    member_deinit(&wrapper.member);
-    (void)async_call_finish(&options->lookout->call, true);
+    silo_drain_deinit(&wrapper.drain);
+    membership_deinit(&wrapper.membership);
+    (void)async_call_finish(&options->poller->call, true);
     (void)close(wrapper.wake);
     (void)close(wrapper.signals);
     return wrapper.exit_code;

@@ -3,15 +3,15 @@
 #define QVT_CLIENT_QVTCTL_WRAPPER_WRAPPER_H
 
 #include "client/qvtctl/wrapper/handover.h"
-#include "client/qvtctl/wrapper/member.h"
+#include "client/qvtctl/wrapper/membership.h"
 
 /* Commands may be NULL. Everything is borrowed. */
 struct wrapper_options {
     char *const *program; /* the program's name and arguments, and then NULL */
-    struct member_options member;
-    /* NULL, or member.silo.address: an empty text of NET_ADDRESS_TEXT_MAX that the wrapper fills. */
+    struct membership_options membership;
+    /* NULL, or membership.silo.address: an empty text of NET_ADDRESS_TEXT_MAX that the wrapper fills. */
     char *found_address;
-    struct lookout *lookout;
+    struct tracker_poller *poller;
     struct handover *handover; /* NULL: slots move at once, if the types have homes */
     int stop_signal;           /* the signal that stops the program; 0: the one that the wrapper got */
     char *check;

@@ -1,7 +1,7 @@
-/* Asks the tracker what the wrapper cannot see itself: whether proxies still use its silo, and whether the other silos
- * are healthy. Only the wrapper's thread may use the lookout. Times are those of session_now_ms. */
-#ifndef QVT_CLIENT_QVTCTL_WRAPPER_LOOKOUT_H
-#define QVT_CLIENT_QVTCTL_WRAPPER_LOOKOUT_H
+/* Polls the tracker for what the wrapper cannot see itself: whether proxies still use its silo, and whether the other
+ * silos are healthy. Only the wrapper's thread may use the poller. Times are those of session_now_ms. */
+#ifndef QVT_CLIENT_QVTCTL_WRAPPER_TRACKER_POLLER_H
+#define QVT_CLIENT_QVTCTL_WRAPPER_TRACKER_POLLER_H
 
 #include "qvt/silo.h"
 #include "client/qvtctl/cli/async_call.h"
@@ -13,7 +13,7 @@ struct pins_view {
     int64_t reported_ms; /* the proxies have reported all users before this moment */
     uint64_t proxies_digest;
     uint32_t check_bytes; /* keeps its value while no proxy reports */
-    bool had_proxies;     /* this answer or an earlier one had a proxy; only in the view of one type */
+    bool had_proxies;     /* this answer or an earlier one had a proxy; not set in the merged view */
     bool has_proxies, have_proxies_stopped, lacks_reports, is_taken, is_connected, is_rolled_back;
 };
 
@@ -29,43 +29,45 @@ struct proxies_view {
     uint64_t quiet_moves[HOME_SLOTS]; /* the term of the slot's move, if all proxies report it as quiet */
 };
 
-/* Whether another healthy silo offers this silo's first type. */
-enum others { OTHERS_UNKNOWN, OTHERS_UNWELL, OTHERS_WELL };
+/* Whether at least one other silo offers this silo's first type, and is healthy. */
+enum others_health { OTHERS_UNKNOWN, OTHERS_UNHEALTHY, OTHERS_HEALTHY };
 
-struct lookout {
+struct tracker_poller {
     struct async_call call;
     const qvt_silo_options *silo;
     struct proxies_view *views;   /* one for each of the silo's types */
-    bool has_failed;              /* the last urgent question about proxies got no answer */
-    bool is_urgent;               /* the last question was urgent */
+    bool has_failed;              /* the last urgent request about proxies got no answer */
+    bool is_urgent;               /* the last request was urgent */
     int64_t pinned_ms;            /* when a proxy last saw a pinned user of the silo; 0: never */
     int64_t pins_answered_ms;     /* when the last complete answer about pinned users came */
-    struct lookout_drain {        /* the last answer about the silo's drain */
+    struct polled_drain {         /* the last answer about the silo's drain */
         int64_t asked_ms, due_ms; /* due_ms is 0 unless an operator has fixed the time */
         enum proto_drain_pins pins;
     } drain;
-    enum others others; /* WELL: at least one is offered and healthy. The wrapper resets this member */
-    size_t type;        /* the index of the type that the last question about proxies named */
+    enum others_health others; /* readiness.c resets this member after each check */
+    size_t type;               /* the index of the type that the last request about proxies named */
     int64_t began_ms, asked_ms, others_asked_ms;
 };
 
-/* Call this before the invocation opens a session. The lookout must not move. The silo is borrowed. */
-void lookout_init(struct lookout *lookout, const struct invocation *invocation, const qvt_silo_options *silo);
+/* Call this before the invocation opens a session. The poller must not move. The silo is borrowed. */
+void tracker_poller_init(struct tracker_poller *poller, const struct invocation *invocation,
+                         const qvt_silo_options *silo);
 
 /* Applies the tracker's answer, if one has come. */
-void lookout_apply_answer(struct lookout *lookout);
+void tracker_poller_apply_answer(struct tracker_poller *poller);
 
-/* Each of these asks, unless a question is under way or was asked a moment ago. If the question is not urgent, the
- * pause is up to 5 s. */
-void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, bool is_urgent, int64_t now_ms);
-void lookout_ask_others(struct lookout *lookout, int64_t now_ms);
+/* Each of these functions sends a request, unless one is under way or was sent a moment ago. If the request is not
+ * urgent, the pause is up to 5 s. */
+void tracker_poller_ask_proxies(struct tracker_poller *poller, uint64_t incarnation, bool is_urgent, int64_t now_ms);
+void tracker_poller_ask_others(struct tracker_poller *poller, int64_t now_ms);
 
 /* Tells the tracker what the drain does with pins, and how long the drain may still take. Sends once after each answer
  * that shows an earlier value of `pins`. */
-void lookout_send_pins(struct lookout *lookout, uint64_t incarnation, enum proto_drain_pins pins, int64_t left_ms);
+void tracker_poller_send_pins(struct tracker_poller *poller, uint64_t incarnation, enum proto_drain_pins pins,
+                              int64_t left_ms);
 
 /* Merges the pins of all types. */
-struct pins_view lookout_pins(const struct lookout *lookout);
+struct pins_view tracker_poller_merge_pins(const struct tracker_poller *poller);
 
 /* The merged views of all types, without quiet_moves. A view counts only if it is complete, and was asked for at
  * since_ms or later. */
@@ -74,6 +76,6 @@ struct proxies_summary {
     bool is_draining, is_routed, is_busy;
 };
 
-struct proxies_summary lookout_summary(const struct lookout *lookout, int64_t since_ms);
+struct proxies_summary tracker_poller_merge_proxies(const struct tracker_poller *poller, int64_t since_ms);
 
 #endif

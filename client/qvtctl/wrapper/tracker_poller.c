@@ -1,4 +1,4 @@
-#include "client/qvtctl/wrapper/lookout.h"
+#include "client/qvtctl/wrapper/tracker_poller.h"
 
 #include <string.h>
 
@@ -14,11 +14,12 @@ enum {
     SILOS_MAX = 1000
 };
 
-void lookout_init(struct lookout *lookout, const struct invocation *invocation, const qvt_silo_options *silo)
+void tracker_poller_init(struct tracker_poller *poller, const struct invocation *invocation,
+                         const qvt_silo_options *silo)
 {
-    *lookout = (struct lookout){.silo = silo, .began_ms = session_now_ms()};
-    lookout->views = command_alloc(invocation->memory, silo->version_count * sizeof *lookout->views);
-    async_call_init(&lookout->call, invocation);
+    *poller = (struct tracker_poller){.silo = silo, .began_ms = session_now_ms()};
+    poller->views = command_alloc(invocation->memory, silo->version_count * sizeof *poller->views);
+    async_call_init(&poller->call, invocation);
 }
 
 static void apply_proxies(struct proxies_view *view, const Quark__Version__V1__GetProxiesResponse *answer)
@@ -36,23 +37,24 @@ static void apply_proxies(struct proxies_view *view, const Quark__Version__V1__G
 }
 
 /* A tracker of an earlier release says nothing of pins, and keeps none in a drain. */
-static void apply_pins(struct lookout *lookout, struct proxies_view *view, const Quark__Version__V1__ProxiedSilo *silo)
+static void apply_pins(struct tracker_poller *poller, struct proxies_view *view,
+                       const Quark__Version__V1__ProxiedSilo *silo)
 {
     const Quark__Version__V1__PinnedUsers *users = silo->pinned_users;
-    const int64_t at_ms = lookout->asked_ms;
+    const int64_t at_ms = poller->asked_ms;
     if (users == NULL) {
-        lookout->drain = (struct lookout_drain){at_ms, 0, silo->draining ? DRAIN_PINS_ENDED : DRAIN_PINS_UNSPECIFIED};
+        poller->drain = (struct polled_drain){at_ms, 0, silo->draining ? DRAIN_PINS_ENDED : DRAIN_PINS_UNSPECIFIED};
         return;
     }
 
     const int64_t due_ms = users->drain_left != NULL ? at_ms + command_milliseconds(users->drain_left, 0) : 0;
-    lookout->drain = (struct lookout_drain){at_ms, due_ms, (enum proto_drain_pins)users->drain};
+    poller->drain = (struct polled_drain){at_ms, due_ms, (enum proto_drain_pins)users->drain};
     if (users->idle != NULL) {
-        lookout->pinned_ms = later_of(1, session_now_ms() - command_milliseconds(users->idle, 0));
+        poller->pinned_ms = later_of(1, session_now_ms() - command_milliseconds(users->idle, 0));
     }
 
     if (view->is_complete) {
-        lookout->pins_answered_ms = session_now_ms();
+        poller->pins_answered_ms = session_now_ms();
         view->pins = (struct pins_view){
             .reported_ms = at_ms - command_milliseconds(users->report_age, 0),
             .proxies_digest = users->proxies_digest,
@@ -68,108 +70,108 @@ static void apply_pins(struct lookout *lookout, struct proxies_view *view, const
     }
 }
 
-static enum others judge_others(const Quark__Version__V1__ListSilosResponse *answer, const char *own_id)
+static enum others_health judge_others(const Quark__Version__V1__ListSilosResponse *answer, const char *own_id)
 {
     for (size_t i = 0; i < answer->n_silos; i++) {
         const Quark__Version__V1__SiloInfo *silo = answer->silos[i];
-        const bool is_well = silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE && !silo->unhealthy &&
-                             !silo->suspect &&
-                             silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
-        if (is_well && strcmp(silo->silo_id, own_id) != 0) {
-            return OTHERS_WELL;
+        const bool is_healthy = silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE &&
+                                !silo->unhealthy && !silo->suspect &&
+                                silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
+        if (is_healthy && strcmp(silo->silo_id, own_id) != 0) {
+            return OTHERS_HEALTHY;
         }
     }
-    return OTHERS_UNWELL;
+    return OTHERS_UNHEALTHY;
 }
 
-void lookout_apply_answer(struct lookout *lookout)
+void tracker_poller_apply_answer(struct tracker_poller *poller)
 {
-    struct async_call *call = &lookout->call;
+    struct async_call *call = &poller->call;
     if (!async_call_finish(call, false) || call->method == METHOD(DRAIN_SILO)) {
         return;
     }
 
     const void *answer = call->answer;
     if (call->method == METHOD(LIST_SILOS)) {
-        lookout->others = OTHERS_UNKNOWN;
+        poller->others = OTHERS_UNKNOWN;
         if (answer != NULL) {
-            lookout->others = judge_others(answer, lookout->silo->silo_id);
+            poller->others = judge_others(answer, poller->silo->silo_id);
         }
         return;
     }
 
-    struct proxies_view *view = &lookout->views[lookout->type];
+    struct proxies_view *view = &poller->views[poller->type];
     const Quark__Version__V1__GetProxiesResponse *proxies = answer;
     const bool has_failed = answer == NULL && call->error.status != QVT_UNIMPLEMENTED;
-    lookout->has_failed = has_failed && lookout->is_urgent;
+    poller->has_failed = has_failed && poller->is_urgent;
     *view =
-        (struct proxies_view){.asked_ms = has_failed ? 0 : lookout->asked_ms, .is_complete = true, .pins = view->pins};
+        (struct proxies_view){.asked_ms = has_failed ? 0 : poller->asked_ms, .is_complete = true, .pins = view->pins};
 
     if (answer != NULL) {
         apply_proxies(view, answer);
     }
     if (proxies != NULL && proxies->n_silos > 0) {
-        apply_pins(lookout, view, proxies->silos[0]);
+        apply_pins(poller, view, proxies->silos[0]);
     }
 }
 
-static bool may_ask(const struct lookout *lookout, int64_t *asked_ms, int64_t pause_ms, int64_t now_ms)
+static bool may_ask(const struct tracker_poller *poller, int64_t *asked_ms, int64_t pause_ms, int64_t now_ms)
 {
-    if (lookout->call.is_running || now_ms - *asked_ms < pause_ms) {
+    if (poller->call.is_running || now_ms - *asked_ms < pause_ms) {
         return false;
     }
     *asked_ms = now_ms;
     return true;
 }
 
-static char *copy_text(struct lookout *lookout, const char *name)
+static char *copy_text(struct tracker_poller *poller, const char *name)
 {
-    return memcpy(command_alloc(&lookout->call.memory, strlen(name) + 1), name, strlen(name));
+    return memcpy(command_alloc(&poller->call.memory, strlen(name) + 1), name, strlen(name));
 }
 
 /* A proxy often starts just after its silos. Later, a silo without a proxy that pins users asks seldom. */
-static int64_t pause_ms_of(const struct lookout *lookout, bool is_urgent, int64_t now_ms)
+static int64_t pause_ms_of(const struct tracker_poller *poller, bool is_urgent, int64_t now_ms)
 {
     if (is_urgent) {
-        return lookout->has_failed ? FAILURE_PAUSE_MS : PAUSE_MS;
+        return poller->has_failed ? FAILURE_PAUSE_MS : PAUSE_MS;
     }
-    const bool has_pins = lookout->pinned_ms != 0 || lookout_pins(lookout).proxies_digest != 0;
-    return has_pins || now_ms - lookout->began_ms < START_MS ? PINS_PAUSE_MS : NO_PINS_PAUSE_MS;
+    const bool has_pins = poller->pinned_ms != 0 || tracker_poller_merge_pins(poller).proxies_digest != 0;
+    return has_pins || now_ms - poller->began_ms < START_MS ? PINS_PAUSE_MS : NO_PINS_PAUSE_MS;
 }
 
 /* An urgent read is linearizable, because the answer must show the drain that has caused a move. */
-void lookout_ask_proxies(struct lookout *lookout, uint64_t incarnation, bool is_urgent, int64_t now_ms)
+void tracker_poller_ask_proxies(struct tracker_poller *poller, uint64_t incarnation, bool is_urgent, int64_t now_ms)
 {
-    struct async_call *call = &lookout->call;
-    if (!may_ask(lookout, &lookout->asked_ms, pause_ms_of(lookout, is_urgent, now_ms), now_ms)) {
+    struct async_call *call = &poller->call;
+    if (!may_ask(poller, &poller->asked_ms, pause_ms_of(poller, is_urgent, now_ms), now_ms)) {
         return;
     }
 
     Quark__Version__V1__GetProxiesRequest *request = command_alloc(&call->memory, sizeof *request);
     quark__version__v1__get_proxies_request__init(request);
-    lookout->type = (lookout->type + 1) % lookout->silo->version_count;
+    poller->type = (poller->type + 1) % poller->silo->version_count;
     request->cluster = call->settings.cluster;
-    request->actor_type = copy_text(lookout, lookout->silo->versions[lookout->type].actor_type);
+    request->actor_type = copy_text(poller, poller->silo->versions[poller->type].actor_type);
     request->incarnations = command_alloc(&call->memory, sizeof incarnation);
     request->incarnations[request->n_incarnations++] = incarnation;
-    request->linearizable = lookout->is_urgent = is_urgent;
+    request->linearizable = poller->is_urgent = is_urgent;
 
     async_call_send(call, METHOD(GET_PROXIES), &request->base, &quark__version__v1__get_proxies_response__descriptor);
 }
 
-void lookout_ask_others(struct lookout *lookout, int64_t now_ms)
+void tracker_poller_ask_others(struct tracker_poller *poller, int64_t now_ms)
 {
     static Quark__Version__V1__SiloStatus living[] = {QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING,
                                                       QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE};
-    struct async_call *call = &lookout->call;
-    if (!may_ask(lookout, &lookout->others_asked_ms, PAUSE_MS, now_ms)) {
+    struct async_call *call = &poller->call;
+    if (!may_ask(poller, &poller->others_asked_ms, PAUSE_MS, now_ms)) {
         return;
     }
 
     Quark__Version__V1__ListSilosRequest *request = command_alloc(&call->memory, sizeof *request);
     quark__version__v1__list_silos_request__init(request);
     request->cluster = call->settings.cluster;
-    request->actor_type = copy_text(lookout, lookout->silo->versions[0].actor_type);
+    request->actor_type = copy_text(poller, poller->silo->versions[0].actor_type);
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
     request->page_size = SILOS_MAX;
@@ -178,33 +180,34 @@ void lookout_ask_others(struct lookout *lookout, int64_t now_ms)
     async_call_send(call, METHOD(LIST_SILOS), &request->base, &quark__version__v1__list_silos_response__descriptor);
 }
 
-void lookout_send_pins(struct lookout *lookout, uint64_t incarnation, enum proto_drain_pins pins, int64_t left_ms)
+void tracker_poller_send_pins(struct tracker_poller *poller, uint64_t incarnation, enum proto_drain_pins pins,
+                              int64_t left_ms)
 {
-    struct async_call *call = &lookout->call;
-    if (call->is_running || lookout->drain.pins == DRAIN_PINS_UNSPECIFIED || lookout->drain.pins >= pins) {
+    struct async_call *call = &poller->call;
+    if (call->is_running || poller->drain.pins == DRAIN_PINS_UNSPECIFIED || poller->drain.pins >= pins) {
         return;
     }
 
     Quark__Version__V1__DrainSiloRequest *request = command_alloc(&call->memory, sizeof *request);
     quark__version__v1__drain_silo_request__init(request);
     request->cluster = call->settings.cluster;
-    request->silo_id = copy_text(lookout, lookout->silo->silo_id);
+    request->silo_id = copy_text(poller, poller->silo->silo_id);
     request->incarnation = incarnation;
     request->pins = (Quark__Version__V1__DrainPins)pins;
     request->timeout = command_alloc(&call->memory, sizeof *request->timeout);
     google__protobuf__duration__init(request->timeout);
     request->timeout->seconds = shorter_of(later_of(left_ms, 0) / 1000 + 1, DRAIN_TIMEOUT_MAX_S);
 
-    lookout->drain.pins = pins;
+    poller->drain.pins = pins;
     async_call_send(call, METHOD(DRAIN_SILO), &request->base, &quark__version__v1__drain_silo_response__descriptor);
 }
 
-struct pins_view lookout_pins(const struct lookout *lookout)
+struct pins_view tracker_poller_merge_pins(const struct tracker_poller *poller)
 {
     struct pins_view all = {.reported_ms = INT64_MAX};
     bool knows_all_checks = true, may_have_proxies = false;
-    for (size_t i = 0; i < lookout->silo->version_count; i++) {
-        const struct pins_view *pins = &lookout->views[i].pins;
+    for (size_t i = 0; i < poller->silo->version_count; i++) {
+        const struct pins_view *pins = &poller->views[i].pins;
         all.reported_ms = earlier_of(all.reported_ms, pins->reported_ms);
         all.proxies_digest ^= pins->proxies_digest;
         all.has_proxies |= pins->has_proxies;
@@ -225,11 +228,10 @@ struct pins_view lookout_pins(const struct lookout *lookout)
     return all;
 }
 
-struct proxies_summary lookout_summary(const struct lookout *lookout, int64_t since_ms)
+struct proxies_summary tracker_poller_merge_proxies(const struct tracker_poller *poller, int64_t since_ms)
 {
     struct proxies_summary summary = {.is_known = true};
-    for (const struct proxies_view *view = lookout->views; view < lookout->views + lookout->silo->version_count;
-         view++) {
+    for (const struct proxies_view *view = poller->views; view < poller->views + poller->silo->version_count; view++) {
         const bool counts = view->asked_ms >= since_ms && view->is_complete;
         summary.is_known &= counts;
         summary.is_draining |= counts && view->is_draining;

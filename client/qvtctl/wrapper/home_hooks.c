@@ -1,4 +1,4 @@
-#include "client/qvtctl/wrapper/homed.h"
+#include "client/qvtctl/wrapper/home_hooks.h"
 
 #include "client/qvtctl/cli/command.h"
 
@@ -31,39 +31,39 @@ static void end(qvt_homed_actor *actor)
 
 static void on_held(void *data, const qvt_held_slots *held)
 {
-    const struct homed *homed = data;
-    if (homed->file != NULL) {
-        slots_file_set(homed->file, held);
+    const struct home_hooks *hooks = data;
+    if (hooks->file != NULL) {
+        slots_file_set(hooks->file, held);
     }
-    if (homed->handover != NULL) {
-        handover_on_held(homed->handover, held);
+    if (hooks->handover != NULL) {
+        handover_on_held(hooks->handover, held);
     }
 }
 
 static void on_move(void *data, const qvt_move *move)
 {
-    handover_on_move(((struct homed *)data)->handover, move);
+    handover_on_move(((struct home_hooks *)data)->handover, move);
 }
 
 static qvt_status give_slot(void *data, const qvt_move *move, qvt_slice *state)
 {
-    return handover_give_slot(((struct homed *)data)->handover, move, state);
+    return handover_give_slot(((struct home_hooks *)data)->handover, move, state);
 }
 
 static qvt_status take_slot(void *data, const qvt_move *move, qvt_slice state)
 {
-    return handover_take_slot(((struct homed *)data)->handover, move, state);
+    return handover_take_slot(((struct home_hooks *)data)->handover, move, state);
 }
 
 static bool keep_slots(void *data, const char *actor_type, const uint8_t *busy, uint8_t *kept)
 {
-    return handover_keep_slots(((struct homed *)data)->handover, actor_type, busy, kept);
+    return handover_keep_slots(((struct home_hooks *)data)->handover, actor_type, busy, kept);
 }
 
-qvt_homes_options homed_options(struct arena *memory, const qvt_silo_options *silo, struct homed *homed)
+qvt_homes_options home_hooks_make_options(struct arena *memory, const qvt_silo_options *silo, struct home_hooks *hooks)
 {
     /* Only a program that reads the file stops with the lease. */
-    const qvt_without_lease without_lease = homed->file != NULL ? QVT_WITHOUT_LEASE_STOP : QVT_WITHOUT_LEASE_CONTINUE;
+    const qvt_without_lease without_lease = hooks->file != NULL ? QVT_WITHOUT_LEASE_STOP : QVT_WITHOUT_LEASE_CONTINUE;
     qvt_homed_type *types = command_alloc(memory, silo->version_count * sizeof *types);
     qvt_homes_options options = QVT_HOMES_OPTIONS_INIT;
 
@@ -74,15 +74,15 @@ qvt_homes_options homed_options(struct arena *memory, const qvt_silo_options *si
     options.types = types;
     options.type_count = silo->version_count;
     options.on_held = on_held;
-    options.data = homed;
-    if (homed->handover != NULL) {
+    options.data = hooks;
+    if (hooks->handover != NULL) {
         options.on_move = on_move;
         options.give_slot = give_slot;
         options.keep_slots = keep_slots;
-        options.take_slot = homed->handover->take != NULL ? take_slot : NULL;
+        options.take_slot = hooks->handover->take != NULL ? take_slot : NULL;
     }
 
     /* Nobody calls a silo whose slots have no state. */
-    options.peer_listen = homed->handover != NULL ? NULL : "127.0.0.1:0";
+    options.peer_listen = hooks->handover != NULL ? NULL : "127.0.0.1:0";
     return options;
 }

@@ -7,14 +7,14 @@
  *
  * If somebody cancels the drain, the silo serves and keeps pins again, and its next drain begins at the first step. If
  * no tracker answers, a stop waits only for pinned users and for --on-drain. */
-#include "client/qvtctl/wrapper/draining.h"
+#include "client/qvtctl/wrapper/silo_drain.h"
 
 #include "base/minmax.h"
 #include "client/qvtctl/cli/output/report.h"
 
 enum {
     CUT_MS = 5000,        /* the time to begin a move again, and to cut its requests */
-    LOOK_EVERY_MS = 50,   /* how often the wrapper looks for something that does not wake it */
+    POLL_EVERY_MS = 50,   /* how often the wrapper looks for something that does not wake it */
     PINS_EVERY_MS = 400,  /* how often it looks for pinned users */
     NEWCOMERS_MS = 200,   /* proxies may pin new users for so long after a drain has begun */
     FIRST_USER_MS = 6000, /* without a tracker, a silo that knows of no pinned user looks so long for one */
@@ -22,15 +22,15 @@ enum {
 };
 
 /* Whether the wrapper has its stop signal, and the program has not got it yet. */
-static bool is_stopping(const struct draining *drain)
+static bool is_stopping(const struct silo_drain *drain)
 {
     return drain->stopped_ms != 0 && !drain->program.is_ending;
 }
 
 /* Without a tracker, callers cannot learn of a drain, so waiting for them is no use. */
-static bool is_without_drain(const struct draining *drain)
+static bool stops_without_drain(const struct silo_drain *drain)
 {
-    const struct member_state *state = &drain->member->state;
+    const struct membership_state *state = &drain->membership->state;
     return is_stopping(drain) &&
            (!state->is_offered || state->is_leaving || state->is_drain_unconfirmed || !state->has_lease);
 }
@@ -55,8 +55,9 @@ static qvt_label make_time_label(struct arena *memory, const char *key, const Go
     return (qvt_label){key, text};
 }
 
-size_t draining_make_labels(qvt_label out[DRAINING_LABELS_MAX], struct arena *memory,
-                            const Google__Protobuf__Duration *drain_timeout, const Google__Protobuf__Duration *pin_idle)
+size_t silo_drain_make_labels(qvt_label out[SILO_DRAIN_LABELS_MAX], struct arena *memory,
+                              const Google__Protobuf__Duration *drain_timeout,
+                              const Google__Protobuf__Duration *pin_idle)
 {
     size_t count = 0;
     out[count++] = (qvt_label){DRAIN_LABEL_HOLD_PINS, "true"};
@@ -69,16 +70,16 @@ size_t draining_make_labels(qvt_label out[DRAINING_LABELS_MAX], struct arena *me
     return count;
 }
 
-static bool may_have_pins(const struct draining *drain)
+static bool may_have_pins(const struct silo_drain *drain)
 {
-    return drain->member->life.homes == NULL && drain->member->state.is_offered && !drain->program.is_ending;
+    return drain->membership->life.homes == NULL && drain->membership->state.is_offered && !drain->program.is_ending;
 }
 
 /* When a drain that waits for pinned users must be over. An operator's time replaces --drain-timeout until a signal
  * comes. */
-static int64_t pinned_due_ms(const struct draining *drain)
+static int64_t pinned_due_ms(const struct silo_drain *drain)
 {
-    const struct lookout_drain *told = &drain->options->lookout->drain;
+    const struct polled_drain *told = &drain->options->poller->drain;
     const bool is_fixed = told->due_ms != 0 && told->asked_ms >= drain->since_ms;
     const int64_t due_ms = is_fixed ? told->due_ms : drain->since_ms + drain->options->pinned_timeout_ms;
     if (is_stopping(drain)) {
@@ -88,19 +89,20 @@ static int64_t pinned_due_ms(const struct draining *drain)
 }
 
 /* Why the drain need not keep pins any more, or NULL. The last part of its time is for open requests and --on-drain. */
-static const char *why_pins_end(const struct draining *drain, int64_t due_ms)
+static const char *why_pins_end(const struct silo_drain *drain, int64_t due_ms)
 {
-    const struct draining_options *options = drain->options;
-    const struct lookout *lookout = options->lookout;
-    const struct pins_view pins = lookout_pins(lookout);
+    const struct silo_drain_options *options = drain->options;
+    const struct tracker_poller *poller = options->poller;
+    const struct pins_view pins = tracker_poller_merge_pins(poller);
     const int64_t since_ms = drain->since_ms, used_ms = drain->pin_wait.used_ms, span_ms = due_ms - since_ms;
 
-    const bool is_reported = member_is_unreachable(drain->member) && lookout_summary(lookout, since_ms).is_known &&
+    const bool is_reported = membership_is_unreachable(drain->membership) &&
+                             tracker_poller_merge_proxies(poller, since_ms).is_known &&
                              (!pins.is_taken || pins.reported_ms >= since_ms + NEWCOMERS_MS);
     int64_t rest_ms;
     bool is_idle;
     if (used_ms == 0) {
-        const bool gets_no_report = is_without_drain(drain) || lookout->has_failed;
+        const bool gets_no_report = stops_without_drain(drain) || poller->has_failed;
         const bool may_find_user = pins.is_taken && drain->now_ms - since_ms < FIRST_USER_MS;
         rest_ms = span_ms;
         is_idle = is_reported || (gets_no_report && options->sees_port && !may_find_user);
@@ -113,7 +115,7 @@ static const char *why_pins_end(const struct draining *drain, int64_t due_ms)
     if (due_ms - drain->now_ms <= shorter_of(shorter_of(rest_ms, span_ms / 2), DRAIN_TIMEOUT_US / 1000)) {
         return "the drain's time is nearly over";
     }
-    if (lookout->drain.asked_ms >= since_ms && lookout->drain.pins == DRAIN_PINS_ENDED) {
+    if (poller->drain.asked_ms >= since_ms && poller->drain.pins == DRAIN_PINS_ENDED) {
         return "the tracker has ended them";
     }
     if (!may_have_pins(drain) || (pins.is_rolled_back && !pins.is_taken)) {
@@ -127,13 +129,13 @@ static const char *why_pins_end(const struct draining *drain, int64_t due_ms)
 
 /* Moves the drain's pins from KEPT to ENDED, through AWAITED if the silo has had pinned users. After the wait, the rest
  * of the drain has at most drain_timeout_ms. */
-static void advance_pins(struct draining *drain)
+static void advance_pins(struct silo_drain *drain)
 {
-    const struct draining_options *options = drain->options;
+    const struct silo_drain_options *options = drain->options;
     const int64_t now_ms = drain->now_ms;
     const bool drains = drain->since_ms != 0, has_waited = drain->pins == DRAIN_PINS_AWAITED;
     const bool may_watch = options->sees_port && drains && drain->pins != DRAIN_PINS_ENDED;
-    pin_wait_update(&drain->pin_wait, options->lookout, may_watch, now_ms);
+    pin_wait_update(&drain->pin_wait, options->poller, may_watch, now_ms);
     if (!drains || drain->pins == DRAIN_PINS_ENDED) {
         drain->pins = drains ? DRAIN_PINS_ENDED : DRAIN_PINS_KEPT;
         return;
@@ -168,18 +170,18 @@ static void advance_pins(struct draining *drain)
 
 /* If no proxy pins users to the silo, there is nothing to send. A tracker that was unreachable when the signal came
  * must still learn of the drain. */
-static void send_pins(struct draining *drain)
+static void send_pins(struct silo_drain *drain)
 {
-    struct lookout *lookout = drain->options->lookout;
+    struct tracker_poller *poller = drain->options->poller;
     const bool waits = drain->pins == DRAIN_PINS_AWAITED;
-    if (drain->pin_wait.used_ms != 0 || lookout_pins(lookout).is_taken) {
-        lookout_send_pins(lookout, member_incarnation(drain->member), drain->pins,
-                          waits ? pinned_due_ms(drain) - drain->now_ms : 0);
+    if (drain->pin_wait.used_ms != 0 || tracker_poller_merge_pins(poller).is_taken) {
+        tracker_poller_send_pins(poller, membership_incarnation(drain->membership), drain->pins,
+                                 waits ? pinned_due_ms(drain) - drain->now_ms : 0);
     }
 
-    if (waits && is_stopping(drain) && lookout->drain.asked_ms > drain->repeated_ms) {
+    if (waits && is_stopping(drain) && poller->drain.asked_ms > drain->repeated_ms) {
         drain->repeated_ms = drain->now_ms;
-        member_drain(drain->member);
+        membership_drain(drain->membership);
     }
 }
 
@@ -193,10 +195,10 @@ struct drain_view {
 };
 
 /* While the slots of a silo with --on-drain leave, the proxies hold all its requests. */
-static struct drain_view view_leaving_slots(const struct draining *drain)
+static struct drain_view view_leaving_slots(const struct silo_drain *drain)
 {
     const struct handover *handover = drain->options->handover;
-    const struct proxies_summary proxies = lookout_summary(drain->options->lookout, drain->since_ms);
+    const struct proxies_summary proxies = tracker_poller_merge_proxies(drain->options->poller, drain->since_ms);
     const bool has_begun = drain->save->is_running;
     const bool is_routed = proxies.is_routed || (handover != NULL && drain->now_ms < handover->kept_until_ms);
     const bool is_held = proxies.is_known && !is_routed && !proxies.is_busy;
@@ -207,13 +209,13 @@ static struct drain_view view_leaving_slots(const struct draining *drain)
     };
 }
 
-/* A request does not end because the tracker or its proxy falls silent. A release would stop the silo if it said that it
- * is empty, so the port must show the end then. After the stop signal, the silo does not wait for that. */
-static bool may_have_unreported_request(const struct draining *drain)
+/* A request does not end because the tracker or its proxy falls silent. A release would stop the silo if it said that
+ * it is empty, so the port must show the end then. After the stop signal, the silo does not wait for that. */
+static bool may_have_unreported_request(const struct silo_drain *drain)
 {
-    const struct lookout *lookout = drain->options->lookout;
-    const struct pins_view proxies = lookout_pins(lookout);
-    const bool lacks_reports = lookout->has_failed || proxies.lacks_reports || !proxies.has_proxies;
+    const struct tracker_poller *poller = drain->options->poller;
+    const struct pins_view proxies = tracker_poller_merge_pins(poller);
+    const bool lacks_reports = poller->has_failed || proxies.lacks_reports || !proxies.has_proxies;
     if (!drain->had_requests || !lacks_reports || is_stopping(drain)) {
         return false;
     }
@@ -222,7 +224,7 @@ static bool may_have_unreported_request(const struct draining *drain)
     }
 
     struct port_clients open, all;
-    port_list_clients(lookout->silo->port, &open, &all);
+    port_list_clients(poller->silo->port, &open, &all);
     for (size_t i = 0; i < PORT_CLIENT_WORDS; i++) {
         if (open.bits[i] != 0) {
             return true;
@@ -233,47 +235,49 @@ static bool may_have_unreported_request(const struct draining *drain)
 
 /* Proxies go on sending requests for slots that no other silo can take. An open request that takes very long must leave
  * time for the save. */
-static struct drain_view view_callers(struct draining *drain, bool has_slots)
+static struct drain_view view_callers(struct silo_drain *drain, bool has_slots)
 {
-    const struct lookout *lookout = drain->options->lookout;
-    const struct proxies_summary proxies = lookout_summary(lookout, drain->alone_since_ms);
-    const bool is_alone = drain->alone_since_ms != 0;
-    const bool is_idle = is_without_drain(drain) || (lookout->has_failed && drain->options->sees_port) ||
+    const struct tracker_poller *poller = drain->options->poller;
+    const struct proxies_summary proxies = tracker_poller_merge_proxies(poller, drain->unreachable_since_ms);
+    const bool is_unreachable = drain->unreachable_since_ms != 0;
+    const bool is_idle = stops_without_drain(drain) || (poller->has_failed && drain->options->sees_port) ||
                          (proxies.is_known && !proxies.is_busy && (has_slots || !proxies.is_routed));
     const bool is_late = drain->now_ms >= drain->late_ms;
 
-    drain->had_requests = is_alone && (drain->had_requests || proxies.is_busy);
-    const bool is_over = is_alone && (drain->is_drained || (is_idle && !may_have_unreported_request(drain)));
-    return (struct drain_view){.may_save = is_over || (is_alone && (is_late || drain->save->is_running)),
+    drain->had_requests = is_unreachable && (drain->had_requests || proxies.is_busy);
+    const bool is_over = is_unreachable && (drain->is_drained || (is_idle && !may_have_unreported_request(drain)));
+    return (struct drain_view){.may_save = is_over || (is_unreachable && (is_late || drain->save->is_running)),
                                .is_over = is_over};
 }
 
-/* The lookout may learn of a drain before a heartbeat does. */
-static struct drain_view view_drain(struct draining *drain)
+/* The poller may learn of a drain before a heartbeat does. */
+static struct drain_view view_drain(struct silo_drain *drain)
 {
     const struct handover *handover = drain->options->handover;
-    const struct member *member = drain->member;
-    const bool has_had_pins = drain->pin_wait.used_ms != 0 || lookout_pins(drain->options->lookout).is_taken;
-    const bool lookout_sees_drain = (handover != NULL || has_had_pins) &&
-                                    lookout_summary(drain->options->lookout, drain->now_ms - 1000).is_draining;
+    const struct membership *membership = drain->membership;
+    const bool has_had_pins =
+        drain->pin_wait.used_ms != 0 || tracker_poller_merge_pins(drain->options->poller).is_taken;
+    const bool poller_sees_drain =
+        (handover != NULL || has_had_pins) &&
+        tracker_poller_merge_proxies(drain->options->poller, drain->now_ms - 1000).is_draining;
     const bool drains = is_stopping(drain) || (!drain->program.is_ending &&
-                                               (member->state.drain >= QVT_DRAIN_ANNOUNCED || lookout_sees_drain));
+                                               (membership->state.drain >= QVT_DRAIN_ANNOUNCED || poller_sees_drain));
 
-    struct member_slots slots = {.count = 0};
+    struct membership_slots slots = {.count = 0};
     if (drains) {
-        slots = member_slots(member);
+        slots = membership_slots(membership);
     }
-    const bool has_leaving_slots = slots.can_leave && !is_without_drain(drain);
+    const bool has_leaving_slots = slots.can_leave && !stops_without_drain(drain);
 
-    if (drains && lookout_sees_drain && drain->since_ms == 0 && member->silo != NULL) {
-        member_ask_tracker(drain->member); /* the answer has the drain's time */
+    if (drains && poller_sees_drain && drain->since_ms == 0 && membership->silo != NULL) {
+        membership_send_heartbeat(drain->membership); /* the answer has the drain's time */
     }
 
     update_since(&drain->since_ms, drains, drain->now_ms);
     advance_pins(drain);
-    update_since(&drain->alone_since_ms,
+    update_since(&drain->unreachable_since_ms,
                  drain->pins == DRAIN_PINS_ENDED && !has_leaving_slots &&
-                     (member_is_unreachable(member) || is_without_drain(drain)),
+                     (membership_is_unreachable(membership) || stops_without_drain(drain)),
                  drain->now_ms);
 
     if (!drains) {
@@ -285,16 +289,16 @@ static struct drain_view view_drain(struct draining *drain)
     return view_callers(drain, slots.count > 0);
 }
 
-static enum handover_save advance_save(struct draining *drain, const struct drain_view *view)
+static enum handover_save advance_save(struct silo_drain *drain, const struct drain_view *view)
 {
     struct periodic_command *save = drain->save;
     drain->is_saved &= !view->is_stale;
     const bool is_due = !drain->is_saved && drain->program.was_ready && save->text != NULL;
 
     const enum periodic_result result = periodic_command_advance(save, is_due && view->may_save, drain->now_ms);
-    save->has_complained &= drain->since_ms != 0;
+    save->has_logged_fault &= drain->since_ms != 0;
     if (result == PERIODIC_FAILED) {
-        periodic_command_complain(save, save->fault);
+        periodic_command_log_fault(save, save->fault);
         return SAVE_FAILED;
     }
 
@@ -307,27 +311,27 @@ static enum handover_save advance_save(struct draining *drain, const struct drai
 
 /* Whether the slots need the rest of a time span to leave. A few slots need one --give and one --take. Many slots and
  * --on-drain take an unknown time, so they get half of the span. */
-static bool is_short_of_time(const struct draining *drain, int64_t due_ms, int64_t span_ms)
+static bool is_short_of_time(const struct silo_drain *drain, int64_t due_ms, int64_t span_ms)
 {
-    const struct draining_options *options = drain->options;
-    const bool is_one_run = drain->save->text == NULL && member_slots(drain->member).count <= HANDOVER_RUNNERS;
+    const struct silo_drain_options *options = drain->options;
+    const bool is_one_run = drain->save->text == NULL && membership_slots(drain->membership).count <= HANDOVER_RUNNERS;
     const int64_t needed_ms = is_one_run ? CUT_MS + 2 * (int64_t)options->check_timeout_ms : INT64_MAX;
     return due_ms - drain->now_ms <= shorter_of(needed_ms, span_ms / 2);
 }
 
-static void advance_moves(struct draining *drain, enum handover_save save)
+static void advance_moves(struct silo_drain *drain, enum handover_save save)
 {
     struct handover *handover = drain->options->handover;
     const struct handover_facts facts = {
-        .lookout = drain->options->lookout,
+        .poller = drain->options->poller,
         .save = save,
         .is_draining = drain->since_ms != 0,
-        .is_program_down = drain->program.is_ending || drain->program.is_port_closed || drain->member->silo == NULL,
-        .client = drain->member->silo != NULL ? qvt_silo_client(drain->member->silo) : NULL,
+        .is_program_down = drain->program.is_ending || drain->program.is_port_closed || drain->membership->silo == NULL,
+        .client = drain->membership->silo != NULL ? qvt_silo_client(drain->membership->silo) : NULL,
         .now_ms = drain->now_ms,
     };
 
-    const int64_t due_ms = drain->member->state.drain_due_ms;
+    const int64_t due_ms = drain->membership->state.drain_due_ms;
     handover->is_late =
         (is_stopping(drain) && is_short_of_time(drain, drain->deadline_ms, drain->options->drain_timeout_ms)) ||
         (facts.is_draining && due_ms != 0 && is_short_of_time(drain, due_ms, due_ms - drain->since_ms));
@@ -338,7 +342,7 @@ static void advance_moves(struct draining *drain, enum handover_save save)
 
 /* ---- the drain ---- */
 
-void draining_advance(struct draining *drain, struct program_facts program, int64_t now_ms)
+void silo_drain_advance(struct silo_drain *drain, struct program_facts program, int64_t now_ms)
 {
     drain->program = program;
     drain->now_ms = now_ms;
@@ -349,11 +353,11 @@ void draining_advance(struct draining *drain, struct program_facts program, int6
     drain->is_drained = view.is_over && save == SAVE_NEEDLESS;
     drain->is_waiting = drain->since_ms != 0 && !drain->is_drained && drain->pins != DRAIN_PINS_AWAITED;
 
-    if (drain->is_drained && drain->member->state.gate == GATE_EMPTY) {
-        member_let_pass(drain->member);
+    if (drain->is_drained && drain->membership->state.gate == GATE_EMPTY) {
+        membership_open_gate(drain->membership);
     }
 
-    const bool awaits_proxies = drain->is_waiting && !is_without_drain(drain);
+    const bool awaits_proxies = drain->is_waiting && !stops_without_drain(drain);
     if (handover != NULL) {
         advance_moves(drain, save);
     }
@@ -361,21 +365,22 @@ void draining_advance(struct draining *drain, struct program_facts program, int6
     const bool is_urgent = awaits_proxies || (handover != NULL && handover->has_waiting);
     send_pins(drain);
     if (is_urgent || may_have_pins(drain)) {
-        lookout_ask_proxies(drain->options->lookout, member_incarnation(drain->member), is_urgent, drain->now_ms);
+        tracker_poller_ask_proxies(drain->options->poller, membership_incarnation(drain->membership), is_urgent,
+                                   drain->now_ms);
     }
 }
 
-void draining_begin_stop(struct draining *drain, int64_t now_ms)
+void silo_drain_begin_stop(struct silo_drain *drain, int64_t now_ms)
 {
     drain->stopped_ms = now_ms;
     drain->deadline_ms = now_ms + drain->options->drain_timeout_ms;
-    member_drain(drain->member);
+    membership_drain(drain->membership);
 }
 
-int64_t draining_due_ms(const struct draining *drain)
+int64_t silo_drain_due_ms(const struct silo_drain *drain)
 {
     if (drain->is_waiting) {
-        return drain->now_ms + LOOK_EVERY_MS;
+        return drain->now_ms + POLL_EVERY_MS;
     }
     if (may_have_pins(drain)) {
         return drain->now_ms + PINS_EVERY_MS;
@@ -383,12 +388,12 @@ int64_t draining_due_ms(const struct draining *drain)
     return INT64_MAX;
 }
 
-bool draining_watches_port(const struct draining *drain)
+bool silo_drain_watches_port(const struct silo_drain *drain)
 {
     return drain->pin_wait.watch.is_running;
 }
 
-void draining_deinit(struct draining *drain)
+void silo_drain_deinit(struct silo_drain *drain)
 {
     pin_wait_deinit(&drain->pin_wait);
 }
