@@ -1,4 +1,4 @@
-/* Each step follows a fresh look with ListServices, as in client/qvtctl/release/losers.c. The silos and their drains
+/* Each step follows a fresh look with ListServices, as in client/qvtctl/release/teardown.c. The silos and their drains
  * are read from the store itself, in the place of linearizable reads. */
 #include "tests/simulation/pipeline.h"
 

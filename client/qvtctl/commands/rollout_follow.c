@@ -3,7 +3,7 @@
  * On a terminal or with --follow, `status` asks each second until the rollouts that it began with have ended. If the
  * tracker becomes unreachable meanwhile, it tries again for a minute.
  *
- * `wait` prints the progress and the result of the wait in rollout/wait.c. */
+ * `wait` prints the progress and the result of the wait in rollout/waiter.c. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
-#include "client/qvtctl/rollout/wait.h"
+#include "client/qvtctl/rollout/waiter.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
@@ -260,41 +260,41 @@ struct wait_options {
     Google__Protobuf__Duration *time;
 };
 
-static enum exit_code show_wait_result(const struct waiting *waiting, const struct sighting *sighting)
+static enum exit_code show_wait_result(const struct rollout_waiter *waiter, const struct rollout_observation *observed)
 {
-    const get_request *request = waiting->request;
-    const enum exit_code result = waiting_judge(sighting);
+    const get_request *request = waiter->request;
+    const enum exit_code result = rollout_judge(observed);
     if (result == EXIT_USAGE) {
         return report(result, "'%s' is no version: %s; and %s is an actor type, not a service",
-                      UTF8_SHORT_TEXT(request->version), waiting->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
+                      UTF8_SHORT_TEXT(request->version), waiter->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
     }
 
-    waiting_show_rollout(waiting, sighting);
+    rollout_waiter_show_rollout(waiter, observed);
     if (result == EXIT_DONE) {
         return EXIT_DONE;
     }
 
-    char failure[WAITING_TEXT_MAX];
-    waiting_describe_failure(waiting, sighting, failure);
+    char failure[ROLLOUT_FAILURE_TEXT_MAX];
+    rollout_waiter_describe_failure(waiter, observed, failure);
     return report(result, "%s", failure);
 }
 
 static enum exit_code wait_for_rollout(struct session *session, const struct invocation *invocation)
 {
     get_request *request = (get_request *)invocation->request;
-    struct waiting waiting;
-    struct sighting sighting;
+    struct rollout_waiter waiter;
+    struct rollout_observation observed;
     request->version = invocation->arguments[1];
-    waiting_init(&waiting, session, invocation->memory, request,
-                 ((const struct wait_options *)invocation->options)->time);
+    rollout_waiter_init(&waiter, session, invocation->memory, request,
+                        ((const struct wait_options *)invocation->options)->time);
 
-    for (;; waiting_pause()) {
-        if (waiting_look(&waiting, &sighting) != QVT_OK) {
-            EXIT_TRY(waiting_handle_failure(&waiting));
-        } else if (waiting_is_over(&waiting) || waiting_judge(&sighting) != EXIT_TIME_OVER) {
-            return show_wait_result(&waiting, &sighting);
+    for (;; rollout_waiter_sleep()) {
+        if (rollout_waiter_poll(&waiter, &observed) != QVT_OK) {
+            EXIT_TRY(rollout_waiter_handle_failure(&waiter));
+        } else if (rollout_waiter_is_time_over(&waiter) || rollout_judge(&observed) != EXIT_TIME_OVER) {
+            return show_wait_result(&waiter, &observed);
         } else {
-            waiting_show_progress(&waiting, &sighting);
+            rollout_waiter_show_progress(&waiter, &observed);
         }
     }
 }

@@ -4,7 +4,7 @@ target_sources(qvtctl_parts PRIVATE
     checks.c
     failure.c
     kubernetes.c
-    losers.c
+    teardown.c
     needed.c
     release.c
     shell.c

@@ -7,9 +7,9 @@
 
 enum { ASKED_SILOS_MAX = 4096 }; /* GetProxies refuses more */
 
-const proxies_answer *release_ask_proxies(struct release *release, const struct build_state *build, char *actor_type)
+const proxies_answer *checks_ask_proxies(struct release *release, const struct build_state *build, char *actor_type)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->waiter.session;
     Quark__Version__V1__GetProxiesRequest *request = ask_new_request(session, &rpc_get_proxies);
     request->actor_type = actor_type;
     request->linearizable = true;
@@ -26,8 +26,8 @@ const proxies_answer *release_ask_proxies(struct release *release, const struct 
 
 static qvt_status read_checks_of_type(struct release *release, const struct build_state *build, char *actor_type)
 {
-    const struct session *session = release->waiting.session;
-    const proxies_answer *answer = release_ask_proxies(release, build, actor_type);
+    const struct session *session = release->waiter.session;
+    const proxies_answer *answer = checks_ask_proxies(release, build, actor_type);
     if (answer == NULL) {
         return session->error.status == QVT_UNIMPLEMENTED ? QVT_OK : session->error.status;
     }
@@ -47,7 +47,7 @@ static qvt_status read_checks_of_type(struct release *release, const struct buil
 }
 
 /* All silos of a build have the same types. */
-qvt_status release_read_checks(struct release *release, const struct build_state *build)
+qvt_status checks_read(struct release *release, const struct build_state *build)
 {
     release->checks = BUILD_PASSES;
     if (build->silo_count == 0) {

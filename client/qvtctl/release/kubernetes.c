@@ -19,9 +19,9 @@
 #define REVISION "metadata annotations deployment.kubernetes.io/revision"
 
 enum {
-    QUICK_CALL_MS = 30000,    /* a kubectl that hangs must not block the next try */
-    UNDO_PATIENCE_MS = 30000, /* enough for a restart of the API server; a missing right still fails soon */
-    UNDO_TRIES_MIN = 3,       /* one try that hangs uses all that time */
+    QUICK_CALL_MS = 30000,   /* a kubectl that hangs must not block the next try */
+    UNDO_TIMEOUT_MS = 30000, /* enough for a restart of the API server; a missing right still fails soon */
+    UNDO_TRIES_MIN = 3,      /* one try that hangs uses all that time */
     UNDO_PAUSE_S = 2
 };
 
@@ -36,12 +36,12 @@ struct kubernetes {
     struct tool kubectl;
 };
 
-/* Returns a copy for calls that the release repeats if they fail. Their answers live only until the next look, because
+/* Returns a copy for calls that the release repeats if they fail. Their answers live only until the next poll, because
  * a release may ask for days. */
 static struct kubernetes copy_for_try(const struct kubernetes *self, struct failure *failure)
 {
     struct kubernetes copy = *self;
-    copy.kubectl.memory = &self->release.waiting.session->memory;
+    copy.kubectl.memory = &self->release.waiter.session->memory;
     copy.kubectl.failure = failure;
     copy.kubectl.timeout_ms = shorter_of(self->kubectl.timeout_ms, QUICK_CALL_MS);
     copy.kubectl.timeout_name = "the time for one try";
@@ -86,7 +86,7 @@ static bool is_complete(const struct document_node *deployment)
 /* Gets the Deployment when the controller has seen its last change, which may be an autoscaler's. */
 static enum exit_code get_observed(const struct kubernetes *self, const struct document_node **out)
 {
-    for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;; waiting_pause()) {
+    for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;; rollout_waiter_sleep()) {
         EXIT_TRY(get_deployment(self, out));
         if (has_text(*out, "spec paused", "true")) {
             failure_advise(self->kubectl.failure, "run `kubectl rollout resume deployment/%s`, and then `%s` again",
@@ -221,7 +221,7 @@ static const struct document_node *find_current_set(const struct kubernetes *sel
 {
     for (const struct document_node *set = document_first(sets, ""); set != NULL; set = set->next) {
         if (has_text(set, "owner", self->name) &&
-            release_find(&self->release, document_text(set, "build")).is_current) {
+            release_find_build(&self->release, document_text(set, "build")).is_current) {
             return set;
         }
     }
@@ -236,7 +236,7 @@ static enum exit_code judge_new_revision(const struct kubernetes *self, const st
     EXIT_TRY(list_replica_sets(self, &sets));
 
     const char *build = build_of_revision(self, sets, document_text(deployment, REVISION));
-    if (build != NULL && release_find(&self->release, build).is_current) {
+    if (build != NULL && release_find_build(&self->release, build).is_current) {
         return EXIT_DONE;
     }
     failure_advise(self->kubectl.failure, "follow that change with `%s`", self->release.command);
@@ -292,7 +292,7 @@ static enum exit_code try_undo(const struct kubernetes *self)
 static enum exit_code undo_rollout(const struct kubernetes *self)
 {
     const struct release *release = &self->release;
-    const int64_t end_ms = session_now_ms() + command_milliseconds(release->start_timeout, UNDO_PATIENCE_MS);
+    const int64_t end_ms = session_now_ms() + command_milliseconds(release->start_timeout, UNDO_TIMEOUT_MS);
 
     for (unsigned tries = 1;; tries++) {
         struct failure failure = {.reason = ""};
@@ -319,14 +319,14 @@ static enum exit_code undo_rollout(const struct kubernetes *self)
  * so it does not wait for a tracker here. */
 static bool holds_pod(struct release *release, struct needed_wait *wait)
 {
-    const struct sighting *seen = &release->seen;
-    if (release_look_once(release) != QVT_OK || seen->service == NULL) {
+    const struct rollout_observation *observed = &release->observed;
+    if (release_poll_once(release) != QVT_OK || observed->service == NULL) {
         return false;
     }
 
-    for (size_t i = 0; i < seen->service->n_builds; i++) {
-        const need_message *need = build_find_need(seen->service->builds[i], seen->needs, seen->need_count);
-        if (need != NULL && needed_is_lasting(release, build_name(seen->service->builds[i]), need, wait)) {
+    for (size_t i = 0; i < observed->service->n_builds; i++) {
+        const need_message *need = build_find_need(observed->service->builds[i], observed->needs, observed->need_count);
+        if (need != NULL && needed_is_lasting(release, build_name(observed->service->builds[i]), need, wait)) {
             return true;
         }
     }
@@ -334,14 +334,14 @@ static bool holds_pod(struct release *release, struct needed_wait *wait)
 }
 
 /* `kubectl rollout status` would fail after a rollout that took longer than progressDeadlineSeconds. */
-static enum exit_code wait_for_pods(struct kubernetes *self, bool has_won)
+static enum exit_code wait_for_pods(struct kubernetes *self, bool is_current)
 {
     struct needed_wait wait = {.since_ms = 0};
     const struct document_node *deployment;
     const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;
     release_print(&self->release, "waiting for the pods of deployment %s", self->name);
 
-    for (const char *revision = self->revision; session_now_ms() < end_ms; waiting_pause()) {
+    for (const char *revision = self->revision; session_now_ms() < end_ms; rollout_waiter_sleep()) {
         EXIT_TRY(get_observed(self, &deployment));
         if (revision == NULL) {
             revision = document_text(deployment, REVISION);
@@ -350,7 +350,7 @@ static enum exit_code wait_for_pods(struct kubernetes *self, bool has_won)
             return failure_add(self->kubectl.failure, EXIT_REPLACED, "a later release has changed deployment %s",
                                self->name);
         }
-        if (is_complete(deployment) || (has_won && holds_pod(&self->release, &wait))) {
+        if (is_complete(deployment) || (is_current && holds_pod(&self->release, &wait))) {
             return EXIT_DONE;
         }
     }
@@ -361,17 +361,17 @@ static enum exit_code wait_for_pods(struct kubernetes *self, bool has_won)
 }
 
 /* An undo would end all pods of the rejected build. So it waits until no caller needs that build. */
-static enum exit_code take_back(struct kubernetes *self)
+static enum exit_code undo_when_unneeded(struct kubernetes *self)
 {
     struct release *release = &self->release;
     struct needed_wait wait = {.since_ms = 0};
     const need_message *need;
-    while ((need = release_find(release, release->build).need) != NULL) {
+    while ((need = release_find_build(release, release->build).need) != NULL) {
         if (needed_is_lasting(release, release->build, need, &wait)) {
             return EXIT_DONE;
         }
-        waiting_pause();
-        EXIT_TRY(release_look(release));
+        rollout_waiter_sleep();
+        EXIT_TRY(release_poll(release));
     }
 
     EXIT_TRY(undo_rollout(self));
@@ -379,13 +379,13 @@ static enum exit_code take_back(struct kubernetes *self)
     return wait_for_pods(self, false);
 }
 
-static enum exit_code finish(struct release *release, bool has_won)
+static enum exit_code finish(struct release *release, bool is_current)
 {
     struct kubernetes *self = (struct kubernetes *)release;
-    if (has_won) {
+    if (is_current) {
         return wait_for_pods(self, true);
     }
-    return take_back(self);
+    return undo_when_unneeded(self);
 }
 
 static enum exit_code run(const struct invocation *invocation)

@@ -4,7 +4,7 @@
 #include "client/qvtctl/rollout/show.h"
 
 /* This outlasts the tracker's wait for quiet callers, and the usual drain of a caller. */
-enum { BRIEF_PATIENCE_MS = 90000 };
+enum { BRIEF_NEED_TIMEOUT_MS = 90000 };
 
 static void warn_of_need(const struct release *release, const char *build, const need_message *need)
 {
@@ -18,9 +18,10 @@ static void warn_of_need(const struct release *release, const char *build, const
 
 void needed_announce(struct release *release)
 {
-    const service_message *service = release->seen.service;
+    const service_message *service = release->observed.service;
     for (size_t i = 0; !release->has_printed_need && i < service->n_builds; i++) {
-        const need_message *need = build_find_need(service->builds[i], release->seen.needs, release->seen.need_count);
+        const need_message *need =
+            build_find_need(service->builds[i], release->observed.needs, release->observed.need_count);
         if (need != NULL && !need->brief) {
             release_print(release, "build %s will stay after the rollout, because %s", build_name(service->builds[i]),
                           need->why);
@@ -36,7 +37,7 @@ bool needed_is_lasting(const struct release *release, const char *build, const n
         wait->since_ms = session_now_ms();
         release_print(release, "build %s cannot stop yet, because %s", build, need->why);
     }
-    if (need->brief && session_now_ms() - wait->since_ms < BRIEF_PATIENCE_MS) {
+    if (need->brief && session_now_ms() - wait->since_ms < BRIEF_NEED_TIMEOUT_MS) {
         return false;
     }
 

@@ -6,15 +6,15 @@
 
 /* Start from all zero. */
 struct needed_wait {
-    int64_t since_ms; /* when a look first showed a brief need; 0: none has */
+    int64_t since_ms; /* when a poll first showed a brief need; 0: none has */
 };
 
-/* Call it after each look that shows the release's build as the target. It says once that callers need another build,
+/* Call it after each poll that shows the release's build as the target. It says once that callers need another build,
  * so that the user need not wait for the last step to learn it. */
 void needed_announce(struct release *release);
 
-/* Call it after each look that shows the need. False: the need may end soon, so look again. True: the release leaves the
- * build running, and this has told the user why. */
+/* Call it after each poll that shows the need. False: the need may end soon, so poll again. True: the release leaves
+ * the build running, and this has told the user why. */
 bool needed_is_lasting(const struct release *release, const char *build, const need_message *need,
                        struct needed_wait *wait);
 

@@ -1,4 +1,4 @@
-/* Starts a build, follows its rollout, and hands the result to losers.c. Begin reading at run(). */
+/* Starts a build, follows its rollout, and hands the result to teardown.c. Begin reading at run(). */
 #include "client/qvtctl/release/release.h"
 
 #include <stdlib.h>
@@ -10,16 +10,16 @@
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/checks.h"
-#include "client/qvtctl/release/losers.h"
 #include "client/qvtctl/release/needed.h"
 #include "client/qvtctl/release/success.h"
+#include "client/qvtctl/release/teardown.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/finding.h"
 #include "rules/guard/start.h"
 #include "rules/rollouts/build_key.h"
 #include "rules/validate.h"
 
-enum { START_TIMEOUT_MS = 5 * 60000, QUIET_MS = 10000, ASK_PLATFORM_EVERY = 6 /* looks */ };
+enum { START_TIMEOUT_MS = 5 * 60000, QUIET_MS = 10000, ASK_PLATFORM_EVERY = 6 /* polls */ };
 
 #define STATUS(name) QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_##name
 
@@ -65,7 +65,7 @@ void release_print(const struct release *release, const char *format, ...)
 qvt_status release_list_silos(struct release *release)
 {
     static Quark__Version__V1__SiloStatus living[] = {STATUS(JOINING), STATUS(ACTIVE), STATUS(SHUTTING_DOWN)};
-    struct session *session = release->waiting.session;
+    struct session *session = release->waiter.session;
     Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, &rpc_list_silos);
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
@@ -87,14 +87,14 @@ qvt_status release_list_silos(struct release *release)
 }
 
 /* The list of a large cluster is costly, so a release does without it while its rollout is open. */
-qvt_status release_look_once(struct release *release)
+qvt_status release_poll_once(struct release *release)
 {
-    const bool is_first = !release->waiting.has_looked;
+    const bool is_first = !release->waiter.has_polled;
     release->silo_count = 0;
-    QVT_TRY(waiting_look(&release->waiting, &release->seen));
+    QVT_TRY(rollout_waiter_poll(&release->waiter, &release->observed));
     trial_take_token(release);
 
-    const struct build_state own = release_find(release, release->build);
+    const struct build_state own = release_find_build(release, release->build);
     release->has_had_silo |= own.record != NULL;
     if (!is_first && own.is_target) {
         return QVT_OK;
@@ -104,8 +104,8 @@ qvt_status release_look_once(struct release *release)
 
 enum exit_code release_handle_failed_call(struct release *release)
 {
-    const qvt_error *error = &release->waiting.session->error;
-    const enum exit_code code = waiting_handle_failure(&release->waiting);
+    const qvt_error *error = &release->waiter.session->error;
+    const enum exit_code code = rollout_waiter_handle_failure(&release->waiter);
     if (code == EXIT_DONE) {
         return EXIT_DONE;
     }
@@ -118,11 +118,11 @@ enum exit_code release_handle_failed_call(struct release *release)
                        qvt_status_name(error->status), error->message);
 }
 
-enum exit_code release_look(struct release *release)
+enum exit_code release_poll(struct release *release)
 {
-    while (release_look_once(release) != QVT_OK) {
+    while (release_poll_once(release) != QVT_OK) {
         EXIT_TRY(release_handle_failed_call(release));
-        waiting_pause();
+        rollout_waiter_sleep();
         release->patient_since_ms = session_now_ms();
     }
     return EXIT_DONE;
@@ -136,7 +136,7 @@ static bool is_needed(const qvt_error *refusal)
 enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request)
 {
     static char why[] = "qvtctl release";
-    struct session *session = release->waiting.session;
+    struct session *session = release->waiter.session;
     *(char **)request_field(&session->memory, request, "why").member = why;
 
     if (ask_tracker(session, rpc, request) != NULL || ask_found_silo_dead(&session->error) ||
@@ -162,15 +162,15 @@ static void add_silos(struct build_state *state, const struct release *release, 
 {
     for (size_t i = 0; i < release->silo_count; i++) {
         if (key_of(release->silos[i]) == key) {
-            *(silo_message **)request_append(&release->waiting.session->memory, (void **)&state->silos,
+            *(silo_message **)request_append(&release->waiter.session->memory, (void **)&state->silos,
                                              &state->silo_count, sizeof(silo_message *)) = release->silos[i];
         }
     }
 }
 
-struct build_state release_find(const struct release *release, const char *name)
+struct build_state release_find_build(const struct release *release, const char *name)
 {
-    const service_message *service = release->seen.service;
+    const service_message *service = release->observed.service;
     struct build_state state = {.record = NULL};
 
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
@@ -180,7 +180,7 @@ struct build_state release_find(const struct release *release, const char *name)
                 state.record = build;
             }
             if (state.need == NULL) {
-                state.need = build_find_need(build, release->seen.needs, release->seen.need_count);
+                state.need = build_find_need(build, release->observed.needs, release->observed.need_count);
             }
             state.is_current |= build == service_current(service);
             state.is_target |= service_has_target(service, build);
@@ -196,14 +196,14 @@ struct build_state release_find(const struct release *release, const char *name)
 
 static enum exit_code skip_steps(struct release *release)
 {
-    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiting.session, &rpc_control_build);
+    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiter.session, &rpc_control_build);
     request->service = release->service;
     request->build = release->build;
     request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
 
     release_print(release, "build %s is proven, so it takes no steps", release->build);
     const enum exit_code code = release_write(release, &rpc_control_build, &request->base);
-    release->has_skipped = !release->waiting.is_unreachable;
+    release->has_skipped = !release->waiter.is_unreachable;
 
     if (code == EXIT_REFUSED && release->platform->stop == NULL) {
         report_notice("warning: the build will become current only when the later one is gone");
@@ -215,24 +215,24 @@ static enum exit_code skip_steps(struct release *release)
 
 static ProtobufCMessage *new_start_request(const struct release *release)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->waiter.session;
     ProtobufCMessage *request = ask_new_request(session, &rpc_start_rollout);
     *(char **)request_field(&session->memory, request, "rollout.actor_types.actor_type").member = release->service;
     *(char **)request_field(&session->memory, request, "rollout.target_version").member = release->build;
     return request;
 }
 
-static bool cuts_off_callers(const struct sighting *seen)
+static bool cuts_off_callers(const struct rollout_observation *observed)
 {
-    return seen->answer != NULL && rollout_cuts_off_callers(seen->answer->rollout);
+    return observed->answer != NULL && rollout_cuts_off_callers(observed->answer->rollout);
 }
 
-/* An earlier run may have ended because the rollout would cut callers off. The tracker checks that again. If it refuses,
- * the rollout stays frozen, and the next look says why. */
+/* An earlier run may have ended because the rollout would cut callers off. The tracker checks that again. If it
+ * refuses, the rollout stays frozen, and the next poll says why. */
 static void check_callers_again(const struct release *release)
 {
-    if (cuts_off_callers(&release->seen)) {
-        (void)ask_tracker(release->waiting.session, &rpc_start_rollout, new_start_request(release));
+    if (cuts_off_callers(&release->observed)) {
+        (void)ask_tracker(release->waiter.session, &rpc_start_rollout, new_start_request(release));
     }
 }
 
@@ -247,7 +247,7 @@ static enum exit_code yield_to_later_rollout(const struct release *release)
 /* The tracker starts no rollout by itself for a proven build, or for silos that are left from an earlier try. */
 static enum exit_code ask_for_rollout(struct release *release, const struct build_state *own)
 {
-    const service_message *service = release->seen.service;
+    const service_message *service = release->observed.service;
     if (own->record == NULL || own->silo_count == 0 || service->settling) {
         return EXIT_DONE;
     }
@@ -288,7 +288,7 @@ static bool has_sound_silo(const struct build_state *build)
     return false;
 }
 
-qvt_status release_ask_if_serving(struct release *release, const build_message *build, bool *serves)
+qvt_status checks_ask_if_serving(struct release *release, const build_message *build, bool *serves)
 {
     struct build_state state = {.record = build};
     add_silos(&state, release, build->key);
@@ -297,34 +297,34 @@ qvt_status release_ask_if_serving(struct release *release, const build_message *
         return QVT_OK;
     }
 
-    QVT_TRY(release_read_checks(release, &state));
+    QVT_TRY(checks_read(release, &state));
     *serves = release->checks == BUILD_PASSES;
     return QVT_OK;
 }
 
 static bool is_service_served(struct release *release)
 {
-    const service_message *service = release->seen.service;
+    const service_message *service = release->observed.service;
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         bool serves;
-        if (release_ask_if_serving(release, service->builds[i], &serves) == QVT_OK && serves) {
+        if (checks_ask_if_serving(release, service->builds[i], &serves) == QVT_OK && serves) {
             return true;
         }
     }
     return false;
 }
 
-/* Says why the release's own build must keep running. NULL: it may stop without a drain. This takes a new look, because
+/* Says why the release's own build must keep running. NULL: it may stop without a drain. This takes a new poll, because
  * a silo may have come while the log was printed. */
 static const char *why_keep_own_build(struct release *release)
 {
-    if (release_look_once(release) != QVT_OK) {
+    if (release_poll_once(release) != QVT_OK) {
         return "no tracker answers";
     }
     if (release->has_had_silo) {
         return "the build has had a silo";
     }
-    if (release->seen.service != NULL && release->seen.service->settling) {
+    if (release->observed.service != NULL && release->observed.service->settling) {
         return "the tracker has lost its data, and may not know all silos yet";
     }
     if (!is_service_served(release)) {
@@ -365,36 +365,38 @@ static enum exit_code abandon_build(struct release *release)
 
 /* ---- following the rollout ---- */
 
-bool sighting_waits_for(const struct sighting *seen, Quark__Version__V1__RolloutWait wait)
+bool release_rollout_waits_for(const struct rollout_observation *observed, Quark__Version__V1__RolloutWait wait)
 {
-    return seen->answer != NULL && seen->answer->progress != NULL && seen->answer->progress->wait == wait;
+    return observed->answer != NULL && observed->answer->progress != NULL && observed->answer->progress->wait == wait;
 }
 
-/* Takes a look, and asks for the checks of the release's build. An open rollout tells of them by itself. */
+/* Takes a poll, and asks for the checks of the release's build. An open rollout tells of them by itself. */
 static enum exit_code look_with_checks(struct release *release)
 {
     for (;;) {
-        EXIT_TRY(release_look(release));
-        const struct build_state own = release_find(release, release->build);
+        EXIT_TRY(release_poll(release));
+        const struct build_state own = release_find_build(release, release->build);
         if (!own.is_current) {
-            const bool starts = sighting_waits_for(&release->seen, WAIT(START));
+            const bool starts = release_rollout_waits_for(&release->observed, WAIT(START));
             release->checks = starts ? BUILD_STARTS : BUILD_PASSES;
             return EXIT_DONE;
         }
-        if (release_read_checks(release, &own) == QVT_OK) {
+        if (checks_read(release, &own) == QVT_OK) {
             return EXIT_DONE;
         }
 
         EXIT_TRY(release_handle_failed_call(release));
-        waiting_pause();
+        rollout_waiter_sleep();
     }
 }
 
 /* EXIT_TIME_OVER: there is no result yet. A build can be current before any of its silos serves. */
-static enum exit_code judge(const struct sighting *seen, const struct build_state *own, enum build_checks checks)
+static enum exit_code judge(const struct rollout_observation *observed, const struct build_state *own,
+                            enum build_checks checks)
 {
-    const enum exit_code result = waiting_judge(seen);
-    if (result == EXIT_ROLLED_BACK && !seen->is_rejected && seen->answer->rollout->state != STATE(ROLLED_BACK)) {
+    const enum exit_code result = rollout_judge(observed);
+    if (result == EXIT_ROLLED_BACK && !observed->is_rejected &&
+        observed->answer->rollout->state != STATE(ROLLED_BACK)) {
         return EXIT_REPLACED;
     }
     if (result == EXIT_USAGE || (result == EXIT_DONE && (own->eligible == 0 || checks != BUILD_PASSES))) {
@@ -404,10 +406,11 @@ static enum exit_code judge(const struct sighting *seen, const struct build_stat
 }
 
 /* Says which silos the tracker waits for. NULL: the build has the silos that it needs. */
-static const char *find_lack(const struct sighting *seen, const struct build_state *own, enum build_checks checks)
+static const char *find_lack(const struct rollout_observation *observed, const struct build_state *own,
+                             enum build_checks checks)
 {
-    if (sighting_waits_for(seen, WAIT(SILOS)) || sighting_waits_for(seen, WAIT(START))) {
-        return seen->answer->progress->waits_for;
+    if (release_rollout_waits_for(observed, WAIT(SILOS)) || release_rollout_waits_for(observed, WAIT(START))) {
+        return observed->answer->progress->waits_for;
     }
 
     if (checks == BUILD_STARTS) {
@@ -434,7 +437,7 @@ static int64_t patience_ms(const struct release *release)
 
 static enum exit_code give_up(struct release *release, const char *lack)
 {
-    const bool is_over = waiting_is_over(&release->waiting);
+    const bool is_over = rollout_waiter_is_time_over(&release->waiter);
     const enum exit_code code =
         failure_add(release->failure, is_over ? EXIT_TIME_OVER : EXIT_REFUSED,
                     "build %s of %s has not come up within %s: the tracker waits for %s", release->build,
@@ -449,8 +452,8 @@ static enum exit_code give_up(struct release *release, const char *lack)
 
 enum exit_code release_fail_by_rollout(struct release *release, enum exit_code code)
 {
-    char reason[WAITING_TEXT_MAX];
-    waiting_describe_failure(&release->waiting, &release->seen, reason);
+    char reason[ROLLOUT_FAILURE_TEXT_MAX];
+    rollout_waiter_describe_failure(&release->waiter, &release->observed, reason);
     return failure_add(release->failure, code, "%s", reason);
 }
 
@@ -479,7 +482,7 @@ static void show_progress(struct release *release, const struct build_state *own
     release->has_printed_lack = lasts;
 
     if (lack == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
-        waiting_show_progress(&release->waiting, &release->seen);
+        rollout_waiter_show_progress(&release->waiter, &release->observed);
     }
     if (own->is_target && !release->force) {
         needed_announce(release);
@@ -491,8 +494,9 @@ static void show_progress(struct release *release, const struct build_state *own
  * release refuses the action as invalid, and does not wait for pinned users. */
 static void send_drain_time(struct release *release, const struct build_state *own)
 {
-    struct session *session = release->waiting.session;
-    if (release->drain_time == NULL || !own->is_target || release->timed_rollout == release->seen.service->rollout) {
+    struct session *session = release->waiter.session;
+    if (release->drain_time == NULL || !own->is_target ||
+        release->timed_rollout == release->observed.service->rollout) {
         return;
     }
 
@@ -507,7 +511,7 @@ static void send_drain_time(struct release *release, const struct build_state *o
         report_notice("warning: --drain-time does not limit the wait for pinned users: %s", session->error.message);
     }
     if (!session_is_unreachable(session->error.status)) {
-        release->timed_rollout = release->seen.service->rollout;
+        release->timed_rollout = release->observed.service->rollout;
     }
 }
 
@@ -524,22 +528,22 @@ static enum exit_code advance_trial(struct release *release, bool has_silos)
 static enum exit_code follow_rollout(struct release *release)
 {
     release->patient_since_ms = session_now_ms();
-    for (unsigned looks = 1;; looks++) {
+    for (unsigned polls = 1;; polls++) {
         EXIT_TRY(look_with_checks(release));
-        const struct build_state own = release_find(release, release->build);
-        const enum exit_code result = judge(&release->seen, &own, release->checks);
-        const char *lack = find_lack(&release->seen, &own, release->checks);
-        const bool is_over = waiting_is_over(&release->waiting);
+        const struct build_state own = release_find_build(release, release->build);
+        const enum exit_code result = judge(&release->observed, &own, release->checks);
+        const char *lack = find_lack(&release->observed, &own, release->checks);
+        const bool is_over = rollout_waiter_is_time_over(&release->waiter);
 
         if (result != EXIT_TIME_OVER || (is_over && lack == NULL)) {
-            waiting_show_rollout(&release->waiting, &release->seen);
+            rollout_waiter_show_rollout(&release->waiter, &release->observed);
             if (result == EXIT_DONE) {
                 return EXIT_DONE;
             }
             return release_fail_by_rollout(release, result);
         }
 
-        if (looks % ASK_PLATFORM_EVERY == 0) {
+        if (polls % ASK_PLATFORM_EVERY == 0) {
             EXIT_TRY(ask_platform(release, &own));
         }
 
@@ -553,13 +557,13 @@ static enum exit_code follow_rollout(struct release *release)
         send_drain_time(release, &own);
         EXIT_TRY(ask_for_rollout(release, &own));
         EXIT_TRY(advance_trial(release, lack == NULL));
-        waiting_pause();
+        rollout_waiter_sleep();
     }
 }
 
 /* ---- the whole release ---- */
 
-static enum exit_code finish(struct release *release, struct losers *losers, bool has_won)
+static enum exit_code finish(struct release *release, struct losers *losers, bool is_current)
 {
     const struct platform *platform = release->platform;
     enum exit_code code = EXIT_DONE;
@@ -567,7 +571,7 @@ static enum exit_code finish(struct release *release, struct losers *losers, boo
         code = losers_stop(release, losers);
     }
     if (code == EXIT_DONE && platform->finish != NULL) {
-        code = platform->finish(release, has_won);
+        code = platform->finish(release, is_current);
     }
 
     losers_warn_of_survivors(release, losers);
@@ -596,7 +600,7 @@ static enum exit_code remove_own_build(struct release *release)
 
 static enum exit_code start(struct release *release)
 {
-    if (release->platform->start == NULL || release->seen.is_rejected) {
+    if (release->platform->start == NULL || release->observed.is_rejected) {
         return EXIT_DONE;
     }
     if (release->platform->before_start != NULL) {
@@ -611,7 +615,7 @@ static enum exit_code start(struct release *release)
     }
     EXIT_TRY(code);
 
-    if (release->seen.is_current && release->seen.service != NULL && release->seen.service->rollout != 0) {
+    if (release->observed.is_current && release->observed.service != NULL && release->observed.service->rollout != 0) {
         return yield_to_later_rollout(release);
     }
     return EXIT_DONE;
@@ -632,7 +636,7 @@ static enum exit_code finish_winner(struct release *release, struct losers *othe
 /* If the rollout would cut callers off, the build is not to blame, and `rollout resume` would lose calls. */
 static void explain_freeze(struct release *release)
 {
-    if (cuts_off_callers(&release->seen)) {
+    if (cuts_off_callers(&release->observed)) {
         failure_advise(release->failure, "remove that cause and run `%s` again, or run `qvtctl rollout rollback %s`",
                        release->command, UTF8_WORD(qvt_slice_text(release->service)));
     } else {
@@ -647,9 +651,9 @@ static enum exit_code run(struct session *session, const struct invocation *invo
         (void *)request_new_message(release->memory, rpc_get_rollout.request);
     request->actor_type = release->service;
     request->version = release->build;
-    waiting_init(&release->waiting, session, release->memory, request, release->time);
+    rollout_waiter_init(&release->waiter, session, release->memory, request, release->time);
 
-    EXIT_TRY(release_look(release));
+    EXIT_TRY(release_poll(release));
     if (release->platform->settle != NULL) {
         EXIT_TRY(release->platform->settle(release));
     }
@@ -658,7 +662,7 @@ static enum exit_code run(struct session *session, const struct invocation *invo
     /* A build that starts after this moment belongs to a later release. */
     struct losers others = losers_find_running(release);
     release_print(release, "releasing build %s of %s%s", release->build, release->service,
-                  release->seen.is_current ? ", which is current already" : "");
+                  release->observed.is_current ? ", which is current already" : "");
 
     EXIT_TRY(start(release));
     check_callers_again(release);

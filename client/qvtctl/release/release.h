@@ -1,12 +1,12 @@
 /* One run of `qvtctl release`. docs/reference/release.md has the rules.
  *
  * A release keeps no state of its own. It reads what is left to do from the tracker and the platform, so it can run
- * again. A "look" is one reading of the rollout, the service and its silos from the tracker. */
+ * again. A "poll" is one reading of the rollout, the service and its silos from the tracker. */
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
 #define QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
 
 #include "client/qvtctl/release/tool.h"
-#include "client/qvtctl/rollout/wait.h"
+#include "client/qvtctl/rollout/waiter.h"
 
 typedef Quark__Version__V1__SiloInfo silo_message;
 
@@ -16,12 +16,12 @@ enum { RELEASE_COMMAND_MAX = 512 };
 
 struct release;
 
-/* A platform starts and stops the silos. A function that fails adds its reason to the release's failure. Only `prepare` and `show_log` are
- * required. */
+/* A platform starts and stops the silos. A function that fails adds its reason to the release's failure. Only `prepare`
+ * and `show_log` are required. */
 struct platform {
     /* Checks the input, and sets the release's service and build. */
     enum exit_code (*prepare)(struct release *release);
-    /* Runs after the first look, and waits until the tracker knows what runs. It may take further looks. */
+    /* Runs after the first poll, and waits until the tracker knows what runs. It may take further polls. */
     enum exit_code (*settle)(struct release *release);
     /* Runs just before `start`. If it fails, the release starts and stops nothing. */
     enum exit_code (*before_start)(struct release *release);
@@ -39,7 +39,7 @@ struct platform {
     enum exit_code (*stop)(struct release *release, const char *build);
     const char *stop_name; /* what warnings call `stop` */
     /* Does the rest, after the build has become current, was rolled back, or was given up. */
-    enum exit_code (*finish)(struct release *release, bool has_won);
+    enum exit_code (*finish)(struct release *release, bool is_current);
     /* Adds to the last line of a release that has failed, even if `prepare` has failed. */
     void (*explain)(struct release *release, enum exit_code code);
 };
@@ -69,17 +69,17 @@ struct release {
     struct trial *trial; /* NULL: the release has neither --try nor --test */
     struct failure *failure;
     char command[RELEASE_COMMAND_MAX]; /* for advice; "..." stands for the flags, which may have secrets */
-    struct waiting waiting;
+    struct rollout_waiter waiter;
     enum build_checks checks; /* for the release's own build */
-    bool has_had_silo;        /* a look has shown the release's own build */
+    bool has_had_silo;        /* a poll has shown the release's own build */
     bool has_printed_lack;
     bool has_printed_need;
     bool has_hinted_at_trial;
     uint64_t timed_rollout;   /* the number of the rollout that has got --drain-time, or 0 */
     bool has_skipped;         /* the tracker has answered the request to skip the steps */
     int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */
-    /* These three are valid until the next release_look. */
-    struct sighting seen;
+    /* These three are valid until the next release_poll. */
+    struct rollout_observation observed;
     silo_message **silos; /* the service's live silos */
     size_t silo_count;
 };
@@ -124,27 +124,27 @@ struct tool release_tool(const struct release *release, const char *name);
 void release_print(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
 
 /* Asks once for the rollout, the service and its silos. */
-QVT_MUST_CHECK qvt_status release_look_once(struct release *release);
+QVT_MUST_CHECK qvt_status release_poll_once(struct release *release);
 
-/* Adds the silos to the last look. A look leaves them out while the release's rollout is open. */
+/* Adds the silos to the last poll. A poll leaves them out while the release's rollout is open. */
 QVT_MUST_CHECK qvt_status release_list_silos(struct release *release);
 
-bool sighting_waits_for(const struct sighting *seen, Quark__Version__V1__RolloutWait wait);
+bool release_rollout_waits_for(const struct rollout_observation *observed, Quark__Version__V1__RolloutWait wait);
 
 /* Handles the failure of the session's last call. EXIT_DONE: the caller tries again. */
 enum exit_code release_handle_failed_call(struct release *release);
 
-/* Adds to the failure why the last look shows the build as not current, and returns the code. */
+/* Adds to the failure why the last poll shows the build as not current, and returns the code. */
 enum exit_code release_fail_by_rollout(struct release *release, enum exit_code code);
 
 /* Asks for the rollout, the service and its silos, until a tracker answers or the time is over. */
-enum exit_code release_look(struct release *release);
+enum exit_code release_poll(struct release *release);
 
 /* Sends a request that changes something. Returns EXIT_DONE even if the tracker is unreachable or refuses to drain a
- * needed build, because the next look shows that. */
+ * needed build, because the next poll shows that. */
 enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
 
-/* What the last look has shown of the builds that match a name. */
+/* What the last poll has shown of the builds that match a name. */
 struct build_state {
     const build_message *record; /* the most trusted of these builds; NULL: the tracker knows none */
     bool is_current;
@@ -156,9 +156,10 @@ struct build_state {
     size_t silo_count;
 };
 
-struct build_state release_find(const struct release *release, const char *name);
+struct build_state release_find_build(const struct release *release, const char *name);
 
-/* Whether the build has a share, and a silo that the proxies use. It sets release->checks. The session has the error. */
-QVT_MUST_CHECK qvt_status release_ask_if_serving(struct release *release, const build_message *build, bool *serves);
+/* Whether the build has a share, and a silo that the proxies use. It sets release->checks. The session has the
+ * error. */
+QVT_MUST_CHECK qvt_status checks_ask_if_serving(struct release *release, const build_message *build, bool *serves);
 
 #endif

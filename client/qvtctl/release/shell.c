@@ -41,9 +41,9 @@ static enum exit_code prepare(struct release *release)
 
 static enum exit_code start(struct release *release)
 {
-    const size_t running = release_find(release, release->build).silo_count;
+    const size_t running = release_find_build(release, release->build).silo_count;
     const struct tool tool = new_shell(release, "--start", release->build);
-    if (running > 0 && running >= release->seen.service->size) {
+    if (running > 0 && running >= release->observed.service->size) {
         return EXIT_DONE;
     }
     return tool_run(&tool, WORDS(((struct shell *)release)->start));
@@ -61,7 +61,7 @@ static void show_log(struct release *release)
 /* The program may put an id of its own before QVT_BUILD. --stop still gets the same name as --start did. */
 static enum exit_code stop(struct release *release, const char *build)
 {
-    const build_message *own = release_find(release, release->build).record;
+    const build_message *own = release_find_build(release, release->build).record;
     const char *separator = strrchr(build, BUILD_ID_SEPARATOR);
     const bool has_prefix = separator != NULL && own != NULL && strcmp(build_name(own), release->build) != 0;
 

@@ -51,8 +51,8 @@ void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
 {
     /* Without a rollout, as for a first build, the tracker has counted nothing. */
     char served[64] = "";
-    if (release->seen.answer != NULL) {
-        describe_served(release->seen.answer->rollout, served, sizeof served);
+    if (release->observed.answer != NULL) {
+        describe_served(release->observed.answer->rollout, served, sizeof served);
     }
 
     const char *trial = trial_describe_pass(release);
@@ -62,7 +62,7 @@ void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has passed %s, and is current", trial);
     } else if (served[0] != '\0') {
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has passed with %s, and is current", served);
-    } else if (release->seen.answer != NULL && release->seen.answer->rollout->unreached) {
+    } else if (release->observed.answer != NULL && release->observed.answer->rollout->unreached) {
         (void)utf8_format(
             out, SUCCESS_TEXT_MAX,
             "has served no request that the guard could judge, but is current; it is untested, because no "

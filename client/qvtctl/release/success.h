@@ -6,7 +6,7 @@
 
 enum { SUCCESS_TEXT_MAX = 512 };
 
-/* Writes what follows "build NAME" in the last line. The last look must show the build as current. */
+/* Writes what follows "build NAME" in the last line. The last poll must show the build as current. */
 void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX]);
 
 #endif

@@ -2,4 +2,4 @@
 target_sources(qvtctl_parts PRIVATE
     endpoints.c
     show.c
-    wait.c)
+    waiter.c)

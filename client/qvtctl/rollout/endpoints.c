@@ -76,7 +76,7 @@ static bool was_never_called(const rollout_message *rollout, const char *endpoin
     return false;
 }
 
-static void add_unseen(struct table *table, const rollout_message *rollout, const char *name, bool had_none)
+static void add_unseen_row(struct table *table, const rollout_message *rollout, const char *name, bool had_none)
 {
     const struct finding_words words = finding_words(rollout);
     table_add(table, "not seen");
@@ -88,10 +88,10 @@ static void add_unseen(struct table *table, const rollout_message *rollout, cons
 void rollout_add_unseen(struct table *table, const rollout_message *rollout)
 {
     for (size_t i = 0; i < rollout->n_unseen_types; i++) {
-        add_unseen(table, rollout, rollout->unseen_types[i], true);
+        add_unseen_row(table, rollout, rollout->unseen_types[i], true);
     }
     for (size_t i = 0; i < rollout->n_unseen_endpoints; i++) {
-        add_unseen(table, rollout, rollout->unseen_endpoints[i],
-                   was_never_called(rollout, rollout->unseen_endpoints[i]));
+        add_unseen_row(table, rollout, rollout->unseen_endpoints[i],
+                       was_never_called(rollout, rollout->unseen_endpoints[i]));
     }
 }

@@ -25,14 +25,14 @@ typedef Quark__Version__V1__ComparedCalls calls_message;
 /* A summary names at most so many types or warnings. */
 enum { FEW = 5 };
 
-static bool is_build(const rollout_message *rollout)
+static bool is_whole_build(const rollout_message *rollout)
 {
     return rollout->whole_build || rollout->automatic || rollout_has_service(rollout);
 }
 
 static bool is_summed_up(const rollout_message *rollout)
 {
-    return table_columns() != TABLE_WIDE && rollout->n_actor_types > (is_build(rollout) ? 1 : FEW);
+    return table_columns() != TABLE_WIDE && rollout->n_actor_types > (is_whole_build(rollout) ? 1 : FEW);
 }
 
 const char *build_name(const build_message *build)
@@ -232,15 +232,15 @@ unsigned rollout_kept_share(Quark__Version__V1__BuildLoad *const *loads, size_t 
     return kept;
 }
 
-static enum exit_code show_written(rollout_message *rollout, const char *actor_type, unsigned kept)
+static enum exit_code show_written_rollout(rollout_message *rollout, const char *actor_type, unsigned kept)
 {
-    return show_rows(&rollout, 1, actor_type, is_build(rollout) || table_columns() == TABLE_TERMINAL,
+    return show_rows(&rollout, 1, actor_type, is_whole_build(rollout) || table_columns() == TABLE_TERMINAL,
                      (struct extras){.kept = &kept});
 }
 
 enum exit_code rollout_show_written(rollout_message *rollout, const char *actor_type)
 {
-    return show_written(rollout, actor_type, 0);
+    return show_written_rollout(rollout, actor_type, 0);
 }
 
 enum exit_code rollout_show_controlled(const control_answer *answer, const char *actor_type)
@@ -251,7 +251,7 @@ enum exit_code rollout_show_controlled(const control_answer *answer, const char 
     }
     rollout_add_unseen(&unseen, answer->rollout);
     table_print(&unseen, stderr);
-    return show_written(answer->rollout, actor_type, rollout_kept_share(answer->loads, answer->n_loads));
+    return show_written_rollout(answer->rollout, actor_type, rollout_kept_share(answer->loads, answer->n_loads));
 }
 
 /* The versions of several types have the column TYPE at the end. */
@@ -293,8 +293,8 @@ static const char *show_verdict(const comparison_message *comparison, char *room
     return show_enum(&quark__version__v1__verdict__descriptor, (int)comparison->verdict, room);
 }
 
-static void add_side(struct table *table, const rollout_message *rollout, const char *name, const char *version,
-                     const calls_message *side, uint64_t slow_above_ms)
+static void add_calls_of_side(struct table *table, const rollout_message *rollout, const char *name,
+                              const char *version, const calls_message *side, uint64_t slow_above_ms)
 {
     char slow[80] = "";
     if (side == NULL) {
@@ -320,8 +320,8 @@ static void add_comparison(struct table *table, const rollout_message *rollout, 
     }
 
     if (!finding_counts_votes(comparison)) {
-        add_side(table, rollout, "  new", names.target, comparison->target, comparison->slow_above_ms);
-        add_side(table, rollout, "  old", names.from, comparison->current, comparison->slow_above_ms);
+        add_calls_of_side(table, rollout, "  new", names.target, comparison->target, comparison->slow_above_ms);
+        add_calls_of_side(table, rollout, "  old", names.from, comparison->current, comparison->slow_above_ms);
     }
 }
 
@@ -356,14 +356,15 @@ static void add_comparisons_in_short(struct table *table, const rollout_answer *
     table_add(table, "all types");
     table_add_format(table, "need attention: %zu, not worse: %zu, too few %s: %zu (-o wide shows each type)", bad, good,
                      finding_words(answer->rollout).calls, progress->n_comparisons - good - bad);
-    add_side(table, answer->rollout, "  new", "build", &target, 0);
-    add_side(table, answer->rollout, "  old", "build", &current, 0);
+    add_calls_of_side(table, answer->rollout, "  new", "build", &target, 0);
+    add_calls_of_side(table, answer->rollout, "  old", "build", &current, 0);
 }
 
 /* ---- the timeline ---- */
 
 /* What somebody said, or else the finding that the tracker acted on. */
-static void add_why(struct table *table, const Quark__Version__V1__AuditEntry *entry, const rollout_message *after)
+static void add_audit_reason(struct table *table, const Quark__Version__V1__AuditEntry *entry,
+                             const rollout_message *after)
 {
     const comparison_message *finding = after->decision;
     bool stops = entry->event == QUARK__VERSION__V1__CHANGE_EVENT__CHANGE_EVENT_ROLLOUT_FROZEN ||
@@ -401,7 +402,7 @@ static enum exit_code show_timeline(const rollout_answer *answer)
             table_add(&table, entry->who);
             table_add(&table, show_enum(&quark__version__v1__change_event__descriptor, (int)entry->event, room));
             add_step(&table, entry->after->rollout, answer->rollout, 0);
-            add_why(&table, entry, entry->after->rollout);
+            add_audit_reason(&table, entry, entry->after->rollout);
         }
     }
 

@@ -1,19 +1,19 @@
-/* What a release does because an agent registers the containers. The agent may be away, and a plain `compose up` may have
- * replaced the containers. A container does not drain by itself when it gets its stop signal. */
+/* What a release does because an agent registers the containers. The agent may be away, and a plain `compose up` may
+ * have replaced the containers. A container does not drain by itself when it gets its stop signal. */
 #include <string.h>
 
 #include "base/minmax.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/compose/compose.h"
-#include "client/qvtctl/release/losers.h"
+#include "client/qvtctl/release/teardown.h"
 
 #define ACTION(name) QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_##name
 
 enum {
-    ASK_EVERY_MS = 5000,        /* each question starts two programs, which is too costly for every look */
-    AWAY_PATIENCE_MS = 60000,   /* a restart of the agent must not end the release */
-    SETTLE_PATIENCE_MS = 30000, /* the release may follow `compose up` at once, while the agent still starts */
+    ASK_EVERY_MS = 5000,           /* each question starts two programs, which is too costly for every poll */
+    AGENT_DOWN_TIMEOUT_MS = 60000, /* a restart of the agent must not end the release */
+    SETTLE_TIMEOUT_MS = 30000,     /* the release may follow `compose up` at once, while the agent still starts */
     SHORT_ID_LEN = 12
 };
 
@@ -60,10 +60,11 @@ enum exit_code agent_watch(struct compose *self)
     }
     self->agent_asked_ms = now_ms;
 
-    /* A release may ask for days, so the answer lives only until the next look. It also outlasts a restart of Docker. */
+    /* A release may ask for days, so the answer lives only until the next poll. It also outlasts a restart of
+     * Docker. */
     struct failure ignored = {.reason = ""};
     struct compose asking = *self;
-    asking.docker.memory = asking.compose.memory = &self->release.waiting.session->memory;
+    asking.docker.memory = asking.compose.memory = &self->release.waiter.session->memory;
     asking.docker.failure = asking.compose.failure = &ignored;
 
     struct containers agents;
@@ -77,7 +78,7 @@ enum exit_code agent_watch(struct compose *self)
         self->agent_lost_ms = now_ms;
         report_notice("warning: the agent has stopped; start it with `docker compose up -d --no-deps %s`",
                       self->agent->key);
-    } else if (now_ms - self->agent_lost_ms >= AWAY_PATIENCE_MS) {
+    } else if (now_ms - self->agent_lost_ms >= AGENT_DOWN_TIMEOUT_MS) {
         return fail_without_agent(self, &agents);
     }
     return EXIT_DONE;
@@ -85,7 +86,7 @@ enum exit_code agent_watch(struct compose *self)
 
 /* ---- before the release ---- */
 
-/* NULL: the last look has shown no silo of the container. */
+/* NULL: the last poll has shown no silo of the container. */
 static const silo_message *find_silo(const struct release *release, const struct container *container)
 {
     char short_id[SHORT_ID_LEN + 1];
@@ -114,11 +115,11 @@ static const struct container *find_unregistered(const struct compose *self)
 static enum exit_code await_silos(struct compose *self)
 {
     struct release *release = &self->release;
-    const int64_t end_ms = session_now_ms() + shorter_of(SETTLE_PATIENCE_MS, self->compose.timeout_ms);
+    const int64_t end_ms = session_now_ms() + shorter_of(SETTLE_TIMEOUT_MS, self->compose.timeout_ms);
     for (;;) {
-        /* A look lists no silos while the build's rollout is open. */
+        /* A poll lists no silos while the build's rollout is open. */
         const struct container *unknown = find_unregistered(self);
-        if (unknown == NULL || release_find(release, self->build).is_target) {
+        if (unknown == NULL || release_find_build(release, self->build).is_target) {
             return EXIT_DONE;
         }
 
@@ -131,9 +132,9 @@ static enum exit_code await_silos(struct compose *self)
                                release->invocation->settings->endpoints, unknown->name);
         }
 
-        waiting_pause();
+        rollout_waiter_sleep();
         EXIT_TRY(containers_list(self, self->service, &self->before));
-        EXIT_TRY(release_look(release));
+        EXIT_TRY(release_poll(release));
     }
 }
 
@@ -151,7 +152,7 @@ static const char *find_only_build(const struct containers *all)
 
 static enum exit_code control_build(struct release *release, const char *build, Quark__Version__V1__BuildAction action)
 {
-    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiting.session, &rpc_control_build);
+    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiter.session, &rpc_control_build);
     request->service = release->service;
     request->build = request_copy_text(release->memory, build);
     request->action = action;
@@ -164,8 +165,8 @@ static enum exit_code adopt_only_build(struct compose *self, const char *name)
 {
     struct release *release = &self->release;
     bool has_skipped = false;
-    for (const int64_t end_ms = session_now_ms() + SETTLE_PATIENCE_MS; session_now_ms() < end_ms;) {
-        const struct build_state build = release_find(release, name);
+    for (const int64_t end_ms = session_now_ms() + SETTLE_TIMEOUT_MS; session_now_ms() < end_ms;) {
+        const struct build_state build = release_find_build(release, name);
         if (build.record != NULL && build.record->standing != STANDING(UNTRIED)) {
             return EXIT_DONE;
         }
@@ -175,11 +176,11 @@ static enum exit_code adopt_only_build(struct compose *self, const char *name)
             if (control_build(release, name, ACTION(SKIP)) != EXIT_DONE) {
                 break;
             }
-            has_skipped = !release->waiting.is_unreachable;
+            has_skipped = !release->waiter.is_unreachable;
         }
 
-        waiting_pause();
-        EXIT_TRY(release_look(release));
+        rollout_waiter_sleep();
+        EXIT_TRY(release_poll(release));
     }
 
     *release->failure = (struct failure){.reason = ""};
@@ -205,11 +206,11 @@ enum exit_code agent_settle(struct compose *self)
     }
 
     /* The user goes back from a build that does not work. Its open rollout would pass for that of a later release. */
-    const struct build_state build = release_find(release, only_build);
-    if (release->seen.is_current && build.is_target && build.eligible == 0) {
+    const struct build_state build = release_find_build(release, only_build);
+    if (release->observed.is_current && build.is_target && build.eligible == 0) {
         release_print(release, "rejecting build %s, which has replaced the current one and does not serve", only_build);
         EXIT_TRY(control_build(release, only_build, ACTION(REJECT)));
-        return release_look(release);
+        return release_poll(release);
     }
     return adopt_only_build(self, only_build);
 }
@@ -232,13 +233,13 @@ enum exit_code agent_drain_marked(struct compose *self, const struct containers 
         if (is_empty) {
             return EXIT_DONE;
         }
-        if (waiting_is_over(&release->waiting)) {
+        if (rollout_waiter_is_time_over(&release->waiter)) {
             return failure_add(release->failure, EXIT_TIME_OVER,
                                "the time is over, and %s still has more containers than its scale", self->service->key);
         }
 
-        waiting_pause();
-        EXIT_TRY(release_look(release));
+        rollout_waiter_sleep();
+        EXIT_TRY(release_poll(release));
         EXIT_TRY(agent_watch(self));
     }
 }

@@ -57,7 +57,7 @@ static enum exit_code settle(struct release *release)
         EXIT_TRY(agent_settle(self));
     }
 
-    const build_message *record = release_find(release, self->build).record;
+    const build_message *record = release_find_build(release, self->build).record;
     self->is_untried = record == NULL || record->standing == STANDING(UNTRIED);
     return EXIT_DONE;
 }
@@ -77,7 +77,7 @@ static enum exit_code before_start(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     const struct container *own = find_own(self, &self->before);
-    if (own != NULL && own->runs && release->seen.is_current) {
+    if (own != NULL && own->runs && release->observed.is_current) {
         contents_warn_of_changes(self, own);
     }
 
@@ -133,8 +133,8 @@ static enum exit_code start_stopped(struct release *release)
     return start_containers((struct compose *)release, 0);
 }
 
-/* How long a program may take to end after its drain. 0: its stop_grace_period. With the wrapper, that period also covers
- * a drain, and a program that hangs would use it all. */
+/* How long a program may take to end after its drain. 0: its stop_grace_period. With the wrapper, that period also
+ * covers a drain, and a program that hangs would use it all. */
 static unsigned grace_after_drain_s(const struct compose *self)
 {
     if (self->agent != NULL) {
@@ -172,7 +172,7 @@ static enum exit_code start(struct release *release)
     }
 
     /* The last step of a rollout needs the service's whole size, so a smaller scale applies only afterwards. */
-    const service_message *service = release->seen.is_current ? NULL : release->seen.service;
+    const service_message *service = release->observed.is_current ? NULL : release->observed.service;
     const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
     const enum exit_code code = start_containers(self, max_size(find_scale(self), service != NULL ? service->size : 0));
 
@@ -235,7 +235,7 @@ static bool is_left_over(const struct compose *self, const struct container *con
     if (container->build[0] == '\0') {
         return !self->release.keep;
     }
-    return release_find(&self->release, container->build).silo_count == 0;
+    return release_find_build(&self->release, container->build).silo_count == 0;
 }
 
 /* The rollout may have needed more containers than the scale asks for. */
@@ -278,7 +278,7 @@ static bool has_seen_requests(const rollout_message *rollout)
 /* Traefik's labels and the service's name lead to all its containers, also to those of an untried build. */
 static void warn_of_bypass(const struct compose *self)
 {
-    const rollout_answer *answer = self->release.seen.answer;
+    const rollout_answer *answer = self->release.observed.answer;
     if (self->is_untried && answer != NULL && !has_seen_requests(answer->rollout)) {
         report_notice(
             "warning: the proxy has reported no visitor's request during the rollout, so traffic may bypass it; "
@@ -287,10 +287,10 @@ static void warn_of_bypass(const struct compose *self)
     }
 }
 
-static enum exit_code finish(struct release *release, bool has_won)
+static enum exit_code finish(struct release *release, bool is_current)
 {
     struct compose *self = (struct compose *)release;
-    if (!has_won) {
+    if (!is_current) {
         return EXIT_DONE;
     }
 

@@ -48,7 +48,7 @@ struct compose {
     bool is_untried;          /* the build was neither proven nor rejected when the release began */
     struct containers before; /* the service's containers when the release began */
 
-    struct visit *visits;            /* the dependencies that the release has handled */
+    struct dependency *dependencies; /* the dependencies that the release has handled */
     char migrated[COMPOSE_NAME_MAX]; /* the names of the migrations that have run for the build */
     struct worker *workers;
     size_t worker_count;
@@ -113,7 +113,8 @@ bool containers_have_id(const struct containers *all, const char *id);
 size_t containers_count(const struct containers *all, const char *build);
 size_t containers_count_running(const struct containers *all, const char *build);
 
-/* Returns `compose up` for `count` containers of this service alone. The caller passes further flags, and the service's name. */
+/* Returns `compose up` for `count` containers of this service alone. The caller passes further flags, and the service's
+ * name. */
 struct tool containers_up_tool(const struct compose *self, const struct document_node *service, size_t count);
 
 /* Lets Compose create one more container of the released service, reads it, and removes it. It never runs. */
@@ -138,7 +139,8 @@ bool dependencies_is_migration(const struct compose *self, const struct document
 
 /* ---- workers.c ---- */
 
-/* Finds the workers, after dependencies_meet. Builds their images now, because the sources may change during the rollout. */
+/* Finds the workers, after dependencies_meet. Builds their images now, because the sources may change during the
+ * rollout. */
 enum exit_code workers_prepare(struct compose *self);
 
 /* Lets Compose replace those of these workers that still run and have changed. */

@@ -11,15 +11,15 @@
 
 enum condition { STARTED, HEALTHY, COMPLETED };
 
-struct visit {
-    struct visit *next;
+struct dependency {
+    struct dependency *next;
     const struct document_node *service;
     bool has_migrated; /* the service is a migration, and has had its one run */
     bool is_walked;    /* the release has met the service's own dependencies */
 };
 
 /* Version 1 of Compose may print `depends_on` as a list of names. */
-static const struct document_node *find_dependency(const struct compose *self, const struct document_node *rule)
+static const struct document_node *find_service_of_rule(const struct compose *self, const struct document_node *rule)
 {
     if (rule->key == NULL) {
         return file_find_service(self, document_text(rule, ""));
@@ -49,29 +49,29 @@ bool dependencies_is_migration(const struct compose *self, const struct document
     return false;
 }
 
-static struct visit *find_visit(const struct compose *self, const struct document_node *service)
+static struct dependency *find_dependency(const struct compose *self, const struct document_node *service)
 {
-    struct visit *visit = self->visits;
-    while (visit != NULL && visit->service != service) {
-        visit = visit->next;
+    struct dependency *dependency = self->dependencies;
+    while (dependency != NULL && dependency->service != service) {
+        dependency = dependency->next;
     }
-    return visit;
+    return dependency;
 }
 
-static struct visit *visit_service(struct compose *self, const struct document_node *service)
+static struct dependency *find_or_add_dependency(struct compose *self, const struct document_node *service)
 {
-    struct visit *visit = find_visit(self, service);
-    if (visit == NULL) {
-        visit = command_alloc(self->release.memory, sizeof *visit);
-        *visit = (struct visit){.next = self->visits, .service = service};
-        self->visits = visit;
+    struct dependency *dependency = find_dependency(self, service);
+    if (dependency == NULL) {
+        dependency = command_alloc(self->release.memory, sizeof *dependency);
+        *dependency = (struct dependency){.next = self->dependencies, .service = service};
+        self->dependencies = dependency;
     }
-    return visit;
+    return dependency;
 }
 
 bool dependencies_include(const struct compose *self, const struct document_node *service)
 {
-    return find_visit(self, service) != NULL;
+    return find_dependency(self, service) != NULL;
 }
 
 /* ---- waiting ---- */
@@ -110,7 +110,7 @@ static enum exit_code await_result(const struct compose *self, const struct docu
                                    enum condition condition, struct containers *out)
 {
     const int64_t end_ms = session_now_ms() + self->compose.timeout_ms;
-    for (;; waiting_pause()) {
+    for (;; rollout_waiter_sleep()) {
         EXIT_TRY(containers_list(self, service, out));
 
         size_t pending = 0;
@@ -209,7 +209,7 @@ static enum exit_code start_dependency(const struct compose *self, const struct 
 static enum exit_code meet_dependency(struct compose *self, const struct document_node *service,
                                       enum condition condition)
 {
-    struct visit *visit = visit_service(self, service);
+    struct dependency *dependency = find_or_add_dependency(self, service);
 
     /* Another guarded service has releases of its own, which run its migrations. */
     if (!file_is_guarded(self, service)) {
@@ -228,10 +228,10 @@ static enum exit_code meet_dependency(struct compose *self, const struct documen
     if (!self->is_untried) {
         return EXIT_DONE;
     }
-    if (visit->has_migrated) {
+    if (dependency->has_migrated) {
         return await_condition(self, service, condition);
     }
-    visit->has_migrated = true;
+    dependency->has_migrated = true;
     return run_migration(self, service, &all);
 }
 
@@ -263,7 +263,7 @@ static bool is_scaled_to_zero(const struct document_node *service)
 
 static enum exit_code follow_rule(struct compose *self, const struct document_node *rule)
 {
-    const struct document_node *service = find_dependency(self, rule);
+    const struct document_node *service = find_service_of_rule(self, rule);
     if (service == NULL || service == self->service || is_scaled_to_zero(service)) {
         return EXIT_DONE;
     }
@@ -293,14 +293,14 @@ static enum exit_code follow_rule(struct compose *self, const struct document_no
 /* Compose refuses a file whose dependencies form a cycle. */
 enum exit_code dependencies_meet(struct compose *self, const struct document_node *service)
 {
-    struct visit *visit = visit_service(self, service);
-    if (visit->is_walked) {
+    struct dependency *dependency = find_or_add_dependency(self, service);
+    if (dependency->is_walked) {
         return EXIT_DONE;
     }
 
     for (const struct document_node *rule = document_first(service, "depends_on"); rule != NULL; rule = rule->next) {
         EXIT_TRY(follow_rule(self, rule));
     }
-    visit->is_walked = true;
+    dependency->is_walked = true;
     return EXIT_DONE;
 }

@@ -3,8 +3,8 @@ target_sources(qvtctl_parts PRIVATE
     address.c
     fetch.c
     judge.c
-    own_test.c
     page.c
     trial.c
+    user_test.c
     visit.c)
 target_link_libraries(qvtctl_parts PRIVATE dep::gumbo)

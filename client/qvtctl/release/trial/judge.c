@@ -9,7 +9,7 @@
 /* ---- one page or asset ---- */
 
 QVT_PRINTF(3, 4)
-static struct load describe_load(const struct load_question *question, enum load_result result, const char *format, ...)
+static struct load describe_load(const struct load_input *input, enum load_result result, const char *format, ...)
 {
     struct load load = {.result = result};
     char event[TRIAL_TEXT_MAX];
@@ -19,98 +19,97 @@ static struct load describe_load(const struct load_question *question, enum load
     (void)utf8_vformat(event, sizeof event, format, arguments);
     va_end(arguments);
 
-    if (question->redirect == REDIRECT_NONE && !address_has_same_path(question->first, question->last)) {
-        (void)utf8_format(load.text, sizeof load.text, "GET %s led to %s, which %s", ADDRESS_PATH(question->first),
-                          ADDRESS_PATH(question->last), event);
+    if (input->redirect == REDIRECT_NONE && !address_has_same_path(input->first, input->last)) {
+        (void)utf8_format(load.text, sizeof load.text, "GET %s led to %s, which %s", ADDRESS_PATH(input->first),
+                          ADDRESS_PATH(input->last), event);
     } else {
-        (void)utf8_format(load.text, sizeof load.text, "GET %s %s", ADDRESS_PATH(question->first), event);
+        (void)utf8_format(load.text, sizeof load.text, "GET %s %s", ADDRESS_PATH(input->first), event);
     }
     return load;
 }
 
 /* A server in front of the proxy may have the assets. Its own outage says nothing about them. */
-static bool is_from_asked_build(const struct load_question *question)
+static bool is_from_asked_build(const struct load_input *input)
 {
-    const struct fetch_answer *answer = question->answer;
-    if (question->asks_old_build) {
+    const struct fetch_answer *answer = input->answer;
+    if (input->asks_old_build) {
         return !answer->is_from_target;
     }
-    return answer->is_from_target || (question->is_asset && answer->status < 500);
+    return answer->is_from_target || (input->is_asset && answer->status < 500);
 }
 
-static struct load describe_other_source(const struct load_question *question)
+static struct load describe_other_source(const struct load_input *input)
 {
-    if (question->asks_old_build) {
-        return describe_load(question, LOAD_UNCLEAR, "got an answer of the new build");
+    if (input->asks_old_build) {
+        return describe_load(input, LOAD_UNCLEAR, "got an answer of the new build");
     }
-    if (question->redirect == REDIRECT_LEAVES) {
-        return describe_load(question, LOAD_UNCLEAR, "redirected to %s without the header `qvt-tester: target`",
-                             question->last->origin);
+    if (input->redirect == REDIRECT_LEAVES) {
+        return describe_load(input, LOAD_UNCLEAR, "redirected to %s without the header `qvt-tester: target`",
+                             input->last->origin);
     }
     return describe_load(
-        question, LOAD_UNCLEAR,
+        input, LOAD_UNCLEAR,
         "answered %u without the header `qvt-tester: target`, so it may not have reached the new build",
-        question->answer->status);
+        input->answer->status);
 }
 
-static struct load judge_redirect(const struct load_question *question)
+static struct load judge_redirect(const struct load_input *input)
 {
-    if (question->redirect == REDIRECT_LOOPS) {
-        return describe_load(question, LOAD_FAILS, "ran into a redirect loop");
+    if (input->redirect == REDIRECT_LOOPS) {
+        return describe_load(input, LOAD_FAILS, "ran into a redirect loop");
     }
-    if (question->redirect == REDIRECT_INVALID) {
-        return describe_load(question, LOAD_FAILS, "redirected to an invalid address");
+    if (input->redirect == REDIRECT_INVALID) {
+        return describe_load(input, LOAD_FAILS, "redirected to an invalid address");
     }
 
     /* Assets may be at a CDN, which the trial does not ask. */
-    if (question->is_asset) {
+    if (input->is_asset) {
         return (struct load){.result = LOAD_WORKS};
     }
-    return describe_load(question, LOAD_LEAVES, "redirected to %s%s", question->last->origin,
-                         ADDRESS_PATH(question->last));
+    return describe_load(input, LOAD_LEAVES, "redirected to %s%s", input->last->origin, ADDRESS_PATH(input->last));
 }
 
-static struct load judge_transfer(const struct load_question *question)
+static struct load judge_transfer(const struct load_input *input)
 {
-    const struct fetch_answer *answer = question->answer;
+    const struct fetch_answer *answer = input->answer;
     switch (answer->end) {
     case FETCH_COMPLETE: break;
-    case FETCH_TOO_SLOW: return describe_load(question, LOAD_FAILS, "took more than %d s", FETCH_TIMEOUT_S);
-    case FETCH_TOO_LARGE: return describe_load(question, LOAD_UNCLEAR, "answered with more than %d MiB", FETCH_MIB_MAX);
+    case FETCH_TOO_SLOW: return describe_load(input, LOAD_FAILS, "took more than %d s", FETCH_TIMEOUT_S);
+    case FETCH_TOO_LARGE: return describe_load(input, LOAD_UNCLEAR, "answered with more than %d MiB", FETCH_MIB_MAX);
     case FETCH_BROKEN:
         if (answer->status == 0) {
-            return describe_load(question, LOAD_UNCLEAR, "got no answer (%s)", answer->error);
+            return describe_load(input, LOAD_UNCLEAR, "got no answer (%s)", answer->error);
         }
-        return describe_load(question, LOAD_FAILS, "got a broken answer (%s)", answer->error);
+        return describe_load(input, LOAD_FAILS, "got a broken answer (%s)", answer->error);
     }
     return (struct load){.result = LOAD_WORKS};
 }
 
-struct load judge_load(const struct load_question *question)
+struct load judge_load(const struct load_input *input)
 {
-    const struct fetch_answer *answer = question->answer;
+    const struct fetch_answer *answer = input->answer;
     if (answer->status == 0) {
-        return judge_transfer(question);
+        return judge_transfer(input);
     }
     if (answer->status == 429) {
-        return describe_load(question, LOAD_UNCLEAR, "answered 429 because of a rate limit");
+        return describe_load(input, LOAD_UNCLEAR, "answered 429 because of a rate limit");
     }
-    if (!is_from_asked_build(question)) {
-        return describe_other_source(question);
+    if (!is_from_asked_build(input)) {
+        return describe_other_source(input);
     }
 
     if (answer->status >= 400) {
-        return describe_load(question, LOAD_FAILS, "answered %u", answer->status);
+        return describe_load(input, LOAD_FAILS, "answered %u", answer->status);
     }
-    if (question->redirect != REDIRECT_NONE) {
-        return judge_redirect(question);
+    if (input->redirect != REDIRECT_NONE) {
+        return judge_redirect(input);
     }
 
     /* A single-page app answers the request for a missing script with its page. */
-    if (question->is_asset && strstr(answer->type, "script") == NULL && strcmp(answer->type, "text/css") != 0) {
-        return describe_load(question, LOAD_FAILS, "answered with the type \"%s\"", UTF8_SHORT_TEXT(answer->type));
+    if (input->is_asset && strstr(answer->type, "script") == NULL && strcmp(answer->type, "text/css") != 0) {
+        return describe_load(input, LOAD_FAILS, "answered with the type \"%s\"", UTF8_SHORT_TEXT(answer->type));
     }
-    return judge_transfer(question);
+    return judge_transfer(input);
 }
 
 /* ---- the two builds ---- */
@@ -132,7 +131,7 @@ static bool has_working_page(const struct visit *visit)
 }
 
 /* The new build has a fault, and the old one does not show that the build is to blame. `old` may be NULL. */
-static struct trial_verdict lack_comparison(const struct load *new, const struct load *old)
+static struct trial_verdict judge_without_comparison(const struct load *new, const struct load *old)
 {
     if (old == NULL) {
         return trial_verdict_make(TRIAL_CANNOT_TELL, "%s, and no old silo works for a comparison", new->text);
@@ -143,7 +142,7 @@ static struct trial_verdict lack_comparison(const struct load *new, const struct
 static struct trial_verdict judge_failed_page(const struct visit *new, const struct visit *old)
 {
     if (old == NULL) {
-        return lack_comparison(&new->load, NULL);
+        return judge_without_comparison(&new->load, NULL);
     }
     if (has_working_page(old)) {
         return trial_verdict_make(TRIAL_FAILED, "%s, and the old build's page loads", new->load.text);
@@ -153,19 +152,19 @@ static struct trial_verdict judge_failed_page(const struct visit *new, const str
     if (do_both_leave && address_has_same_path(&new->address, &old->address)) {
         return trial_verdict_make(TRIAL_PASSED, "%s with both builds, so no page was seen", new->load.text);
     }
-    return lack_comparison(&new->load, &old->load);
+    return judge_without_comparison(&new->load, &old->load);
 }
 
 /* The names of assets change from build to build, so only the numbers are compared. */
 static struct trial_verdict judge_failed_assets(const struct visit *new, const struct visit *old)
 {
     if (!has_working_page(old)) {
-        return lack_comparison(&new->asset_load, old != NULL ? &old->load : NULL);
+        return judge_without_comparison(&new->asset_load, old != NULL ? &old->load : NULL);
     }
 
     const bool is_worse = new->failed_assets > old->failed_assets;
     if (old->asset_load.result == LOAD_UNCLEAR || old->has_skipped_assets || (!is_worse && new->has_skipped_assets)) {
-        return lack_comparison(&new->asset_load, &old->asset_load);
+        return judge_without_comparison(&new->asset_load, &old->asset_load);
     }
     if (!is_worse) {
         return (struct trial_verdict){.result = TRIAL_PASSED};

@@ -23,7 +23,7 @@ struct load {
 /* Why the redirect of the last answer was not followed. */
 enum redirect { REDIRECT_NONE, REDIRECT_LOOPS, REDIRECT_LEAVES, REDIRECT_INVALID };
 
-struct load_question {
+struct load_input {
     bool is_asset;
     bool asks_old_build;
     const struct address *first;
@@ -32,7 +32,7 @@ struct load_question {
     enum redirect redirect;
 };
 
-struct load judge_load(const struct load_question *question);
+struct load judge_load(const struct load_input *input);
 
 /* What one build has answered for one URL of --try. */
 struct visit {

@@ -1,8 +1,8 @@
-/* The release calls trial_advance after each look. When the build's silos have started, the trial visits the pages. It
+/* The release calls trial_advance after each poll. When the build's silos have started, the trial visits the pages. It
  * visits those that do not pass again, for 30 s. Then it runs the user's test.
  *
- * The verdict goes to the tracker after a further look, with that look's etag. So it never hits another step or another
- * build. If the answer is lost, or somebody else was faster, the next look shows what is left to do.
+ * The verdict goes to the tracker after a further poll, with that poll's etag. So it never hits another step or another
+ * build. If the answer is lost, or somebody else was faster, the next poll shows what is left to do.
  *
  * The tracker has no record of a trial. If the command dies, the build stays at 0 %, and the next run begins anew. */
 #include "client/qvtctl/release/trial/trial.h"
@@ -18,7 +18,7 @@
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/steps.h"
-#include "client/qvtctl/release/trial/own_test.h"
+#include "client/qvtctl/release/trial/user_test.h"
 #include "client/qvtctl/release/trial/visit.h"
 #include "rules/rollouts/rollout_settings.h"
 
@@ -43,7 +43,7 @@ struct trial {
     struct tried_url *urls; /* one for each of release->urls */
 
     /* The rest belongs to one rollout. */
-    char token[2 * TOKEN_BYTES + 1]; /* "": no look has shown one */
+    char token[2 * TOKEN_BYTES + 1]; /* "": no poll has shown one */
     uint64_t rollout;
     unsigned tries;
     int64_t next_try_ms;
@@ -52,10 +52,10 @@ struct trial {
     bool is_final; /* no further try will change the verdict */
 };
 
-/* NULL: the last look shows no open rollout of the release's build. */
+/* NULL: the last poll shows no open rollout of the release's build. */
 static const rollout_message *find_open_rollout(const struct release *release)
 {
-    const rollout_answer *answer = release->seen.answer;
+    const rollout_answer *answer = release->observed.answer;
     return answer != NULL && rollout_is_open(answer->rollout) ? answer->rollout : NULL;
 }
 
@@ -73,7 +73,7 @@ static bool awaits_testers(const rollout_message *rollout)
 
 static control_request *new_control_request(struct release *release, Quark__Version__V1__RolloutAction action)
 {
-    control_request *request = ask_new_request(release->waiting.session, &rpc_control_rollout);
+    control_request *request = ask_new_request(release->waiter.session, &rpc_control_rollout);
     request->actor_type = release->service;
     request->version = release->build;
     request->action = action;
@@ -109,7 +109,7 @@ enum exit_code trial_prepare(struct release *release)
 
 static bool is_skip_ordered(const struct release *release)
 {
-    const Quark__Version__V1__Skip *skip = release->seen.service->skip;
+    const Quark__Version__V1__Skip *skip = release->observed.service->skip;
     return skip != NULL && (skip->build[0] == '\0' || strcmp(skip->build, release->build) == 0) &&
            skip->ends_at != NULL && skip->ends_at->seconds > clock_wall_us(clock_system()) / 1000000;
 }
@@ -122,12 +122,12 @@ static bool is_trial_ahead(const struct release *release)
         return !rollout->skipped && (awaits_testers(rollout) || !begins_at_zero(rollout->steps, rollout->n_steps));
     }
 
-    const struct sighting *seen = &release->seen;
-    if (seen->service == NULL || service_current(seen->service) == NULL || seen->is_rejected) {
+    const struct rollout_observation *observed = &release->observed;
+    if (observed->service == NULL || service_current(observed->service) == NULL || observed->is_rejected) {
         return false;
     }
 
-    const build_message *own = release_find(release, release->build).record;
+    const build_message *own = release_find_build(release, release->build).record;
     return (own == NULL || own->standing != STANDING(PROVEN)) && !is_skip_ordered(release);
 }
 
@@ -168,7 +168,7 @@ static enum exit_code check_steps(struct release *release, Quark__Version__V1__R
 
 static enum exit_code check_policy(struct release *release)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->waiter.session;
     Quark__Version__V1__GetPolicyRequest *request = ask_new_request(session, &rpc_get_policy);
     request->actor_type = release->service;
     request->linearizable = true;
@@ -176,7 +176,7 @@ static enum exit_code check_policy(struct release *release)
     const Quark__Version__V1__GetPolicyResponse *answer;
     while ((answer = ask_tracker(session, &rpc_get_policy, &request->base)) == NULL) {
         EXIT_TRY(release_handle_failed_call(release));
-        waiting_pause();
+        rollout_waiter_sleep();
     }
 
     struct rollout_settings settings;
@@ -198,7 +198,7 @@ static enum exit_code check_curl(struct release *release)
 /* A preview changes nothing, and the tracker checks the caller's rights before it looks for the rollout. */
 static enum exit_code check_role(struct release *release)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->waiter.session;
     control_request *request = new_control_request(release, ACTION(PREVIEW_ADVANCE));
     (void)ask_tracker(session, &rpc_control_rollout, &request->base);
     if (session->error.status != QVT_PERMISSION_DENIED) {
@@ -235,7 +235,7 @@ enum exit_code trial_check_setup(struct release *release)
 void trial_take_token(struct release *release)
 {
     struct trial *trial = release->trial;
-    const rollout_answer *answer = release->seen.answer;
+    const rollout_answer *answer = release->observed.answer;
     if (trial == NULL || answer == NULL) {
         return;
     }
@@ -258,7 +258,7 @@ void trial_take_token(struct release *release)
 static struct trial_verdict visit_pages(struct release *release, bool has_old_build)
 {
     struct trial *trial = release->trial;
-    const struct fetch_tester tester = {.token = trial->token, .end_ms = release->waiting.end_ms};
+    const struct fetch_tester tester = {.token = trial->token, .end_ms = release->waiter.end_ms};
     struct trial_verdict worst = {.result = TRIAL_PASSED};
 
     for (struct tried_url *url = trial->urls; url < trial->urls + release->urls.count; url++) {
@@ -267,7 +267,7 @@ static struct trial_verdict visit_pages(struct release *release, bool has_old_bu
         }
 
         visit_url(url, &tester, has_old_build);
-        if (waiting_is_over(&release->waiting)) {
+        if (rollout_waiter_is_time_over(&release->waiter)) {
             return (struct trial_verdict){.result = TRIAL_UNDECIDED}; /* --for may have cut a request short */
         }
 
@@ -299,15 +299,15 @@ static bool plan_next_try(struct release *release, int64_t began_ms)
     return true;
 }
 
-/* The test takes further looks, and one of them may begin the trial of another rollout. */
-static enum exit_code run_own_test(struct release *release)
+/* The test takes further polls, and one of them may begin the trial of another rollout. */
+static enum exit_code run_user_test(struct release *release)
 {
     struct trial *trial = release->trial;
     struct trial_verdict verdict = {.result = TRIAL_UNDECIDED};
     char token[sizeof trial->token];
     memcpy(token, trial->token, sizeof token);
 
-    EXIT_TRY(own_test_run(release, token, &verdict));
+    EXIT_TRY(user_test_run(release, token, &verdict));
     if (strcmp(token, trial->token) == 0) {
         trial->verdict = verdict;
     }
@@ -316,14 +316,14 @@ static enum exit_code run_own_test(struct release *release)
 
 static qvt_status ask_if_old_build_serves(struct release *release, bool *serves)
 {
-    const build_message *current = service_current(release->seen.service);
+    const build_message *current = service_current(release->observed.service);
     *serves = false;
     if (current == NULL) {
         return QVT_OK;
     }
 
     QVT_TRY(release_list_silos(release));
-    return release_ask_if_serving(release, current, serves);
+    return checks_ask_if_serving(release, current, serves);
 }
 
 static enum exit_code try_build(struct release *release)
@@ -340,7 +340,7 @@ static enum exit_code try_build(struct release *release)
         return EXIT_DONE;
     }
     if (trial->verdict.result == TRIAL_PASSED && release->test != NULL) {
-        EXIT_TRY(run_own_test(release));
+        EXIT_TRY(run_user_test(release));
     }
 
     trial->is_final = trial->verdict.result != TRIAL_UNDECIDED;
@@ -349,7 +349,7 @@ static enum exit_code try_build(struct release *release)
 
 /* ---- acting on the verdict ---- */
 
-static const char *describe_own_pass(const struct release *release)
+static const char *describe_current_pass(const struct release *release)
 {
     size_t pages = 0;
     for (size_t i = 0; i < release->urls.count; i++) {
@@ -375,7 +375,7 @@ static const char *describe_own_pass(const struct release *release)
 
 static enum exit_code send_verdict(struct release *release, const rollout_message *rollout)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->waiter.session;
     const struct trial_verdict *verdict = &release->trial->verdict;
     const bool has_passed = verdict->result == TRIAL_PASSED;
 
@@ -383,12 +383,12 @@ static enum exit_code send_verdict(struct release *release, const rollout_messag
     request->if_match = rollout->etag;
     request->why = command_alloc(&session->memory, WHY_MAX);
     if (has_passed) {
-        (void)utf8_format(request->why, WHY_MAX, HAS_PASSED "%s", describe_own_pass(release));
+        (void)utf8_format(request->why, WHY_MAX, HAS_PASSED "%s", describe_current_pass(release));
     } else {
         (void)utf8_format(request->why, WHY_MAX, "in the trial, %s", verdict->text);
     }
 
-    /* ABORTED: the rollout has changed since the look. */
+    /* ABORTED: the rollout has changed since the poll. */
     if (ask_tracker(session, &rpc_control_rollout, &request->base) != NULL || session->error.status == QVT_ABORTED) {
         return EXIT_DONE;
     }
@@ -403,7 +403,7 @@ static enum exit_code send_verdict(struct release *release, const rollout_messag
 static enum exit_code leave_to_operator(struct release *release, const char *why)
 {
     const char *service = UTF8_WORD(qvt_slice_text(release->service));
-    waiting_show_rollout(&release->waiting, &release->seen);
+    rollout_waiter_show_rollout(&release->waiter, &release->observed);
 
     failure_advise(release->failure,
                    "fix the cause, or decide with `qvtctl rollout approve %s --version %s` or "
@@ -414,7 +414,7 @@ static enum exit_code leave_to_operator(struct release *release, const char *why
 }
 
 /* A failed trial rejects the build even if somebody has approved it meanwhile. Only a skip overrules that. */
-static bool has_say(const struct trial *trial, const rollout_message *rollout)
+static bool may_decide_rollout(const struct trial *trial, const rollout_message *rollout)
 {
     const bool has_failed = trial->is_final && trial->verdict.result == TRIAL_FAILED;
     return rollout->number == trial->rollout && !rollout->skipped && (has_failed || awaits_testers(rollout));
@@ -435,18 +435,18 @@ void trial_warn_if_overruled(struct release *release)
  * crashed them, the tries go on, so that the build is rejected. */
 static bool can_try_build(const struct release *release)
 {
-    const struct sighting *seen = &release->seen;
-    if (sighting_waits_for(seen, WAIT(SILOS))) {
+    const struct rollout_observation *observed = &release->observed;
+    if (release_rollout_waits_for(observed, WAIT(SILOS))) {
         return release->trial->verdict.result == TRIAL_FAILED;
     }
-    return sighting_waits_for(seen, WAIT(TIME)) || sighting_waits_for(seen, WAIT(APPROVAL));
+    return release_rollout_waits_for(observed, WAIT(TIME)) || release_rollout_waits_for(observed, WAIT(APPROVAL));
 }
 
 enum exit_code trial_advance(struct release *release)
 {
     const struct trial *trial = release->trial;
     const rollout_message *rollout = find_open_rollout(release);
-    if (trial == NULL || rollout == NULL || release->seen.service == NULL) {
+    if (trial == NULL || rollout == NULL || release->observed.service == NULL) {
         return EXIT_DONE;
     }
 
@@ -454,7 +454,7 @@ enum exit_code trial_advance(struct release *release)
     if (is_trial_ahead(release)) {
         EXIT_TRY(check_steps(release, rollout->steps, rollout->n_steps));
     }
-    if (!has_say(trial, rollout)) {
+    if (!may_decide_rollout(trial, rollout)) {
         trial_warn_if_overruled(release);
         return EXIT_DONE;
     }
@@ -470,7 +470,7 @@ enum exit_code trial_advance(struct release *release)
         return EXIT_DONE;
     }
 
-    const char *why_no_testers = release->seen.answer->progress->no_testers_reason;
+    const char *why_no_testers = release->observed.answer->progress->no_testers_reason;
     if (why_no_testers[0] != '\0') {
         return leave_to_operator(release, why_no_testers);
     }
@@ -486,7 +486,7 @@ void trial_hint_at_flags(struct release *release)
 {
     const rollout_message *rollout = find_open_rollout(release);
     if (release->trial != NULL || release->has_hinted_at_trial || rollout == NULL || !awaits_testers(rollout) ||
-        !sighting_waits_for(&release->seen, WAIT(APPROVAL))) {
+        !release_rollout_waits_for(&release->observed, WAIT(APPROVAL))) {
         return;
     }
 
@@ -499,7 +499,7 @@ void trial_hint_at_flags(struct release *release)
 /* An earlier run of the command may have approved the step. */
 static const char *find_earlier_pass(struct release *release, uint64_t rollout)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->waiter.session;
     Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &rpc_get_rollout);
     request->number = rollout;
     request->timeline = true;
@@ -517,13 +517,13 @@ static const char *find_earlier_pass(struct release *release, uint64_t rollout)
 const char *trial_describe_pass(struct release *release)
 {
     const struct trial *trial = release->trial;
-    const rollout_message *rollout = release->seen.answer != NULL ? release->seen.answer->rollout : NULL;
+    const rollout_message *rollout = release->observed.answer != NULL ? release->observed.answer->rollout : NULL;
     if (rollout == NULL || !begins_at_zero(rollout->steps, rollout->n_steps)) {
         return NULL;
     }
 
     if (trial != NULL && trial->rollout == rollout->number && trial->verdict.result == TRIAL_PASSED) {
-        return describe_own_pass(release);
+        return describe_current_pass(release);
     }
     return find_earlier_pass(release, rollout->number);
 }

@@ -9,14 +9,14 @@
 /* Checks the flags, and sets release->trial. */
 enum exit_code trial_prepare(struct release *release);
 
-/* Refuses a release whose trial could not run. Call it after a look, and before anything starts. */
+/* Refuses a release whose trial could not run. Call it after a poll, and before anything starts. */
 enum exit_code trial_check_setup(struct release *release);
 
-/* Call it with each new look. It takes the token of testers out of the look, so that the release never prints it. */
+/* Call it with each new poll. It takes the token of testers out of the poll, so that the release never prints it. */
 void trial_take_token(struct release *release);
 
-/* Does what is due after the last look, and may take further looks. Returns EXIT_FROZEN if the trial cannot tell. A
- * later look shows the rollback after a failed trial. */
+/* Does what is due after the last poll, and may take further polls. Returns EXIT_FROZEN if the trial cannot tell. A
+ * later poll shows the rollback after a failed trial. */
 enum exit_code trial_advance(struct release *release);
 
 /* If the rollout waits at 0 % and the release has no trial, this says once how it can go on. */
@@ -25,7 +25,7 @@ void trial_hint_at_flags(struct release *release);
 /* Warns if the rollout has gone on although the trial has not passed. */
 void trial_warn_if_overruled(struct release *release);
 
-/* Says what the rollout of the last look has passed, such as "the trial of 2 pages". NULL: it has passed no trial. The
+/* Says what the rollout of the last poll has passed, such as "the trial of 2 pages". NULL: it has passed no trial. The
  * text lives in the release's memory. */
 const char *trial_describe_pass(struct release *release);
 

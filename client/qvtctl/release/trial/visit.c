@@ -46,12 +46,12 @@ static struct load load_address(struct visitor *visitor, const struct address *f
     *last = *first;
     const enum redirect redirect = follow_redirects(visitor, last, is_asset ? "*/*" : "text/html,*/*;q=0.8");
 
-    return judge_load(&(struct load_question){.is_asset = is_asset,
-                                              .asks_old_build = visitor->tester.asks_old_build,
-                                              .first = first,
-                                              .last = last,
-                                              .answer = &visitor->answer,
-                                              .redirect = redirect});
+    return judge_load(&(struct load_input){.is_asset = is_asset,
+                                           .asks_old_build = visitor->tester.asks_old_build,
+                                           .first = first,
+                                           .last = last,
+                                           .answer = &visitor->answer,
+                                           .redirect = redirect});
 }
 
 /* Browsers also look for HTML in an answer without a type. */

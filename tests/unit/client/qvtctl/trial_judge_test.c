@@ -10,18 +10,17 @@ static const struct address HOME = {"http://shop.example", "/"};
 
 enum source { FROM_TARGET, FROM_ELSEWHERE };
 
-static enum load_result judge_answer(struct load_question question, enum source source, unsigned status,
-                                     const char *type)
+static enum load_result judge_answer(struct load_input input, enum source source, unsigned status, const char *type)
 {
-    question.first = &HOME;
-    question.last = &HOME;
-    question.answer = &(struct fetch_answer){.status = status, .is_from_target = source == FROM_TARGET, .type = type};
-    return judge_load(&question).result;
+    input.first = &HOME;
+    input.last = &HOME;
+    input.answer = &(struct fetch_answer){.status = status, .is_from_target = source == FROM_TARGET, .type = type};
+    return judge_load(&input).result;
 }
 
 static void a_page_counts_only_if_the_asked_build_has_answered(void)
 {
-    const struct load_question new = {.is_asset = false}, old = {.asks_old_build = true};
+    const struct load_input new = {.is_asset = false}, old = {.asks_old_build = true};
     EXPECT_EQUAL(judge_answer(new, FROM_TARGET, 200, "application/json"), LOAD_WORKS);
     EXPECT_EQUAL(judge_answer(new, FROM_TARGET, 400, ""), LOAD_FAILS);
     EXPECT_EQUAL(judge_answer(new, FROM_TARGET, 429, ""), LOAD_UNCLEAR);
@@ -33,7 +32,7 @@ static void a_page_counts_only_if_the_asked_build_has_answered(void)
 
 static void an_asset_needs_its_type_and_may_come_from_a_server_in_front(void)
 {
-    const struct load_question asset = {.is_asset = true}, at_cdn = {.is_asset = true, .redirect = REDIRECT_LEAVES};
+    const struct load_input asset = {.is_asset = true}, at_cdn = {.is_asset = true, .redirect = REDIRECT_LEAVES};
     EXPECT_EQUAL(judge_answer(asset, FROM_TARGET, 200, "text/html"), LOAD_FAILS);
     EXPECT_EQUAL(judge_answer(asset, FROM_TARGET, 200, "application/x-javascript"), LOAD_WORKS);
     EXPECT_EQUAL(judge_answer(asset, FROM_ELSEWHERE, 200, "text/css"), LOAD_WORKS);
@@ -45,10 +44,10 @@ static void an_asset_needs_its_type_and_may_come_from_a_server_in_front(void)
 static void a_hang_is_a_failure_but_a_refused_connection_is_not(void)
 {
     struct fetch_answer answer = {.end = FETCH_TOO_SLOW};
-    const struct load_question question = {.first = &HOME, .last = &HOME, .answer = &answer};
-    EXPECT_EQUAL(judge_load(&question).result, LOAD_FAILS);
+    const struct load_input input = {.first = &HOME, .last = &HOME, .answer = &answer};
+    EXPECT_EQUAL(judge_load(&input).result, LOAD_FAILS);
     answer.end = FETCH_BROKEN;
-    EXPECT_EQUAL(judge_load(&question).result, LOAD_UNCLEAR);
+    EXPECT_EQUAL(judge_load(&input).result, LOAD_UNCLEAR);
 }
 
 /* ---- the two builds ---- */

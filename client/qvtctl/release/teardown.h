@@ -1,6 +1,6 @@
 /* Drains and stops the builds that a release has made needless. */
-#ifndef QVT_CLIENT_QVTCTL_RELEASE_LOSERS_H
-#define QVT_CLIENT_QVTCTL_RELEASE_LOSERS_H
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_TEARDOWN_H
+#define QVT_CLIENT_QVTCTL_RELEASE_TEARDOWN_H
 
 #include "client/qvtctl/release/release.h"
 
@@ -11,7 +11,7 @@ struct losers {
 
 void losers_add(struct losers *losers, const struct release *release, const char *build);
 
-/* The other builds that had silos at the last look. */
+/* The other builds that had silos at the last poll. */
 struct losers losers_find_running(const struct release *release);
 
 /* Stops each build when it has no share and has drained. Returns EXIT_ROLLED_BACK or EXIT_REPLACED if the release's own
@@ -19,7 +19,7 @@ struct losers losers_find_running(const struct release *release);
  * the second fails the release. The others still stop. */
 enum exit_code losers_stop(struct release *release, struct losers *losers);
 
-/* Drains a silo that the current build no longer needs. Call it after each look. Clears *is_empty unless the silo has
+/* Drains a silo that the current build no longer needs. Call it after each poll. Clears *is_empty unless the silo has
  * drained, and fails if the drain has timed out. */
 enum exit_code losers_drain_surplus(struct release *release, const silo_message *silo, bool *is_empty);
 

@@ -3,7 +3,7 @@
  *
  * Proxies report about once a second. The test starts only after fresh reports, so that the requests of --try or of an
  * earlier run do not count for it. */
-#include "client/qvtctl/release/trial/own_test.h"
+#include "client/qvtctl/release/trial/user_test.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -24,8 +24,8 @@ enum {
     REPORTS_BEFORE_TEST = 2,
     /* A busy proxy may read its log late. This longer wait ends at the first call, so it delays no good build. */
     REPORTS_AFTER_TEST = 5,
-    /* A silent proxy holds the trial for about 15 s. An outage of the tracker uses up none of these looks. */
-    LOOKS_MAX = 30,
+    /* A silent proxy holds the trial for about 15 s. An outage of the tracker uses up none of these polls. */
+    POLLS_MAX = 30,
     /* A test that is stopped gets this time to close its browser. */
     KILL_AFTER_MS = 2000
 };
@@ -41,7 +41,7 @@ struct proxy_count {
     uint64_t calls_before;
 };
 
-struct counting {
+struct call_counter {
     struct release *release;
     struct proxy_count *proxies;
     size_t proxy_count;
@@ -49,93 +49,93 @@ struct counting {
     bool can_count; /* some proxy has its `calls_before` */
     bool has_reached_build;
     bool is_tracker_old;
-    bool lacks_reports; /* at the last look */
+    bool lacks_reports; /* at the last poll */
 };
 
-static struct proxy_count *find_or_add_proxy(struct counting *counting, uint64_t proxy_id)
+static struct proxy_count *find_or_add_proxy(struct call_counter *counter, uint64_t proxy_id)
 {
-    for (size_t i = 0; i < counting->proxy_count; i++) {
-        if (counting->proxies[i].proxy_id == proxy_id) {
-            return &counting->proxies[i];
+    for (size_t i = 0; i < counter->proxy_count; i++) {
+        if (counter->proxies[i].proxy_id == proxy_id) {
+            return &counter->proxies[i];
         }
     }
 
     struct proxy_count *proxy =
-        request_append(counting->release->memory, (void **)&counting->proxies, &counting->proxy_count, sizeof *proxy);
+        request_append(counter->release->memory, (void **)&counter->proxies, &counter->proxy_count, sizeof *proxy);
     *proxy = (struct proxy_count){.proxy_id = proxy_id};
     return proxy;
 }
 
-static void count_report(struct counting *counting, const Quark__Version__V1__TesterCalls *report)
+static void count_report(struct call_counter *counter, const Quark__Version__V1__TesterCalls *report)
 {
-    struct proxy_count *proxy = find_or_add_proxy(counting, report->proxy_id);
+    struct proxy_count *proxy = find_or_add_proxy(counter, report->proxy_id);
     if (proxy->fresh_report == 0) {
-        proxy->fresh_report = report->report + (counting->has_test_ended ? REPORTS_AFTER_TEST : REPORTS_BEFORE_TEST);
+        proxy->fresh_report = report->report + (counter->has_test_ended ? REPORTS_AFTER_TEST : REPORTS_BEFORE_TEST);
     }
 
     const bool is_fresh = report->report >= proxy->fresh_report;
-    counting->lacks_reports |= !is_fresh;
+    counter->lacks_reports |= !is_fresh;
 
-    if (counting->has_test_ended) {
-        counting->has_reached_build |= proxy->has_calls_before && report->calls > proxy->calls_before;
+    if (counter->has_test_ended) {
+        counter->has_reached_build |= proxy->has_calls_before && report->calls > proxy->calls_before;
     } else if (is_fresh) {
         proxy->calls_before = report->calls;
         proxy->has_calls_before = true;
-        counting->can_count = true;
+        counter->can_count = true;
     }
 }
 
 /* All silos of a build have the same types. */
-static qvt_status read_reports(struct counting *counting)
+static qvt_status read_reports(struct call_counter *counter)
 {
-    struct release *release = counting->release;
+    struct release *release = counter->release;
     QVT_TRY(release_list_silos(release));
-    const struct build_state own = release_find(release, release->build);
+    const struct build_state own = release_find_build(release, release->build);
     size_t reports = 0;
-    counting->lacks_reports = false;
+    counter->lacks_reports = false;
 
     for (size_t type = 0; own.silo_count > 0 && type < own.silos[0]->n_actor_type_versions; type++) {
-        const proxies_answer *answer = release_ask_proxies(release, &own, own.silos[0]->actor_type_versions[type]->key);
+        const proxies_answer *answer = checks_ask_proxies(release, &own, own.silos[0]->actor_type_versions[type]->key);
         if (answer == NULL) {
-            return release->waiting.session->error.status;
+            return release->waiter.session->error.status;
         }
 
-        counting->is_tracker_old |= answer->proxies > answer->n_tester_calls;
-        counting->lacks_reports |= answer->incomplete != 0;
+        counter->is_tracker_old |= answer->proxies > answer->n_tester_calls;
+        counter->lacks_reports |= answer->incomplete != 0;
         reports += answer->n_tester_calls;
         for (size_t i = 0; i < answer->n_tester_calls; i++) {
-            count_report(counting, answer->tester_calls[i]);
+            count_report(counter, answer->tester_calls[i]);
         }
     }
 
-    counting->lacks_reports |= reports == 0;
+    counter->lacks_reports |= reports == 0;
     return QVT_OK;
 }
 
 static bool is_test_needless(const struct release *release)
 {
-    return waiting_is_over(&release->waiting) || !release_find(release, release->build).is_target;
+    return rollout_waiter_is_time_over(&release->waiter) || !release_find_build(release, release->build).is_target;
 }
 
-static enum exit_code await_reports(struct counting *counting)
+static enum exit_code await_reports(struct call_counter *counter)
 {
-    struct release *release = counting->release;
-    for (size_t i = 0; i < counting->proxy_count; i++) {
-        counting->proxies[i].fresh_report = 0;
+    struct release *release = counter->release;
+    for (size_t i = 0; i < counter->proxy_count; i++) {
+        counter->proxies[i].fresh_report = 0;
     }
 
-    for (unsigned looks = 0; looks < LOOKS_MAX; looks++) {
-        EXIT_TRY(release_look(release));
-        if (read_reports(counting) != QVT_OK) {
-            counting->lacks_reports = true;
+    for (unsigned polls = 0; polls < POLLS_MAX; polls++) {
+        EXIT_TRY(release_poll(release));
+        if (read_reports(counter) != QVT_OK) {
+            counter->lacks_reports = true;
             EXIT_TRY(release_handle_failed_call(release));
         }
 
-        if (!counting->lacks_reports || counting->has_reached_build || counting->is_tracker_old ||
+        if (!counter->lacks_reports || counter->has_reached_build || counter->is_tracker_old ||
             is_test_needless(release)) {
             break;
         }
-        waiting_pause();
+        rollout_waiter_sleep();
     }
     return EXIT_DONE;
 }
@@ -175,7 +175,7 @@ static int execute_test(const struct release *release, const char *token)
     }
 
     const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
-    const int code = await_exit(&test, earlier_of(late_ms, release->waiting.end_ms));
+    const int code = await_exit(&test, earlier_of(late_ms, release->waiter.end_ms));
     if (code == TOO_LATE) {
         process_signal_group(&test, SIGTERM);
         (void)await_exit(&test, session_now_ms() + KILL_AFTER_MS);
@@ -212,30 +212,29 @@ static struct trial_verdict judge_test(int code, bool has_reached_build)
     return (struct trial_verdict){.result = TRIAL_PASSED};
 }
 
-enum exit_code own_test_run(struct release *release, const char *token, struct trial_verdict *verdict)
+enum exit_code user_test_run(struct release *release, const char *token, struct trial_verdict *verdict)
 {
-    struct counting counting = {.release = release};
-    EXIT_TRY(await_reports(&counting));
+    struct call_counter counter = {.release = release};
+    EXIT_TRY(await_reports(&counter));
     if (is_test_needless(release)) {
         return EXIT_DONE;
     }
-    if (!counting.can_count) {
-        *verdict =
-            trial_verdict_make(TRIAL_CANNOT_TELL, "--test has not run, because %s",
-                               counting.is_tracker_old ? "the tracker is too old to count the requests of testers"
-                                                       : "no proxy reports the requests of the service");
+    if (!counter.can_count) {
+        *verdict = trial_verdict_make(TRIAL_CANNOT_TELL, "--test has not run, because %s",
+                                      counter.is_tracker_old ? "the tracker is too old to count the requests of testers"
+                                                             : "no proxy reports the requests of the service");
         return EXIT_DONE;
     }
 
     release_print(release, "trial: running --test");
     const int code = execute_test(release, token);
-    counting.has_test_ended = true;
+    counter.has_test_ended = true;
     if (has_run_to_end(code)) {
-        EXIT_TRY(await_reports(&counting));
+        EXIT_TRY(await_reports(&counter));
     }
 
-    if (!waiting_is_over(&release->waiting)) {
-        *verdict = judge_test(code, counting.has_reached_build);
+    if (!rollout_waiter_is_time_over(&release->waiter)) {
+        *verdict = judge_test(code, counter.has_reached_build);
     }
     return EXIT_DONE;
 }

@@ -1,5 +1,5 @@
-/* A drain can take many minutes, and the loser may be needed again meanwhile. So each step follows a fresh look. */
-#include "client/qvtctl/release/losers.h"
+/* A drain can take many minutes, and the loser may be needed again meanwhile. So each step follows a fresh poll. */
+#include "client/qvtctl/release/teardown.h"
 
 #include <string.h>
 
@@ -23,7 +23,7 @@ struct loser {
     bool drains;
     bool has_printed_wait;
     struct needed_wait needed;
-    const silo_message *stuck_silo; /* its drain has timed out; NULL: none. Valid until the next look */
+    const silo_message *stuck_silo; /* its drain has timed out; NULL: none. Valid until the next poll */
     bool is_stopped;
     bool is_done;
 };
@@ -36,11 +36,11 @@ void losers_add(struct losers *losers, const struct release *release, const char
 
 struct losers losers_find_running(const struct release *release)
 {
-    const service_message *service = release->seen.service;
-    const build_message *own = release_find(release, release->build).record;
+    const service_message *service = release->observed.service;
+    const build_message *own = release_find_build(release, release->build).record;
     struct losers losers = {.count = 0};
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
-        const struct build_state build = release_find(release, build_name(service->builds[i]));
+        const struct build_state build = release_find_build(release, build_name(service->builds[i]));
         if (build.record == service->builds[i] && build.record != own && build.silo_count > 0) {
             losers_add(&losers, release, build_name(build.record));
         }
@@ -82,7 +82,7 @@ static bool drains_for_release(struct session *session, const silo_message *silo
 bool losers_can_serve_again(const struct release *release, const struct build_state *build)
 {
     for (size_t i = 0; i < build->silo_count; i++) {
-        if (drains_for_release(release->waiting.session, build->silos[i])) {
+        if (drains_for_release(release->waiter.session, build->silos[i])) {
             return true;
         }
     }
@@ -91,7 +91,7 @@ bool losers_can_serve_again(const struct release *release, const struct build_st
 
 static enum exit_code cancel_drain(struct release *release, const silo_message *silo)
 {
-    Quark__Version__V1__CancelDrainRequest *request = ask_new_request(release->waiting.session, &rpc_cancel_drain);
+    Quark__Version__V1__CancelDrainRequest *request = ask_new_request(release->waiter.session, &rpc_cancel_drain);
     request->silo_id = silo->silo_id;
     release_print(release, "cancelling the drain of %s, because its build is needed again", silo->silo_id);
     return release_write(release, &rpc_cancel_drain, &request->base);
@@ -101,7 +101,7 @@ static enum exit_code cancel_drain(struct release *release, const silo_message *
 static enum exit_code cancel_standby_drains(struct release *release, const struct build_state *standby)
 {
     for (size_t i = 0; i < standby->silo_count; i++) {
-        if (drains_for_release(release->waiting.session, standby->silos[i])) {
+        if (drains_for_release(release->waiter.session, standby->silos[i])) {
             EXIT_TRY(cancel_drain(release, standby->silos[i]));
         }
     }
@@ -115,7 +115,7 @@ enum exit_code losers_cancel_unmarked_drains(struct release *release, const stru
             continue;
         }
 
-        const Quark__Version__V1__Drain *drain = get_drain(release->waiting.session, build->silos[i]);
+        const Quark__Version__V1__Drain *drain = get_drain(release->waiter.session, build->silos[i]);
         if (drain != NULL && drain->_by_release_case == 0 && !drain->by_silo) {
             EXIT_TRY(cancel_drain(release, build->silos[i]));
         }
@@ -132,7 +132,7 @@ enum drain_reason {
 /* The drain waits in no queue, because the service does not need the silo. */
 static enum exit_code begin_drain(struct release *release, const silo_message *silo, enum drain_reason reason)
 {
-    Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->waiting.session, &rpc_drain_silo);
+    Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->waiter.session, &rpc_drain_silo);
     request->silo_id = silo->silo_id;
     request->timeout = release->drain_time;
     request->by_release = reason == DRAIN_LOSER;
@@ -157,11 +157,11 @@ static enum exit_code keep_stuck_loser(struct release *release, const struct los
 static enum exit_code drain_silo(struct release *release, struct loser *loser, const silo_message *silo,
                                  enum drain_reason reason, bool *is_empty)
 {
-    const Quark__Version__V1__Drain *drain = get_drain(release->waiting.session, silo);
+    const Quark__Version__V1__Drain *drain = get_drain(release->waiter.session, silo);
     const Quark__Version__V1__DrainPhase phase = drain != NULL ? drain->phase : PHASE(UNSPECIFIED);
     *is_empty &= is_draining(silo) && phase == PHASE(EMPTY);
 
-    if (session_is_unreachable(release->waiting.session->error.status)) {
+    if (session_is_unreachable(release->waiter.session->error.status)) {
         return release_handle_failed_call(release);
     }
     if (is_draining(silo) && phase == PHASE(TIMED_OUT)) {
@@ -221,7 +221,7 @@ enum exit_code losers_drain_surplus(struct release *release, const silo_message 
         return begin_drain(release, silo, DRAIN_SURPLUS);
     }
 
-    const Quark__Version__V1__Drain *drain = get_drain(release->waiting.session, silo);
+    const Quark__Version__V1__Drain *drain = get_drain(release->waiter.session, silo);
     if (drain != NULL && drain->phase == PHASE(TIMED_OUT)) {
         return keep_stuck_loser(release, &(struct loser){.name = release->build, .stuck_silo = silo});
     }
@@ -233,7 +233,7 @@ enum exit_code losers_drain_surplus(struct release *release, const silo_message 
 
 static bool is_standby(const struct release *release, const struct build_state *build)
 {
-    const service_message *service = release->seen.service;
+    const service_message *service = release->observed.service;
     return release->keep && build->record != NULL && build->record->standing == STANDING(PROVEN) &&
            service->n_builds > 1 && build->record == service->builds[1];
 }
@@ -241,10 +241,10 @@ static bool is_standby(const struct release *release, const struct build_state *
 /* NULL: the tracker knows no current build. */
 static const build_message *find_current(const struct release *release)
 {
-    if (release->seen.service == NULL) {
+    if (release->observed.service == NULL) {
         return NULL;
     }
-    return service_current(release->seen.service);
+    return service_current(release->observed.service);
 }
 
 /* Says why the build must keep running. NULL: nothing needs the build. */
@@ -272,7 +272,7 @@ static const char *find_need(const struct release *release, const struct build_s
 
 static enum exit_code advance_loser(struct release *release, struct loser *loser)
 {
-    const struct build_state build = release_find(release, loser->name);
+    const struct build_state build = release_find_build(release, loser->name);
     const char *need = find_need(release, &build);
     loser->stuck_silo = NULL;
     const bool may_go = need == NULL && !is_standby(release, &build);
@@ -285,7 +285,7 @@ static enum exit_code advance_loser(struct release *release, struct loser *loser
         loser->is_done = needed_is_lasting(release, loser->name, build.need, &loser->needed);
         return EXIT_DONE;
     }
-    if (release->seen.is_current) {
+    if (release->observed.is_current) {
         EXIT_TRY(losers_cancel_unmarked_drains(release, &build));
     }
 
@@ -303,14 +303,14 @@ static enum exit_code advance_loser(struct release *release, struct loser *loser
 static enum exit_code check_winner(struct release *release)
 {
     const build_message *current = find_current(release);
-    if (current == NULL || release_find(release, release->build).is_current) {
+    if (current == NULL || release_find_build(release, release->build).is_current) {
         return EXIT_DONE;
     }
 
-    const struct build_state build = release_find(release, build_name(current));
+    const struct build_state build = release_find_build(release, build_name(current));
     (void)losers_cancel_unmarked_drains(release, &build);
 
-    if (release->seen.is_rejected) {
+    if (release->observed.is_rejected) {
         return release_fail_by_rollout(release, EXIT_ROLLED_BACK);
     }
     return failure_add(release->failure, EXIT_REPLACED, "build %s is current now, in place of %s", build_name(current),
@@ -319,7 +319,7 @@ static enum exit_code check_winner(struct release *release)
 
 enum exit_code losers_stop(struct release *release, struct losers *losers)
 {
-    const bool has_won = release->seen.is_current;
+    const bool is_current = release->observed.is_current;
     enum exit_code result = EXIT_DONE;
     int64_t busy_ms = session_now_ms(); /* when the release last worked on a loser that was not stuck */
     release->patient_since_ms = session_now_ms();
@@ -330,11 +330,11 @@ enum exit_code losers_stop(struct release *release, struct losers *losers)
             continue;
         }
 
-        EXIT_TRY(release_look(release));
-        if (has_won) {
+        EXIT_TRY(release_poll(release));
+        if (is_current) {
             EXIT_TRY(check_winner(release));
         }
-        if (waiting_is_over(&release->waiting)) {
+        if (rollout_waiter_is_time_over(&release->waiter)) {
             return failure_add(release->failure, EXIT_TIME_OVER, "the time is over, and build %s still runs",
                                loser->name);
         }
@@ -360,7 +360,7 @@ enum exit_code losers_stop(struct release *release, struct losers *losers)
         if (loser->is_done) {
             left--;
         } else {
-            waiting_pause();
+            rollout_waiter_sleep();
         }
     }
     return result;
@@ -371,7 +371,7 @@ enum exit_code losers_stop(struct release *release, struct losers *losers)
 /* Returns a silo of the build that still sends heartbeats, or NULL. */
 static const silo_message *find_survivor(const struct release *release, const char *name)
 {
-    const struct build_state build = release_find(release, name);
+    const struct build_state build = release_find_build(release, name);
     for (size_t i = 0; i < build.silo_count; i++) {
         const silo_message *silo = build.silos[i];
         const int64_t silent_ms = (int64_t)command_milliseconds(silo->lease_ttl, 0) - silo->lease_remaining_ms;
@@ -385,7 +385,7 @@ static const silo_message *find_survivor(const struct release *release, const ch
 /* The release has done its work, so it does not wait for a tracker here. */
 static void warn_of_survivor(struct release *release, const char *name, int64_t end_ms)
 {
-    for (; release_look_once(release) == QVT_OK; waiting_pause()) {
+    for (; release_poll_once(release) == QVT_OK; rollout_waiter_sleep()) {
         const silo_message *silo = find_survivor(release, name);
         if (silo == NULL) {
             return;

@@ -4,7 +4,7 @@
  * may begin later. A rollout that had ended before the wait began is no result, unless it has rejected its target: the
  * pipeline may be deploying the same target again. Once a tracker has answered, the wait outlasts any outage until its
  * own time is over. */
-#include "client/qvtctl/rollout/wait.h"
+#include "client/qvtctl/rollout/waiter.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -48,52 +48,52 @@ bool rollout_is_version(const char *text, const struct semver *wanted)
     return semver_read(&version, qvt_slice_text(text)) && semver_compare(&version, wanted) == 0;
 }
 
-#define LOOK_EVERY_NS 500000000
+#define POLL_EVERY_NS 500000000
 
 /* Together, these two stay below a minute. People and CI systems end a job that is silent for longer. */
 enum { WARN_EVERY_MS = 30000, CALL_MAX_S = 25 };
 
-static bool is_awaited(const struct waiting *waiting, const char *text)
+static bool is_awaited(const struct rollout_waiter *waiter, const char *text)
 {
-    return waiting->why_no_version == NULL && rollout_is_version(text, &waiting->version);
+    return waiter->why_no_version == NULL && rollout_is_version(text, &waiter->version);
 }
 
-static bool is_awaited_build(const struct waiting *waiting, const build_message *build)
+static bool is_awaited_build(const struct rollout_waiter *waiter, const build_message *build)
 {
     return build != NULL && build_is_called(qvt_slice_text(build->build_id), qvt_slice_text(build->version),
-                                            qvt_slice_text(waiting->request->version));
+                                            qvt_slice_text(waiter->request->version));
 }
 
 /* The awaited type in the rollout. NULL: it has another target, as in the answer of an older tracker. */
-static const rollout_type_message *find_awaited(const struct waiting *waiting, const rollout_message *rollout)
+static const rollout_type_message *find_awaited(const struct rollout_waiter *waiter, const rollout_message *rollout)
 {
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
-        if (strcmp(type->actor_type, waiting->request->actor_type) == 0) {
-            return is_awaited(waiting, rollout_target(rollout, type)) ? type : NULL;
+        if (strcmp(type->actor_type, waiter->request->actor_type) == 0) {
+            return is_awaited(waiter, rollout_target(rollout, type)) ? type : NULL;
         }
     }
     return NULL;
 }
 
 /* *out is NULL if there is no such rollout. */
-static qvt_status get_awaited(struct waiting *waiting, get_request *request, const rollout_answer **out)
+static qvt_status get_awaited(struct rollout_waiter *waiter, get_request *request, const rollout_answer **out)
 {
-    *out = rollout_ask(waiting->session, request);
-    return waiting->session->error.status == QVT_NOT_FOUND ? QVT_OK : waiting->session->error.status;
+    *out = rollout_ask(waiter->session, request);
+    return waiter->session->error.status == QVT_NOT_FOUND ? QVT_OK : waiter->session->error.status;
 }
 
 /* out->service is NULL if no service has the name. An older tracker has no services, and a type may have a name that no
  * service can have. */
-static qvt_status get_service(struct waiting *waiting, struct sighting *out)
+static qvt_status get_service(struct rollout_waiter *waiter, struct rollout_observation *out)
 {
     const struct rpc *rpc = &rpc_list_services;
-    Quark__Version__V1__ListServicesRequest *request = ask_new_request(waiting->session, rpc);
-    request->name = waiting->request->actor_type;
+    Quark__Version__V1__ListServicesRequest *request = ask_new_request(waiter->session, rpc);
+    request->name = waiter->request->actor_type;
     request->linearizable = true;
-    const Quark__Version__V1__ListServicesResponse *list = ask_tracker(waiting->session, rpc, &request->base);
+    const Quark__Version__V1__ListServicesResponse *list = ask_tracker(waiter->session, rpc, &request->base);
 
-    const qvt_status status = waiting->session->error.status;
+    const qvt_status status = waiter->session->error.status;
     out->service = NULL;
     if (list != NULL && list->n_services > 0) {
         out->service = list->services[0];
@@ -105,7 +105,7 @@ static qvt_status get_service(struct waiting *waiting, struct sighting *out)
 
 /* Whether the name is the part of the build's id before QVT_BUILD. That part stays the same if only a setting
  * changes. */
-static bool is_first_part(const char *name, const build_message *build)
+static bool is_id_prefix(const char *name, const build_message *build)
 {
     return strncmp(build->build_id, name, strlen(name)) == 0 && build->build_id[strlen(name)] == BUILD_ID_SEPARATOR;
 }
@@ -126,104 +126,106 @@ static const char *why_no_rollout(const service_message *service, const build_me
 }
 
 /* One name may mean several builds. The current one counts only while no unproven one of them is being deployed. */
-static void read_builds(const struct waiting *waiting, const service_message *service, struct sighting *out)
+static void read_builds(const struct rollout_waiter *waiter, const service_message *service,
+                        struct rollout_observation *out)
 {
     bool has_rival = false, is_target = false;
-    const char *why_not = NULL;
+    const char *why_not_begun = NULL;
     for (size_t i = 0; i < service->n_builds; i++) {
         const build_message *build = service->builds[i];
-        if (is_awaited_build(waiting, build)) {
+        if (is_awaited_build(waiter, build)) {
             is_target |= service_has_target(service, build);
             has_rival |= build->standing != STANDING(PROVEN) && build->silos > 0;
             out->is_rejected |= build->standing == STANDING(REJECTED);
-            why_not = why_no_rollout(service, build);
-        } else if (is_first_part(waiting->request->version, build)) {
-            out->why_not = "this is only the first part of a build's id; give the whole id, or the value of QVT_BUILD";
+            why_not_begun = why_no_rollout(service, build);
+        } else if (is_id_prefix(waiter->request->version, build)) {
+            out->why_not_begun =
+                "this is only the first part of a build's id; give the whole id, or the value of QVT_BUILD";
         }
     }
 
-    if (why_not != NULL) {
-        out->why_not = why_not;
+    if (why_not_begun != NULL) {
+        out->why_not_begun = why_not_begun;
     }
-    out->is_current = is_awaited_build(waiting, service_current(service)) && !is_target && !has_rival;
+    out->is_current = is_awaited_build(waiter, service_current(service)) && !is_target && !has_rival;
     out->is_rejected = out->is_rejected && !is_target;
 }
 
 /* The record is read after the rollout, so that it shows the result of a rollout that has just ended. */
-static qvt_status look_at_service(struct waiting *waiting, struct sighting *out)
+static qvt_status poll_service(struct rollout_waiter *waiter, struct rollout_observation *out)
 {
-    QVT_TRY(get_awaited(waiting, waiting->request, &out->answer));
-    QVT_TRY(get_service(waiting, out));
+    QVT_TRY(get_awaited(waiter, waiter->request, &out->answer));
+    QVT_TRY(get_service(waiter, out));
     const service_message *service = out->service;
-    out->why_not = "no silo has the build";
+    out->why_not_begun = "no silo has the build";
     if (service == NULL) {
         return QVT_OK;
     }
 
-    read_builds(waiting, service, out);
+    read_builds(waiter, service, out);
     const bool has_just_ended = out->answer != NULL && rollout_is_open(out->answer->rollout) &&
                                 out->answer->rollout->number != service->rollout;
     if (has_just_ended) {
-        return get_awaited(waiting, waiting->request, &out->answer);
+        return get_awaited(waiter, waiter->request, &out->answer);
     }
     return QVT_OK;
 }
 
-static qvt_status look_at_versions(struct waiting *waiting, struct sighting *out)
+static qvt_status poll_versions(struct rollout_waiter *waiter, struct rollout_observation *out)
 {
     const struct rpc *rpc = &rpc_list_versions;
-    Quark__Version__V1__ListVersionsRequest *request = ask_new_request(waiting->session, rpc);
+    Quark__Version__V1__ListVersionsRequest *request = ask_new_request(waiter->session, rpc);
     bool has_current = false, is_offered = false;
-    request->actor_type = waiting->request->actor_type;
+    request->actor_type = waiter->request->actor_type;
     request->linearizable = true;
-    const Quark__Version__V1__ListVersionsResponse *list = ask_tracker(waiting->session, rpc, &request->base);
+    const Quark__Version__V1__ListVersionsResponse *list = ask_tracker(waiter->session, rpc, &request->base);
     if (list == NULL) {
-        return waiting->session->error.status;
+        return waiter->session->error.status;
     }
 
     for (size_t i = 0; i < list->n_versions; i++) {
         if (list->versions[i]->state == QUARK__VERSION__V1__VERSION_STATE__VERSION_STATE_CURRENT) {
-            out->is_current = is_awaited(waiting, list->versions[i]->version);
+            out->is_current = is_awaited(waiter, list->versions[i]->version);
             has_current = true;
         }
-        is_offered |= list->versions[i]->silos > 0 && is_awaited(waiting, list->versions[i]->version);
+        is_offered |= list->versions[i]->silos > 0 && is_awaited(waiter, list->versions[i]->version);
     }
 
-    out->is_misnamed = has_current && waiting->why_no_version != NULL;
+    out->is_misnamed = has_current && waiter->why_no_version != NULL;
     if (is_offered) {
-        out->why_not = "silos offer the version, but it was current before, the policy has no steps, or "
-                       "another rollout is in the way";
+        out->why_not_begun = "silos offer the version, but it was current before, the policy has no steps, or "
+                             "another rollout is in the way";
     } else if (has_current) {
-        out->why_not = "no silo offers the version";
+        out->why_not_begun = "no silo offers the version";
     } else {
-        out->why_not = "no silo of this cluster has the type or the service";
+        out->why_not_begun = "no silo of this cluster has the type or the service";
     }
     return QVT_OK;
 }
 
 /* If the type belongs to a service, the tracker takes the version for the name of a build. So this also asks for the
  * last rollout. */
-static qvt_status get_awaited_of_type(struct waiting *waiting, const rollout_answer **out)
+static qvt_status get_awaited_of_type(struct rollout_waiter *waiter, const rollout_answer **out)
 {
-    get_request last = *waiting->request;
+    get_request last = *waiter->request;
     last.version = command_or_empty(NULL);
-    QVT_TRY(get_awaited(waiting, waiting->request, out));
+    QVT_TRY(get_awaited(waiter, waiter->request, out));
     if (*out != NULL) {
         return QVT_OK;
     }
-    return get_awaited(waiting, &last, out);
+    return get_awaited(waiter, &last, out);
 }
 
 /* A version can be current without a rollout, for example after a first deployment. */
-static qvt_status look_at_type(struct waiting *waiting, struct sighting *out)
+static qvt_status poll_type(struct rollout_waiter *waiter, struct rollout_observation *out)
 {
-    if (waiting->why_no_version == NULL) {
-        QVT_TRY(get_awaited_of_type(waiting, &out->answer));
+    if (waiter->why_no_version == NULL) {
+        QVT_TRY(get_awaited_of_type(waiter, &out->answer));
     }
 
     const rollout_type_message *type = NULL;
     if (out->answer != NULL) {
-        type = find_awaited(waiting, out->answer->rollout);
+        type = find_awaited(waiter, out->answer->rollout);
     }
     if (type == NULL) {
         out->answer = NULL;
@@ -231,7 +233,7 @@ static qvt_status look_at_type(struct waiting *waiting, struct sighting *out)
         return QVT_OK;
     }
 
-    QVT_TRY(look_at_versions(waiting, out));
+    QVT_TRY(poll_versions(waiter, out));
     /* A new type has no other version, so its silos still serve it after its rollout has failed. */
     if (type != NULL && rollout_has_failed(out->answer->rollout) && type->from_version[0] == '\0') {
         out->is_current = false;
@@ -240,91 +242,92 @@ static qvt_status look_at_type(struct waiting *waiting, struct sighting *out)
 }
 
 /* Whether a rollout that has ended is the result of this wait. */
-static bool is_result(const struct waiting *waiting, const struct sighting *sighting, const rollout_message *rollout)
+static bool is_result(const struct rollout_waiter *waiter, const struct rollout_observation *observed,
+                      const rollout_message *rollout)
 {
-    if (sighting->is_current) {
+    if (observed->is_current) {
         return rollout->state == STATE(COMPLETED);
     }
-    return sighting->is_rejected || rollout->number != waiting->ended_before;
+    return observed->is_rejected || rollout->number != waiter->ended_before;
 }
 
-/* The service may come into being during the wait, even between two calls of one look. */
-qvt_status waiting_look(struct waiting *waiting, struct sighting *out)
+/* The service may come into being during the wait, even between two calls of one poll. */
+qvt_status rollout_waiter_poll(struct rollout_waiter *waiter, struct rollout_observation *out)
 {
-    arena_reset(&waiting->session->memory);
-    *out = (struct sighting){.answer = NULL};
+    arena_reset(&waiter->session->memory);
+    *out = (struct rollout_observation){.answer = NULL};
 
-    if (!waiting->is_service) {
-        QVT_TRY(look_at_type(waiting, out));
-        QVT_TRY(get_service(waiting, out));
-        waiting->is_service = out->service != NULL;
+    if (!waiter->is_service) {
+        QVT_TRY(poll_type(waiter, out));
+        QVT_TRY(get_service(waiter, out));
+        waiter->is_service = out->service != NULL;
     }
 
-    if (waiting->is_service) {
-        *out = (struct sighting){.answer = NULL};
-        QVT_TRY(look_at_service(waiting, out));
+    if (waiter->is_service) {
+        *out = (struct rollout_observation){.answer = NULL};
+        QVT_TRY(poll_service(waiter, out));
     }
 
     const rollout_message *rollout = out->answer != NULL ? out->answer->rollout : NULL;
     if (rollout != NULL && !rollout_is_open(rollout)) {
-        if (!waiting->has_looked) {
-            waiting->ended_before = rollout->number;
+        if (!waiter->has_polled) {
+            waiter->ended_before = rollout->number;
         }
         out->is_rejected |= rollout->state == STATE(ROLLED_BACK) && !rollout->undone;
-        if (!is_result(waiting, out, rollout)) {
+        if (!is_result(waiter, out, rollout)) {
             out->answer = NULL;
         }
     }
 
-    waiting->has_looked = true;
-    waiting->is_unreachable = false;
+    waiter->has_polled = true;
+    waiter->is_unreachable = false;
     return QVT_OK;
 }
 
 /* An older tracker does not tell the kind of wait. */
-void waiting_show_progress(struct waiting *waiting, const struct sighting *sighting)
+void rollout_waiter_show_progress(struct rollout_waiter *waiter, const struct rollout_observation *observed)
 {
-    const rollout_answer *answer = sighting->answer;
+    const rollout_answer *answer = observed->answer;
     const rollout_message *rollout = answer != NULL ? answer->rollout : NULL;
     const char *waits_for = answer != NULL && answer->progress != NULL ? answer->progress->waits_for : "the tracker";
-    char progress_key[sizeof waiting->progress_key];
+    char progress_key[sizeof waiter->progress_key];
     struct table line = TABLE_INIT(1);
 
     if (rollout != NULL) {
         snprintf(progress_key, sizeof progress_key, "%" PRIu64 " %u %d %d", rollout->number, (unsigned)rollout->step,
                  (int)rollout->earlier_users, answer->progress != NULL ? (int)answer->progress->wait : -1);
     } else {
-        snprintf(progress_key, sizeof progress_key, "%.40s", sighting->why_not);
+        snprintf(progress_key, sizeof progress_key, "%.40s", observed->why_not_begun);
     }
-    if (waiting->session->settings->json || strcmp(progress_key, waiting->progress_key) == 0) {
+    if (waiter->session->settings->json || strcmp(progress_key, waiter->progress_key) == 0) {
         return;
     }
-    memcpy(waiting->progress_key, progress_key, sizeof progress_key);
+    memcpy(waiter->progress_key, progress_key, sizeof progress_key);
 
     if (rollout != NULL) {
         table_add_format(&line, "rollout %" PRIu64 ", step %u/%zu: waits for %s", rollout->number,
                          (unsigned)rollout->step + 1, rollout->n_steps, waits_for);
     } else {
-        table_add_format(&line, "the rollout of %s to %s has not begun: %s", waiting->request->actor_type,
-                         waiting->request->version, sighting->why_not);
+        table_add_format(&line, "the rollout of %s to %s has not begun: %s", waiter->request->actor_type,
+                         waiter->request->version, observed->why_not_begun);
     }
     table_print(&line, stdout);
     (void)fflush(stdout);
 }
 
-enum exit_code waiting_judge(const struct sighting *sighting)
+enum exit_code rollout_judge(const struct rollout_observation *observed)
 {
-    if (sighting->is_misnamed) {
+    if (observed->is_misnamed) {
         return EXIT_USAGE;
     }
-    if (sighting->is_current) {
+    if (observed->is_current) {
         return EXIT_DONE;
     }
-    if (sighting->is_rejected) {
+    if (observed->is_rejected) {
         return EXIT_ROLLED_BACK;
     }
 
-    const rollout_message *rollout = sighting->answer != NULL ? sighting->answer->rollout : NULL;
+    const rollout_message *rollout = observed->answer != NULL ? observed->answer->rollout : NULL;
     if (rollout == NULL) {
         return EXIT_TIME_OVER;
     }
@@ -334,11 +337,11 @@ enum exit_code waiting_judge(const struct sighting *sighting)
     return rollout_is_open(rollout) ? EXIT_TIME_OVER : EXIT_ROLLED_BACK;
 }
 
-static const char *describe_failure(const struct sighting *sighting)
+static const char *describe_failure(const struct rollout_observation *observed)
 {
-    const rollout_message *rollout = sighting->answer != NULL ? sighting->answer->rollout : NULL;
+    const rollout_message *rollout = observed->answer != NULL ? observed->answer->rollout : NULL;
     if (rollout == NULL) {
-        return sighting->is_rejected ? "does not begin, because the build was rejected" : "has not begun in time";
+        return observed->is_rejected ? "does not begin, because the build was rejected" : "has not begun in time";
     }
 
     if (rollout->state == STATE(FROZEN)) {
@@ -356,13 +359,13 @@ static const char *describe_failure(const struct sighting *sighting)
     return rollout->undone ? "was undone, because its silos were gone" : "was rolled back";
 }
 
-static const char *describe_cause(const struct sighting *sighting)
+static const char *describe_cause(const struct rollout_observation *observed)
 {
-    if (sighting->answer == NULL) {
-        return sighting->is_rejected ? "" : sighting->why_not;
+    if (observed->answer == NULL) {
+        return observed->is_rejected ? "" : observed->why_not_begun;
     }
 
-    const rollout_message *rollout = sighting->answer->rollout;
+    const rollout_message *rollout = observed->answer->rollout;
     if (rollout->state != STATE(FROZEN) && rollout->state != STATE(ROLLED_BACK)) {
         return "";
     }
@@ -377,27 +380,28 @@ static const char *describe_cause(const struct sighting *sighting)
     return rollout->reason;
 }
 
-void waiting_describe_failure(const struct waiting *waiting, const struct sighting *sighting,
-                              char out[WAITING_TEXT_MAX])
+void rollout_waiter_describe_failure(const struct rollout_waiter *waiter, const struct rollout_observation *observed,
+                                     char out[ROLLOUT_FAILURE_TEXT_MAX])
 {
-    const get_request *request = waiting->request;
-    const char *why = describe_cause(sighting);
-    (void)utf8_format(out, WAITING_TEXT_MAX, "the rollout of %s to %s %s%s%s", UTF8_SHORT_TEXT(request->actor_type),
-                      request->version, describe_failure(sighting), why[0] != '\0' ? ": " : "", why);
+    const get_request *request = waiter->request;
+    const char *why = describe_cause(observed);
+    (void)utf8_format(out, ROLLOUT_FAILURE_TEXT_MAX, "the rollout of %s to %s %s%s%s",
+                      UTF8_SHORT_TEXT(request->actor_type), request->version, describe_failure(observed),
+                      why[0] != '\0' ? ": " : "", why);
 }
 
-void waiting_show_rollout(const struct waiting *waiting, const struct sighting *sighting)
+void rollout_waiter_show_rollout(const struct rollout_waiter *waiter, const struct rollout_observation *observed)
 {
     rollout_answer none;
     quark__version__v1__get_rollout_response__init(&none);
-    const get_request *request = waiting->request;
+    const get_request *request = waiter->request;
 
-    if (sighting->answer != NULL) {
-        (void)rollout_print(waiting->session, sighting->answer, request->actor_type);
-    } else if (waiting->session->settings->json) {
+    if (observed->answer != NULL) {
+        (void)rollout_print(waiter->session, observed->answer, request->actor_type);
+    } else if (waiter->session->settings->json) {
         (void)json_output(rpc_get_rollout.answer, &none.base);
-    } else if (sighting->is_current) {
-        output_format("%s %s of %s is current\n", waiting->is_service ? "build" : "version", request->version,
+    } else if (observed->is_current) {
+        output_format("%s %s of %s is current\n", waiter->is_service ? "build" : "version", request->version,
                       UTF8_SHORT_TEXT(request->actor_type));
     }
     (void)fflush(stdout);
@@ -418,61 +422,61 @@ static void limit_call_time(struct session *session, struct arena *memory)
     session->settings = settings;
 }
 
-void waiting_init(struct waiting *waiting, struct session *session, struct arena *memory, get_request *request,
-                  const Google__Protobuf__Duration *time)
+void rollout_waiter_init(struct rollout_waiter *waiter, struct session *session, struct arena *memory,
+                         get_request *request, const Google__Protobuf__Duration *time)
 {
     const char *why;
-    *waiting = (struct waiting){
+    *waiter = (struct rollout_waiter){
         .session = session,
         .request = request,
         .end_ms = time == NULL ? INT64_MAX : session_now_ms() + command_milliseconds(time, 0),
         .give_up_ms = session_now_ms() + SESSION_PATIENCE_S * 1000,
     };
 
-    if (semver_parse(&waiting->version, qvt_slice_text(request->version), &why) != QVT_OK) {
-        waiting->why_no_version = why;
+    if (semver_parse(&waiter->version, qvt_slice_text(request->version), &why) != QVT_OK) {
+        waiter->why_no_version = why;
     }
     /* A tracker that lags behind may still show an earlier try of the same version. */
     request->linearizable = true;
     limit_call_time(session, memory);
 }
 
-void waiting_pause(void)
+void rollout_waiter_sleep(void)
 {
-    (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_NS}, NULL);
+    (void)nanosleep(&(struct timespec){.tv_nsec = POLL_EVERY_NS}, NULL);
 }
 
-static void warn_of_outage(struct waiting *waiting)
+static void warn_of_outage(struct rollout_waiter *waiter)
 {
-    const char *why = waiting->session->error.message;
+    const char *why = waiter->session->error.message;
     const int64_t now_ms = session_now_ms();
 
-    if (!waiting->is_unreachable) {
+    if (!waiter->is_unreachable) {
         report_notice("warning: the tracker does not answer, so qvtctl tries again: %s", why);
-        waiting->is_unreachable = true;
-        waiting->outage_ms = now_ms;
-        waiting->warned_ms = now_ms;
-    } else if (now_ms - waiting->warned_ms >= WARN_EVERY_MS) {
+        waiter->is_unreachable = true;
+        waiter->outage_ms = now_ms;
+        waiter->warned_ms = now_ms;
+    } else if (now_ms - waiter->warned_ms >= WARN_EVERY_MS) {
         report_notice("warning: the tracker still does not answer after %" PRId64
                       " s; if you forward its port, check that too: %s",
-                      (now_ms - waiting->outage_ms) / 1000, why);
-        waiting->warned_ms = now_ms;
+                      (now_ms - waiter->outage_ms) / 1000, why);
+        waiter->warned_ms = now_ms;
     }
 }
 
 /* If no tracker has answered at all, the endpoint is probably wrong. The command then gives up after a minute. */
-enum exit_code waiting_handle_failure(struct waiting *waiting)
+enum exit_code rollout_waiter_handle_failure(struct rollout_waiter *waiter)
 {
-    const qvt_error *error = &waiting->session->error;
-    const bool is_over = waiting_is_over(waiting);
+    const qvt_error *error = &waiter->session->error;
+    const bool is_over = rollout_waiter_is_time_over(waiter);
     if (!session_is_unreachable(error->status) ||
-        (!waiting->has_looked && (is_over || session_now_ms() >= waiting->give_up_ms))) {
+        (!waiter->has_polled && (is_over || session_now_ms() >= waiter->give_up_ms))) {
         return report_error(error);
     }
     if (is_over) {
         return report(EXIT_TIME_OVER, "the time is over, and the tracker does not answer: %s", error->message);
     }
 
-    warn_of_outage(waiting);
+    warn_of_outage(waiter);
     return EXIT_DONE;
 }
