@@ -260,42 +260,62 @@ struct wait_options {
     Google__Protobuf__Duration *time;
 };
 
-static enum exit_code show_wait_result(const struct rollout_waiter *waiter, const struct rollout_observation *observed)
+/* The wait ends with a pending result only if its time is over. */
+static enum exit_code exit_code_of_result(enum rollout_result result)
+{
+    switch (result) {
+    case RESULT_CURRENT: return EXIT_DONE;
+    case RESULT_PENDING: return EXIT_TIME_OVER;
+    case RESULT_FROZEN: return EXIT_FROZEN;
+    case RESULT_ROLLED_BACK:
+    case RESULT_REPLACED: return EXIT_ROLLED_BACK;
+    case RESULT_MISNAMED: return EXIT_USAGE;
+    }
+    return EXIT_REFUSED;
+}
+
+static void show_wait_result(const struct rollout_waiter *waiter, const struct rollout_observation *observed,
+                             enum rollout_result result)
 {
     const get_request *request = waiter->request;
-    const enum exit_code result = rollout_judge(observed);
-    if (result == EXIT_USAGE) {
-        return report(result, "'%s' is no version: %s; and %s is an actor type, not a service",
+    if (result == RESULT_MISNAMED) {
+        report_notice("'%s' is no version: %s; and %s is an actor type, not a service",
                       UTF8_SHORT_TEXT(request->version), waiter->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
+        return;
     }
 
     rollout_waiter_show_rollout(waiter, observed);
-    if (result == EXIT_DONE) {
-        return EXIT_DONE;
+    if (result != RESULT_CURRENT) {
+        char failure[ROLLOUT_FAILURE_TEXT_MAX];
+        rollout_waiter_describe_failure(waiter, observed, failure);
+        report_notice("%s", failure);
     }
-
-    char failure[ROLLOUT_FAILURE_TEXT_MAX];
-    rollout_waiter_describe_failure(waiter, observed, failure);
-    return report(result, "%s", failure);
 }
 
 static enum exit_code wait_for_rollout(struct session *session, const struct invocation *invocation)
 {
+    const struct wait_options *options = invocation->options;
     get_request *request = (get_request *)invocation->request;
-    struct rollout_waiter waiter;
-    struct rollout_observation observed;
     request->version = invocation->arguments[1];
-    rollout_waiter_init(&waiter, session, invocation->memory, request,
-                        ((const struct wait_options *)invocation->options)->time);
+
+    struct rollout_waiter waiter;
+    rollout_waiter_init(&waiter, session, invocation->memory, request, options->time);
 
     for (;; rollout_waiter_sleep()) {
+        struct rollout_observation observed;
         if (rollout_waiter_poll(&waiter, &observed) != QVT_OK) {
-            EXIT_TRY(rollout_waiter_handle_failure(&waiter));
-        } else if (rollout_waiter_is_time_over(&waiter) || rollout_judge(&observed) != EXIT_TIME_OVER) {
-            return show_wait_result(&waiter, &observed);
-        } else {
-            rollout_waiter_show_progress(&waiter, &observed);
+            if (!rollout_waiter_may_retry(&waiter)) {
+                return rollout_waiter_report_failed_call(&waiter);
+            }
+            continue;
         }
+
+        const enum rollout_result result = rollout_judge(&observed);
+        if (result != RESULT_PENDING || rollout_waiter_is_time_over(&waiter)) {
+            show_wait_result(&waiter, &observed, result);
+            return exit_code_of_result(result);
+        }
+        rollout_waiter_show_progress(&waiter, &observed);
     }
 }
 

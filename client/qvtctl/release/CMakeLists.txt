@@ -6,6 +6,7 @@ target_sources(qvtctl_parts PRIVATE
     kubernetes.c
     teardown.c
     needed.c
+    outcome.c
     release.c
     shell.c
     success.c

@@ -10,7 +10,7 @@
 /* A signal handler cannot format text, so the line is made in advance. */
 static char signal_line[FAILURE_TEXT_MAX];
 
-enum exit_code failure_add(struct failure *failure, enum exit_code code, const char *format, ...)
+enum outcome failure_add(struct failure *failure, enum outcome outcome, const char *format, ...)
 {
     char reason[FAILURE_TEXT_MAX];
     va_list arguments;
@@ -20,7 +20,7 @@ enum exit_code failure_add(struct failure *failure, enum exit_code code, const c
     va_end(arguments);
 
     (void)utf8_append(failure->reason, sizeof failure->reason, "%s%s", failure->reason[0] != '\0' ? "; " : "", reason);
-    return code;
+    return outcome;
 }
 
 void failure_advise(struct failure *failure, const char *format, ...)

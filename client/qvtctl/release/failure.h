@@ -6,7 +6,7 @@
 #define QVT_CLIENT_QVTCTL_RELEASE_FAILURE_H
 
 #include "qvt/status.h"
-#include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/release/outcome.h"
 
 /* Longer texts are cut. */
 enum { FAILURE_TEXT_MAX = 2048 };
@@ -16,8 +16,8 @@ struct failure {
     char advice[FAILURE_TEXT_MAX]; /* names the next command; "": the user runs the release again */
 };
 
-/* Adds a reason to the earlier ones, and returns the code. */
-enum exit_code failure_add(struct failure *failure, enum exit_code code, const char *format, ...) QVT_PRINTF(3, 4);
+/* Adds a reason to the earlier ones, and returns the outcome. */
+enum outcome failure_add(struct failure *failure, enum outcome outcome, const char *format, ...) QVT_PRINTF(3, 4);
 
 /* Replaces the advice. */
 void failure_advise(struct failure *failure, const char *format, ...) QVT_PRINTF(2, 3);

@@ -48,13 +48,13 @@ static struct kubernetes copy_for_try(const struct kubernetes *self, struct fail
     return copy;
 }
 
-static enum exit_code get_deployment(const struct kubernetes *self, const struct document_node **out)
+static enum outcome get_deployment(const struct kubernetes *self, const struct document_node **out)
 {
     return tool_read(&self->kubectl, WORDS("get", "deployment", self->name, "-o", "json"), out);
 }
 
 /* Each item has an `owner`, a `revision` and a `build`. */
-static enum exit_code list_replica_sets(const struct kubernetes *self, const struct document_node **out)
+static enum outcome list_replica_sets(const struct kubernetes *self, const struct document_node **out)
 {
     static const char format[] = "jsonpath={range .items[*]}- owner: '{.metadata.ownerReferences[0].name}'{'\\n'}"
                                  "  revision: '{.metadata.annotations.deployment\\.kubernetes\\.io/revision}'{'\\n'}"
@@ -84,21 +84,21 @@ static bool is_complete(const struct document_node *deployment)
 }
 
 /* Gets the Deployment when the controller has seen its last change, which may be an autoscaler's. */
-static enum exit_code get_observed(const struct kubernetes *self, const struct document_node **out)
+static enum outcome get_observed(const struct kubernetes *self, const struct document_node **out)
 {
     for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;; rollout_waiter_sleep()) {
-        EXIT_TRY(get_deployment(self, out));
+        OUTCOME_TRY(get_deployment(self, out));
         if (has_text(*out, "spec paused", "true")) {
             failure_advise(self->kubectl.failure, "run `kubectl rollout resume deployment/%s`, and then `%s` again",
                            self->name, self->release.command);
-            return failure_add(self->kubectl.failure, EXIT_REFUSED, "deployment %s is paused", self->name);
+            return failure_add(self->kubectl.failure, OUTCOME_FAILED, "deployment %s is paused", self->name);
         }
 
         if (is_observed(*out)) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
         if (session_now_ms() >= end_ms) {
-            return failure_add(self->kubectl.failure, EXIT_REFUSED,
+            return failure_add(self->kubectl.failure, OUTCOME_FAILED,
                                "Kubernetes has made no pod from the template of deployment %s within %s", self->name,
                                self->kubectl.timeout_name);
         }
@@ -116,7 +116,7 @@ static const struct document_node *find_variable(const struct document_node *con
     return variable;
 }
 
-static enum exit_code find_container(struct kubernetes *self, const struct document_node *deployment)
+static enum outcome find_container(struct kubernetes *self, const struct document_node *deployment)
 {
     const struct document_node *container = document_first(deployment, "spec template spec containers");
     for (; container != NULL; container = container->next) {
@@ -124,10 +124,10 @@ static enum exit_code find_container(struct kubernetes *self, const struct docum
             self->container = document_text(container, "name");
             release_name_service(&self->release,
                                  document_text(find_variable(container, "name", "QVT_SERVICE"), "value"), self->name);
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
     }
-    return failure_add(self->kubectl.failure, EXIT_REFUSED,
+    return failure_add(self->kubectl.failure, OUTCOME_FAILED,
                        "no container of deployment %s takes QVT_BUILD from the field " HASH_FIELD, self->name);
 }
 
@@ -142,23 +142,23 @@ static char *build_of_revision(const struct kubernetes *self, const struct docum
     return NULL;
 }
 
-static enum exit_code find_build(struct kubernetes *self, const struct document_node *deployment)
+static enum outcome find_build(struct kubernetes *self, const struct document_node *deployment)
 {
     const struct document_node *sets;
-    EXIT_TRY(list_replica_sets(self, &sets));
+    OUTCOME_TRY(list_replica_sets(self, &sets));
 
     self->uid = document_text(deployment, "metadata uid");
     self->revision = document_text(deployment, REVISION);
     self->release.build = build_of_revision(self, sets, self->revision);
     if (self->release.build == NULL) {
-        return failure_add(self->kubectl.failure, EXIT_REFUSED, "deployment %s has no ReplicaSet of its revision %s",
+        return failure_add(self->kubectl.failure, OUTCOME_FAILED, "deployment %s has no ReplicaSet of its revision %s",
                            self->name, self->revision);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* Sets up kubectl, and gets the Deployment. In a pod, kubectl may have no context, and uses the pod's account. */
-static enum exit_code open_deployment(struct kubernetes *self, const struct document_node **out)
+static enum outcome open_deployment(struct kubernetes *self, const struct document_node **out)
 {
     self->kubectl = release_tool(&self->release, "kubectl");
     tool_add(&self->kubectl, WORDS("kubectl"));
@@ -168,27 +168,28 @@ static enum exit_code open_deployment(struct kubernetes *self, const struct docu
     tool_add_flag(&self->kubectl, "--namespace", self->namespace);
     tool_add_flag(&self->kubectl, "--context", self->context);
 
-    EXIT_TRY(get_observed(self, out));
+    OUTCOME_TRY(get_observed(self, out));
     if (command_or_empty(self->namespace)[0] == '\0' && !has_text(*out, "metadata namespace", "")) {
         self->namespace = document_text(*out, "metadata namespace");
         tool_add_flag(&self->kubectl, "--namespace", self->namespace);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code prepare(struct release *release)
+static enum outcome prepare(struct release *release)
 {
     struct kubernetes *self = (struct kubernetes *)release;
     char *argument = release->invocation->argument, *slash = strchr(argument, '/');
     const bool has_kind = slash != NULL && strncmp(argument, "deploy", strlen("deploy")) == 0;
     self->name = has_kind ? slash + 1 : argument;
     if (!isalnum((unsigned char)self->name[0]) || strchr(self->name, '/') != NULL) {
-        return failure_add(release->failure, EXIT_USAGE, "'%s' is no name of a Deployment", UTF8_SHORT_TEXT(argument));
+        return failure_add(release->failure, OUTCOME_BAD_USAGE, "'%s' is no name of a Deployment",
+                           UTF8_SHORT_TEXT(argument));
     }
 
     const struct document_node *deployment;
-    EXIT_TRY(open_deployment(self, &deployment));
-    EXIT_TRY(find_container(self, deployment));
+    OUTCOME_TRY(open_deployment(self, &deployment));
+    OUTCOME_TRY(find_container(self, deployment));
     return find_build(self, deployment);
 }
 
@@ -198,7 +199,7 @@ static bool is_replaced(struct release *release)
     const struct kubernetes self = copy_for_try((struct kubernetes *)release, &failure);
     const struct document_node *deployment;
 
-    if (get_deployment(&self, &deployment) != EXIT_DONE) {
+    if (get_deployment(&self, &deployment) != OUTCOME_OK) {
         report_notice("warning: %s", failure.reason);
         return false;
     }
@@ -230,22 +231,22 @@ static const struct document_node *find_current_set(const struct kubernetes *sel
 
 /* The Deployment has another revision. That is the undo if it has the current build, because an earlier try may have
  * lost only its answer. */
-static enum exit_code judge_new_revision(const struct kubernetes *self, const struct document_node *deployment)
+static enum outcome judge_new_revision(const struct kubernetes *self, const struct document_node *deployment)
 {
     const struct document_node *sets;
-    EXIT_TRY(list_replica_sets(self, &sets));
+    OUTCOME_TRY(list_replica_sets(self, &sets));
 
     const char *build = build_of_revision(self, sets, document_text(deployment, REVISION));
     if (build != NULL && release_find_build(&self->release, build).is_current) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     failure_advise(self->kubectl.failure, "follow that change with `%s`", self->release.command);
-    return failure_add(self->kubectl.failure, EXIT_REPLACED,
+    return failure_add(self->kubectl.failure, OUTCOME_REPLACED,
                        "somebody has changed deployment %s again, so it stays as it is", self->name);
 }
 
 /* A plain undo could deploy another rejected build, so this names the revision. */
-static enum exit_code go_back_to(const struct kubernetes *self, const struct document_node *set)
+static enum outcome go_back_to(const struct kubernetes *self, const struct document_node *set)
 {
     const struct document_node *deployment;
     const char *revision = document_text(set, "revision");
@@ -256,23 +257,24 @@ static enum exit_code go_back_to(const struct kubernetes *self, const struct doc
         command_or_empty(self->namespace));
 
     release_print(&self->release, "going back to build %s", document_text(set, "build"));
-    EXIT_TRY(tool_run(&self->kubectl, WORDS("rollout", "undo", "deployment", self->name, "--to-revision", revision)));
+    OUTCOME_TRY(
+        tool_run(&self->kubectl, WORDS("rollout", "undo", "deployment", self->name, "--to-revision", revision)));
 
-    EXIT_TRY(get_observed(self, &deployment));
+    OUTCOME_TRY(get_observed(self, &deployment));
     if (has_text(deployment, REVISION, self->revision)) {
-        return failure_add(self->kubectl.failure, EXIT_REFUSED, "kubectl has not changed the Deployment");
+        return failure_add(self->kubectl.failure, OUTCOME_FAILED, "kubectl has not changed the Deployment");
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-/* EXIT_REFUSED: another try may succeed. */
-static enum exit_code try_undo(const struct kubernetes *self)
+/* OUTCOME_FAILED: another try may succeed. */
+static enum outcome try_undo(const struct kubernetes *self)
 {
     const struct document_node *deployment, *sets;
-    EXIT_TRY(list_replica_sets(self, &sets));
-    EXIT_TRY(get_observed(self, &deployment));
+    OUTCOME_TRY(list_replica_sets(self, &sets));
+    OUTCOME_TRY(get_observed(self, &deployment));
     if (!has_text(deployment, "metadata uid", self->uid)) {
-        return failure_add(self->kubectl.failure, EXIT_REPLACED,
+        return failure_add(self->kubectl.failure, OUTCOME_REPLACED,
                            "kubectl now shows another Deployment of that name, which stays as it is");
     }
     if (!has_text(deployment, REVISION, self->revision)) {
@@ -283,13 +285,13 @@ static enum exit_code try_undo(const struct kubernetes *self)
     if (set == NULL) {
         failure_advise(self->kubectl.failure, "deploy that build or a fix with `kubectl apply`, and run `%s` again",
                        self->release.command);
-        return failure_add(self->kubectl.failure, EXIT_NOT_FOUND,
+        return failure_add(self->kubectl.failure, OUTCOME_NOT_FOUND,
                            "deployment %s has no revision with the current build", self->name);
     }
     return go_back_to(self, set);
 }
 
-static enum exit_code undo_rollout(const struct kubernetes *self)
+static enum outcome undo_rollout(const struct kubernetes *self)
 {
     const struct release *release = &self->release;
     const int64_t end_ms = session_now_ms() + command_milliseconds(release->start_timeout, UNDO_TIMEOUT_MS);
@@ -297,14 +299,14 @@ static enum exit_code undo_rollout(const struct kubernetes *self)
     for (unsigned tries = 1;; tries++) {
         struct failure failure = {.reason = ""};
         const struct kubernetes copy = copy_for_try(self, &failure);
-        const enum exit_code code = try_undo(&copy);
-        if (code == EXIT_DONE) {
-            return EXIT_DONE;
+        const enum outcome outcome = try_undo(&copy);
+        if (outcome == OUTCOME_OK) {
+            return OUTCOME_OK;
         }
 
-        if (code != EXIT_REFUSED || (tries >= UNDO_TRIES_MIN && session_now_ms() >= end_ms)) {
+        if (outcome != OUTCOME_FAILED || (tries >= UNDO_TRIES_MIN && session_now_ms() >= end_ms)) {
             failure_advise(release->failure, "%s", failure.advice);
-            return failure_add(release->failure, code, "the undo of deployment %s is not done: %s", self->name,
+            return failure_add(release->failure, outcome, "the undo of deployment %s is not done: %s", self->name,
                                failure.reason);
         }
 
@@ -334,7 +336,7 @@ static bool holds_pod(struct release *release, struct needed_wait *wait)
 }
 
 /* `kubectl rollout status` would fail after a rollout that took longer than progressDeadlineSeconds. */
-static enum exit_code wait_for_pods(struct kubernetes *self, bool is_current)
+static enum outcome wait_for_pods(struct kubernetes *self, bool is_current)
 {
     struct needed_wait wait = {.since_ms = 0};
     const struct document_node *deployment;
@@ -342,44 +344,44 @@ static enum exit_code wait_for_pods(struct kubernetes *self, bool is_current)
     release_print(&self->release, "waiting for the pods of deployment %s", self->name);
 
     for (const char *revision = self->revision; session_now_ms() < end_ms; rollout_waiter_sleep()) {
-        EXIT_TRY(get_observed(self, &deployment));
+        OUTCOME_TRY(get_observed(self, &deployment));
         if (revision == NULL) {
             revision = document_text(deployment, REVISION);
         }
         if (!has_text(deployment, REVISION, revision)) {
-            return failure_add(self->kubectl.failure, EXIT_REPLACED, "a later release has changed deployment %s",
+            return failure_add(self->kubectl.failure, OUTCOME_REPLACED, "a later release has changed deployment %s",
                                self->name);
         }
         if (is_complete(deployment) || (is_current && holds_pod(&self->release, &wait))) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
     }
 
     failure_advise(self->kubectl.failure, "find the cause with `kubectl describe deployment %s`", self->name);
-    return failure_add(self->kubectl.failure, EXIT_REFUSED,
+    return failure_add(self->kubectl.failure, OUTCOME_FAILED,
                        "not all pods of deployment %s have become ready within --start-timeout", self->name);
 }
 
 /* An undo would end all pods of the rejected build. So it waits until no caller needs that build. */
-static enum exit_code undo_when_unneeded(struct kubernetes *self)
+static enum outcome undo_when_unneeded(struct kubernetes *self)
 {
     struct release *release = &self->release;
     struct needed_wait wait = {.since_ms = 0};
     const need_message *need;
     while ((need = release_find_build(release, release->build).need) != NULL) {
         if (needed_is_lasting(release, release->build, need, &wait)) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
         rollout_waiter_sleep();
-        EXIT_TRY(release_poll(release));
+        OUTCOME_TRY(release_poll(release));
     }
 
-    EXIT_TRY(undo_rollout(self));
+    OUTCOME_TRY(undo_rollout(self));
     self->revision = NULL; /* an undo gets a new revision */
     return wait_for_pods(self, false);
 }
 
-static enum exit_code finish(struct release *release, bool is_current)
+static enum outcome finish(struct release *release, bool is_current)
 {
     struct kubernetes *self = (struct kubernetes *)release;
     if (is_current) {

@@ -102,30 +102,34 @@ qvt_status release_poll_once(struct release *release)
     return release_list_silos(release);
 }
 
-enum exit_code release_handle_failed_call(struct release *release)
+bool release_may_retry(struct release *release)
+{
+    return rollout_waiter_may_retry(&release->waiter);
+}
+
+enum outcome release_fail_by_call(struct release *release)
 {
     const qvt_error *error = &release->waiter.session->error;
-    const enum exit_code code = rollout_waiter_handle_failure(&release->waiter);
-    if (code == EXIT_DONE) {
-        return EXIT_DONE;
-    }
+    const enum outcome outcome = outcome_of_reported_error(rollout_waiter_report_failed_call(&release->waiter));
 
     if (session_is_unreachable(error->status)) {
         failure_advise(release->failure, "when `qvtctl status` gets an answer, run `%s` again", release->command);
-        return failure_add(release->failure, code, "no tracker has answered in time: %s", error->message);
+        return failure_add(release->failure, outcome, "no tracker has answered in time: %s", error->message);
     }
-    return failure_add(release->failure, code, "the tracker has refused a call with %s: %s",
+    return failure_add(release->failure, outcome, "the tracker has refused a call with %s: %s",
                        qvt_status_name(error->status), error->message);
 }
 
-enum exit_code release_poll(struct release *release)
+enum outcome release_poll(struct release *release)
 {
     while (release_poll_once(release) != QVT_OK) {
-        EXIT_TRY(release_handle_failed_call(release));
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
         rollout_waiter_sleep();
         release->patient_since_ms = session_now_ms();
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 static bool is_needed(const qvt_error *refusal)
@@ -133,7 +137,7 @@ static bool is_needed(const qvt_error *refusal)
     return refusal->reason != NULL && strcmp(refusal->reason, "BUILD_NEEDED") == 0;
 }
 
-enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request)
+enum outcome release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request)
 {
     static char why[] = "qvtctl release";
     struct session *session = release->waiter.session;
@@ -141,9 +145,12 @@ enum exit_code release_write(struct release *release, const struct rpc *rpc, Pro
 
     if (ask_tracker(session, rpc, request) != NULL || ask_found_silo_dead(&session->error) ||
         is_needed(&session->error)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
-    return release_handle_failed_call(release);
+    if (!release_may_retry(release)) {
+        return release_fail_by_call(release);
+    }
+    return OUTCOME_OK;
 }
 
 /* The tracker answers with the types in the order of their names. */
@@ -194,7 +201,7 @@ struct build_state release_find_build(const struct release *release, const char 
 
 /* ---- a build that the tracker knows already ---- */
 
-static enum exit_code skip_steps(struct release *release)
+static enum outcome skip_steps(struct release *release)
 {
     Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiter.session, &rpc_control_build);
     request->service = release->service;
@@ -202,15 +209,15 @@ static enum exit_code skip_steps(struct release *release)
     request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
 
     release_print(release, "build %s is proven, so it takes no steps", release->build);
-    const enum exit_code code = release_write(release, &rpc_control_build, &request->base);
+    const enum outcome outcome = release_write(release, &rpc_control_build, &request->base);
     release->has_skipped = !release->waiter.is_unreachable;
 
-    if (code == EXIT_REFUSED && release->platform->stop == NULL) {
+    if (outcome == OUTCOME_FAILED && release->platform->stop == NULL) {
         report_notice("warning: the build will become current only when the later one is gone");
         *release->failure = (struct failure){.reason = ""};
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
-    return code;
+    return outcome;
 }
 
 static ProtobufCMessage *new_start_request(const struct release *release)
@@ -236,39 +243,39 @@ static void check_callers_again(const struct release *release)
     }
 }
 
-static enum exit_code yield_to_later_rollout(const struct release *release)
+static enum outcome yield_to_later_rollout(const struct release *release)
 {
     failure_advise(release->failure, "to go back to build %s, run `qvtctl rollout rollback %s` first", release->build,
                    UTF8_WORD(qvt_slice_text(release->service)));
-    return failure_add(release->failure, EXIT_REPLACED,
+    return failure_add(release->failure, OUTCOME_REPLACED,
                        "the rollout of a later build is open, so this release stops nothing");
 }
 
 /* The tracker starts no rollout by itself for a proven build, or for silos that are left from an earlier try. */
-static enum exit_code ask_for_rollout(struct release *release, const struct build_state *own)
+static enum outcome ask_for_rollout(struct release *release, const struct build_state *own)
 {
     const service_message *service = release->observed.service;
     if (own->record == NULL || own->silo_count == 0 || service->settling) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     const bool stops = release->platform->stop != NULL;
     if (stops) {
-        EXIT_TRY(losers_cancel_unmarked_drains(release, own));
+        OUTCOME_TRY(losers_cancel_unmarked_drains(release, own));
     }
     if (own->is_current || own->is_target || (own->eligible == 0 && !losers_can_serve_again(release, own))) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     if (own->record->standing == STANDING(PROVEN)) {
         if (release->has_skipped) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
         return skip_steps(release);
     }
 
     if (!stops || own->record->left_at == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (service->rollout != 0) {
         return yield_to_later_rollout(release);
@@ -333,7 +340,7 @@ static const char *why_keep_own_build(struct release *release)
     return NULL;
 }
 
-static enum exit_code stop_without_drain(struct release *release)
+static enum outcome stop_without_drain(struct release *release)
 {
     if (release->platform->stop == NULL) {
         return release->platform->finish(release, false);
@@ -344,23 +351,23 @@ static enum exit_code stop_without_drain(struct release *release)
 }
 
 /* Stops the release's own build at --start-timeout, if that is safe. Otherwise its supervisor may start it after a
- * later release, and the tracker would take it for the newest build. Always returns EXIT_REFUSED. */
-static enum exit_code abandon_build(struct release *release)
+ * later release, and the tracker would take it for the newest build. Always returns OUTCOME_FAILED. */
+static enum outcome abandon_build(struct release *release)
 {
     const char *why_keep = why_keep_own_build(release);
     if (why_keep != NULL) {
         failure_advise(release->failure, "fix the cause and run `%s` again, or stop the build yourself",
                        release->command);
-        return failure_add(release->failure, EXIT_REFUSED, "nothing was stopped, because %s", why_keep);
+        return failure_add(release->failure, OUTCOME_FAILED, "nothing was stopped, because %s", why_keep);
     }
 
-    if (stop_without_drain(release) != EXIT_DONE) {
-        return EXIT_REFUSED;
+    if (stop_without_drain(release) != OUTCOME_OK) {
+        return OUTCOME_FAILED;
     }
 
     const char *repair = release->platform->start != NULL ? "fix the cause" : "apply a fix";
     failure_advise(release->failure, "%s, and run `%s` again", repair, release->command);
-    return failure_add(release->failure, EXIT_REFUSED, "the build never had a silo, so it was stopped");
+    return failure_add(release->failure, OUTCOME_FAILED, "the build never had a silo, so it was stopped");
 }
 
 /* ---- following the rollout ---- */
@@ -371,38 +378,52 @@ bool release_rollout_waits_for(const struct rollout_observation *observed, Quark
 }
 
 /* Takes a poll, and asks for the checks of the release's build. An open rollout tells of them by itself. */
-static enum exit_code look_with_checks(struct release *release)
+static enum outcome look_with_checks(struct release *release)
 {
     for (;;) {
-        EXIT_TRY(release_poll(release));
+        OUTCOME_TRY(release_poll(release));
         const struct build_state own = release_find_build(release, release->build);
         if (!own.is_current) {
             const bool starts = release_rollout_waits_for(&release->observed, WAIT(START));
             release->checks = starts ? BUILD_STARTS : BUILD_PASSES;
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
         if (checks_read(release, &own) == QVT_OK) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
 
-        EXIT_TRY(release_handle_failed_call(release));
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
         rollout_waiter_sleep();
     }
 }
 
-/* EXIT_TIME_OVER: there is no result yet. A build can be current before any of its silos serves. */
-static enum exit_code judge(const struct rollout_observation *observed, const struct build_state *own,
-                            enum build_checks checks)
+/* A build can be current before any of its silos serves. The service may not exist yet, so its name is never wrong. */
+static enum rollout_result judge_release(const struct release *release, const struct build_state *own)
 {
-    const enum exit_code result = rollout_judge(observed);
-    if (result == EXIT_ROLLED_BACK && !observed->is_rejected &&
-        observed->answer->rollout->state != STATE(ROLLED_BACK)) {
-        return EXIT_REPLACED;
-    }
-    if (result == EXIT_USAGE || (result == EXIT_DONE && (own->eligible == 0 || checks != BUILD_PASSES))) {
-        return EXIT_TIME_OVER;
+    const enum rollout_result result = rollout_judge(&release->observed);
+    const bool serves = own->eligible > 0 && release->checks == BUILD_PASSES;
+    if (result == RESULT_MISNAMED || (result == RESULT_CURRENT && !serves)) {
+        return RESULT_PENDING;
     }
     return result;
+}
+
+/* Prints the rollout. The wait ends with a pending result only if its time is over. */
+static enum outcome end_with_result(struct release *release, enum rollout_result result)
+{
+    rollout_waiter_show_rollout(&release->waiter, &release->observed);
+
+    switch (result) {
+    case RESULT_CURRENT: return OUTCOME_OK;
+    case RESULT_FROZEN: return release_fail_by_rollout(release, OUTCOME_FROZEN);
+    case RESULT_ROLLED_BACK: return release_fail_by_rollout(release, OUTCOME_ROLLED_BACK);
+    case RESULT_REPLACED: return release_fail_by_rollout(release, OUTCOME_REPLACED);
+    case RESULT_PENDING:
+    case RESULT_MISNAMED: break;
+    }
+    return release_fail_by_rollout(release, OUTCOME_TIMED_OUT);
 }
 
 /* Says which silos the tracker waits for. NULL: the build has the silos that it needs. */
@@ -435,41 +456,41 @@ static int64_t patience_ms(const struct release *release)
     return release_start_timeout_ms(release);
 }
 
-static enum exit_code give_up(struct release *release, const char *lack)
+static enum outcome give_up(struct release *release, const char *lack)
 {
     const bool is_over = rollout_waiter_is_time_over(&release->waiter);
-    const enum exit_code code =
-        failure_add(release->failure, is_over ? EXIT_TIME_OVER : EXIT_REFUSED,
+    const enum outcome outcome =
+        failure_add(release->failure, is_over ? OUTCOME_TIMED_OUT : OUTCOME_FAILED,
                     "build %s of %s has not come up within %s: the tracker waits for %s", release->build,
                     release->service, is_over ? "--for" : "--start-timeout", lack);
 
     release->platform->show_log(release);
     if (is_over) {
-        return failure_add(release->failure, code, "nothing was stopped");
+        return failure_add(release->failure, outcome, "nothing was stopped");
     }
     return abandon_build(release);
 }
 
-enum exit_code release_fail_by_rollout(struct release *release, enum exit_code code)
+enum outcome release_fail_by_rollout(struct release *release, enum outcome outcome)
 {
     char reason[ROLLOUT_FAILURE_TEXT_MAX];
     rollout_waiter_describe_failure(&release->waiter, &release->observed, reason);
-    return failure_add(release->failure, code, "%s", reason);
+    return failure_add(release->failure, outcome, "%s", reason);
 }
 
-static enum exit_code ask_platform(struct release *release, const struct build_state *own)
+static enum outcome ask_platform(struct release *release, const struct build_state *own)
 {
     const struct platform *platform = release->platform;
     if (platform->is_replaced != NULL && platform->is_replaced(release)) {
-        return failure_add(release->failure, EXIT_REPLACED, "a later release has replaced build %s", release->build);
+        return failure_add(release->failure, OUTCOME_REPLACED, "a later release has replaced build %s", release->build);
     }
     if (platform->watch != NULL) {
-        EXIT_TRY(platform->watch(release));
+        OUTCOME_TRY(platform->watch(release));
     }
     if (platform->start_stopped != NULL && own->is_current) {
         return platform->start_stopped(release);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* Silos need a moment to start, so missing silos are reported only after QUIET_MS. */
@@ -516,35 +537,31 @@ static void send_drain_time(struct release *release, const struct build_state *o
 }
 
 /* A trial may take minutes, which must not count as a wait for silos. */
-static enum exit_code advance_trial(struct release *release, bool has_silos)
+static enum outcome advance_trial(struct release *release, bool has_silos)
 {
-    EXIT_TRY(trial_advance(release));
+    OUTCOME_TRY(trial_advance(release));
     if (has_silos) {
         release->patient_since_ms = session_now_ms();
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code follow_rollout(struct release *release)
+static enum outcome follow_rollout(struct release *release)
 {
     release->patient_since_ms = session_now_ms();
     for (unsigned polls = 1;; polls++) {
-        EXIT_TRY(look_with_checks(release));
+        OUTCOME_TRY(look_with_checks(release));
         const struct build_state own = release_find_build(release, release->build);
-        const enum exit_code result = judge(&release->observed, &own, release->checks);
+        const enum rollout_result result = judge_release(release, &own);
         const char *lack = find_lack(&release->observed, &own, release->checks);
         const bool is_over = rollout_waiter_is_time_over(&release->waiter);
 
-        if (result != EXIT_TIME_OVER || (is_over && lack == NULL)) {
-            rollout_waiter_show_rollout(&release->waiter, &release->observed);
-            if (result == EXIT_DONE) {
-                return EXIT_DONE;
-            }
-            return release_fail_by_rollout(release, result);
+        if (result != RESULT_PENDING || (is_over && lack == NULL)) {
+            return end_with_result(release, result);
         }
 
         if (polls % ASK_PLATFORM_EVERY == 0) {
-            EXIT_TRY(ask_platform(release, &own));
+            OUTCOME_TRY(ask_platform(release, &own));
         }
 
         if (lack == NULL) {
@@ -555,31 +572,31 @@ static enum exit_code follow_rollout(struct release *release)
 
         show_progress(release, &own, lack);
         send_drain_time(release, &own);
-        EXIT_TRY(ask_for_rollout(release, &own));
-        EXIT_TRY(advance_trial(release, lack == NULL));
+        OUTCOME_TRY(ask_for_rollout(release, &own));
+        OUTCOME_TRY(advance_trial(release, lack == NULL));
         rollout_waiter_sleep();
     }
 }
 
 /* ---- the whole release ---- */
 
-static enum exit_code finish(struct release *release, struct losers *losers, bool is_current)
+static enum outcome finish(struct release *release, struct losers *losers, bool is_current)
 {
     const struct platform *platform = release->platform;
-    enum exit_code code = EXIT_DONE;
+    enum outcome outcome = OUTCOME_OK;
     if (platform->stop != NULL) {
-        code = losers_stop(release, losers);
+        outcome = losers_stop(release, losers);
     }
-    if (code == EXIT_DONE && platform->finish != NULL) {
-        code = platform->finish(release, is_current);
+    if (outcome == OUTCOME_OK && platform->finish != NULL) {
+        outcome = platform->finish(release, is_current);
     }
 
     losers_warn_of_survivors(release, losers);
-    return code;
+    return outcome;
 }
 
-/* Returns EXIT_ROLLED_BACK even if the build cannot be stopped. */
-static enum exit_code remove_own_build(struct release *release)
+/* Returns OUTCOME_ROLLED_BACK even if the build cannot be stopped. */
+static enum outcome remove_own_build(struct release *release)
 {
     struct losers own = {.count = 0};
     losers_add(&own, release, release->build);
@@ -588,49 +605,49 @@ static enum exit_code remove_own_build(struct release *release)
     report_notice("%s", release->failure->reason);
     release->platform->show_log(release);
 
-    if (finish(release, &own, false) == EXIT_DONE) {
+    if (finish(release, &own, false) == OUTCOME_OK) {
         failure_advise(
             release->failure,
             "release a fix with `qvtctl %s`, or give this build another try with `qvtctl rollout start %s %s`",
             release->invocation->command->words, UTF8_WORD(qvt_slice_text(release->service)),
             UTF8_WORD(qvt_slice_text(release->build)));
     }
-    return EXIT_ROLLED_BACK;
+    return OUTCOME_ROLLED_BACK;
 }
 
-static enum exit_code start(struct release *release)
+static enum outcome start(struct release *release)
 {
     if (release->platform->start == NULL || release->observed.is_rejected) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (release->platform->before_start != NULL) {
-        EXIT_TRY(release->platform->before_start(release));
+        OUTCOME_TRY(release->platform->before_start(release));
     }
 
     const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
-    const enum exit_code code = release->platform->start(release);
-    if (code != EXIT_DONE && session_now_ms() >= late_ms) {
+    const enum outcome outcome = release->platform->start(release);
+    if (outcome != OUTCOME_OK && session_now_ms() >= late_ms) {
         release->platform->show_log(release);
         return abandon_build(release);
     }
-    EXIT_TRY(code);
+    OUTCOME_TRY(outcome);
 
     if (release->observed.is_current && release->observed.service != NULL && release->observed.service->rollout != 0) {
         return yield_to_later_rollout(release);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code finish_winner(struct release *release, struct losers *others)
+static enum outcome finish_winner(struct release *release, struct losers *others)
 {
     char success[SUCCESS_TEXT_MAX];
     trial_warn_if_overruled(release);
     success_describe(release, success);
-    EXIT_TRY(finish(release, others, true));
+    OUTCOME_TRY(finish(release, others, true));
 
     release_print(release, "build %s %s; `qvtctl services %s` shows what runs now", release->build, success,
                   UTF8_WORD(qvt_slice_text(release->service)));
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* If the rollout would cut callers off, the build is not to blame, and `rollout resume` would lose calls. */
@@ -644,7 +661,7 @@ static void explain_freeze(struct release *release)
     }
 }
 
-static enum exit_code run(struct session *session, const struct invocation *invocation)
+static enum outcome run(struct session *session, const struct invocation *invocation)
 {
     struct release *release = invocation->options;
     Quark__Version__V1__GetRolloutRequest *request =
@@ -653,41 +670,41 @@ static enum exit_code run(struct session *session, const struct invocation *invo
     request->version = release->build;
     rollout_waiter_init(&release->waiter, session, release->memory, request, release->time);
 
-    EXIT_TRY(release_poll(release));
+    OUTCOME_TRY(release_poll(release));
     if (release->platform->settle != NULL) {
-        EXIT_TRY(release->platform->settle(release));
+        OUTCOME_TRY(release->platform->settle(release));
     }
-    EXIT_TRY(trial_check_setup(release));
+    OUTCOME_TRY(trial_check_setup(release));
 
     /* A build that starts after this moment belongs to a later release. */
     struct losers others = losers_find_running(release);
     release_print(release, "releasing build %s of %s%s", release->build, release->service,
                   release->observed.is_current ? ", which is current already" : "");
 
-    EXIT_TRY(start(release));
+    OUTCOME_TRY(start(release));
     check_callers_again(release);
-    enum exit_code result = follow_rollout(release);
-    if (result == EXIT_DONE) {
+    enum outcome result = follow_rollout(release);
+    if (result == OUTCOME_OK) {
         result = finish_winner(release, &others);
-    } else if (result == EXIT_FROZEN) {
+    } else if (result == OUTCOME_FROZEN) {
         explain_freeze(release);
     }
 
     /* A rollback can also come during finish(), while the losers drain. */
-    if (result == EXIT_ROLLED_BACK) {
+    if (result == OUTCOME_ROLLED_BACK) {
         return remove_own_build(release);
     }
     return result;
 }
 
-static enum exit_code prepare_and_run(struct release *release)
+static enum outcome prepare_and_run(struct release *release)
 {
     qvt_error error;
-    EXIT_TRY(trial_prepare(release));
-    EXIT_TRY(release->platform->prepare(release));
+    OUTCOME_TRY(trial_prepare(release));
+    OUTCOME_TRY(release->platform->prepare(release));
     if (validate_service(qvt_slice_text(release->service), "SERVICE", &error) != QVT_OK ||
         validate_build_id(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {
-        return failure_add(release->failure, EXIT_USAGE, "%s (field %s)", error.message, error.field);
+        return failure_add(release->failure, OUTCOME_BAD_USAGE, "%s (field %s)", error.message, error.field);
     }
 
     /* main.c has already warned if the argument is an odd name. */
@@ -696,29 +713,41 @@ static enum exit_code prepare_and_run(struct release *release)
     }
 
     struct session session;
-    enum exit_code code = session_open(&session, release->invocation->settings);
+    const enum exit_code code = session_open(&session, release->invocation->settings);
     if (code != EXIT_DONE) {
-        return failure_add(release->failure, code, "the endpoints, the token or the files for TLS cannot be used");
+        return failure_add(release->failure, outcome_of_reported_error(code),
+                           "the endpoints, the token or the files for TLS cannot be used");
     }
 
-    code = run(&session, release->invocation);
+    const enum outcome outcome = run(&session, release->invocation);
     session_close(&session);
-    return code;
+    return outcome;
 }
 
 /* Advises the user after the results that another run of the release would not change. */
-static void advise_by_code(struct release *release, enum exit_code code)
+static void advise_by_outcome(struct release *release, enum outcome outcome)
 {
     const char *service = UTF8_WORD(qvt_slice_text(command_or_empty(release->service)));
-    if (code == EXIT_USAGE) {
+    if (outcome == OUTCOME_BAD_USAGE) {
         failure_advise(release->failure, "see `qvtctl %s --help`", release->invocation->command->words);
-    } else if (code == EXIT_REPLACED) {
+    } else if (outcome == OUTCOME_REPLACED) {
         failure_advise(release->failure, "follow the other build with `qvtctl rollout status %s`", service);
-    } else if (code == EXIT_FROZEN) {
+    } else if (outcome == OUTCOME_FROZEN) {
         failure_advise(release->failure,
                        "run `qvtctl rollout resume %s` or `qvtctl rollout rollback %s`, and then `%s` again", service,
                        service, release->command);
     }
+}
+
+static void report_failure(struct release *release, enum outcome outcome)
+{
+    if (release->failure->advice[0] == '\0') {
+        advise_by_outcome(release, outcome);
+    }
+    if (release->platform->explain != NULL) {
+        release->platform->explain(release, outcome);
+    }
+    failure_report(release->failure, release->command);
 }
 
 static void describe_command(const struct invocation *invocation, char out[RELEASE_COMMAND_MAX])
@@ -740,17 +769,9 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
     describe_command(invocation, release->command);
     failure_report_signals(release->command);
 
-    const enum exit_code code = prepare_and_run(release);
-    if (code == EXIT_DONE) {
-        return EXIT_DONE;
+    const enum outcome outcome = prepare_and_run(release);
+    if (outcome != OUTCOME_OK) {
+        report_failure(release, outcome);
     }
-
-    if (release->failure->advice[0] == '\0') {
-        advise_by_code(release, code);
-    }
-    if (platform->explain != NULL) {
-        platform->explain(release, code);
-    }
-    failure_report(release->failure, release->command);
-    return code;
+    return outcome_to_exit_code(outcome);
 }

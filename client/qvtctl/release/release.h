@@ -20,28 +20,28 @@ struct release;
  * and `show_log` are required. */
 struct platform {
     /* Checks the input, and sets the release's service and build. */
-    enum exit_code (*prepare)(struct release *release);
+    enum outcome (*prepare)(struct release *release);
     /* Runs after the first poll, and waits until the tracker knows what runs. It may take further polls. */
-    enum exit_code (*settle)(struct release *release);
+    enum outcome (*settle)(struct release *release);
     /* Runs just before `start`. If it fails, the release starts and stops nothing. */
-    enum exit_code (*before_start)(struct release *release);
+    enum outcome (*before_start)(struct release *release);
     /* Starts those silos of the build that do not run yet. */
-    enum exit_code (*start)(struct release *release);
+    enum outcome (*start)(struct release *release);
     /* Runs every few seconds while the build is current and does not serve. Its silos may have been ending during
      * `start`. */
-    enum exit_code (*start_stopped)(struct release *release);
+    enum outcome (*start_stopped)(struct release *release);
     /* Whether somebody has deployed another build since `prepare`. The release asks every few seconds. */
     bool (*is_replaced)(struct release *release);
     /* Runs every few seconds while the release waits. It fails if the wait has become useless. */
-    enum exit_code (*watch)(struct release *release);
+    enum outcome (*watch)(struct release *release);
     void (*show_log)(struct release *release);
     /* Stops a build that has drained. NULL: the platform replaces builds by itself. */
-    enum exit_code (*stop)(struct release *release, const char *build);
+    enum outcome (*stop)(struct release *release, const char *build);
     const char *stop_name; /* what warnings call `stop` */
     /* Does the rest, after the build has become current, was rolled back, or was given up. */
-    enum exit_code (*finish)(struct release *release, bool is_current);
+    enum outcome (*finish)(struct release *release, bool is_current);
     /* Adds to the last line of a release that has failed, even if `prepare` has failed. */
-    void (*explain)(struct release *release, enum exit_code code);
+    void (*explain)(struct release *release, enum outcome outcome);
 };
 
 /* What the checks of the proxies say of a build. */
@@ -131,18 +131,22 @@ QVT_MUST_CHECK qvt_status release_list_silos(struct release *release);
 
 bool release_rollout_waits_for(const struct rollout_observation *observed, Quark__Version__V1__RolloutWait wait);
 
-/* Handles the failure of the session's last call. EXIT_DONE: the caller tries again. */
-enum exit_code release_handle_failed_call(struct release *release);
+/* Call it after a call to the tracker has failed. True: the tracker is unreachable, and the release has time to wait
+ * for it. The caller then repeats the call, or leaves that to the next poll. */
+bool release_may_retry(struct release *release);
 
-/* Adds to the failure why the last poll shows the build as not current, and returns the code. */
-enum exit_code release_fail_by_rollout(struct release *release, enum exit_code code);
+/* Call it if release_may_retry has returned false. Reports the error of the call, and adds it to the failure. */
+enum outcome release_fail_by_call(struct release *release);
+
+/* Adds to the failure why the last poll shows the build as not current, and returns the outcome. */
+enum outcome release_fail_by_rollout(struct release *release, enum outcome outcome);
 
 /* Asks for the rollout, the service and its silos, until a tracker answers or the time is over. */
-enum exit_code release_poll(struct release *release);
+enum outcome release_poll(struct release *release);
 
-/* Sends a request that changes something. Returns EXIT_DONE even if the tracker is unreachable or refuses to drain a
+/* Sends a request that changes something. Returns OUTCOME_OK even if the tracker is unreachable or refuses to drain a
  * needed build, because the next poll shows that. */
-enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
+enum outcome release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
 
 /* What the last poll has shown of the builds that match a name. */
 struct build_state {

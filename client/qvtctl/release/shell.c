@@ -23,28 +23,28 @@ static struct tool new_shell(const struct release *release, const char *flag, co
     return tool;
 }
 
-static enum exit_code prepare(struct release *release)
+static enum outcome prepare(struct release *release)
 {
     const struct shell *shell = (struct shell *)release;
     const struct invocation *invocation = release->invocation;
     if (invocation->argument_count != 2 || invocation->arguments[1][0] == '\0' ||
         command_or_empty(shell->start)[0] == '\0' || command_or_empty(shell->stop)[0] == '\0') {
         return failure_add(
-            release->failure, EXIT_USAGE,
+            release->failure, OUTCOME_BAD_USAGE,
             "release: give `compose SERVICE`, `kubernetes DEPLOYMENT`, or `SERVICE BUILD` with --start and --stop");
     }
 
     release->service = invocation->arguments[0];
     release->build = invocation->arguments[1];
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code start(struct release *release)
+static enum outcome start(struct release *release)
 {
     const size_t running = release_find_build(release, release->build).silo_count;
     const struct tool tool = new_shell(release, "--start", release->build);
     if (running > 0 && running >= release->observed.service->size) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     return tool_run(&tool, WORDS(((struct shell *)release)->start));
 }
@@ -59,7 +59,7 @@ static void show_log(struct release *release)
 }
 
 /* The program may put an id of its own before QVT_BUILD. --stop still gets the same name as --start did. */
-static enum exit_code stop(struct release *release, const char *build)
+static enum outcome stop(struct release *release, const char *build)
 {
     const build_message *own = release_find_build(release, release->build).record;
     const char *separator = strrchr(build, BUILD_ID_SEPARATOR);

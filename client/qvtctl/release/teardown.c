@@ -89,7 +89,7 @@ bool losers_can_serve_again(const struct release *release, const struct build_st
     return false;
 }
 
-static enum exit_code cancel_drain(struct release *release, const silo_message *silo)
+static enum outcome cancel_drain(struct release *release, const silo_message *silo)
 {
     Quark__Version__V1__CancelDrainRequest *request = ask_new_request(release->waiter.session, &rpc_cancel_drain);
     request->silo_id = silo->silo_id;
@@ -98,17 +98,17 @@ static enum exit_code cancel_drain(struct release *release, const silo_message *
 }
 
 /* An earlier run without --keep may have begun to drain the standby. The tracker does not know of that flag. */
-static enum exit_code cancel_standby_drains(struct release *release, const struct build_state *standby)
+static enum outcome cancel_standby_drains(struct release *release, const struct build_state *standby)
 {
     for (size_t i = 0; i < standby->silo_count; i++) {
         if (drains_for_release(release->waiter.session, standby->silos[i])) {
-            EXIT_TRY(cancel_drain(release, standby->silos[i]));
+            OUTCOME_TRY(cancel_drain(release, standby->silos[i]));
         }
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-enum exit_code losers_cancel_unmarked_drains(struct release *release, const struct build_state *build)
+enum outcome losers_cancel_unmarked_drains(struct release *release, const struct build_state *build)
 {
     for (size_t i = 0; build->eligible == 0 && i < build->silo_count; i++) {
         if (!is_draining(build->silos[i])) {
@@ -117,10 +117,10 @@ enum exit_code losers_cancel_unmarked_drains(struct release *release, const stru
 
         const Quark__Version__V1__Drain *drain = get_drain(release->waiter.session, build->silos[i]);
         if (drain != NULL && drain->_by_release_case == 0 && !drain->by_silo) {
-            EXIT_TRY(cancel_drain(release, build->silos[i]));
+            OUTCOME_TRY(cancel_drain(release, build->silos[i]));
         }
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 enum drain_reason {
@@ -130,7 +130,7 @@ enum drain_reason {
 };
 
 /* The drain waits in no queue, because the service does not need the silo. */
-static enum exit_code begin_drain(struct release *release, const silo_message *silo, enum drain_reason reason)
+static enum outcome begin_drain(struct release *release, const silo_message *silo, enum drain_reason reason)
 {
     Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->waiter.session, &rpc_drain_silo);
     request->silo_id = silo->silo_id;
@@ -141,34 +141,37 @@ static enum exit_code begin_drain(struct release *release, const silo_message *s
 }
 
 /* A drain that has timed out becomes EMPTY when its silo is. That may take hours, so it is left to a later run. */
-static enum exit_code keep_stuck_loser(struct release *release, const struct loser *loser)
+static enum outcome keep_stuck_loser(struct release *release, const struct loser *loser)
 {
     const silo_message *silo = loser->stuck_silo;
     failure_advise(release->failure,
                    "when `qvtctl drain status %s` shows EMPTY, run `%s` again, or stop the silo yourself",
                    UTF8_WORD(qvt_slice_text(silo->silo_id)), release->command);
-    return failure_add(release->failure, EXIT_REFUSED,
+    return failure_add(release->failure, OUTCOME_FAILED,
                        "build %s keeps running, because the drain of %s has not ended within --drain-time: the silo "
                        "still has slots, actors or open requests, or its --on-drain has not passed",
                        loser->name, silo->silo_id);
 }
 
 /* Clears *is_empty unless the silo has drained. */
-static enum exit_code drain_silo(struct release *release, struct loser *loser, const silo_message *silo,
-                                 enum drain_reason reason, bool *is_empty)
+static enum outcome drain_silo(struct release *release, struct loser *loser, const silo_message *silo,
+                               enum drain_reason reason, bool *is_empty)
 {
     const Quark__Version__V1__Drain *drain = get_drain(release->waiter.session, silo);
     const Quark__Version__V1__DrainPhase phase = drain != NULL ? drain->phase : PHASE(UNSPECIFIED);
     *is_empty &= is_draining(silo) && phase == PHASE(EMPTY);
 
     if (session_is_unreachable(release->waiter.session->error.status)) {
-        return release_handle_failed_call(release);
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
+        return OUTCOME_OK;
     }
     if (is_draining(silo) && phase == PHASE(TIMED_OUT)) {
         loser->stuck_silo = silo;
     }
     if (!is_draining(silo) && phase == PHASE(CANCELLED) && !drain->by_release && loser->drains) {
-        return failure_add(release->failure, EXIT_REFUSED,
+        return failure_add(release->failure, OUTCOME_FAILED,
                            "build %s keeps running, because the drain of %s was cancelled", loser->name, silo->silo_id);
     }
 
@@ -178,7 +181,7 @@ static enum exit_code drain_silo(struct release *release, struct loser *loser, c
     }
 
     if (is_draining(silo)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     return begin_drain(release, silo, reason);
 }
@@ -190,13 +193,13 @@ static bool needs_drain(const silo_message *silo, const struct build_state *buil
            (silo->crashed_at == NULL || build->record->standing != STANDING(REJECTED));
 }
 
-static enum exit_code drain_and_stop(struct release *release, struct loser *loser, const struct build_state *build)
+static enum outcome drain_and_stop(struct release *release, struct loser *loser, const struct build_state *build)
 {
     const enum drain_reason reason = build->need != NULL ? DRAIN_FORCED : DRAIN_LOSER;
     bool is_empty = true;
     for (size_t i = 0; i < build->silo_count; i++) {
         if (needs_drain(build->silos[i], build)) {
-            EXIT_TRY(drain_silo(release, loser, build->silos[i], reason, &is_empty));
+            OUTCOME_TRY(drain_silo(release, loser, build->silos[i], reason, &is_empty));
         }
     }
 
@@ -207,14 +210,14 @@ static enum exit_code drain_and_stop(struct release *release, struct loser *lose
     loser->is_done = is_empty;
 
     if (is_empty) {
-        EXIT_TRY(release->platform->stop(release, loser->name));
+        OUTCOME_TRY(release->platform->stop(release, loser->name));
         loser->is_stopped = true;
     }
     release->patient_since_ms = session_now_ms();
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-enum exit_code losers_drain_surplus(struct release *release, const silo_message *silo, bool *is_empty)
+enum outcome losers_drain_surplus(struct release *release, const silo_message *silo, bool *is_empty)
 {
     if (!is_draining(silo)) {
         *is_empty = false;
@@ -226,7 +229,7 @@ enum exit_code losers_drain_surplus(struct release *release, const silo_message 
         return keep_stuck_loser(release, &(struct loser){.name = release->build, .stuck_silo = silo});
     }
     *is_empty &= drain != NULL && drain->phase == PHASE(EMPTY);
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- whether a build may go ---- */
@@ -270,7 +273,7 @@ static const char *find_need(const struct release *release, const struct build_s
     return NULL;
 }
 
-static enum exit_code advance_loser(struct release *release, struct loser *loser)
+static enum outcome advance_loser(struct release *release, struct loser *loser)
 {
     const struct build_state build = release_find_build(release, loser->name);
     const char *need = find_need(release, &build);
@@ -283,44 +286,44 @@ static enum exit_code advance_loser(struct release *release, struct loser *loser
     loser->drains = false;
     if (may_go) {
         loser->is_done = needed_is_lasting(release, loser->name, build.need, &loser->needed);
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (release->observed.is_current) {
-        EXIT_TRY(losers_cancel_unmarked_drains(release, &build));
+        OUTCOME_TRY(losers_cancel_unmarked_drains(release, &build));
     }
 
     if (need == NULL) {
-        EXIT_TRY(cancel_standby_drains(release, &build));
+        OUTCOME_TRY(cancel_standby_drains(release, &build));
         release_print(release, "build %s stays as a standby", loser->name);
         loser->is_done = true;
     } else if (session_now_ms() - release->patient_since_ms >= SHARE_PATIENCE_MS) {
-        return failure_add(release->failure, EXIT_REFUSED, "build %s keeps running, because %s", loser->name, need);
+        return failure_add(release->failure, OUTCOME_FAILED, "build %s keeps running, because %s", loser->name, need);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* An operator's rollback, or a later release, may make another build current while the losers drain. */
-static enum exit_code check_winner(struct release *release)
+static enum outcome check_winner(struct release *release)
 {
     const build_message *current = find_current(release);
     if (current == NULL || release_find_build(release, release->build).is_current) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     const struct build_state build = release_find_build(release, build_name(current));
     (void)losers_cancel_unmarked_drains(release, &build);
 
     if (release->observed.is_rejected) {
-        return release_fail_by_rollout(release, EXIT_ROLLED_BACK);
+        return release_fail_by_rollout(release, OUTCOME_ROLLED_BACK);
     }
-    return failure_add(release->failure, EXIT_REPLACED, "build %s is current now, in place of %s", build_name(current),
-                       release->build);
+    return failure_add(release->failure, OUTCOME_REPLACED, "build %s is current now, in place of %s",
+                       build_name(current), release->build);
 }
 
-enum exit_code losers_stop(struct release *release, struct losers *losers)
+enum outcome losers_stop(struct release *release, struct losers *losers)
 {
     const bool is_current = release->observed.is_current;
-    enum exit_code result = EXIT_DONE;
+    enum outcome result = OUTCOME_OK;
     int64_t busy_ms = session_now_ms(); /* when the release last worked on a loser that was not stuck */
     release->patient_since_ms = session_now_ms();
 
@@ -330,31 +333,31 @@ enum exit_code losers_stop(struct release *release, struct losers *losers)
             continue;
         }
 
-        EXIT_TRY(release_poll(release));
+        OUTCOME_TRY(release_poll(release));
         if (is_current) {
-            EXIT_TRY(check_winner(release));
+            OUTCOME_TRY(check_winner(release));
         }
         if (rollout_waiter_is_time_over(&release->waiter)) {
-            return failure_add(release->failure, EXIT_TIME_OVER, "the time is over, and build %s still runs",
+            return failure_add(release->failure, OUTCOME_TIMED_OUT, "the time is over, and build %s still runs",
                                loser->name);
         }
 
         if (release->platform->watch != NULL) {
-            EXIT_TRY(release->platform->watch(release));
+            OUTCOME_TRY(release->platform->watch(release));
         }
 
-        enum exit_code code = advance_loser(release, loser);
+        enum outcome outcome = advance_loser(release, loser);
         if (loser->stuck_silo == NULL) {
             busy_ms = session_now_ms();
-        } else if (code == EXIT_DONE && session_now_ms() - busy_ms >= STUCK_PATIENCE_MS) {
-            code = keep_stuck_loser(release, loser);
+        } else if (outcome == OUTCOME_OK && session_now_ms() - busy_ms >= STUCK_PATIENCE_MS) {
+            outcome = keep_stuck_loser(release, loser);
         }
 
-        if (code == EXIT_REFUSED) {
+        if (outcome == OUTCOME_FAILED) {
             loser->is_done = true;
-            result = code;
-        } else if (code != EXIT_DONE) {
-            return code;
+            result = outcome;
+        } else if (outcome != OUTCOME_OK) {
+            return outcome;
         }
 
         if (loser->is_done) {

@@ -97,19 +97,19 @@ static int execute(struct tool tool, const char *const *words, FILE *out, FILE *
     return TOO_LATE;
 }
 
-static enum exit_code judge_end(const struct tool *tool, int code)
+static enum outcome judge_end(const struct tool *tool, int code)
 {
     switch (code) {
-    case 0: return EXIT_DONE;
+    case 0: return OUTCOME_OK;
     case TOO_LATE:
-        return failure_add(tool->failure, EXIT_REFUSED, "%s has not ended within %s", tool->name, tool->timeout_name);
+        return failure_add(tool->failure, OUTCOME_FAILED, "%s has not ended within %s", tool->name, tool->timeout_name);
     case CANNOT_RUN:
-        return failure_add(tool->failure, EXIT_REFUSED, "%s cannot run; is the program in $PATH?", tool->name);
-    default: return failure_add(tool->failure, EXIT_REFUSED, "%s has failed with the exit code %d", tool->name, code);
+        return failure_add(tool->failure, OUTCOME_FAILED, "%s cannot run; is the program in $PATH?", tool->name);
+    default: return failure_add(tool->failure, OUTCOME_FAILED, "%s has failed with the exit code %d", tool->name, code);
     }
 }
 
-enum exit_code tool_run(const struct tool *tool, const char *const *words)
+enum outcome tool_run(const struct tool *tool, const char *const *words)
 {
     return judge_end(tool, execute(*tool, words, stderr, stderr));
 }
@@ -134,22 +134,22 @@ static qvt_slice read_end(struct arena *memory, FILE *file, size_t size)
     return qvt_slice_make(bytes, fread(bytes, 1, size, file));
 }
 
-enum exit_code tool_read(const struct tool *tool, const char *const *words, const struct document_node **out)
+enum outcome tool_read(const struct tool *tool, const char *const *words, const struct document_node **out)
 {
     struct document_node *documents = NULL;
     struct document_error error;
     FILE *file = new_file();
-    enum exit_code code = judge_end(tool, execute(*tool, words, file, stderr));
+    enum outcome outcome = judge_end(tool, execute(*tool, words, file, stderr));
 
     (void)fseek(file, 0, SEEK_SET);
-    if (code == EXIT_DONE && !document_read(file, tool->memory, &documents, &error)) {
-        code = failure_add(tool->failure, EXIT_REFUSED, "cannot read the output of %s: line %zu: %s", tool->name,
-                           error.line, error.message);
+    if (outcome == OUTCOME_OK && !document_read(file, tool->memory, &documents, &error)) {
+        outcome = failure_add(tool->failure, OUTCOME_FAILED, "cannot read the output of %s: line %zu: %s", tool->name,
+                              error.line, error.message);
     }
 
     (void)fclose(file);
     *out = document_first(documents, "");
-    return code;
+    return outcome;
 }
 
 qvt_slice tool_read_bytes(const struct tool *tool, const char *const *words)
@@ -202,7 +202,7 @@ static void print_last_lines(qvt_slice log)
     }
 }
 
-enum exit_code tool_run_quietly(const struct tool *tool, const char *const *words)
+enum outcome tool_run_quietly(const struct tool *tool, const char *const *words)
 {
     FILE *file = new_file();
     const int code = execute(*tool, words, file, file);

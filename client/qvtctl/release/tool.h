@@ -28,14 +28,14 @@ struct tool tool_extend(const struct tool *tool, const char *const *words);
 /* Adds nothing if the value is NULL. */
 void tool_add_flag(struct tool *tool, const char *flag, const char *value);
 
-/* Runs the tool with further words. All its output goes to stderr. Returns EXIT_DONE, or adds to the failure. */
-enum exit_code tool_run(const struct tool *tool, const char *const *words);
+/* Runs the tool with further words. All its output goes to stderr. Returns OUTCOME_OK, or adds to the failure. */
+enum outcome tool_run(const struct tool *tool, const char *const *words);
 
 /* Like tool_run, but reads stdout as YAML or JSON. *out is NULL if the tool has printed nothing. */
-enum exit_code tool_read(const struct tool *tool, const char *const *words, const struct document_node **out);
+enum outcome tool_read(const struct tool *tool, const char *const *words, const struct document_node **out);
 
 /* Like tool_run, but shows the output only if the tool fails. */
-enum exit_code tool_run_quietly(const struct tool *tool, const char *const *words);
+enum outcome tool_run_quietly(const struct tool *tool, const char *const *words);
 
 /* Returns the first line of the tool's stdout, and prints nothing. NULL: the tool has failed, or the line is empty. */
 char *tool_read_line(const struct tool *tool, const char *const *words);

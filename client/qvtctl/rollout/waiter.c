@@ -315,26 +315,29 @@ void rollout_waiter_show_progress(struct rollout_waiter *waiter, const struct ro
     (void)fflush(stdout);
 }
 
-enum exit_code rollout_judge(const struct rollout_observation *observed)
+enum rollout_result rollout_judge(const struct rollout_observation *observed)
 {
     if (observed->is_misnamed) {
-        return EXIT_USAGE;
+        return RESULT_MISNAMED;
     }
     if (observed->is_current) {
-        return EXIT_DONE;
+        return RESULT_CURRENT;
     }
     if (observed->is_rejected) {
-        return EXIT_ROLLED_BACK;
+        return RESULT_ROLLED_BACK;
+    }
+    if (observed->answer == NULL) {
+        return RESULT_PENDING;
     }
 
-    const rollout_message *rollout = observed->answer != NULL ? observed->answer->rollout : NULL;
-    if (rollout == NULL) {
-        return EXIT_TIME_OVER;
-    }
+    const rollout_message *rollout = observed->answer->rollout;
     if (rollout->state == STATE(FROZEN)) {
-        return EXIT_FROZEN;
+        return RESULT_FROZEN;
     }
-    return rollout_is_open(rollout) ? EXIT_TIME_OVER : EXIT_ROLLED_BACK;
+    if (rollout_is_open(rollout)) {
+        return RESULT_PENDING;
+    }
+    return rollout->state == STATE(ROLLED_BACK) ? RESULT_ROLLED_BACK : RESULT_REPLACED;
 }
 
 static const char *describe_failure(const struct rollout_observation *observed)
@@ -464,19 +467,26 @@ static void warn_of_outage(struct rollout_waiter *waiter)
     }
 }
 
-/* If no tracker has answered at all, the endpoint is probably wrong. The command then gives up after a minute. */
-enum exit_code rollout_waiter_handle_failure(struct rollout_waiter *waiter)
+bool rollout_waiter_may_retry(struct rollout_waiter *waiter)
 {
-    const qvt_error *error = &waiter->session->error;
-    const bool is_over = rollout_waiter_is_time_over(waiter);
-    if (!session_is_unreachable(error->status) ||
-        (!waiter->has_polled && (is_over || session_now_ms() >= waiter->give_up_ms))) {
-        return report_error(error);
+    if (!session_is_unreachable(waiter->session->error.status) || rollout_waiter_is_time_over(waiter)) {
+        return false;
     }
-    if (is_over) {
-        return report(EXIT_TIME_OVER, "the time is over, and the tracker does not answer: %s", error->message);
+
+    /* If no tracker has answered at all, the endpoint is probably wrong. */
+    if (!waiter->has_polled && session_now_ms() >= waiter->give_up_ms) {
+        return false;
     }
 
     warn_of_outage(waiter);
-    return EXIT_DONE;
+    return true;
+}
+
+enum exit_code rollout_waiter_report_failed_call(const struct rollout_waiter *waiter)
+{
+    const qvt_error *error = &waiter->session->error;
+    if (session_is_unreachable(error->status) && waiter->has_polled) {
+        return report(EXIT_TIME_OVER, "the time is over, and the tracker does not answer: %s", error->message);
+    }
+    return report_error(error);
 }

@@ -37,6 +37,16 @@ struct rollout_observation {
     const char *why_not_begun; /* why no rollout has begun */
 };
 
+/* What an observation means for the awaited version or build. */
+enum rollout_result {
+    RESULT_PENDING, /* the rollout has not begun, or is running or paused */
+    RESULT_CURRENT,
+    RESULT_FROZEN,
+    RESULT_ROLLED_BACK, /* the target was rejected, or its rollout was undone */
+    RESULT_REPLACED,    /* another target has taken its place, during the rollout or after it */
+    RESULT_MISNAMED     /* the user has named an actor type, but no version */
+};
+
 /* Asks for a rollout, as ask_tracker does. An answer always has one. */
 const rollout_answer *rollout_ask(struct session *session, Quark__Version__V1__GetRolloutRequest *request);
 
@@ -60,11 +70,15 @@ QVT_MUST_CHECK qvt_status rollout_waiter_poll(struct rollout_waiter *waiter, str
 /* Sleeps until the next poll is due. */
 void rollout_waiter_sleep(void);
 
-/* Reports why the session's last call has failed. EXIT_DONE: the caller tries again. */
-enum exit_code rollout_waiter_handle_failure(struct rollout_waiter *waiter);
+/* Call it after a call of the session has failed. True: no tracker has answered, and the wait has time left. This
+ * function has then warned of the outage, if a warning was due. */
+bool rollout_waiter_may_retry(struct rollout_waiter *waiter);
 
-/* EXIT_TIME_OVER: there is no result yet. */
-enum exit_code rollout_judge(const struct rollout_observation *observed);
+/* Call it if rollout_waiter_may_retry has returned false. Reports why the call has failed, and returns the exit
+ * code. */
+enum exit_code rollout_waiter_report_failed_call(const struct rollout_waiter *waiter);
+
+enum rollout_result rollout_judge(const struct rollout_observation *observed);
 
 /* Prints a line if the step or the kind of wait has changed. */
 void rollout_waiter_show_progress(struct rollout_waiter *waiter, const struct rollout_observation *observed);

@@ -29,7 +29,7 @@ static bool has_working_container(const struct containers *all)
     return false;
 }
 
-static enum exit_code fail_without_agent(const struct compose *self, const struct containers *agents)
+static enum outcome fail_without_agent(const struct compose *self, const struct containers *agents)
 {
     if (agents->count > 0) {
         container_show_log(self, &agents->items[0]);
@@ -38,25 +38,25 @@ static enum exit_code fail_without_agent(const struct compose *self, const struc
     /* A plain `up -d` would replace the service's containers too. */
     failure_advise(self->release.failure, "run `docker compose up -d --no-deps %s`, and then `%s` again",
                    self->agent->key, self->release.command);
-    return failure_add(self->release.failure, EXIT_REFUSED,
+    return failure_add(self->release.failure, OUTCOME_FAILED,
                        "the agent %s does not run, so no container can register or drain", self->agent->key);
 }
 
-enum exit_code agent_check_running(const struct compose *self)
+enum outcome agent_check_running(const struct compose *self)
 {
     struct containers agents;
-    EXIT_TRY(containers_list(self, self->agent, &agents));
+    OUTCOME_TRY(containers_list(self, self->agent, &agents));
     if (!has_working_container(&agents)) {
         return fail_without_agent(self, &agents);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-enum exit_code agent_watch(struct compose *self)
+enum outcome agent_watch(struct compose *self)
 {
     const int64_t now_ms = session_now_ms();
     if (now_ms - self->agent_asked_ms < ASK_EVERY_MS) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     self->agent_asked_ms = now_ms;
 
@@ -68,8 +68,8 @@ enum exit_code agent_watch(struct compose *self)
     asking.docker.failure = asking.compose.failure = &ignored;
 
     struct containers agents;
-    if (containers_list(&asking, self->agent, &agents) != EXIT_DONE) {
-        return EXIT_DONE;
+    if (containers_list(&asking, self->agent, &agents) != OUTCOME_OK) {
+        return OUTCOME_OK;
     }
 
     if (has_working_container(&agents)) {
@@ -81,7 +81,7 @@ enum exit_code agent_watch(struct compose *self)
     } else if (now_ms - self->agent_lost_ms >= AGENT_DOWN_TIMEOUT_MS) {
         return fail_without_agent(self, &agents);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- before the release ---- */
@@ -112,7 +112,7 @@ static const struct container *find_unregistered(const struct compose *self)
 }
 
 /* Otherwise the new build could register first, and become current without any step. */
-static enum exit_code await_silos(struct compose *self)
+static enum outcome await_silos(struct compose *self)
 {
     struct release *release = &self->release;
     const int64_t end_ms = session_now_ms() + shorter_of(SETTLE_TIMEOUT_MS, self->compose.timeout_ms);
@@ -120,21 +120,21 @@ static enum exit_code await_silos(struct compose *self)
         /* A poll lists no silos while the build's rollout is open. */
         const struct container *unknown = find_unregistered(self);
         if (unknown == NULL || release_find_build(release, self->build).is_target) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
 
         if (session_now_ms() >= end_ms) {
             failure_advise(release->failure,
                            "check that $QVT_ENDPOINTS names this project's tracker, and read `docker compose logs %s`",
                            self->agent->key);
-            return failure_add(release->failure, EXIT_REFUSED,
+            return failure_add(release->failure, OUTCOME_FAILED,
                                "the tracker at %s has no silo for the running container %s",
                                release->invocation->settings->endpoints, unknown->name);
         }
 
         rollout_waiter_sleep();
-        EXIT_TRY(containers_list(self, self->service, &self->before));
-        EXIT_TRY(release_poll(release));
+        OUTCOME_TRY(containers_list(self, self->service, &self->before));
+        OUTCOME_TRY(release_poll(release));
     }
 }
 
@@ -150,7 +150,7 @@ static const char *find_only_build(const struct containers *all)
     return NULL;
 }
 
-static enum exit_code control_build(struct release *release, const char *build, Quark__Version__V1__BuildAction action)
+static enum outcome control_build(struct release *release, const char *build, Quark__Version__V1__BuildAction action)
 {
     Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiter.session, &rpc_control_build);
     request->service = release->service;
@@ -161,55 +161,55 @@ static enum exit_code control_build(struct release *release, const char *build, 
 
 /* After a plain `compose up`, the current build has no container. So the untried build is the only way back. If it does
  * not work, the release goes on, because it may bring the fix. */
-static enum exit_code adopt_only_build(struct compose *self, const char *name)
+static enum outcome adopt_only_build(struct compose *self, const char *name)
 {
     struct release *release = &self->release;
     bool has_skipped = false;
     for (const int64_t end_ms = session_now_ms() + SETTLE_TIMEOUT_MS; session_now_ms() < end_ms;) {
         const struct build_state build = release_find_build(release, name);
         if (build.record != NULL && build.record->standing != STANDING(UNTRIED)) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
 
         if (!has_skipped && build.eligible > 0) {
             release_print(release, "build %s serves alone, so it becomes current without steps", name);
-            if (control_build(release, name, ACTION(SKIP)) != EXIT_DONE) {
+            if (control_build(release, name, ACTION(SKIP)) != OUTCOME_OK) {
                 break;
             }
             has_skipped = !release->waiter.is_unreachable;
         }
 
         rollout_waiter_sleep();
-        EXIT_TRY(release_poll(release));
+        OUTCOME_TRY(release_poll(release));
     }
 
     *release->failure = (struct failure){.reason = ""};
     report_notice(
         "warning: only build %s runs, and it has not become current, so no proven build can take the visitors back",
         name);
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-enum exit_code agent_settle(struct compose *self)
+enum outcome agent_settle(struct compose *self)
 {
     struct release *release = &self->release;
-    EXIT_TRY(await_silos(self));
+    OUTCOME_TRY(await_silos(self));
 
     const char *only_build = find_only_build(&self->before);
     if (only_build == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* The user has asked for a trial of this very build, and a current build gets none. */
     if (release->trial != NULL && strcmp(only_build, self->build) == 0) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* The user goes back from a build that does not work. Its open rollout would pass for that of a later release. */
     const struct build_state build = release_find_build(release, only_build);
     if (release->observed.is_current && build.is_target && build.eligible == 0) {
         release_print(release, "rejecting build %s, which has replaced the current one and does not serve", only_build);
-        EXIT_TRY(control_build(release, only_build, ACTION(REJECT)));
+        OUTCOME_TRY(control_build(release, only_build, ACTION(REJECT)));
         return release_poll(release);
     }
     return adopt_only_build(self, only_build);
@@ -217,7 +217,7 @@ enum exit_code agent_settle(struct compose *self)
 
 /* ---- a smaller scale ---- */
 
-enum exit_code agent_drain_marked(struct compose *self, const struct containers *all)
+enum outcome agent_drain_marked(struct compose *self, const struct containers *all)
 {
     struct release *release = &self->release;
     for (;;) {
@@ -226,20 +226,20 @@ enum exit_code agent_drain_marked(struct compose *self, const struct containers 
             const silo_message *silo = find_silo(release, &all->items[i]);
             if (all->items[i].is_marked && silo != NULL &&
                 silo->status != QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING) {
-                EXIT_TRY(losers_drain_surplus(release, silo, &is_empty));
+                OUTCOME_TRY(losers_drain_surplus(release, silo, &is_empty));
             }
         }
 
         if (is_empty) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
         if (rollout_waiter_is_time_over(&release->waiter)) {
-            return failure_add(release->failure, EXIT_TIME_OVER,
+            return failure_add(release->failure, OUTCOME_TIMED_OUT,
                                "the time is over, and %s still has more containers than its scale", self->service->key);
         }
 
         rollout_waiter_sleep();
-        EXIT_TRY(release_poll(release));
-        EXIT_TRY(agent_watch(self));
+        OUTCOME_TRY(release_poll(release));
+        OUTCOME_TRY(agent_watch(self));
     }
 }

@@ -84,12 +84,12 @@ const char *build_read_image_id(const struct compose *self, const struct documen
 }
 
 /* Builds or pulls only an image that is missing, as `up` does. */
-static enum exit_code find_image(struct compose *self)
+static enum outcome find_image(struct compose *self)
 {
     const struct document_node *service = self->service, *id;
     const char *image = name_image(self, service);
     if (image[0] == '\0') {
-        return failure_add(self->release.failure, EXIT_USAGE,
+        return failure_add(self->release.failure, OUTCOME_BAD_USAGE,
                            "service %s needs `image:` beside `build:` with this version of Compose", service->key);
     }
 
@@ -97,12 +97,12 @@ static enum exit_code find_image(struct compose *self)
     const char *policy = document_text(service, "pull_policy");
     if (strcmp(policy, "always") == 0 || strcmp(policy, "build") == 0 || !tool_succeeds(&self->docker, inspect)) {
         const bool builds = document_find(service, "build") != NULL && strcmp(policy, "always") != 0;
-        EXIT_TRY(tool_run(&self->compose, WORDS(builds ? "build" : "pull", service->key)));
+        OUTCOME_TRY(tool_run(&self->compose, WORDS(builds ? "build" : "pull", service->key)));
     }
 
-    EXIT_TRY(tool_read(&self->docker, inspect, &id));
+    OUTCOME_TRY(tool_read(&self->docker, inspect, &id));
     self->image_id = document_text(id, "");
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 bool build_is_shared(const struct compose *self, const struct document_node *other)
@@ -118,21 +118,21 @@ static bool has_same_content(const struct compose *self, const struct document_n
 }
 
 /* After `compose build SERVICE`, a migration with an image of its own would still run the old code. */
-enum exit_code build_align_image(const struct compose *self, const struct document_node *other)
+enum outcome build_align_image(const struct compose *self, const struct document_node *other)
 {
     if (!is_built_alike(self, other) || has_same_content(self, other)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     release_print(&self->release, "building %s, which has the same `build` as %s", other->key, self->service->key);
-    EXIT_TRY(tool_run(&self->compose, WORDS("build", other->key)));
+    OUTCOME_TRY(tool_run(&self->compose, WORDS("build", other->key)));
 
     if (name_image(self, other)[0] != '\0' && !has_same_content(self, other)) {
         report_notice(
             "warning: the images of %s and %s differ; `docker compose build` makes both from the same sources",
             self->service->key, other->key);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- the name of the build ---- */
@@ -149,30 +149,30 @@ static void name_for_wrapper(struct compose *self)
     file_set_build(self->build);
 }
 
-enum exit_code build_identify(struct compose *self)
+enum outcome build_identify(struct compose *self)
 {
-    EXIT_TRY(find_image(self));
+    OUTCOME_TRY(find_image(self));
     if (self->agent == NULL) {
         name_for_wrapper(self);
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     struct container sample;
-    EXIT_TRY(containers_take_sample(self, &sample));
+    OUTCOME_TRY(containers_take_sample(self, &sample));
     (void)snprintf(self->build, sizeof self->build, "%s", sample.build);
     return volumes_refuse_anonymous(self, &sample);
 }
 
-enum exit_code build_check_unchanged(const struct compose *self)
+enum outcome build_check_unchanged(const struct compose *self)
 {
     const struct document_node *file;
-    EXIT_TRY(file_read(self, &file));
+    OUTCOME_TRY(file_read(self, &file));
 
     const struct document_node *service = document_find(document_find(file, "services"), self->service->key);
     if (service == NULL || hash_settings(service, 0, true) != hash_settings(self->service, 0, true) ||
         strcmp(build_read_image_id(self, service), self->image_id) != 0) {
-        return failure_add(self->release.failure, EXIT_REFUSED,
+        return failure_add(self->release.failure, OUTCOME_FAILED,
                            "the image or the settings of %s have changed during the release", self->service->key);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }

@@ -12,54 +12,54 @@ enum { WRAPPER_GRACE_MS = 30000 };
 
 /* ---- before anything starts ---- */
 
-static enum exit_code name_service(struct compose *self)
+static enum outcome name_service(struct compose *self)
 {
     struct release *release = &self->release;
     char *name = release->invocation->argument;
     if (self->agent == NULL) {
         release_name_service(release, document_text(self->service, "environment QVT_SERVICE"), name);
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     if (release->service != NULL && strcmp(release->service, name) != 0) {
-        return failure_add(release->failure, EXIT_USAGE,
+        return failure_add(release->failure, OUTCOME_BAD_USAGE,
                            "the agent registers the service as %s, so leave out --service", name);
     }
     release->service = name;
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code prepare(struct release *release)
+static enum outcome prepare(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     for (size_t i = 0; i < self->empty_volumes.count; i++) {
         if (self->empty_volumes.items[i][0] != '/') {
-            return failure_add(release->failure, EXIT_USAGE,
+            return failure_add(release->failure, OUTCOME_BAD_USAGE,
                                "--empty-volume needs a path in the container, such as /app/cache");
         }
     }
 
-    EXIT_TRY(file_open(self));
-    EXIT_TRY(name_service(self));
+    OUTCOME_TRY(file_open(self));
+    OUTCOME_TRY(name_service(self));
     if (self->agent != NULL) {
-        EXIT_TRY(agent_check_running(self));
+        OUTCOME_TRY(agent_check_running(self));
     }
 
-    EXIT_TRY(containers_list(self, self->service, &self->before));
+    OUTCOME_TRY(containers_list(self, self->service, &self->before));
     release->build = self->build;
     return build_identify(self);
 }
 
-static enum exit_code settle(struct release *release)
+static enum outcome settle(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     if (self->agent != NULL) {
-        EXIT_TRY(agent_settle(self));
+        OUTCOME_TRY(agent_settle(self));
     }
 
     const build_message *record = release_find_build(release, self->build).record;
     self->is_untried = record == NULL || record->standing == STANDING(UNTRIED);
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* Returns a container of the release's build, or NULL. */
@@ -73,7 +73,7 @@ static const struct container *find_own(const struct compose *self, const struct
     return NULL;
 }
 
-static enum exit_code before_start(struct release *release)
+static enum outcome before_start(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     const struct container *own = find_own(self, &self->before);
@@ -81,18 +81,18 @@ static enum exit_code before_start(struct release *release)
         contents_warn_of_changes(self, own);
     }
 
-    if (dependencies_meet(self, self->service) != EXIT_DONE) {
-        (void)failure_add(release->failure, EXIT_REFUSED, "no container of %s was started", self->service->key);
+    if (dependencies_meet(self, self->service) != OUTCOME_OK) {
+        (void)failure_add(release->failure, OUTCOME_FAILED, "no container of %s was started", self->service->key);
         if (own == NULL && containers_count_running(&self->before, NULL) > 0) {
-            (void)failure_add(release->failure, EXIT_REFUSED,
+            (void)failure_add(release->failure, OUTCOME_FAILED,
                               "do not run `docker compose up` now, because it would stop the old build first");
         }
-        return EXIT_REFUSED;
+        return OUTCOME_FAILED;
     }
     if (self->agent != NULL) {
         return workers_prepare(self);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- starting ---- */
@@ -108,27 +108,27 @@ static size_t find_scale(const struct compose *self)
 }
 
 /* Starts all containers that the build has, and adds more until it has `wanted`. */
-static enum exit_code start_containers(const struct compose *self, size_t wanted)
+static enum outcome start_containers(const struct compose *self, size_t wanted)
 {
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
+    OUTCOME_TRY(containers_list(self, self->service, &all));
     wanted = max_size(wanted, containers_count(&all, self->build));
     const size_t missing = wanted - containers_count_running(&all, self->build);
     if (missing == 0) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* `up` would also start the stopped containers of other builds. */
     for (size_t i = 0; i < all.count; i++) {
         all.items[i].is_marked = !all.items[i].runs && !container_has_build(&all.items[i], self->build);
     }
-    EXIT_TRY(containers_remove_marked(self, &all, 0));
+    OUTCOME_TRY(containers_remove_marked(self, &all, 0));
 
     const struct tool up = containers_up_tool(self, self->service, containers_count_running(&all, NULL) + missing);
     return tool_run(&up, WORDS("--detach", "--no-recreate", "--no-build", self->service->key));
 }
 
-static enum exit_code start_stopped(struct release *release)
+static enum outcome start_stopped(struct release *release)
 {
     return start_containers((struct compose *)release, 0);
 }
@@ -144,10 +144,10 @@ static unsigned grace_after_drain_s(const struct compose *self)
 }
 
 /* A container runs on if Compose has failed at its secrets or its post_start hook. The next run would release it. */
-static enum exit_code remove_half_started(const struct compose *self)
+static enum outcome remove_half_started(const struct compose *self)
 {
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
+    OUTCOME_TRY(containers_list(self, self->service, &all));
     for (size_t i = 0; i < all.count; i++) {
         struct container *container = &all.items[i];
         container->is_marked =
@@ -157,44 +157,45 @@ static enum exit_code remove_half_started(const struct compose *self)
         }
     }
 
-    EXIT_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
+    OUTCOME_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
     failure_advise(self->release.failure, "fix the cause, and run `%s` again", self->release.command);
-    return failure_add(self->release.failure, EXIT_REFUSED, "no new container of %s is left", self->service->key);
+    return failure_add(self->release.failure, OUTCOME_FAILED, "no new container of %s is left", self->service->key);
 }
 
-static enum exit_code start(struct release *release)
+static enum outcome start(struct release *release)
 {
     struct compose *self = (struct compose *)release;
 
     /* A migration may have taken minutes. */
     if (self->migrated[0] != '\0') {
-        EXIT_TRY(build_check_unchanged(self));
+        OUTCOME_TRY(build_check_unchanged(self));
     }
 
     /* The last step of a rollout needs the service's whole size, so a smaller scale applies only afterwards. */
     const service_message *service = release->observed.is_current ? NULL : release->observed.service;
     const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
-    const enum exit_code code = start_containers(self, max_size(find_scale(self), service != NULL ? service->size : 0));
+    const enum outcome outcome =
+        start_containers(self, max_size(find_scale(self), service != NULL ? service->size : 0));
 
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
+    OUTCOME_TRY(containers_list(self, self->service, &all));
     const struct container *own = find_own(self, &all);
     if (own != NULL) {
         volumes_warn_of_left(self, own);
     }
 
     /* release.c has the rules for a start that has timed out. */
-    if (code != EXIT_DONE && self->is_untried && session_now_ms() < late_ms) {
+    if (outcome != OUTCOME_OK && self->is_untried && session_now_ms() < late_ms) {
         return remove_half_started(self);
     }
-    return code;
+    return outcome;
 }
 
-static enum exit_code watch(struct release *release)
+static enum outcome watch(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     if (self->agent == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     return agent_watch(self);
 }
@@ -213,11 +214,11 @@ static void show_log(struct release *release)
 
 /* ---- after the rollout ---- */
 
-static enum exit_code stop(struct release *release, const char *build)
+static enum outcome stop(struct release *release, const char *build)
 {
     struct compose *self = (struct compose *)release;
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
+    OUTCOME_TRY(containers_list(self, self->service, &all));
     for (size_t i = 0; i < all.count; i++) {
         all.items[i].is_marked = container_has_build(&all.items[i], build);
     }
@@ -239,7 +240,7 @@ static bool is_left_over(const struct compose *self, const struct container *con
 }
 
 /* The rollout may have needed more containers than the scale asks for. */
-static enum exit_code remove_surplus(struct compose *self, struct containers *all)
+static enum outcome remove_surplus(struct compose *self, struct containers *all)
 {
     size_t own = 0;
     for (size_t i = 0; i < all->count; i++) {
@@ -252,7 +253,7 @@ static enum exit_code remove_surplus(struct compose *self, struct containers *al
 
     /* The wrapper drains when it gets the signal. */
     if (self->agent != NULL) {
-        EXIT_TRY(agent_drain_marked(self, all));
+        OUTCOME_TRY(agent_drain_marked(self, all));
     }
     return containers_remove_marked(self, all, 0);
 }
@@ -287,36 +288,36 @@ static void warn_of_bypass(const struct compose *self)
     }
 }
 
-static enum exit_code finish(struct release *release, bool is_current)
+static enum outcome finish(struct release *release, bool is_current)
 {
     struct compose *self = (struct compose *)release;
     if (!is_current) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
+    OUTCOME_TRY(containers_list(self, self->service, &all));
     for (size_t i = 0; i < all.count; i++) {
         all.items[i].is_marked = is_left_over(self, &all.items[i]);
     }
-    EXIT_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
+    OUTCOME_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
 
-    EXIT_TRY(remove_surplus(self, &all));
-    EXIT_TRY(workers_update(self));
+    OUTCOME_TRY(remove_surplus(self, &all));
+    OUTCOME_TRY(workers_update(self));
     warn_of_bypass(self);
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* Says what a failed release has not undone. */
-static void explain(struct release *release, enum exit_code code)
+static void explain(struct release *release, enum outcome outcome)
 {
     const struct compose *self = (struct compose *)release;
-    if (self->migrated[0] != '\0' && (code == EXIT_ROLLED_BACK || code == EXIT_REFUSED)) {
-        (void)failure_add(release->failure, code, "the migration stays (%s)", self->migrated);
+    if (self->migrated[0] != '\0' && (outcome == OUTCOME_ROLLED_BACK || outcome == OUTCOME_FAILED)) {
+        (void)failure_add(release->failure, outcome, "the migration stays (%s)", self->migrated);
     }
-    if (code == EXIT_ROLLED_BACK) {
+    if (outcome == OUTCOME_ROLLED_BACK) {
         const bool is_built = document_find(self->service, "build") != NULL;
-        (void)failure_add(release->failure, code,
+        (void)failure_add(release->failure, outcome,
                           "the Compose file still names the bad image or settings, so %s before `docker compose up`",
                           is_built ? "undo your change and run `docker compose build`" : "change it");
     }

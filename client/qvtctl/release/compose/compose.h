@@ -60,10 +60,10 @@ struct compose {
 /* ---- file.c: the settings ---- */
 
 /* Sets the tools, `file`, `service` and `agent`. Refuses a service whose builds cannot run side by side. */
-enum exit_code file_open(struct compose *self);
+enum outcome file_open(struct compose *self);
 
 /* Reads the files as they are now. */
-enum exit_code file_read(const struct compose *self, const struct document_node **out);
+enum outcome file_read(const struct compose *self, const struct document_node **out);
 
 /* Sets QVT_BUILD for all later runs of Compose. NULL removes the variable. */
 void file_set_build(const char *build);
@@ -86,7 +86,7 @@ char *file_unescape(const struct compose *self, const char *text);
 /* ---- build.c: images, and the name of the build ---- */
 
 /* Sets `image_id` and `build`. It may pull or build the image. With the agent, it refuses anonymous volumes. */
-enum exit_code build_identify(struct compose *self);
+enum outcome build_identify(struct compose *self);
 
 /* Whether the other service has the same `image` or the same `build` as the released one. */
 bool build_is_shared(const struct compose *self, const struct document_node *other);
@@ -95,15 +95,15 @@ bool build_is_shared(const struct compose *self, const struct document_node *oth
 const char *build_read_image_id(const struct compose *self, const struct document_node *service);
 
 /* Builds the other service's image, if that has the same `build` as the released one but another content. */
-enum exit_code build_align_image(const struct compose *self, const struct document_node *other);
+enum outcome build_align_image(const struct compose *self, const struct document_node *other);
 
 /* Fails if the service's image or settings have changed since build_identify. */
-enum exit_code build_check_unchanged(const struct compose *self);
+enum outcome build_check_unchanged(const struct compose *self);
 
 /* ---- containers.c ---- */
 
 /* Lists the containers of a service, except those of `compose run`. */
-enum exit_code containers_list(const struct compose *self, const struct document_node *service, struct containers *out);
+enum outcome containers_list(const struct compose *self, const struct document_node *service, struct containers *out);
 
 bool container_is(const struct container *container, const char *status);
 bool container_has_build(const struct container *container, const char *build);
@@ -118,18 +118,18 @@ size_t containers_count_running(const struct containers *all, const char *build)
 struct tool containers_up_tool(const struct compose *self, const struct document_node *service, size_t count);
 
 /* Lets Compose create one more container of the released service, reads it, and removes it. It never runs. */
-enum exit_code containers_take_sample(const struct compose *self, struct container *out);
+enum outcome containers_take_sample(const struct compose *self, struct container *out);
 
 /* Stops and removes containers of the released service. Their volumes stay. Docker kills a container after `grace_s`,
  * or after its stop_grace_period if that is 0. */
-enum exit_code containers_remove_marked(const struct compose *self, const struct containers *all, unsigned grace_s);
+enum outcome containers_remove_marked(const struct compose *self, const struct containers *all, unsigned grace_s);
 
 void container_show_log(const struct compose *self, const struct container *container);
 
 /* ---- dependencies.c ---- */
 
 /* Runs the service's migrations if the build is untried, starts its stopped dependencies, and waits for both. */
-enum exit_code dependencies_meet(struct compose *self, const struct document_node *service);
+enum outcome dependencies_meet(struct compose *self, const struct document_node *service);
 
 /* Whether dependencies_meet has found the service among the dependencies. */
 bool dependencies_include(const struct compose *self, const struct document_node *service);
@@ -141,15 +141,15 @@ bool dependencies_is_migration(const struct compose *self, const struct document
 
 /* Finds the workers, after dependencies_meet. Builds their images now, because the sources may change during the
  * rollout. */
-enum exit_code workers_prepare(struct compose *self);
+enum outcome workers_prepare(struct compose *self);
 
 /* Lets Compose replace those of these workers that still run and have changed. */
-enum exit_code workers_update(struct compose *self);
+enum outcome workers_update(struct compose *self);
 
 /* ---- volumes.c ---- */
 
 /* Fails if the sample has an anonymous volume that --empty-volume does not name, and prints how to keep its data. */
-enum exit_code volumes_refuse_anonymous(const struct compose *self, const struct container *sample);
+enum outcome volumes_refuse_anonymous(const struct compose *self, const struct container *sample);
 
 /* Names each anonymous volume of the earlier containers that the new container does not have. */
 void volumes_warn_of_left(const struct compose *self, const struct container *successor);
@@ -161,15 +161,15 @@ void contents_warn_of_changes(const struct compose *self, const struct container
 
 /* ---- agent.c: only for a service with an agent ---- */
 
-enum exit_code agent_check_running(const struct compose *self);
+enum outcome agent_check_running(const struct compose *self);
 
 /* Waits until the tracker knows the running containers. If an untried build serves alone, makes it current. */
-enum exit_code agent_settle(struct compose *self);
+enum outcome agent_settle(struct compose *self);
 
 /* Warns if the agent has stopped, and fails if it stays away. Asks Docker only every few seconds. */
-enum exit_code agent_watch(struct compose *self);
+enum outcome agent_watch(struct compose *self);
 
 /* Drains the silos of the marked containers, and waits until they are empty. */
-enum exit_code agent_drain_marked(struct compose *self, const struct containers *all);
+enum outcome agent_drain_marked(struct compose *self, const struct containers *all);
 
 #endif

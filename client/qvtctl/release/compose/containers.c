@@ -32,7 +32,7 @@ static struct container read_container(const struct compose *self, const struct 
     return container;
 }
 
-enum exit_code containers_list(const struct compose *self, const struct document_node *service, struct containers *out)
+enum outcome containers_list(const struct compose *self, const struct document_node *service, struct containers *out)
 {
     static const char format[] =
         "- {id: {{json .Id}}, name: {{json (slice .Name 1)}}, image: {{json .Image}}, mounts: {{json .Mounts}}, "
@@ -45,16 +45,16 @@ enum exit_code containers_list(const struct compose *self, const struct document
     char *rest;
 
     *out = (struct containers){.count = 0};
-    EXIT_TRY(tool_read(&self->compose, WORDS("ps", "--all", "--quiet", service->key), &ids));
+    OUTCOME_TRY(tool_read(&self->compose, WORDS("ps", "--all", "--quiet", service->key), &ids));
     if (ids == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     struct tool inspect = tool_extend(&self->docker, WORDS("inspect"));
     for (char *id = strtok_r(document_text(ids, ""), " ", &rest); id != NULL; id = strtok_r(NULL, " ", &rest)) {
         tool_add(&inspect, WORDS(id));
     }
-    EXIT_TRY(tool_read(&inspect, WORDS("--format", format), &list));
+    OUTCOME_TRY(tool_read(&inspect, WORDS("--format", format), &list));
 
     for (const struct document_node *each = document_first(list, ""); each != NULL; each = each->next) {
         if (strcmp(document_text(each, "once"), "True") != 0) {
@@ -62,7 +62,7 @@ enum exit_code containers_list(const struct compose *self, const struct document
             *added = read_container(self, each);
         }
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 bool container_is(const struct container *container, const char *status)
@@ -120,33 +120,33 @@ struct tool containers_up_tool(const struct compose *self, const struct document
     return tool_extend(&self->compose, WORDS("up", "--no-deps", "--scale", scale));
 }
 
-static enum exit_code create_and_remove_sample(const struct compose *self, struct container *out)
+static enum outcome create_and_remove_sample(const struct compose *self, struct container *out)
 {
     struct containers before, after;
-    EXIT_TRY(containers_list(self, self->service, &before));
+    OUTCOME_TRY(containers_list(self, self->service, &before));
 
     /* Compose may fail after it has created the container. */
     const struct tool up = containers_up_tool(self, self->service, before.count + 1);
-    const enum exit_code code =
+    const enum outcome outcome =
         tool_run_quietly(&up, WORDS("--no-start", "--no-recreate", "--no-build", self->service->key));
-    EXIT_TRY(containers_list(self, self->service, &after));
+    OUTCOME_TRY(containers_list(self, self->service, &after));
 
     for (size_t i = 0; i < after.count; i++) {
         *out = after.items[i];
         if (container_is(out, "created") && !containers_have_id(&before, out->id)) {
             /* This removes only the anonymous volumes that Docker has just made for the sample. */
-            EXIT_TRY(tool_run_quietly(&self->docker, WORDS("rm", "--volumes", out->id)));
-            return code;
+            OUTCOME_TRY(tool_run_quietly(&self->docker, WORDS("rm", "--volumes", out->id)));
+            return outcome;
         }
     }
 
-    (void)failure_add(self->release.failure, EXIT_REFUSED, "Compose has created no container of %s",
+    (void)failure_add(self->release.failure, OUTCOME_FAILED, "Compose has created no container of %s",
                       self->service->key);
-    return EXIT_REFUSED;
+    return OUTCOME_FAILED;
 }
 
 /* `compose start` would run a sample that was left behind. So signals wait until it is gone. */
-enum exit_code containers_take_sample(const struct compose *self, struct container *out)
+enum outcome containers_take_sample(const struct compose *self, struct container *out)
 {
     struct compose detached = *self;
     detached.docker.is_detached = detached.compose.is_detached = true;
@@ -160,9 +160,9 @@ enum exit_code containers_take_sample(const struct compose *self, struct contain
     (void)sigaddset(&stops, SIGTERM);
 
     (void)sigprocmask(SIG_BLOCK, &stops, &before);
-    const enum exit_code code = create_and_remove_sample(&detached, out);
+    const enum outcome outcome = create_and_remove_sample(&detached, out);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
-    return code;
+    return outcome;
 }
 
 /* ---- removing ---- */
@@ -206,7 +206,7 @@ static void run_pre_stop(const struct compose *self, const struct container *con
     }
 }
 
-enum exit_code containers_remove_marked(const struct compose *self, const struct containers *all, unsigned grace_s)
+enum outcome containers_remove_marked(const struct compose *self, const struct containers *all, unsigned grace_s)
 {
     const struct release *release = &self->release;
     struct tool stop = release_tool(release, "docker stop"), rm = release_tool(release, "docker rm");
@@ -234,8 +234,8 @@ enum exit_code containers_remove_marked(const struct compose *self, const struct
     }
 
     if (!has_any) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
-    EXIT_TRY(tool_run_quietly(&stop, WORDS(NULL)));
+    OUTCOME_TRY(tool_run_quietly(&stop, WORDS(NULL)));
     return tool_run_quietly(&rm, WORDS(NULL));
 }

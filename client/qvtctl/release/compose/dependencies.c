@@ -92,33 +92,33 @@ static bool meets_condition(const struct container *container, enum condition co
     return condition == STARTED || (container->runs && strcmp(container->health, "healthy") == 0);
 }
 
-static enum exit_code give_up_waiting(const struct compose *self, const char *name, enum condition condition)
+static enum outcome give_up_waiting(const struct compose *self, const char *name, enum condition condition)
 {
     struct failure *failure = self->release.failure;
     if (condition == HEALTHY) {
-        return failure_add(failure, EXIT_REFUSED, "the dependency %s is not healthy within --start-timeout", name);
+        return failure_add(failure, OUTCOME_FAILED, "the dependency %s is not healthy within --start-timeout", name);
     }
 
     failure_advise(failure, "run `%s` again to wait longer, or end the migration with `docker compose stop %s`",
                    self->release.command, name);
-    return failure_add(failure, EXIT_REFUSED, "the migration %s has not ended within --start-timeout, and still runs",
+    return failure_add(failure, OUTCOME_FAILED, "the migration %s has not ended within --start-timeout, and still runs",
                        name);
 }
 
 /* Waits until each container has met the condition or has failed. */
-static enum exit_code await_result(const struct compose *self, const struct document_node *service,
-                                   enum condition condition, struct containers *out)
+static enum outcome await_result(const struct compose *self, const struct document_node *service,
+                                 enum condition condition, struct containers *out)
 {
     const int64_t end_ms = session_now_ms() + self->compose.timeout_ms;
     for (;; rollout_waiter_sleep()) {
-        EXIT_TRY(containers_list(self, service, out));
+        OUTCOME_TRY(containers_list(self, service, out));
 
         size_t pending = 0;
         while (pending < out->count && !is_pending(&out->items[pending], condition)) {
             pending++;
         }
         if (pending == out->count) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
 
         if (session_now_ms() >= end_ms) {
@@ -128,14 +128,14 @@ static enum exit_code await_result(const struct compose *self, const struct docu
     }
 }
 
-static enum exit_code await_condition(const struct compose *self, const struct document_node *service,
-                                      enum condition condition)
+static enum outcome await_condition(const struct compose *self, const struct document_node *service,
+                                    enum condition condition)
 {
     struct failure *failure = self->release.failure;
     struct containers all;
-    EXIT_TRY(await_result(self, service, condition, &all));
+    OUTCOME_TRY(await_result(self, service, condition, &all));
     if (all.count == 0) {
-        return failure_add(failure, EXIT_REFUSED, "the dependency %s has no container", service->key);
+        return failure_add(failure, OUTCOME_FAILED, "the dependency %s has no container", service->key);
     }
 
     for (size_t i = 0; i < all.count; i++) {
@@ -146,12 +146,12 @@ static enum exit_code await_condition(const struct compose *self, const struct d
         container_show_log(self, &all.items[i]);
         failure_advise(failure, "fix the cause, and run `%s` again", self->release.command);
         if (condition == HEALTHY) {
-            return failure_add(failure, EXIT_REFUSED, "the dependency %s is not healthy", service->key);
+            return failure_add(failure, OUTCOME_FAILED, "the dependency %s is not healthy", service->key);
         }
-        return failure_add(failure, EXIT_REFUSED, "the migration %s has failed with the exit code %s", service->key,
+        return failure_add(failure, OUTCOME_FAILED, "the migration %s has failed with the exit code %s", service->key,
                            all.items[i].exit_code);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- migrations ---- */
@@ -162,71 +162,70 @@ static bool has_completed(const struct containers *all)
 }
 
 /* An interrupted release may have left the migration running. That run counts if Compose finds no change in it. */
-static enum exit_code await_earlier_run(const struct compose *self, const struct document_node *service, bool *counts)
+static enum outcome await_earlier_run(const struct compose *self, const struct document_node *service, bool *counts)
 {
     struct containers all;
     release_print(&self->release, "waiting for the migration %s, which runs already", service->key);
-    EXIT_TRY(await_result(self, service, COMPLETED, &all));
+    OUTCOME_TRY(await_result(self, service, COMPLETED, &all));
 
-    EXIT_TRY(tool_run_quietly(&self->compose, WORDS("up", "--no-start", "--no-deps", service->key)));
-    EXIT_TRY(containers_list(self, service, &all));
+    OUTCOME_TRY(tool_run_quietly(&self->compose, WORDS("up", "--no-start", "--no-deps", service->key)));
+    OUTCOME_TRY(containers_list(self, service, &all));
     *counts = has_completed(&all);
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code run_migration(struct compose *self, const struct document_node *service,
-                                    const struct containers *all)
+static enum outcome run_migration(struct compose *self, const struct document_node *service,
+                                  const struct containers *all)
 {
     /* A build gets its containers only after its migrations. */
     bool has_run = containers_count(&self->before, self->build) > 0 && has_completed(all);
     if (!has_run) {
-        EXIT_TRY(build_align_image(self, service));
+        OUTCOME_TRY(build_align_image(self, service));
     }
     if (containers_count_running(all, NULL) > 0) {
-        EXIT_TRY(await_earlier_run(self, service, &has_run));
+        OUTCOME_TRY(await_earlier_run(self, service, &has_run));
     }
 
     if (!has_run) {
         release_print(&self->release, "running the migration %s", service->key);
-        EXIT_TRY(tool_run(&self->compose, WORDS("up", "--detach", "--no-deps", service->key)));
-        EXIT_TRY(await_condition(self, service, COMPLETED));
+        OUTCOME_TRY(tool_run(&self->compose, WORDS("up", "--detach", "--no-deps", service->key)));
+        OUTCOME_TRY(await_condition(self, service, COMPLETED));
     }
 
     (void)utf8_append(self->migrated, sizeof self->migrated, "%s%s", self->migrated[0] != '\0' ? ", " : "",
                       service->key);
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- all dependencies ---- */
 
-static enum exit_code start_dependency(const struct compose *self, const struct document_node *service, size_t count)
+static enum outcome start_dependency(const struct compose *self, const struct document_node *service, size_t count)
 {
     release_print(&self->release, "starting the dependency %s", service->key);
     const struct tool up = containers_up_tool(self, service, max_size(count, file_read_scale(service, 1)));
     return tool_run(&up, WORDS("--detach", "--no-recreate", service->key));
 }
 
-static enum exit_code meet_dependency(struct compose *self, const struct document_node *service,
-                                      enum condition condition)
+static enum outcome meet_dependency(struct compose *self, const struct document_node *service, enum condition condition)
 {
     struct dependency *dependency = find_or_add_dependency(self, service);
 
     /* Another guarded service has releases of its own, which run its migrations. */
     if (!file_is_guarded(self, service)) {
-        EXIT_TRY(dependencies_meet(self, service));
+        OUTCOME_TRY(dependencies_meet(self, service));
     }
 
     struct containers all;
-    EXIT_TRY(containers_list(self, service, &all));
+    OUTCOME_TRY(containers_list(self, service, &all));
     if (!dependencies_is_migration(self, service)) {
         if (containers_count_running(&all, NULL) == 0) {
-            EXIT_TRY(start_dependency(self, service, all.count));
+            OUTCOME_TRY(start_dependency(self, service, all.count));
         }
         return await_condition(self, service, condition);
     }
 
     if (!self->is_untried) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (dependency->has_migrated) {
         return await_condition(self, service, condition);
@@ -236,7 +235,7 @@ static enum exit_code meet_dependency(struct compose *self, const struct documen
 }
 
 /* Whether `compose up SERVICE` would include the other service. It turns on the profiles of SERVICE. */
-static enum exit_code check_enabled(const struct compose *self, const struct document_node *other, bool *is_enabled)
+static enum outcome check_enabled(const struct compose *self, const struct document_node *other, bool *is_enabled)
 {
     *is_enabled = document_first(other, "profiles") == NULL;
     for (const struct document_node *ours = document_first(self->service, "profiles"); ours != NULL;
@@ -248,10 +247,10 @@ static enum exit_code check_enabled(const struct compose *self, const struct doc
 
     if (!*is_enabled) {
         const struct document_node *file;
-        EXIT_TRY(tool_read(&self->plain_compose, WORDS("config"), &file));
+        OUTCOME_TRY(tool_read(&self->plain_compose, WORDS("config"), &file));
         *is_enabled = document_find(document_find(file, "services"), other->key) != NULL;
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* The file may turn a service off by giving it no container. */
@@ -261,46 +260,46 @@ static bool is_scaled_to_zero(const struct document_node *service)
            strcmp(document_text(service, "deploy replicas"), "0") == 0;
 }
 
-static enum exit_code follow_rule(struct compose *self, const struct document_node *rule)
+static enum outcome follow_rule(struct compose *self, const struct document_node *rule)
 {
     const struct document_node *service = find_service_of_rule(self, rule);
     if (service == NULL || service == self->service || is_scaled_to_zero(service)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     const bool is_optional = strcmp(document_text(rule, "required"), "false") == 0;
     bool is_enabled = true;
     if (is_optional) {
-        EXIT_TRY(check_enabled(self, service, &is_enabled));
+        OUTCOME_TRY(check_enabled(self, service, &is_enabled));
     }
     if (!is_enabled) {
         release_print(&self->release, "leaving out %s, because it is not required and its profile is off",
                       service->key);
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* A revert goes on too, because the build that it leaves may be what harms the dependency. */
-    const enum exit_code code = meet_dependency(self, service, read_condition(rule));
-    if (code != EXIT_DONE && (is_optional || !self->is_untried)) {
+    const enum outcome outcome = meet_dependency(self, service, read_condition(rule));
+    if (outcome != OUTCOME_OK && (is_optional || !self->is_untried)) {
         report_notice("warning: %s; the release goes on, because %s", self->release.failure->reason,
                       is_optional ? "the file has `required: false`" : "the build is proven");
         *self->release.failure = (struct failure){.reason = ""};
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
-    return code;
+    return outcome;
 }
 
 /* Compose refuses a file whose dependencies form a cycle. */
-enum exit_code dependencies_meet(struct compose *self, const struct document_node *service)
+enum outcome dependencies_meet(struct compose *self, const struct document_node *service)
 {
     struct dependency *dependency = find_or_add_dependency(self, service);
     if (dependency->is_walked) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     for (const struct document_node *rule = document_first(service, "depends_on"); rule != NULL; rule = rule->next) {
-        EXIT_TRY(follow_rule(self, rule));
+        OUTCOME_TRY(follow_rule(self, rule));
     }
     dependency->is_walked = true;
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }

@@ -39,8 +39,8 @@ char *file_unescape(const struct compose *self, const char *text)
 
 /* ---- what a service runs ---- */
 
-/* Skips the words that the text has in this order, and returns the rest. A word of the text may have a folder before it,
- * or a port behind it. */
+/* Skips the words that the text has in this order, and returns the rest. A word of the text may have a folder before
+ * it, or a port behind it. */
 static const char *const *skip_words(const char *text, const char *const *words)
 {
     while (*text != '\0' && *words != NULL) {
@@ -162,17 +162,17 @@ static const char *name_network(const struct compose *self, const struct documen
     return name[0] != '\0' ? name : network->key;
 }
 
-static enum exit_code check_shared_network(const struct compose *self, const struct document_node *other)
+static enum outcome check_shared_network(const struct compose *self, const struct document_node *other)
 {
     /* The file does not tell which networks such a service reaches. */
     if (document_find(other, "network_mode") != NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     for (const struct document_node *ours = first_network(self->service); ours != NULL; ours = ours->next) {
         for (const struct document_node *theirs = first_network(other); theirs != NULL; theirs = theirs->next) {
             if (strcmp(name_network(self, ours), name_network(self, theirs)) == 0) {
-                return EXIT_DONE;
+                return OUTCOME_OK;
             }
         }
     }
@@ -180,44 +180,44 @@ static enum exit_code check_shared_network(const struct compose *self, const str
     failure_advise(self->release.failure,
                    "add the network %s to %s (QVT_APP_NETWORK in qvt.env), and run `docker compose up -d %s`",
                    first_network(self->service)->key, other->key, other->key);
-    return failure_add(self->release.failure, EXIT_USAGE, "service %s shares no network with %s", self->service->key,
-                       other->key);
+    return failure_add(self->release.failure, OUTCOME_BAD_USAGE, "service %s shares no network with %s",
+                       self->service->key, other->key);
 }
 
-static enum exit_code check_own_network(const struct compose *self, const struct document_node *other)
+static enum outcome check_own_network(const struct compose *self, const struct document_node *other)
 {
     char mode[COMPOSE_NAME_MAX];
     (void)snprintf(mode, sizeof mode, "service:%s", self->service->key);
     if (strcmp(document_text(other, "network_mode"), mode) == 0) {
         return failure_add(
-            self->release.failure, EXIT_USAGE,
+            self->release.failure, OUTCOME_BAD_USAGE,
             "service %s would lose its network with the old container, because it has `network_mode: %s`", other->key,
             mode);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* A file with the wrapper gets only a warning, because files of 0.4.0 must keep working. */
-static enum exit_code check_pre_start(const struct compose *self)
+static enum outcome check_pre_start(const struct compose *self)
 {
     static const char fault[] = "has pre_start hooks, which Compose skips while an old container runs; make each a "
                                 "service that depends_on names with service_completed_successfully";
     if (document_first(self->service, "pre_start") == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (self->agent != NULL) {
-        return failure_add(self->release.failure, EXIT_USAGE, "service %s %s", self->service->key, fault);
+        return failure_add(self->release.failure, OUTCOME_BAD_USAGE, "service %s %s", self->service->key, fault);
     }
 
     report_notice("warning: service %s %s", self->service->key, fault);
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code check_service(const struct compose *self)
+static enum outcome check_service(const struct compose *self)
 {
     const char *name = self->service->key;
     if (!file_is_guarded(self, self->service)) {
-        return failure_add(self->release.failure, EXIT_USAGE,
+        return failure_add(self->release.failure, OUTCOME_BAD_USAGE,
                            "no service of the file runs `qvtctl agent compose %s:PORT`; without the agent, %s needs "
                            "the wrapper, and `QVT_BUILD:` without a value in its environment",
                            name, name);
@@ -225,21 +225,21 @@ static enum exit_code check_service(const struct compose *self)
 
     const char *fault = find_fault(self);
     if (fault != NULL) {
-        return failure_add(self->release.failure, EXIT_USAGE, "service %s %s", name, fault);
+        return failure_add(self->release.failure, OUTCOME_BAD_USAGE, "service %s %s", name, fault);
     }
-    EXIT_TRY(check_pre_start(self));
+    OUTCOME_TRY(check_pre_start(self));
 
     /* The wrapper may register any address, so the proxy may reach it in another way. */
     if (self->agent == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
-        EXIT_TRY(check_own_network(self, each));
+        OUTCOME_TRY(check_own_network(self, each));
         if (each == self->agent || runs_words(each, WORDS("route", "haproxy", name))) {
-            EXIT_TRY(check_shared_network(self, each));
+            OUTCOME_TRY(check_shared_network(self, each));
         }
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- reading ---- */
@@ -254,7 +254,7 @@ void file_set_build(const char *build)
 }
 
 /* The settings go into the build's hash, so QVT_BUILD has a fixed value while Compose prints them. */
-enum exit_code file_read(const struct compose *self, const struct document_node **out)
+enum outcome file_read(const struct compose *self, const struct document_node **out)
 {
     const char *before = getenv("QVT_BUILD");
     if (before != NULL) {
@@ -262,9 +262,9 @@ enum exit_code file_read(const struct compose *self, const struct document_node 
     }
 
     file_set_build(NO_BUILD_YET);
-    const enum exit_code code = tool_read(&self->compose, WORDS("config"), out);
+    const enum outcome outcome = tool_read(&self->compose, WORDS("config"), out);
     file_set_build(before);
-    return code;
+    return outcome;
 }
 
 static void choose_tools(struct compose *self)
@@ -304,16 +304,16 @@ static void warn_of_early_compose(const struct compose *self)
     }
 }
 
-enum exit_code file_open(struct compose *self)
+enum outcome file_open(struct compose *self)
 {
     const char *name = self->release.invocation->argument;
     choose_tools(self);
-    EXIT_TRY(file_read(self, &self->file));
+    OUTCOME_TRY(file_read(self, &self->file));
 
     self->service = file_find_service(self, name);
     if (self->service == NULL) {
         failure_advise(self->release.failure, "take a name from `docker compose config --services`");
-        return failure_add(self->release.failure, EXIT_NOT_FOUND, "the Compose file has no service '%s'", name);
+        return failure_add(self->release.failure, OUTCOME_NOT_FOUND, "the Compose file has no service '%s'", name);
     }
 
     if (has_wrapper(self->service)) {

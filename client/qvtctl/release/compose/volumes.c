@@ -112,20 +112,20 @@ static void add_remedy(struct remedy *remedy, const struct compose *self, const 
     }
 }
 
-enum exit_code volumes_refuse_anonymous(const struct compose *self, const struct container *sample)
+enum outcome volumes_refuse_anonymous(const struct compose *self, const struct container *sample)
 {
     struct failure *failure = self->release.failure;
     struct remedy remedy = {.flags = ""};
     for (const struct document_node *mount = sample->mounts; mount != NULL; mount = mount->next) {
         if (has_random_name(mount) && !may_start_empty(self, mount) && !outlasts_sample(self, mount)) {
             add_remedy(&remedy, self, mount);
-            (void)failure_add(failure, EXIT_USAGE,
+            (void)failure_add(failure, OUTCOME_BAD_USAGE,
                               "%s is an anonymous volume, so each new container would start without its files",
                               document_text(mount, "Destination"));
         }
     }
     if (remedy.flags[0] == '\0') {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     report_notice("to keep the files, add these lines to the Compose file; they replace any entry for the same path:");
@@ -134,7 +134,7 @@ enum exit_code volumes_refuse_anonymous(const struct compose *self, const struct
 
     failure_advise(failure, "for data, add the lines above and release again; for code or a cache, run `%s%s`",
                    self->release.command, remedy.flags);
-    return failure_add(failure, EXIT_USAGE, "nothing was changed");
+    return failure_add(failure, OUTCOME_BAD_USAGE, "nothing was changed");
 }
 
 void volumes_warn_of_left(const struct compose *self, const struct container *successor)

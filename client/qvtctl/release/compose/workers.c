@@ -15,7 +15,7 @@ static bool may_be_worker(const struct compose *self, const struct document_node
            !dependencies_is_migration(self, service);
 }
 
-enum exit_code workers_prepare(struct compose *self)
+enum outcome workers_prepare(struct compose *self)
 {
     for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
         if (!may_be_worker(self, each)) {
@@ -23,36 +23,36 @@ enum exit_code workers_prepare(struct compose *self)
         }
 
         struct containers all;
-        EXIT_TRY(containers_list(self, each, &all));
+        OUTCOME_TRY(containers_list(self, each, &all));
         if (containers_count_running(&all, NULL) > 0) {
             struct worker *worker =
                 request_append(self->release.memory, (void **)&self->workers, &self->worker_count, sizeof *worker);
             *worker = (struct worker){each, dependencies_include(self, each)};
-            EXIT_TRY(build_align_image(self, each));
+            OUTCOME_TRY(build_align_image(self, each));
         } else if (all.count > 0) {
             release_print(&self->release, "%s does not run, so the release neither starts nor updates it", each->key);
         }
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code update_worker(struct compose *self, const struct worker *worker)
+static enum outcome update_worker(struct compose *self, const struct worker *worker)
 {
     const struct document_node *service = worker->service;
     struct containers all;
-    EXIT_TRY(containers_list(self, service, &all));
+    OUTCOME_TRY(containers_list(self, service, &all));
     if (containers_count_running(&all, NULL) == 0) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* Changed settings alone never recreate a running dependency. */
     if (worker->is_dependency && strcmp(all.items[0].image_id, build_read_image_id(self, service)) == 0) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* Compose reads the file again, and would give the worker a later image that nobody has tried. */
-    EXIT_TRY(build_check_unchanged(self));
-    EXIT_TRY(dependencies_meet(self, service));
+    OUTCOME_TRY(build_check_unchanged(self));
+    OUTCOME_TRY(dependencies_meet(self, service));
 
     release_print(&self->release, "bringing the worker %s up to date", service->key);
     struct tool up = containers_up_tool(self, service, file_read_scale(service, all.count));
@@ -60,14 +60,14 @@ static enum exit_code update_worker(struct compose *self, const struct worker *w
     return tool_run(&up, WORDS("--detach", "--no-build", service->key));
 }
 
-enum exit_code workers_update(struct compose *self)
+enum outcome workers_update(struct compose *self)
 {
     for (size_t i = 0; i < self->worker_count; i++) {
-        if (update_worker(self, &self->workers[i]) != EXIT_DONE) {
-            return failure_add(self->release.failure, EXIT_REFUSED,
+        if (update_worker(self, &self->workers[i]) != OUTCOME_OK) {
+            return failure_add(self->release.failure, OUTCOME_FAILED,
                                "build %s is current, but the worker %s is not updated", self->build,
                                self->workers[i].service->key);
         }
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }

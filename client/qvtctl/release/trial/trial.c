@@ -82,13 +82,13 @@ static control_request *new_control_request(struct release *release, Quark__Vers
 
 /* ---- before the start ---- */
 
-enum exit_code trial_prepare(struct release *release)
+enum outcome trial_prepare(struct release *release)
 {
     if (release->urls.count == 0 && release->test == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (release->test != NULL && release->test[strspn(release->test, " \t\n")] == '\0') {
-        return failure_add(release->failure, EXIT_USAGE, "--test: the command is empty");
+        return failure_add(release->failure, OUTCOME_BAD_USAGE, "--test: the command is empty");
     }
 
     struct trial *trial = command_alloc(release->memory, sizeof *trial);
@@ -97,14 +97,14 @@ enum exit_code trial_prepare(struct release *release)
         /* The error does not quote the URL, which may have a password. */
         const char *fault = address_resolve(&trial->urls[i].address, NULL, release->urls.items[i]);
         if (fault != NULL) {
-            return failure_add(release->failure, EXIT_USAGE, "--try: URL number %zu %s", i + 1, fault);
+            return failure_add(release->failure, OUTCOME_BAD_USAGE, "--try: URL number %zu %s", i + 1, fault);
         }
     }
 
     /* If qvtctl's parent ignores this signal, the exit codes of children would be lost. */
     (void)signal(SIGCHLD, SIG_DFL);
     release->trial = trial;
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 static bool is_skip_ordered(const struct release *release)
@@ -143,10 +143,10 @@ static const char *describe_start(const struct release *release)
     return has_begun(release) ? "the rollout has begun already" : "nothing was started";
 }
 
-static enum exit_code check_steps(struct release *release, Quark__Version__V1__RolloutStep *const *steps, size_t count)
+static enum outcome check_steps(struct release *release, Quark__Version__V1__RolloutStep *const *steps, size_t count)
 {
     if (begins_at_zero(steps, count)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     const char *service = UTF8_WORD(qvt_slice_text(release->service));
@@ -162,11 +162,11 @@ static enum exit_code check_steps(struct release *release, Quark__Version__V1__R
             "run `qvtctl policy set %s --steps 0%%:approval,%s` with the policy's other settings, and then `%s` again",
             service, shown, release->command);
     }
-    return failure_add(release->failure, EXIT_REFUSED, "a trial needs steps that begin with 0%%:approval; %s",
+    return failure_add(release->failure, OUTCOME_FAILED, "a trial needs steps that begin with 0%%:approval; %s",
                        describe_start(release));
 }
 
-static enum exit_code check_policy(struct release *release)
+static enum outcome check_policy(struct release *release)
 {
     struct session *session = release->waiter.session;
     Quark__Version__V1__GetPolicyRequest *request = ask_new_request(session, &rpc_get_policy);
@@ -175,7 +175,9 @@ static enum exit_code check_policy(struct release *release)
 
     const Quark__Version__V1__GetPolicyResponse *answer;
     while ((answer = ask_tracker(session, &rpc_get_policy, &request->base)) == NULL) {
-        EXIT_TRY(release_handle_failed_call(release));
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
         rollout_waiter_sleep();
     }
 
@@ -184,48 +186,48 @@ static enum exit_code check_policy(struct release *release)
     return check_steps(release, settings.values.steps, settings.values.n_steps);
 }
 
-static enum exit_code check_curl(struct release *release)
+static enum outcome check_curl(struct release *release)
 {
     const struct tool tool = release_tool(release, "curl");
     if (release->urls.count == 0 || tool_succeeds(&tool, WORDS("curl", "-q", "--version"))) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     failure_advise(release->failure, "install curl, and run `%s` again", release->command);
-    return failure_add(release->failure, EXIT_REFUSED, "--try needs curl in $PATH; %s", describe_start(release));
+    return failure_add(release->failure, OUTCOME_FAILED, "--try needs curl in $PATH; %s", describe_start(release));
 }
 
 /* A preview changes nothing, and the tracker checks the caller's rights before it looks for the rollout. */
-static enum exit_code check_role(struct release *release)
+static enum outcome check_role(struct release *release)
 {
     struct session *session = release->waiter.session;
     control_request *request = new_control_request(release, ACTION(PREVIEW_ADVANCE));
     (void)ask_tracker(session, &rpc_control_rollout, &request->base);
     if (session->error.status != QVT_PERMISSION_DENIED) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     failure_advise(release->failure, "run `%s` with another token", release->command);
-    return failure_add(release->failure, EXIT_REFUSED,
+    return failure_add(release->failure, OUTCOME_FAILED,
                        "a trial needs the role deployer for %s, and the tracker answers PERMISSION_DENIED: %s; %s",
                        release->service, session->error.message, describe_start(release));
 }
 
-enum exit_code trial_check_setup(struct release *release)
+enum outcome trial_check_setup(struct release *release)
 {
     if (release->trial == NULL || !is_trial_ahead(release)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* An open rollout keeps the steps that it began with. */
     const rollout_message *rollout = find_open_rollout(release);
     if (rollout != NULL) {
-        EXIT_TRY(check_steps(release, rollout->steps, rollout->n_steps));
+        OUTCOME_TRY(check_steps(release, rollout->steps, rollout->n_steps));
     } else {
-        EXIT_TRY(check_policy(release));
+        OUTCOME_TRY(check_policy(release));
     }
 
-    EXIT_TRY(check_curl(release));
+    OUTCOME_TRY(check_curl(release));
     return check_role(release);
 }
 
@@ -300,18 +302,18 @@ static bool plan_next_try(struct release *release, int64_t began_ms)
 }
 
 /* The test takes further polls, and one of them may begin the trial of another rollout. */
-static enum exit_code run_user_test(struct release *release)
+static enum outcome run_user_test(struct release *release)
 {
     struct trial *trial = release->trial;
     struct trial_verdict verdict = {.result = TRIAL_UNDECIDED};
     char token[sizeof trial->token];
     memcpy(token, trial->token, sizeof token);
 
-    EXIT_TRY(user_test_run(release, token, &verdict));
+    OUTCOME_TRY(user_test_run(release, token, &verdict));
     if (strcmp(token, trial->token) == 0) {
         trial->verdict = verdict;
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 static qvt_status ask_if_old_build_serves(struct release *release, bool *serves)
@@ -326,25 +328,28 @@ static qvt_status ask_if_old_build_serves(struct release *release, bool *serves)
     return checks_ask_if_serving(release, current, serves);
 }
 
-static enum exit_code try_build(struct release *release)
+static enum outcome try_build(struct release *release)
 {
     struct trial *trial = release->trial;
     const int64_t began_ms = session_now_ms();
     bool has_old_build;
     if (ask_if_old_build_serves(release, &has_old_build) != QVT_OK) {
-        return release_handle_failed_call(release);
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
+        return OUTCOME_OK;
     }
 
     trial->verdict = visit_pages(release, has_old_build);
     if (trial->verdict.result > TRIAL_PASSED && plan_next_try(release, began_ms)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (trial->verdict.result == TRIAL_PASSED && release->test != NULL) {
-        EXIT_TRY(run_user_test(release));
+        OUTCOME_TRY(run_user_test(release));
     }
 
     trial->is_final = trial->verdict.result != TRIAL_UNDECIDED;
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- acting on the verdict ---- */
@@ -373,7 +378,7 @@ static const char *describe_current_pass(const struct release *release)
     return text;
 }
 
-static enum exit_code send_verdict(struct release *release, const rollout_message *rollout)
+static enum outcome send_verdict(struct release *release, const rollout_message *rollout)
 {
     struct session *session = release->waiter.session;
     const struct trial_verdict *verdict = &release->trial->verdict;
@@ -390,17 +395,19 @@ static enum exit_code send_verdict(struct release *release, const rollout_messag
 
     /* ABORTED: the rollout has changed since the poll. */
     if (ask_tracker(session, &rpc_control_rollout, &request->base) != NULL || session->error.status == QVT_ABORTED) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
-    const enum exit_code code = release_handle_failed_call(release);
-    if (code != EXIT_DONE) {
-        return failure_add(release->failure, code, "%s", request->why);
+    /* After an outage, the next poll shows whether the verdict must be sent again. */
+    if (release_may_retry(release)) {
+        return OUTCOME_OK;
     }
-    return EXIT_DONE;
+
+    const enum outcome outcome = release_fail_by_call(release);
+    return failure_add(release->failure, outcome, "%s", request->why);
 }
 
-static enum exit_code leave_to_operator(struct release *release, const char *why)
+static enum outcome leave_to_operator(struct release *release, const char *why)
 {
     const char *service = UTF8_WORD(qvt_slice_text(release->service));
     rollout_waiter_show_rollout(&release->waiter, &release->observed);
@@ -409,7 +416,7 @@ static enum exit_code leave_to_operator(struct release *release, const char *why
                    "fix the cause, or decide with `qvtctl rollout approve %s --version %s` or "
                    "`qvtctl rollout rollback %s`; then run `%s` again",
                    service, UTF8_WORD(qvt_slice_text(release->build)), service, release->command);
-    return failure_add(release->failure, EXIT_FROZEN,
+    return failure_add(release->failure, OUTCOME_FROZEN,
                        "the trial cannot tell whether build %s works, so it stays at 0 %%: %s", release->build, why);
 }
 
@@ -442,21 +449,21 @@ static bool can_try_build(const struct release *release)
     return release_rollout_waits_for(observed, WAIT(TIME)) || release_rollout_waits_for(observed, WAIT(APPROVAL));
 }
 
-enum exit_code trial_advance(struct release *release)
+enum outcome trial_advance(struct release *release)
 {
     const struct trial *trial = release->trial;
     const rollout_message *rollout = find_open_rollout(release);
     if (trial == NULL || rollout == NULL || release->observed.service == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* Somebody may have changed the policy since trial_check_setup. */
     if (is_trial_ahead(release)) {
-        EXIT_TRY(check_steps(release, rollout->steps, rollout->n_steps));
+        OUTCOME_TRY(check_steps(release, rollout->steps, rollout->n_steps));
     }
     if (!may_decide_rollout(trial, rollout)) {
         trial_warn_if_overruled(release);
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     if (trial->is_final && trial->verdict.result == TRIAL_CANNOT_TELL) {
@@ -467,7 +474,7 @@ enum exit_code trial_advance(struct release *release)
     }
 
     if (!can_try_build(release)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     const char *why_no_testers = release->observed.answer->progress->no_testers_reason;
@@ -475,7 +482,7 @@ enum exit_code trial_advance(struct release *release)
         return leave_to_operator(release, why_no_testers);
     }
     if (session_now_ms() < trial->next_try_ms) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     return try_build(release);
 }

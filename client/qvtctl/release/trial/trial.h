@@ -7,17 +7,17 @@
 #include "client/qvtctl/release/release.h"
 
 /* Checks the flags, and sets release->trial. */
-enum exit_code trial_prepare(struct release *release);
+enum outcome trial_prepare(struct release *release);
 
 /* Refuses a release whose trial could not run. Call it after a poll, and before anything starts. */
-enum exit_code trial_check_setup(struct release *release);
+enum outcome trial_check_setup(struct release *release);
 
 /* Call it with each new poll. It takes the token of testers out of the poll, so that the release never prints it. */
 void trial_take_token(struct release *release);
 
-/* Does what is due after the last poll, and may take further polls. Returns EXIT_FROZEN if the trial cannot tell. A
+/* Does what is due after the last poll, and may take further polls. Returns OUTCOME_FROZEN if the trial cannot tell. A
  * later poll shows the rollback after a failed trial. */
-enum exit_code trial_advance(struct release *release);
+enum outcome trial_advance(struct release *release);
 
 /* If the rollout waits at 0 % and the release has no trial, this says once how it can go on. */
 void trial_hint_at_flags(struct release *release);

@@ -117,7 +117,7 @@ static bool is_test_needless(const struct release *release)
     return rollout_waiter_is_time_over(&release->waiter) || !release_find_build(release, release->build).is_target;
 }
 
-static enum exit_code await_reports(struct call_counter *counter)
+static enum outcome await_reports(struct call_counter *counter)
 {
     struct release *release = counter->release;
     for (size_t i = 0; i < counter->proxy_count; i++) {
@@ -125,10 +125,12 @@ static enum exit_code await_reports(struct call_counter *counter)
     }
 
     for (unsigned polls = 0; polls < POLLS_MAX; polls++) {
-        EXIT_TRY(release_poll(release));
+        OUTCOME_TRY(release_poll(release));
         if (read_reports(counter) != QVT_OK) {
             counter->lacks_reports = true;
-            EXIT_TRY(release_handle_failed_call(release));
+            if (!release_may_retry(release)) {
+                return release_fail_by_call(release);
+            }
         }
 
         if (!counter->lacks_reports || counter->has_reached_build || counter->is_tracker_old ||
@@ -137,7 +139,7 @@ static enum exit_code await_reports(struct call_counter *counter)
         }
         rollout_waiter_sleep();
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- the command ---- */
@@ -212,29 +214,29 @@ static struct trial_verdict judge_test(int code, bool has_reached_build)
     return (struct trial_verdict){.result = TRIAL_PASSED};
 }
 
-enum exit_code user_test_run(struct release *release, const char *token, struct trial_verdict *verdict)
+enum outcome user_test_run(struct release *release, const char *token, struct trial_verdict *verdict)
 {
     struct call_counter counter = {.release = release};
-    EXIT_TRY(await_reports(&counter));
+    OUTCOME_TRY(await_reports(&counter));
     if (is_test_needless(release)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (!counter.can_count) {
         *verdict = trial_verdict_make(TRIAL_CANNOT_TELL, "--test has not run, because %s",
                                       counter.is_tracker_old ? "the tracker is too old to count the requests of testers"
                                                              : "no proxy reports the requests of the service");
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     release_print(release, "trial: running --test");
     const int code = execute_test(release, token);
     counter.has_test_ended = true;
     if (has_run_to_end(code)) {
-        EXIT_TRY(await_reports(&counter));
+        OUTCOME_TRY(await_reports(&counter));
     }
 
     if (!rollout_waiter_is_time_over(&release->waiter)) {
         *verdict = judge_test(code, counter.has_reached_build);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }

@@ -7,6 +7,6 @@
 
 /* Takes further polls. The verdict stays as it is if the time of --for runs out, or if the rollout ends before the
  * command starts. Fails only as release_poll does. */
-enum exit_code user_test_run(struct release *release, const char *token, struct trial_verdict *verdict);
+enum outcome user_test_run(struct release *release, const char *token, struct trial_verdict *verdict);
 
 #endif
