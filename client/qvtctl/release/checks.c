@@ -9,7 +9,7 @@ enum { ASKED_SILOS_MAX = 4096 }; /* GetProxies refuses more */
 
 const proxies_answer *checks_ask_proxies(struct release *release, const struct build_state *build, char *actor_type)
 {
-    struct session *session = release->waiter.session;
+    struct session *session = release->session;
     Quark__Version__V1__GetProxiesRequest *request = ask_new_request(session, &rpc_get_proxies);
     request->actor_type = actor_type;
     request->linearizable = true;
@@ -26,7 +26,7 @@ const proxies_answer *checks_ask_proxies(struct release *release, const struct b
 
 static qvt_status read_checks_of_type(struct release *release, const struct build_state *build, char *actor_type)
 {
-    const struct session *session = release->waiter.session;
+    const struct session *session = release->session;
     const proxies_answer *answer = checks_ask_proxies(release, build, actor_type);
     if (answer == NULL) {
         return session->error.status == QVT_UNIMPLEMENTED ? QVT_OK : session->error.status;

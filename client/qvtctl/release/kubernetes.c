@@ -41,7 +41,7 @@ struct kubernetes {
 static struct kubernetes copy_for_try(const struct kubernetes *self, struct failure *failure)
 {
     struct kubernetes copy = *self;
-    copy.kubectl.memory = &self->release.waiter.session->memory;
+    copy.kubectl.memory = &self->release.session->memory;
     copy.kubectl.failure = failure;
     copy.kubectl.timeout_ms = shorter_of(self->kubectl.timeout_ms, QUICK_CALL_MS);
     copy.kubectl.timeout_name = "the time for one try";

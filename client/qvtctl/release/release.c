@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/output.h"
@@ -19,13 +20,18 @@
 #include "rules/rollouts/build_key.h"
 #include "rules/validate.h"
 
-enum { START_TIMEOUT_MS = 5 * 60000, QUIET_MS = 10000, ASK_PLATFORM_EVERY = 6 /* polls */ };
+enum { START_TIMEOUT_MS = 5 * 60000, QUIET_MS = 10000, ASK_PLATFORM_EVERY_POLLS = 6 };
 
 #define STATUS(name) QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_##name
 
 int64_t release_start_timeout_ms(const struct release *release)
 {
     return command_milliseconds(release->start_timeout, START_TIMEOUT_MS);
+}
+
+int64_t release_waited_ms(const struct release *release, int64_t since_ms)
+{
+    return session_now_ms() - later_of(since_ms, release->poll_retried_ms);
 }
 
 void release_name_service(struct release *release, char *variable, char *name)
@@ -65,7 +71,7 @@ void release_print(const struct release *release, const char *format, ...)
 qvt_status release_list_silos(struct release *release)
 {
     static Quark__Version__V1__SiloStatus living[] = {STATUS(JOINING), STATUS(ACTIVE), STATUS(SHUTTING_DOWN)};
-    struct session *session = release->waiter.session;
+    struct session *session = release->session;
     Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, &rpc_list_silos);
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
@@ -109,7 +115,7 @@ bool release_may_retry(struct release *release)
 
 enum outcome release_fail_by_call(struct release *release)
 {
-    const qvt_error *error = &release->waiter.session->error;
+    const qvt_error *error = &release->session->error;
     const enum outcome outcome = outcome_of_reported_error(rollout_waiter_report_failed_call(&release->waiter));
 
     if (session_is_unreachable(error->status)) {
@@ -127,12 +133,12 @@ enum outcome release_poll(struct release *release)
             return release_fail_by_call(release);
         }
         rollout_waiter_sleep();
-        release->patient_since_ms = session_now_ms();
+        release->poll_retried_ms = session_now_ms();
     }
     return OUTCOME_OK;
 }
 
-static bool is_needed(const qvt_error *refusal)
+static bool is_build_needed(const qvt_error *refusal)
 {
     return refusal->reason != NULL && strcmp(refusal->reason, "BUILD_NEEDED") == 0;
 }
@@ -140,11 +146,11 @@ static bool is_needed(const qvt_error *refusal)
 enum outcome release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request)
 {
     static char why[] = "qvtctl release";
-    struct session *session = release->waiter.session;
+    struct session *session = release->session;
     *(char **)request_field(&session->memory, request, "why").member = why;
 
     if (ask_tracker(session, rpc, request) != NULL || ask_found_silo_dead(&session->error) ||
-        is_needed(&session->error)) {
+        is_build_needed(&session->error)) {
         return OUTCOME_OK;
     }
     if (!release_may_retry(release)) {
@@ -154,7 +160,7 @@ enum outcome release_write(struct release *release, const struct rpc *rpc, Proto
 }
 
 /* The tracker answers with the types in the order of their names. */
-static uint64_t key_of(const silo_message *silo)
+static uint64_t build_key_of_silo(const silo_message *silo)
 {
     struct build_key key = build_key_begin(qvt_slice_text(silo->service), qvt_slice_text(silo->build_id));
     for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
@@ -168,9 +174,9 @@ static uint64_t key_of(const silo_message *silo)
 static void add_silos(struct build_state *state, const struct release *release, uint64_t key)
 {
     for (size_t i = 0; i < release->silo_count; i++) {
-        if (key_of(release->silos[i]) == key) {
-            *(silo_message **)request_append(&release->waiter.session->memory, (void **)&state->silos,
-                                             &state->silo_count, sizeof(silo_message *)) = release->silos[i];
+        if (build_key_of_silo(release->silos[i]) == key) {
+            *(silo_message **)request_append(&release->session->memory, (void **)&state->silos, &state->silo_count,
+                                             sizeof(silo_message *)) = release->silos[i];
         }
     }
 }
@@ -201,16 +207,16 @@ struct build_state release_find_build(const struct release *release, const char 
 
 /* ---- a build that the tracker knows already ---- */
 
-static enum outcome skip_steps(struct release *release)
+static enum outcome skip_steps(struct release *release, bool *has_skipped)
 {
-    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiter.session, &rpc_control_build);
+    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->session, &rpc_control_build);
     request->service = release->service;
     request->build = release->build;
     request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
 
     release_print(release, "build %s is proven, so it takes no steps", release->build);
     const enum outcome outcome = release_write(release, &rpc_control_build, &request->base);
-    release->has_skipped = !release->waiter.is_unreachable;
+    *has_skipped = !release->waiter.is_unreachable;
 
     if (outcome == OUTCOME_FAILED && release->platform->stop == NULL) {
         report_notice("warning: the build will become current only when the later one is gone");
@@ -222,28 +228,27 @@ static enum outcome skip_steps(struct release *release)
 
 static ProtobufCMessage *new_start_request(const struct release *release)
 {
-    struct session *session = release->waiter.session;
+    struct session *session = release->session;
     ProtobufCMessage *request = ask_new_request(session, &rpc_start_rollout);
     *(char **)request_field(&session->memory, request, "rollout.actor_types.actor_type").member = release->service;
     *(char **)request_field(&session->memory, request, "rollout.target_version").member = release->build;
     return request;
 }
 
-static bool cuts_off_callers(const struct rollout_observation *observed)
+static bool release_cuts_off_callers(const struct release *release)
 {
-    return observed->answer != NULL && rollout_cuts_off_callers(observed->answer->rollout);
+    const rollout_answer *answer = release->observed.answer;
+    return answer != NULL && rollout_cuts_off_callers(answer->rollout);
 }
 
-/* An earlier run may have ended because the rollout would cut callers off. The tracker checks that again. If it
- * refuses, the rollout stays frozen, and the next poll says why. */
-static void check_callers_again(const struct release *release)
+static void rollout_request_recheck_callers(const struct release *release)
 {
-    if (cuts_off_callers(&release->observed)) {
-        (void)ask_tracker(release->waiter.session, &rpc_start_rollout, new_start_request(release));
+    if (release_cuts_off_callers(release)) {
+        (void)ask_tracker(release->session, &rpc_start_rollout, new_start_request(release));
     }
 }
 
-static enum outcome yield_to_later_rollout(const struct release *release)
+static enum outcome release_fail_by_later_rollout(const struct release *release)
 {
     failure_advise(release->failure, "to go back to build %s, run `qvtctl rollout rollback %s` first", release->build,
                    UTF8_WORD(qvt_slice_text(release->service)));
@@ -251,41 +256,40 @@ static enum outcome yield_to_later_rollout(const struct release *release)
                        "the rollout of a later build is open, so this release stops nothing");
 }
 
-/* The tracker starts no rollout by itself for a proven build, or for silos that are left from an earlier try. */
-static enum outcome ask_for_rollout(struct release *release, const struct build_state *own)
+static enum outcome rollout_request_if_needed(struct release *release, const struct build_state *own, bool *has_skipped)
 {
     const service_message *service = release->observed.service;
     if (own->record == NULL || own->silo_count == 0 || service->settling) {
         return OUTCOME_OK;
     }
 
-    const bool stops = release->platform->stop != NULL;
-    if (stops) {
-        OUTCOME_TRY(losers_cancel_unmarked_drains(release, own));
+    const bool can_stop = release->platform->stop != NULL;
+    if (can_stop) {
+        OUTCOME_TRY(drains_cancel_unmarked(release, own));
     }
-    if (own->is_current || own->is_target || (own->eligible == 0 && !losers_can_serve_again(release, own))) {
+    if (own->is_current || own->is_target || (own->eligible == 0 && !drains_are_revocable(release, own))) {
         return OUTCOME_OK;
     }
 
     if (own->record->standing == STANDING(PROVEN)) {
-        if (release->has_skipped) {
+        if (*has_skipped) {
             return OUTCOME_OK;
         }
-        return skip_steps(release);
+        return skip_steps(release, has_skipped);
     }
 
-    if (!stops || own->record->left_at == NULL) {
+    if (!can_stop || own->record->left_at == NULL) {
         return OUTCOME_OK;
     }
     if (service->rollout != 0) {
-        return yield_to_later_rollout(release);
+        return release_fail_by_later_rollout(release);
     }
     return release_write(release, &rpc_start_rollout, new_start_request(release));
 }
 
 /* ---- a build that does not come up ---- */
 
-static bool has_sound_silo(const struct build_state *build)
+static bool has_healthy_silo(const struct build_state *build)
 {
     for (size_t i = 0; i < build->silo_count; i++) {
         if (build->silos[i]->status == STATUS(ACTIVE) && !build->silos[i]->suspect) {
@@ -300,7 +304,7 @@ qvt_status checks_ask_if_serving(struct release *release, const build_message *b
     struct build_state state = {.record = build};
     add_silos(&state, release, build->key);
     *serves = false;
-    if (build->slots == 0 || build->silos == 0 || !has_sound_silo(&state)) {
+    if (build->slots == 0 || build->silos == 0 || !has_healthy_silo(&state)) {
         return QVT_OK;
     }
 
@@ -350,8 +354,6 @@ static enum outcome stop_without_drain(struct release *release)
     return release->platform->stop(release, release->build);
 }
 
-/* Stops the release's own build at --start-timeout, if that is safe. Otherwise its supervisor may start it after a
- * later release, and the tracker would take it for the newest build. Always returns OUTCOME_FAILED. */
 static enum outcome abandon_build(struct release *release)
 {
     const char *why_keep = why_keep_own_build(release);
@@ -372,19 +374,30 @@ static enum outcome abandon_build(struct release *release)
 
 /* ---- following the rollout ---- */
 
-bool release_rollout_waits_for(const struct rollout_observation *observed, Quark__Version__V1__RolloutWait wait)
+bool release_rollout_waits_for(const struct release *release, Quark__Version__V1__RolloutWait wait)
 {
-    return observed->answer != NULL && observed->answer->progress != NULL && observed->answer->progress->wait == wait;
+    const rollout_answer *answer = release->observed.answer;
+    return answer != NULL && answer->progress != NULL && answer->progress->wait == wait;
 }
 
-/* Takes a poll, and asks for the checks of the release's build. An open rollout tells of them by itself. */
-static enum outcome look_with_checks(struct release *release)
+/* What the loop remembers from poll to poll. */
+struct follower {
+    int64_t had_silos_ms; /* when the build last had all silos that it needs, or else when the loop began */
+    bool has_printed_missing_silos;
+    bool has_skipped;       /* the tracker has answered the request to skip the steps */
+    uint64_t timed_rollout; /* the number of the rollout that has got --drain-time, or 0 */
+};
+
+/* ---- reading the state ---- */
+
+/* Polls, and asks how the release's build does in the checks of the proxies. An open rollout reports that by itself. */
+static enum outcome poll_with_checks(struct release *release)
 {
     for (;;) {
         OUTCOME_TRY(release_poll(release));
         const struct build_state own = release_find_build(release, release->build);
         if (!own.is_current) {
-            const bool starts = release_rollout_waits_for(&release->observed, WAIT(START));
+            const bool starts = release_rollout_waits_for(release, WAIT(START));
             release->checks = starts ? BUILD_STARTS : BUILD_PASSES;
             return OUTCOME_OK;
         }
@@ -410,6 +423,39 @@ static enum rollout_result judge_release(const struct release *release, const st
     return result;
 }
 
+/* Says which silos the tracker waits for. NULL: the build has the silos that it needs. */
+static const char *describe_missing_silos(const struct release *release, const struct build_state *own)
+{
+    if (release_rollout_waits_for(release, WAIT(SILOS)) || release_rollout_waits_for(release, WAIT(START))) {
+        return release->observed.answer->progress->waits_for;
+    }
+
+    if (release->checks == BUILD_STARTS) {
+        return "a starting silo, which has not passed the proxy's check yet";
+    }
+    if (release->checks == BUILD_FAILS) {
+        return "a silo that passes the proxy's check";
+    }
+
+    if (own->eligible > 0) {
+        return NULL;
+    }
+    return own->record != NULL ? "a silo that passes its check" : "a silo that registers";
+}
+
+/* Whether the build has lacked silos for --start-timeout. Without that flag, the release also outlasts the start of a
+ * silo. So it sees the rollback of a build that never passes its check. */
+static bool is_start_overdue(const struct release *release, const struct follower *follower)
+{
+    int64_t timeout_ms = release_start_timeout_ms(release);
+    if (release->start_timeout == NULL && release->checks == BUILD_STARTS) {
+        timeout_ms += SILO_START_MAX_US / 1000;
+    }
+    return release_waited_ms(release, follower->had_silos_ms) >= timeout_ms;
+}
+
+/* ---- ending the loop ---- */
+
 /* Prints the rollout. The wait ends with a pending result only if its time is over. */
 static enum outcome end_with_result(struct release *release, enum rollout_result result)
 {
@@ -426,47 +472,16 @@ static enum outcome end_with_result(struct release *release, enum rollout_result
     return release_fail_by_rollout(release, OUTCOME_TIMED_OUT);
 }
 
-/* Says which silos the tracker waits for. NULL: the build has the silos that it needs. */
-static const char *find_lack(const struct rollout_observation *observed, const struct build_state *own,
-                             enum build_checks checks)
+static enum outcome end_without_silos(struct release *release, const char *missing_silos)
 {
-    if (release_rollout_waits_for(observed, WAIT(SILOS)) || release_rollout_waits_for(observed, WAIT(START))) {
-        return observed->answer->progress->waits_for;
-    }
-
-    if (checks == BUILD_STARTS) {
-        return "a starting silo, which has not passed the proxy's check yet";
-    }
-    if (checks == BUILD_FAILS) {
-        return "a silo that passes the proxy's check";
-    }
-
-    if (own->eligible > 0) {
-        return NULL;
-    }
-    return own->record != NULL ? "a silo that passes its check" : "a silo that registers";
-}
-
-/* By default, the release outlasts the start of a silo. So it sees the rollback of a build that never passes. */
-static int64_t patience_ms(const struct release *release)
-{
-    if (release->start_timeout == NULL && release->checks == BUILD_STARTS) {
-        return START_TIMEOUT_MS + SILO_START_MAX_US / 1000;
-    }
-    return release_start_timeout_ms(release);
-}
-
-static enum outcome give_up(struct release *release, const char *lack)
-{
-    const bool is_over = rollout_waiter_is_time_over(&release->waiter);
-    const enum outcome outcome =
-        failure_add(release->failure, is_over ? OUTCOME_TIMED_OUT : OUTCOME_FAILED,
-                    "build %s of %s has not come up within %s: the tracker waits for %s", release->build,
-                    release->service, is_over ? "--for" : "--start-timeout", lack);
-
+    const bool is_time_over = rollout_waiter_is_time_over(&release->waiter);
+    (void)failure_add(release->failure, OUTCOME_FAILED,
+                      "build %s of %s has not come up within %s: the tracker waits for %s", release->build,
+                      release->service, is_time_over ? "--for" : "--start-timeout", missing_silos);
     release->platform->show_log(release);
-    if (is_over) {
-        return failure_add(release->failure, outcome, "nothing was stopped");
+
+    if (is_time_over) {
+        return failure_add(release->failure, OUTCOME_TIMED_OUT, "nothing was stopped");
     }
     return abandon_build(release);
 }
@@ -478,6 +493,8 @@ enum outcome release_fail_by_rollout(struct release *release, enum outcome outco
     return failure_add(release->failure, outcome, "%s", reason);
 }
 
+/* ---- the work after each poll ---- */
+
 static enum outcome ask_platform(struct release *release, const struct build_state *own)
 {
     const struct platform *platform = release->platform;
@@ -487,22 +504,23 @@ static enum outcome ask_platform(struct release *release, const struct build_sta
     if (platform->watch != NULL) {
         OUTCOME_TRY(platform->watch(release));
     }
-    if (platform->start_stopped != NULL && own->is_current) {
-        return platform->start_stopped(release);
+    if (platform->restart_stopped != NULL && own->is_current) {
+        return platform->restart_stopped(release);
     }
     return OUTCOME_OK;
 }
 
-/* Silos need a moment to start, so missing silos are reported only after QUIET_MS. */
-static void show_progress(struct release *release, const struct build_state *own, const char *lack)
+/* Silos need a moment to start, so the release reports missing silos only after QUIET_MS. */
+static void show_progress(struct release *release, struct follower *follower, const struct build_state *own,
+                          const char *missing_silos)
 {
-    const bool lasts = lack != NULL && session_now_ms() - release->patient_since_ms >= QUIET_MS;
-    if (lasts && !release->has_printed_lack) {
-        release_print(release, "the tracker waits for %s", lack);
+    const bool are_overdue = missing_silos != NULL && release_waited_ms(release, follower->had_silos_ms) >= QUIET_MS;
+    if (are_overdue && !follower->has_printed_missing_silos) {
+        release_print(release, "the tracker waits for %s", missing_silos);
     }
-    release->has_printed_lack = lasts;
+    follower->has_printed_missing_silos = are_overdue;
 
-    if (lack == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
+    if (missing_silos == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
         rollout_waiter_show_progress(&release->waiter, &release->observed);
     }
     if (own->is_target && !release->force) {
@@ -513,11 +531,11 @@ static void show_progress(struct release *release, const struct build_state *own
 
 /* The tracker keeps the time, so that the pins end in time even if this command is interrupted. A tracker of an earlier
  * release refuses the action as invalid, and does not wait for pinned users. */
-static void send_drain_time(struct release *release, const struct build_state *own)
+static void send_drain_time(struct release *release, struct follower *follower, const struct build_state *own)
 {
-    struct session *session = release->waiter.session;
+    struct session *session = release->session;
     if (release->drain_time == NULL || !own->is_target ||
-        release->timed_rollout == release->observed.service->rollout) {
+        follower->timed_rollout == release->observed.service->rollout) {
         return;
     }
 
@@ -532,176 +550,54 @@ static void send_drain_time(struct release *release, const struct build_state *o
         report_notice("warning: --drain-time does not limit the wait for pinned users: %s", session->error.message);
     }
     if (!session_is_unreachable(session->error.status)) {
-        release->timed_rollout = release->observed.service->rollout;
+        follower->timed_rollout = release->observed.service->rollout;
     }
-}
-
-/* A trial may take minutes, which must not count as a wait for silos. */
-static enum outcome advance_trial(struct release *release, bool has_silos)
-{
-    OUTCOME_TRY(trial_advance(release));
-    if (has_silos) {
-        release->patient_since_ms = session_now_ms();
-    }
-    return OUTCOME_OK;
 }
 
 static enum outcome follow_rollout(struct release *release)
 {
-    release->patient_since_ms = session_now_ms();
+    rollout_request_recheck_callers(release);
+
+    struct follower follower = {.had_silos_ms = session_now_ms()};
     for (unsigned polls = 1;; polls++) {
-        OUTCOME_TRY(look_with_checks(release));
+        OUTCOME_TRY(poll_with_checks(release));
         const struct build_state own = release_find_build(release, release->build);
         const enum rollout_result result = judge_release(release, &own);
-        const char *lack = find_lack(&release->observed, &own, release->checks);
-        const bool is_over = rollout_waiter_is_time_over(&release->waiter);
+        const char *missing_silos = describe_missing_silos(release, &own);
+        const bool is_time_over = rollout_waiter_is_time_over(&release->waiter);
 
-        if (result != RESULT_PENDING || (is_over && lack == NULL)) {
+        if (result != RESULT_PENDING || (is_time_over && missing_silos == NULL)) {
             return end_with_result(release, result);
         }
-
-        if (polls % ASK_PLATFORM_EVERY == 0) {
+        if (polls % ASK_PLATFORM_EVERY_POLLS == 0) {
             OUTCOME_TRY(ask_platform(release, &own));
         }
-
-        if (lack == NULL) {
-            release->patient_since_ms = session_now_ms();
-        } else if (is_over || session_now_ms() - release->patient_since_ms >= patience_ms(release)) {
-            return give_up(release, lack);
+        if (missing_silos != NULL && (is_time_over || is_start_overdue(release, &follower))) {
+            return end_without_silos(release, missing_silos);
         }
 
-        show_progress(release, &own, lack);
-        send_drain_time(release, &own);
-        OUTCOME_TRY(ask_for_rollout(release, &own));
-        OUTCOME_TRY(advance_trial(release, lack == NULL));
+        show_progress(release, &follower, &own, missing_silos);
+        send_drain_time(release, &follower, &own);
+        OUTCOME_TRY(rollout_request_if_needed(release, &own, &follower.has_skipped));
+        OUTCOME_TRY(trial_advance(release));
+
+        /* This comes last, because a trial may take minutes, which must not count as a wait for silos. */
+        if (missing_silos == NULL) {
+            follower.had_silos_ms = session_now_ms();
+        }
         rollout_waiter_sleep();
     }
 }
 
-/* ---- the whole release ---- */
+/* ---- the phases ---- */
 
-static enum outcome finish(struct release *release, struct losers *losers, bool is_current)
+/* Checks the flags, and lets the platform name the service and the build. */
+static enum outcome prepare_release(struct release *release)
 {
-    const struct platform *platform = release->platform;
-    enum outcome outcome = OUTCOME_OK;
-    if (platform->stop != NULL) {
-        outcome = losers_stop(release, losers);
-    }
-    if (outcome == OUTCOME_OK && platform->finish != NULL) {
-        outcome = platform->finish(release, is_current);
-    }
-
-    losers_warn_of_survivors(release, losers);
-    return outcome;
-}
-
-/* Returns OUTCOME_ROLLED_BACK even if the build cannot be stopped. */
-static enum outcome remove_own_build(struct release *release)
-{
-    struct losers own = {.count = 0};
-    losers_add(&own, release, release->build);
-
-    /* The drain may take minutes, so the user gets the reason now too. */
-    report_notice("%s", release->failure->reason);
-    release->platform->show_log(release);
-
-    if (finish(release, &own, false) == OUTCOME_OK) {
-        failure_advise(
-            release->failure,
-            "release a fix with `qvtctl %s`, or give this build another try with `qvtctl rollout start %s %s`",
-            release->invocation->command->words, UTF8_WORD(qvt_slice_text(release->service)),
-            UTF8_WORD(qvt_slice_text(release->build)));
-    }
-    return OUTCOME_ROLLED_BACK;
-}
-
-static enum outcome start(struct release *release)
-{
-    if (release->platform->start == NULL || release->observed.is_rejected) {
-        return OUTCOME_OK;
-    }
-    if (release->platform->before_start != NULL) {
-        OUTCOME_TRY(release->platform->before_start(release));
-    }
-
-    const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
-    const enum outcome outcome = release->platform->start(release);
-    if (outcome != OUTCOME_OK && session_now_ms() >= late_ms) {
-        release->platform->show_log(release);
-        return abandon_build(release);
-    }
-    OUTCOME_TRY(outcome);
-
-    if (release->observed.is_current && release->observed.service != NULL && release->observed.service->rollout != 0) {
-        return yield_to_later_rollout(release);
-    }
-    return OUTCOME_OK;
-}
-
-static enum outcome finish_winner(struct release *release, struct losers *others)
-{
-    char success[SUCCESS_TEXT_MAX];
-    trial_warn_if_overruled(release);
-    success_describe(release, success);
-    OUTCOME_TRY(finish(release, others, true));
-
-    release_print(release, "build %s %s; `qvtctl services %s` shows what runs now", release->build, success,
-                  UTF8_WORD(qvt_slice_text(release->service)));
-    return OUTCOME_OK;
-}
-
-/* If the rollout would cut callers off, the build is not to blame, and `rollout resume` would lose calls. */
-static void explain_freeze(struct release *release)
-{
-    if (cuts_off_callers(&release->observed)) {
-        failure_advise(release->failure, "remove that cause and run `%s` again, or run `qvtctl rollout rollback %s`",
-                       release->command, UTF8_WORD(qvt_slice_text(release->service)));
-    } else {
-        release->platform->show_log(release);
-    }
-}
-
-static enum outcome run(struct session *session, const struct invocation *invocation)
-{
-    struct release *release = invocation->options;
-    Quark__Version__V1__GetRolloutRequest *request =
-        (void *)request_new_message(release->memory, rpc_get_rollout.request);
-    request->actor_type = release->service;
-    request->version = release->build;
-    rollout_waiter_init(&release->waiter, session, release->memory, request, release->time);
-
-    OUTCOME_TRY(release_poll(release));
-    if (release->platform->settle != NULL) {
-        OUTCOME_TRY(release->platform->settle(release));
-    }
-    OUTCOME_TRY(trial_check_setup(release));
-
-    /* A build that starts after this moment belongs to a later release. */
-    struct losers others = losers_find_running(release);
-    release_print(release, "releasing build %s of %s%s", release->build, release->service,
-                  release->observed.is_current ? ", which is current already" : "");
-
-    OUTCOME_TRY(start(release));
-    check_callers_again(release);
-    enum outcome result = follow_rollout(release);
-    if (result == OUTCOME_OK) {
-        result = finish_winner(release, &others);
-    } else if (result == OUTCOME_FROZEN) {
-        explain_freeze(release);
-    }
-
-    /* A rollback can also come during finish(), while the losers drain. */
-    if (result == OUTCOME_ROLLED_BACK) {
-        return remove_own_build(release);
-    }
-    return result;
-}
-
-static enum outcome prepare_and_run(struct release *release)
-{
-    qvt_error error;
     OUTCOME_TRY(trial_prepare(release));
     OUTCOME_TRY(release->platform->prepare(release));
+
+    qvt_error error;
     if (validate_service(qvt_slice_text(release->service), "SERVICE", &error) != QVT_OK ||
         validate_build_id(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {
         return failure_add(release->failure, OUTCOME_BAD_USAGE, "%s (field %s)", error.message, error.field);
@@ -711,20 +607,155 @@ static enum outcome prepare_and_run(struct release *release)
     if (release->service != release->invocation->argument) {
         report_odd_service(release->service);
     }
+    return OUTCOME_OK;
+}
 
-    struct session session;
-    const enum exit_code code = session_open(&session, release->invocation->settings);
+static enum outcome connect_to_tracker(struct release *release)
+{
+    struct session *session = command_alloc(release->memory, sizeof *session);
+    const enum exit_code code = session_open(session, release->invocation->settings);
     if (code != EXIT_DONE) {
         return failure_add(release->failure, outcome_of_reported_error(code),
                            "the endpoints, the token or the files for TLS cannot be used");
     }
+    release->session = session;
 
-    const enum outcome outcome = run(&session, release->invocation);
-    session_close(&session);
+    Quark__Version__V1__GetRolloutRequest *request =
+        (void *)request_new_message(release->memory, rpc_get_rollout.request);
+    request->actor_type = release->service;
+    request->version = release->build;
+    rollout_waiter_init(&release->waiter, session, release->memory, request, release->time);
+    return OUTCOME_OK;
+}
+
+/* Learns what runs, and refuses a trial that could not run. */
+static enum outcome inspect_service(struct release *release)
+{
+    OUTCOME_TRY(release_poll(release));
+    if (release->platform->settle != NULL) {
+        OUTCOME_TRY(release->platform->settle(release));
+    }
+    OUTCOME_TRY(trial_check_setup(release));
+
+    /* A build that starts after this moment belongs to a later release. */
+    release->old_builds = teardown_new_for_other_builds(release);
+    release_print(release, "releasing build %s of %s%s", release->build, release->service,
+                  release->observed.is_current ? ", which is current already" : "");
+    return OUTCOME_OK;
+}
+
+static enum outcome start_build(struct release *release)
+{
+    const struct platform *platform = release->platform;
+    const struct rollout_observation *observed = &release->observed;
+    if (platform->start == NULL || observed->is_rejected) {
+        return OUTCOME_OK;
+    }
+    if (platform->before_start != NULL) {
+        OUTCOME_TRY(platform->before_start(release));
+    }
+
+    const int64_t deadline_ms = session_now_ms() + release_start_timeout_ms(release);
+    const enum outcome outcome = platform->start(release);
+    if (outcome != OUTCOME_OK && session_now_ms() >= deadline_ms) {
+        platform->show_log(release);
+        return abandon_build(release);
+    }
+    OUTCOME_TRY(outcome);
+
+    if (observed->is_current && observed->service != NULL && observed->service->rollout != 0) {
+        return release_fail_by_later_rollout(release);
+    }
+    return OUTCOME_OK;
+}
+
+/* Stops the builds, and then lets the platform do the rest. is_current: the release's own build has become current. */
+static enum outcome stop_and_finish(struct release *release, struct teardown *builds, bool is_current)
+{
+    const struct platform *platform = release->platform;
+    enum outcome outcome = OUTCOME_OK;
+    if (platform->stop != NULL) {
+        outcome = teardown_run(builds);
+    }
+    if (outcome == OUTCOME_OK && platform->finish != NULL) {
+        outcome = platform->finish(release, is_current);
+    }
+
+    teardown_warn_of_running_silos(builds);
     return outcome;
 }
 
-/* Advises the user after the results that another run of the release would not change. */
+static enum outcome remove_old_builds(struct release *release)
+{
+    char success[SUCCESS_TEXT_MAX];
+    trial_warn_if_overruled(release);
+    success_describe(release, success);
+
+    OUTCOME_TRY(stop_and_finish(release, release->old_builds, true));
+
+    release_print(release, "build %s %s; `qvtctl services %s` shows what runs now", release->build, success,
+                  UTF8_WORD(qvt_slice_text(release->service)));
+    return OUTCOME_OK;
+}
+
+/* The outcome stays the same even if the build cannot be stopped. */
+static enum outcome remove_rejected_build(struct release *release)
+{
+    /* The drain may take minutes, so the user gets the reason now too. */
+    report_notice("%s", release->failure->reason);
+    release->platform->show_log(release);
+
+    if (stop_and_finish(release, teardown_new_for_own_build(release), false) == OUTCOME_OK) {
+        failure_advise(
+            release->failure,
+            "release a fix with `qvtctl %s`, or give this build another try with `qvtctl rollout start %s %s`",
+            release->invocation->command->words, UTF8_WORD(qvt_slice_text(release->service)),
+            UTF8_WORD(qvt_slice_text(release->build)));
+    }
+    return OUTCOME_ROLLED_BACK;
+}
+
+/* If the rollout would cut callers off, the build is not to blame, and `rollout resume` would lose calls. */
+static enum outcome explain_freeze(struct release *release)
+{
+    if (release_cuts_off_callers(release)) {
+        failure_advise(release->failure, "remove that cause and run `%s` again, or run `qvtctl rollout rollback %s`",
+                       release->command, UTF8_WORD(qvt_slice_text(release->service)));
+    } else {
+        release->platform->show_log(release);
+    }
+    return OUTCOME_FROZEN;
+}
+
+/* ---- the course of a release ---- */
+
+/* The phases in their order. A phase runs only if the release has the outcome `runs_after` so far. */
+static const struct phase {
+    enum outcome runs_after;
+    enum outcome (*run)(struct release *release);
+} PHASES[] = {
+    {OUTCOME_OK, prepare_release},
+    {OUTCOME_OK, connect_to_tracker},
+    {OUTCOME_OK, inspect_service},
+    {OUTCOME_OK, start_build},
+    {OUTCOME_OK, follow_rollout},
+    {OUTCOME_OK, remove_old_builds},
+    {OUTCOME_ROLLED_BACK, remove_rejected_build}, /* a rollback may also come while the old builds drain */
+    {OUTCOME_FROZEN, explain_freeze},
+};
+
+static enum outcome run_phases(struct release *release)
+{
+    enum outcome outcome = OUTCOME_OK;
+    for (size_t i = 0; i < sizeof PHASES / sizeof PHASES[0]; i++) {
+        if (PHASES[i].runs_after == outcome) {
+            outcome = PHASES[i].run(release);
+        }
+    }
+    return outcome;
+}
+
+/* Advises the user after the outcomes that another run of the release would not change. */
 static void advise_by_outcome(struct release *release, enum outcome outcome)
 {
     const char *service = UTF8_WORD(qvt_slice_text(command_or_empty(release->service)));
@@ -769,7 +800,11 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
     describe_command(invocation, release->command);
     failure_report_signals(release->command);
 
-    const enum outcome outcome = prepare_and_run(release);
+    const enum outcome outcome = run_phases(release);
+
+    if (release->session != NULL) {
+        session_close(release->session);
+    }
     if (outcome != OUTCOME_OK) {
         report_failure(release, outcome);
     }

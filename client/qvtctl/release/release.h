@@ -29,7 +29,7 @@ struct platform {
     enum outcome (*start)(struct release *release);
     /* Runs every few seconds while the build is current and does not serve. Its silos may have been ending during
      * `start`. */
-    enum outcome (*start_stopped)(struct release *release);
+    enum outcome (*restart_stopped)(struct release *release);
     /* Whether somebody has deployed another build since `prepare`. The release asks every few seconds. */
     bool (*is_replaced)(struct release *release);
     /* Runs every few seconds while the release waits. It fails if the wait has become useless. */
@@ -69,16 +69,16 @@ struct release {
     struct trial *trial; /* NULL: the release has neither --try nor --test */
     struct failure *failure;
     char command[RELEASE_COMMAND_MAX]; /* for advice; "..." stands for the flags, which may have secrets */
+    struct session *session;           /* NULL: the release has not connected yet */
     struct rollout_waiter waiter;
-    enum build_checks checks; /* for the release's own build */
-    bool has_had_silo;        /* a poll has shown the release's own build */
-    bool has_printed_lack;
+    struct teardown *old_builds; /* the other builds that ran before the release started its own */
+    enum build_checks checks;    /* for the release's own build */
+    bool has_had_silo;           /* a poll has shown the release's own build */
     bool has_printed_need;
     bool has_hinted_at_trial;
-    uint64_t timed_rollout;   /* the number of the rollout that has got --drain-time, or 0 */
-    bool has_skipped;         /* the tracker has answered the request to skip the steps */
-    int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */
-    /* These three are valid until the next release_poll. */
+    int64_t poll_retried_ms; /* when an outage of the tracker last made release_poll try again; 0: never */
+
+    /* These three are valid until the next poll. */
     struct rollout_observation observed;
     silo_message **silos; /* the service's live silos */
     size_t silo_count;
@@ -120,6 +120,10 @@ int64_t release_start_timeout_ms(const struct release *release);
 /* Returns a tool whose command line is still empty. */
 struct tool release_tool(const struct release *release, const char *name);
 
+/* How long a wait that began at since_ms has lasted. An outage of the tracker begins each wait anew, because silos
+ * cannot register meanwhile. */
+int64_t release_waited_ms(const struct release *release, int64_t since_ms);
+
 /* Prints a line of progress. */
 void release_print(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
 
@@ -129,7 +133,8 @@ QVT_MUST_CHECK qvt_status release_poll_once(struct release *release);
 /* Adds the silos to the last poll. A poll leaves them out while the release's rollout is open. */
 QVT_MUST_CHECK qvt_status release_list_silos(struct release *release);
 
-bool release_rollout_waits_for(const struct rollout_observation *observed, Quark__Version__V1__RolloutWait wait);
+/* Whether the last poll shows a rollout that waits for this. */
+bool release_rollout_waits_for(const struct release *release, Quark__Version__V1__RolloutWait wait);
 
 /* Call it after a call to the tracker has failed. True: the tracker is unreachable, and the release has time to wait
  * for it. The caller then repeats the call, or leaves that to the next poll. */

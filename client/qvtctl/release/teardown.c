@@ -1,4 +1,10 @@
-/* A drain can take many minutes, and the loser may be needed again meanwhile. So each step follows a fresh poll. */
+/* The builds take turns, and each has a phase:
+ *
+ *   WAITING --nothing needs the build--> DRAINING --all its silos are empty--> STOPPED
+ *   DRAINING --the service or a caller needs the build again--> WAITING
+ *   WAITING, DRAINING --it is a standby, callers go on needing it, or a step has failed--> KEPT
+ *
+ * A drain can take many minutes, and the build may be needed again meanwhile. So each step follows a fresh poll. */
 #include "client/qvtctl/release/teardown.h"
 
 #include <string.h>
@@ -12,51 +18,80 @@
 #define PHASE(name) QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_##name
 
 enum {
-    SHARE_PATIENCE_MS = 20000, /* a build may keep its share for so long, while a silo of the current one restarts */
-    STUCK_PATIENCE_MS = 4000,  /* the tracker needs some seconds to learn that the last request of a silo has ended */
-    SILENCE_MS = 5000, /* a killed silo stays registered, but a running one sends a heartbeat within this time */
-    STOP_PATIENCE_MS = SILENCE_MS + 1000 /* --stop may only send a signal, and the program needs time to end */
+    SHARE_TIMEOUT_MS = 20000, /* a build may keep its share for so long, while a silo of the current one restarts */
+    STUCK_TIMEOUT_MS = 4000,  /* the tracker needs some seconds to learn that the last request of a silo has ended */
+    SILENCE_MS = 5000,        /* a killed silo stays registered, but a running one sends a heartbeat within this time */
+    STOP_TIMEOUT_MS = SILENCE_MS + 1000 /* --stop may only send a signal, and the program needs time to end */
 };
 
-struct loser {
+enum teardown_phase {
+    TEARDOWN_WAITING, /* the build may not drain yet */
+    TEARDOWN_DRAINING,
+    TEARDOWN_STOPPED,
+    TEARDOWN_KEPT /* the build keeps running: it is a standby, callers need it, or its teardown has failed */
+};
+
+struct build_teardown {
     const char *name;
-    bool drains;
+    enum teardown_phase phase;
     bool has_printed_wait;
     struct needed_wait needed;
-    const silo_message *stuck_silo; /* its drain has timed out; NULL: none. Valid until the next poll */
-    bool is_stopped;
-    bool is_done;
+    const silo_message *stuck_silo; /* a silo whose drain has timed out, or NULL; valid until the next poll */
 };
 
-void losers_add(struct losers *losers, const struct release *release, const char *build)
+struct teardown {
+    struct release *release;
+    struct build_teardown *builds;
+    size_t count;
+    int64_t drained_ms; /* when any build last drained or stopped, or else when teardown_run began */
+    int64_t unstuck_ms; /* when the release last worked on a build that had no stuck silo */
+};
+
+static struct teardown *new_teardown(struct release *release)
 {
-    struct loser *loser = request_append(release->memory, (void **)&losers->items, &losers->count, sizeof *loser);
-    loser->name = request_copy_text(release->memory, build);
+    struct teardown *teardown = command_alloc(release->memory, sizeof *teardown);
+    teardown->release = release;
+    return teardown;
 }
 
-struct losers losers_find_running(const struct release *release)
+static void add_build(struct teardown *teardown, const char *name)
+{
+    struct arena *memory = teardown->release->memory;
+    struct build_teardown *build = request_append(memory, (void **)&teardown->builds, &teardown->count, sizeof *build);
+    *build = (struct build_teardown){.name = request_copy_text(memory, name), .phase = TEARDOWN_WAITING};
+}
+
+struct teardown *teardown_new_for_own_build(struct release *release)
+{
+    struct teardown *teardown = new_teardown(release);
+    add_build(teardown, release->build);
+    return teardown;
+}
+
+struct teardown *teardown_new_for_other_builds(struct release *release)
 {
     const service_message *service = release->observed.service;
     const build_message *own = release_find_build(release, release->build).record;
-    struct losers losers = {.count = 0};
+    struct teardown *teardown = new_teardown(release);
+
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
-        const struct build_state build = release_find_build(release, build_name(service->builds[i]));
-        if (build.record == service->builds[i] && build.record != own && build.silo_count > 0) {
-            losers_add(&losers, release, build_name(build.record));
+        const struct build_state state = release_find_build(release, build_name(service->builds[i]));
+        if (state.record == service->builds[i] && state.record != own && state.silo_count > 0) {
+            add_build(teardown, build_name(state.record));
         }
     }
-    return losers;
+    return teardown;
 }
 
 /* ---- drains ---- */
 
-static bool is_draining(const silo_message *silo)
+static bool silo_is_draining(const silo_message *silo)
 {
     return silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING;
 }
 
 /* NULL: the silo has no drain, or the tracker has not answered. */
-static const Quark__Version__V1__Drain *get_drain(struct session *session, const silo_message *silo)
+static const Quark__Version__V1__Drain *drains_get(struct session *session, const silo_message *silo)
 {
     Quark__Version__V1__GetDrainRequest *request = ask_new_request(session, &rpc_get_drain);
     request->silo_id = silo->silo_id;
@@ -69,20 +104,20 @@ static const Quark__Version__V1__Drain *get_drain(struct session *session, const
     return answer->drain;
 }
 
-static bool drains_for_release(struct session *session, const silo_message *silo)
+static bool is_drained_by_release(struct session *session, const silo_message *silo)
 {
-    if (!is_draining(silo)) {
+    if (!silo_is_draining(silo)) {
         return false;
     }
 
-    const Quark__Version__V1__Drain *drain = get_drain(session, silo);
+    const Quark__Version__V1__Drain *drain = drains_get(session, silo);
     return drain != NULL && drain->by_release;
 }
 
-bool losers_can_serve_again(const struct release *release, const struct build_state *build)
+bool drains_are_revocable(const struct release *release, const struct build_state *build)
 {
     for (size_t i = 0; i < build->silo_count; i++) {
-        if (drains_for_release(release->waiter.session, build->silos[i])) {
+        if (is_drained_by_release(release->session, build->silos[i])) {
             return true;
         }
     }
@@ -91,31 +126,31 @@ bool losers_can_serve_again(const struct release *release, const struct build_st
 
 static enum outcome cancel_drain(struct release *release, const silo_message *silo)
 {
-    Quark__Version__V1__CancelDrainRequest *request = ask_new_request(release->waiter.session, &rpc_cancel_drain);
+    Quark__Version__V1__CancelDrainRequest *request = ask_new_request(release->session, &rpc_cancel_drain);
     request->silo_id = silo->silo_id;
     release_print(release, "cancelling the drain of %s, because its build is needed again", silo->silo_id);
     return release_write(release, &rpc_cancel_drain, &request->base);
 }
 
 /* An earlier run without --keep may have begun to drain the standby. The tracker does not know of that flag. */
-static enum outcome cancel_standby_drains(struct release *release, const struct build_state *standby)
+static enum outcome drains_cancel_for_standby(struct release *release, const struct build_state *standby)
 {
     for (size_t i = 0; i < standby->silo_count; i++) {
-        if (drains_for_release(release->waiter.session, standby->silos[i])) {
+        if (is_drained_by_release(release->session, standby->silos[i])) {
             OUTCOME_TRY(cancel_drain(release, standby->silos[i]));
         }
     }
     return OUTCOME_OK;
 }
 
-enum outcome losers_cancel_unmarked_drains(struct release *release, const struct build_state *build)
+enum outcome drains_cancel_unmarked(struct release *release, const struct build_state *build)
 {
     for (size_t i = 0; build->eligible == 0 && i < build->silo_count; i++) {
-        if (!is_draining(build->silos[i])) {
+        if (!silo_is_draining(build->silos[i])) {
             continue;
         }
 
-        const Quark__Version__V1__Drain *drain = get_drain(release->waiter.session, build->silos[i]);
+        const Quark__Version__V1__Drain *drain = drains_get(release->session, build->silos[i]);
         if (drain != NULL && drain->_by_release_case == 0 && !drain->by_silo) {
             OUTCOME_TRY(cancel_drain(release, build->silos[i]));
         }
@@ -124,121 +159,124 @@ enum outcome losers_cancel_unmarked_drains(struct release *release, const struct
 }
 
 enum drain_reason {
-    DRAIN_LOSER,   /* the tracker refuses or cancels the drain if the build is needed */
-    DRAIN_FORCED,  /* callers need the build, and --force stops it all the same */
-    DRAIN_SURPLUS, /* the current build has too many silos */
+    DRAIN_UNNEEDED, /* the tracker refuses or cancels the drain if the build is needed */
+    DRAIN_FORCED,   /* callers need the build, and --force stops it all the same */
+    DRAIN_SURPLUS,  /* the current build has too many silos */
 };
 
 /* The drain waits in no queue, because the service does not need the silo. */
-static enum outcome begin_drain(struct release *release, const silo_message *silo, enum drain_reason reason)
+static enum outcome drains_begin(struct release *release, const silo_message *silo, enum drain_reason reason)
 {
-    Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->waiter.session, &rpc_drain_silo);
+    Quark__Version__V1__DrainSiloRequest *request = ask_new_request(release->session, &rpc_drain_silo);
     request->silo_id = silo->silo_id;
     request->timeout = release->drain_time;
-    request->by_release = reason == DRAIN_LOSER;
+    request->by_release = reason == DRAIN_UNNEEDED;
     request->force = reason == DRAIN_FORCED;
     return release_write(release, &rpc_drain_silo, &request->base);
 }
 
-/* A drain that has timed out becomes EMPTY when its silo is. That may take hours, so it is left to a later run. */
-static enum outcome keep_stuck_loser(struct release *release, const struct loser *loser)
+static enum outcome drains_fail_by_timeout(struct release *release, const char *build, const silo_message *silo)
 {
-    const silo_message *silo = loser->stuck_silo;
     failure_advise(release->failure,
                    "when `qvtctl drain status %s` shows EMPTY, run `%s` again, or stop the silo yourself",
                    UTF8_WORD(qvt_slice_text(silo->silo_id)), release->command);
     return failure_add(release->failure, OUTCOME_FAILED,
                        "build %s keeps running, because the drain of %s has not ended within --drain-time: the silo "
                        "still has slots, actors or open requests, or its --on-drain has not passed",
-                       loser->name, silo->silo_id);
+                       build, silo->silo_id);
 }
 
-/* Clears *is_empty unless the silo has drained. */
-static enum outcome drain_silo(struct release *release, struct loser *loser, const silo_message *silo,
-                               enum drain_reason reason, bool *is_empty)
+enum outcome drains_advance_surplus(struct release *release, const silo_message *silo, bool *is_empty)
 {
-    const Quark__Version__V1__Drain *drain = get_drain(release->waiter.session, silo);
-    const Quark__Version__V1__DrainPhase phase = drain != NULL ? drain->phase : PHASE(UNSPECIFIED);
-    *is_empty &= is_draining(silo) && phase == PHASE(EMPTY);
-
-    if (session_is_unreachable(release->waiter.session->error.status)) {
-        if (!release_may_retry(release)) {
-            return release_fail_by_call(release);
-        }
-        return OUTCOME_OK;
-    }
-    if (is_draining(silo) && phase == PHASE(TIMED_OUT)) {
-        loser->stuck_silo = silo;
-    }
-    if (!is_draining(silo) && phase == PHASE(CANCELLED) && !drain->by_release && loser->drains) {
-        return failure_add(release->failure, OUTCOME_FAILED,
-                           "build %s keeps running, because the drain of %s was cancelled", loser->name, silo->silo_id);
-    }
-
-    if (drain != NULL && drain->waits_for[0] != '\0' && !loser->has_printed_wait) {
-        release_print(release, "build %s waits for %s", loser->name, drain->waits_for);
-        loser->has_printed_wait = true;
-    }
-
-    if (is_draining(silo)) {
-        return OUTCOME_OK;
-    }
-    return begin_drain(release, silo, reason);
-}
-
-/* A silo that joins has no callers. One that keeps crashing would never end a drain. */
-static bool needs_drain(const silo_message *silo, const struct build_state *build)
-{
-    return silo->status != QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING &&
-           (silo->crashed_at == NULL || build->record->standing != STANDING(REJECTED));
-}
-
-static enum outcome drain_and_stop(struct release *release, struct loser *loser, const struct build_state *build)
-{
-    const enum drain_reason reason = build->need != NULL ? DRAIN_FORCED : DRAIN_LOSER;
-    bool is_empty = true;
-    for (size_t i = 0; i < build->silo_count; i++) {
-        if (needs_drain(build->silos[i], build)) {
-            OUTCOME_TRY(drain_silo(release, loser, build->silos[i], reason, &is_empty));
-        }
-    }
-
-    if (is_empty || !loser->drains) {
-        release_print(release, "%s build %s", is_empty ? "stopping" : "draining", loser->name);
-    }
-    loser->drains = true;
-    loser->is_done = is_empty;
-
-    if (is_empty) {
-        OUTCOME_TRY(release->platform->stop(release, loser->name));
-        loser->is_stopped = true;
-    }
-    release->patient_since_ms = session_now_ms();
-    return OUTCOME_OK;
-}
-
-enum outcome losers_drain_surplus(struct release *release, const silo_message *silo, bool *is_empty)
-{
-    if (!is_draining(silo)) {
+    if (!silo_is_draining(silo)) {
         *is_empty = false;
-        return begin_drain(release, silo, DRAIN_SURPLUS);
+        return drains_begin(release, silo, DRAIN_SURPLUS);
     }
 
-    const Quark__Version__V1__Drain *drain = get_drain(release->waiter.session, silo);
+    const Quark__Version__V1__Drain *drain = drains_get(release->session, silo);
     if (drain != NULL && drain->phase == PHASE(TIMED_OUT)) {
-        return keep_stuck_loser(release, &(struct loser){.name = release->build, .stuck_silo = silo});
+        return drains_fail_by_timeout(release, release->build, silo);
     }
     *is_empty &= drain != NULL && drain->phase == PHASE(EMPTY);
     return OUTCOME_OK;
 }
 
-/* ---- whether a build may go ---- */
+/* ---- draining and stopping one build ---- */
 
-static bool is_standby(const struct release *release, const struct build_state *build)
+/* Begins or checks the drain of one silo. Clears *is_empty unless the silo has drained. */
+static enum outcome drain_silo(struct release *release, struct build_teardown *build, const silo_message *silo,
+                               enum drain_reason reason, bool *is_empty)
+{
+    const Quark__Version__V1__Drain *drain = drains_get(release->session, silo);
+    const Quark__Version__V1__DrainPhase phase = drain != NULL ? drain->phase : PHASE(UNSPECIFIED);
+    *is_empty &= silo_is_draining(silo) && phase == PHASE(EMPTY);
+
+    if (session_is_unreachable(release->session->error.status)) {
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
+        return OUTCOME_OK;
+    }
+
+    if (silo_is_draining(silo) && phase == PHASE(TIMED_OUT)) {
+        build->stuck_silo = silo;
+    }
+    if (!silo_is_draining(silo) && phase == PHASE(CANCELLED) && !drain->by_release &&
+        build->phase == TEARDOWN_DRAINING) {
+        return failure_add(release->failure, OUTCOME_FAILED,
+                           "build %s keeps running, because the drain of %s was cancelled", build->name, silo->silo_id);
+    }
+
+    if (drain != NULL && drain->waits_for[0] != '\0' && !build->has_printed_wait) {
+        release_print(release, "build %s waits for %s", build->name, drain->waits_for);
+        build->has_printed_wait = true;
+    }
+
+    if (silo_is_draining(silo)) {
+        return OUTCOME_OK;
+    }
+    return drains_begin(release, silo, reason);
+}
+
+/* A silo that joins has no callers. A silo that keeps crashing would never end a drain. */
+static bool needs_drain(const silo_message *silo, const struct build_state *state)
+{
+    return silo->status != QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING &&
+           (silo->crashed_at == NULL || state->record->standing != STANDING(REJECTED));
+}
+
+static enum outcome drain_and_stop(struct teardown *teardown, struct build_teardown *build,
+                                   const struct build_state *state)
+{
+    struct release *release = teardown->release;
+    const enum drain_reason reason = state->need != NULL ? DRAIN_FORCED : DRAIN_UNNEEDED;
+    bool is_empty = true;
+    for (size_t i = 0; i < state->silo_count; i++) {
+        if (needs_drain(state->silos[i], state)) {
+            OUTCOME_TRY(drain_silo(release, build, state->silos[i], reason, &is_empty));
+        }
+    }
+
+    if (is_empty) {
+        release_print(release, "stopping build %s", build->name);
+        OUTCOME_TRY(release->platform->stop(release, build->name));
+        build->phase = TEARDOWN_STOPPED;
+    } else if (build->phase == TEARDOWN_WAITING) {
+        release_print(release, "draining build %s", build->name);
+        build->phase = TEARDOWN_DRAINING;
+    }
+
+    teardown->drained_ms = session_now_ms();
+    return OUTCOME_OK;
+}
+
+/* ---- whether a build may stop ---- */
+
+static bool is_standby(const struct release *release, const struct build_state *state)
 {
     const service_message *service = release->observed.service;
-    return release->keep && build->record != NULL && build->record->standing == STANDING(PROVEN) &&
-           service->n_builds > 1 && build->record == service->builds[1];
+    return release->keep && state->record != NULL && state->record->standing == STANDING(PROVEN) &&
+           service->n_builds > 1 && state->record == service->builds[1];
 }
 
 /* NULL: the tracker knows no current build. */
@@ -250,60 +288,82 @@ static const build_message *find_current(const struct release *release)
     return service_current(release->observed.service);
 }
 
-/* Says why the build must keep running. NULL: nothing needs the build. */
-static const char *find_need(const struct release *release, const struct build_state *build)
+/* Says why the service cannot do without the build. NULL: it can. */
+static const char *why_service_needs(const struct release *release, const struct build_state *state)
 {
     const build_message *current = find_current(release);
     if (current == NULL) {
         return "the tracker does not know which build is current";
     }
 
-    if (build->is_current) {
+    if (state->is_current) {
         return "it is current";
     }
-    if (build->is_target) {
+    if (state->is_target) {
         return "its rollout is open";
     }
     if (current->silos == 0) {
         return "the current build has no silo";
     }
-    if (build->slots > 0) {
+    if (state->slots > 0) {
         return "it has a share that the current build cannot carry";
     }
     return NULL;
 }
 
-static enum outcome advance_loser(struct release *release, struct loser *loser)
+/* Takes the next step of one build, by what the last poll has shown. */
+static enum outcome advance_build(struct teardown *teardown, struct build_teardown *build)
 {
-    const struct build_state build = release_find_build(release, loser->name);
-    const char *need = find_need(release, &build);
-    loser->stuck_silo = NULL;
-    const bool may_go = need == NULL && !is_standby(release, &build);
-    if (may_go && (build.need == NULL || release->force)) {
-        return drain_and_stop(release, loser, &build);
+    struct release *release = teardown->release;
+    const struct build_state state = release_find_build(release, build->name);
+    const char *service_need = why_service_needs(release, &state);
+    const bool is_spare = service_need == NULL && !is_standby(release, &state);
+    if (is_spare && (state.need == NULL || release->force)) {
+        return drain_and_stop(teardown, build, &state);
     }
 
-    loser->drains = false;
-    if (may_go) {
-        loser->is_done = needed_is_lasting(release, loser->name, build.need, &loser->needed);
+    /* Only callers need the build. */
+    if (is_spare) {
+        const bool is_lasting = needed_is_lasting(release, build->name, state.need, &build->needed);
+        build->phase = is_lasting ? TEARDOWN_KEPT : TEARDOWN_WAITING;
         return OUTCOME_OK;
     }
+
+    /* The service needs the build, or keeps it as a standby. */
+    build->phase = TEARDOWN_WAITING;
     if (release->observed.is_current) {
-        OUTCOME_TRY(losers_cancel_unmarked_drains(release, &build));
+        OUTCOME_TRY(drains_cancel_unmarked(release, &state));
     }
 
-    if (need == NULL) {
-        OUTCOME_TRY(cancel_standby_drains(release, &build));
-        release_print(release, "build %s stays as a standby", loser->name);
-        loser->is_done = true;
-    } else if (session_now_ms() - release->patient_since_ms >= SHARE_PATIENCE_MS) {
-        return failure_add(release->failure, OUTCOME_FAILED, "build %s keeps running, because %s", loser->name, need);
+    if (service_need == NULL) {
+        OUTCOME_TRY(drains_cancel_for_standby(release, &state));
+        release_print(release, "build %s stays as a standby", build->name);
+        build->phase = TEARDOWN_KEPT;
+    } else if (release_waited_ms(release, teardown->drained_ms) >= SHARE_TIMEOUT_MS) {
+        return failure_add(release->failure, OUTCOME_FAILED, "build %s keeps running, because %s", build->name,
+                           service_need);
     }
     return OUTCOME_OK;
 }
 
-/* An operator's rollback, or a later release, may make another build current while the losers drain. */
-static enum outcome check_winner(struct release *release)
+/* As advance_build, but fails if the release has seen nothing but timed-out drains for some seconds. */
+static enum outcome advance_unless_stuck(struct teardown *teardown, struct build_teardown *build)
+{
+    build->stuck_silo = NULL;
+    const enum outcome outcome = advance_build(teardown, build);
+
+    if (build->stuck_silo == NULL) {
+        teardown->unstuck_ms = session_now_ms();
+    } else if (outcome == OUTCOME_OK && session_now_ms() - teardown->unstuck_ms >= STUCK_TIMEOUT_MS) {
+        return drains_fail_by_timeout(teardown->release, build->name, build->stuck_silo);
+    }
+    return outcome;
+}
+
+/* ---- the loop ---- */
+
+/* An operator's rollback, or a later release, may make another build current while the old builds drain. */
+static enum outcome check_still_current(struct release *release)
 {
     const build_message *current = find_current(release);
     if (current == NULL || release_find_build(release, release->build).is_current) {
@@ -311,7 +371,7 @@ static enum outcome check_winner(struct release *release)
     }
 
     const struct build_state build = release_find_build(release, build_name(current));
-    (void)losers_cancel_unmarked_drains(release, &build);
+    (void)drains_cancel_unmarked(release, &build);
 
     if (release->observed.is_rejected) {
         return release_fail_by_rollout(release, OUTCOME_ROLLED_BACK);
@@ -320,59 +380,63 @@ static enum outcome check_winner(struct release *release)
                        build_name(current), release->build);
 }
 
-enum outcome losers_stop(struct release *release, struct losers *losers)
+/* Polls before a step of the build. Any other outcome than OUTCOME_OK ends the teardown of all builds. */
+static enum outcome poll_before_step(struct release *release, const struct build_teardown *build, bool was_current)
 {
-    const bool is_current = release->observed.is_current;
-    enum outcome result = OUTCOME_OK;
-    int64_t busy_ms = session_now_ms(); /* when the release last worked on a loser that was not stuck */
-    release->patient_since_ms = session_now_ms();
+    OUTCOME_TRY(release_poll(release));
+    if (was_current) {
+        OUTCOME_TRY(check_still_current(release));
+    }
 
-    for (size_t i = 0, left = losers->count; left > 0; i = (i + 1) % losers->count) {
-        struct loser *loser = &losers->items[i];
-        if (loser->is_done) {
+    if (rollout_waiter_is_time_over(&release->waiter)) {
+        return failure_add(release->failure, OUTCOME_TIMED_OUT, "the time is over, and build %s still runs",
+                           build->name);
+    }
+    if (release->platform->watch != NULL) {
+        return release->platform->watch(release);
+    }
+    return OUTCOME_OK;
+}
+
+static bool is_finished(const struct build_teardown *build)
+{
+    return build->phase == TEARDOWN_STOPPED || build->phase == TEARDOWN_KEPT;
+}
+
+enum outcome teardown_run(struct teardown *teardown)
+{
+    const bool was_current = teardown->release->observed.is_current;
+    bool has_failed = false;
+    teardown->drained_ms = teardown->unstuck_ms = session_now_ms();
+
+    for (size_t i = 0, unfinished = teardown->count; unfinished > 0; i = (i + 1) % teardown->count) {
+        struct build_teardown *build = &teardown->builds[i];
+        if (is_finished(build)) {
             continue;
         }
 
-        OUTCOME_TRY(release_poll(release));
-        if (is_current) {
-            OUTCOME_TRY(check_winner(release));
-        }
-        if (rollout_waiter_is_time_over(&release->waiter)) {
-            return failure_add(release->failure, OUTCOME_TIMED_OUT, "the time is over, and build %s still runs",
-                               loser->name);
-        }
-
-        if (release->platform->watch != NULL) {
-            OUTCOME_TRY(release->platform->watch(release));
-        }
-
-        enum outcome outcome = advance_loser(release, loser);
-        if (loser->stuck_silo == NULL) {
-            busy_ms = session_now_ms();
-        } else if (outcome == OUTCOME_OK && session_now_ms() - busy_ms >= STUCK_PATIENCE_MS) {
-            outcome = keep_stuck_loser(release, loser);
-        }
-
+        OUTCOME_TRY(poll_before_step(teardown->release, build, was_current));
+        const enum outcome outcome = advance_unless_stuck(teardown, build);
         if (outcome == OUTCOME_FAILED) {
-            loser->is_done = true;
-            result = outcome;
+            build->phase = TEARDOWN_KEPT;
+            has_failed = true;
         } else if (outcome != OUTCOME_OK) {
             return outcome;
         }
 
-        if (loser->is_done) {
-            left--;
+        if (is_finished(build)) {
+            unfinished--;
         } else {
             rollout_waiter_sleep();
         }
     }
-    return result;
+    return has_failed ? OUTCOME_FAILED : OUTCOME_OK;
 }
 
 /* ---- whether a stop has worked ---- */
 
 /* Returns a silo of the build that still sends heartbeats, or NULL. */
-static const silo_message *find_survivor(const struct release *release, const char *name)
+static const silo_message *find_running_silo(const struct release *release, const char *name)
 {
     const struct build_state build = release_find_build(release, name);
     for (size_t i = 0; i < build.silo_count; i++) {
@@ -386,29 +450,29 @@ static const silo_message *find_survivor(const struct release *release, const ch
 }
 
 /* The release has done its work, so it does not wait for a tracker here. */
-static void warn_of_survivor(struct release *release, const char *name, int64_t end_ms)
+static void warn_of_running_silo(struct release *release, const char *name, int64_t end_ms)
 {
     for (; release_poll_once(release) == QVT_OK; rollout_waiter_sleep()) {
-        const silo_message *silo = find_survivor(release, name);
+        const silo_message *silo = find_running_silo(release, name);
         if (silo == NULL) {
             return;
         }
 
         if (session_now_ms() >= end_ms) {
             report_notice("warning: %s has not stopped build %s: its silo %s still runs after %d s",
-                          release->platform->stop_name, name, silo->silo_id, STOP_PATIENCE_MS / 1000);
+                          release->platform->stop_name, name, silo->silo_id, STOP_TIMEOUT_MS / 1000);
             return;
         }
     }
     report_notice("warning: the tracker does not answer, so qvtctl cannot tell whether build %s has stopped", name);
 }
 
-void losers_warn_of_survivors(struct release *release, const struct losers *losers)
+void teardown_warn_of_running_silos(const struct teardown *teardown)
 {
-    const int64_t end_ms = session_now_ms() + STOP_PATIENCE_MS;
-    for (size_t i = 0; i < losers->count; i++) {
-        if (losers->items[i].is_stopped) {
-            warn_of_survivor(release, losers->items[i].name, end_ms);
+    const int64_t end_ms = session_now_ms() + STOP_TIMEOUT_MS;
+    for (size_t i = 0; i < teardown->count; i++) {
+        if (teardown->builds[i].phase == TEARDOWN_STOPPED) {
+            warn_of_running_silo(teardown->release, teardown->builds[i].name, end_ms);
         }
     }
 }

@@ -64,7 +64,7 @@ enum outcome agent_watch(struct compose *self)
      * Docker. */
     struct failure ignored = {.reason = ""};
     struct compose asking = *self;
-    asking.docker.memory = asking.compose.memory = &self->release.waiter.session->memory;
+    asking.docker.memory = asking.compose.memory = &self->release.session->memory;
     asking.docker.failure = asking.compose.failure = &ignored;
 
     struct containers agents;
@@ -152,7 +152,7 @@ static const char *find_only_build(const struct containers *all)
 
 static enum outcome control_build(struct release *release, const char *build, Quark__Version__V1__BuildAction action)
 {
-    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiter.session, &rpc_control_build);
+    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->session, &rpc_control_build);
     request->service = release->service;
     request->build = request_copy_text(release->memory, build);
     request->action = action;
@@ -226,7 +226,7 @@ enum outcome agent_drain_marked(struct compose *self, const struct containers *a
             const silo_message *silo = find_silo(release, &all->items[i]);
             if (all->items[i].is_marked && silo != NULL &&
                 silo->status != QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING) {
-                OUTCOME_TRY(losers_drain_surplus(release, silo, &is_empty));
+                OUTCOME_TRY(drains_advance_surplus(release, silo, &is_empty));
             }
         }
 

@@ -128,7 +128,7 @@ static enum outcome start_containers(const struct compose *self, size_t wanted)
     return tool_run(&up, WORDS("--detach", "--no-recreate", "--no-build", self->service->key));
 }
 
-static enum outcome start_stopped(struct release *release)
+static enum outcome restart_stopped(struct release *release)
 {
     return start_containers((struct compose *)release, 0);
 }
@@ -331,7 +331,7 @@ static enum exit_code run(const struct invocation *invocation)
                                              .settle = settle,
                                              .before_start = before_start,
                                              .start = start,
-                                             .start_stopped = start_stopped,
+                                             .restart_stopped = restart_stopped,
                                              .watch = watch,
                                              .show_log = show_log,
                                              .stop = stop,

@@ -73,7 +73,7 @@ static bool awaits_testers(const rollout_message *rollout)
 
 static control_request *new_control_request(struct release *release, Quark__Version__V1__RolloutAction action)
 {
-    control_request *request = ask_new_request(release->waiter.session, &rpc_control_rollout);
+    control_request *request = ask_new_request(release->session, &rpc_control_rollout);
     request->actor_type = release->service;
     request->version = release->build;
     request->action = action;
@@ -168,7 +168,7 @@ static enum outcome check_steps(struct release *release, Quark__Version__V1__Rol
 
 static enum outcome check_policy(struct release *release)
 {
-    struct session *session = release->waiter.session;
+    struct session *session = release->session;
     Quark__Version__V1__GetPolicyRequest *request = ask_new_request(session, &rpc_get_policy);
     request->actor_type = release->service;
     request->linearizable = true;
@@ -200,7 +200,7 @@ static enum outcome check_curl(struct release *release)
 /* A preview changes nothing, and the tracker checks the caller's rights before it looks for the rollout. */
 static enum outcome check_role(struct release *release)
 {
-    struct session *session = release->waiter.session;
+    struct session *session = release->session;
     control_request *request = new_control_request(release, ACTION(PREVIEW_ADVANCE));
     (void)ask_tracker(session, &rpc_control_rollout, &request->base);
     if (session->error.status != QVT_PERMISSION_DENIED) {
@@ -380,7 +380,7 @@ static const char *describe_current_pass(const struct release *release)
 
 static enum outcome send_verdict(struct release *release, const rollout_message *rollout)
 {
-    struct session *session = release->waiter.session;
+    struct session *session = release->session;
     const struct trial_verdict *verdict = &release->trial->verdict;
     const bool has_passed = verdict->result == TRIAL_PASSED;
 
@@ -442,11 +442,10 @@ void trial_warn_if_overruled(struct release *release)
  * crashed them, the tries go on, so that the build is rejected. */
 static bool can_try_build(const struct release *release)
 {
-    const struct rollout_observation *observed = &release->observed;
-    if (release_rollout_waits_for(observed, WAIT(SILOS))) {
+    if (release_rollout_waits_for(release, WAIT(SILOS))) {
         return release->trial->verdict.result == TRIAL_FAILED;
     }
-    return release_rollout_waits_for(observed, WAIT(TIME)) || release_rollout_waits_for(observed, WAIT(APPROVAL));
+    return release_rollout_waits_for(release, WAIT(TIME)) || release_rollout_waits_for(release, WAIT(APPROVAL));
 }
 
 enum outcome trial_advance(struct release *release)
@@ -493,7 +492,7 @@ void trial_hint_at_flags(struct release *release)
 {
     const rollout_message *rollout = find_open_rollout(release);
     if (release->trial != NULL || release->has_hinted_at_trial || rollout == NULL || !awaits_testers(rollout) ||
-        !release_rollout_waits_for(&release->observed, WAIT(APPROVAL))) {
+        !release_rollout_waits_for(release, WAIT(APPROVAL))) {
         return;
     }
 
@@ -506,7 +505,7 @@ void trial_hint_at_flags(struct release *release)
 /* An earlier run of the command may have approved the step. */
 static const char *find_earlier_pass(struct release *release, uint64_t rollout)
 {
-    struct session *session = release->waiter.session;
+    struct session *session = release->session;
     Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &rpc_get_rollout);
     request->number = rollout;
     request->timeline = true;

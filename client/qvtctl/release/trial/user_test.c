@@ -97,7 +97,7 @@ static qvt_status read_reports(struct call_counter *counter)
     for (size_t type = 0; own.silo_count > 0 && type < own.silos[0]->n_actor_type_versions; type++) {
         const proxies_answer *answer = checks_ask_proxies(release, &own, own.silos[0]->actor_type_versions[type]->key);
         if (answer == NULL) {
-            return release->waiter.session->error.status;
+            return release->session->error.status;
         }
 
         counter->is_tracker_old |= answer->proxies > answer->n_tester_calls;
