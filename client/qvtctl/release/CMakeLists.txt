@@ -1,14 +1,19 @@
-# `qvtctl release`, with one file for each way to start and stop a build.
+# `qvtctl release`. Begin reading at phases.c. Each way to start and stop a build has a file or a folder.
 add_subdirectory(compose)
 target_sources(qvtctl_parts PRIVATE
+    abandon.c
     checks.c
+    drains.c
     failure.c
+    follow.c
     kubernetes.c
-    teardown.c
     needed.c
     outcome.c
+    phases.c
     release.c
+    rollout_request.c
     shell.c
     success.c
+    teardown.c
     tool.c)
 add_subdirectory(trial)

@@ -60,3 +60,27 @@ qvt_status checks_read(struct release *release, const struct build_state *build)
     }
     return QVT_OK;
 }
+
+static bool has_healthy_silo(const struct build_state *build)
+{
+    for (size_t i = 0; i < build->silo_count; i++) {
+        if (build->silos[i]->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE &&
+            !build->silos[i]->suspect) {
+            return true;
+        }
+    }
+    return false;
+}
+
+qvt_status checks_ask_if_serving(struct release *release, const build_message *build, bool *serves)
+{
+    const struct build_state state = release_find_silos(release, build);
+    *serves = false;
+    if (build->slots == 0 || build->silos == 0 || !has_healthy_silo(&state)) {
+        return QVT_OK;
+    }
+
+    QVT_TRY(checks_read(release, &state));
+    *serves = release->checks == BUILD_PASSES;
+    return QVT_OK;
+}

@@ -13,4 +13,8 @@ const proxies_answer *checks_ask_proxies(struct release *release, const struct b
  * tracker that knows no proxies. The session has the error. */
 QVT_MUST_CHECK qvt_status checks_read(struct release *release, const struct build_state *build);
 
+/* Whether the build has a share, and a silo that the proxies use. It sets release->checks. The session has the
+ * error. */
+QVT_MUST_CHECK qvt_status checks_ask_if_serving(struct release *release, const build_message *build, bool *serves);
+
 #endif

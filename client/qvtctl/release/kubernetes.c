@@ -13,7 +13,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/needed.h"
-#include "client/qvtctl/release/release.h"
+#include "client/qvtctl/release/phases.h"
 
 #define HASH_FIELD "metadata.labels['pod-template-hash']"
 #define REVISION "metadata annotations deployment.kubernetes.io/revision"
@@ -317,8 +317,8 @@ static enum outcome undo_rollout(const struct kubernetes *self)
 
 /* ---- the end of the release ---- */
 
-/* Whether the tracker holds a new pod, so that the Deployment keeps one of a needed build. The release has won already,
- * so it does not wait for a tracker here. */
+/* Whether the tracker holds a new pod, so that the Deployment keeps one of a needed build. The release has succeeded
+ * already, so it does not wait for a tracker here. */
 static bool holds_pod(struct release *release, struct needed_wait *wait)
 {
     const struct rollout_observation *observed = &release->observed;

@@ -1,4 +1,4 @@
-/* One run of `qvtctl release`. docs/reference/release.md has the rules.
+/* The state of one run of `qvtctl release`. phases.c has its course, and docs/reference/release.md has the rules.
  *
  * A release keeps no state of its own. It reads what is left to do from the tracker and the platform, so it can run
  * again. A "poll" is one reading of the rollout, the service and its silos from the tracker. */
@@ -109,8 +109,6 @@ struct release {
             RELEASE_OPTION(STRING, service)                                                                            \
     }
 
-enum exit_code release_run(const struct invocation *invocation, const struct platform *platform);
-
 /* Sets the service to the first of these that is set: --service, the container's variable, and the platform's name. */
 void release_name_service(struct release *release, char *variable, char *name);
 
@@ -127,14 +125,20 @@ int64_t release_waited_ms(const struct release *release, int64_t since_ms);
 /* Prints a line of progress. */
 void release_print(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
 
-/* Asks once for the rollout, the service and its silos. */
+/* ---- asking the tracker ---- */
+
+/* Asks for the rollout, the service and its silos, until a tracker answers or the time is over. */
+enum outcome release_poll(struct release *release);
+
+/* As release_poll, but asks only once. The session has the error. */
 QVT_MUST_CHECK qvt_status release_poll_once(struct release *release);
 
 /* Adds the silos to the last poll. A poll leaves them out while the release's rollout is open. */
 QVT_MUST_CHECK qvt_status release_list_silos(struct release *release);
 
-/* Whether the last poll shows a rollout that waits for this. */
-bool release_rollout_waits_for(const struct release *release, Quark__Version__V1__RolloutWait wait);
+/* Sends a request that changes something. Returns OUTCOME_OK even if the tracker is unreachable or refuses to drain a
+ * needed build, because the next poll shows that. */
+enum outcome release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
 
 /* Call it after a call to the tracker has failed. True: the tracker is unreachable, and the release has time to wait
  * for it. The caller then repeats the call, or leaves that to the next poll. */
@@ -143,15 +147,7 @@ bool release_may_retry(struct release *release);
 /* Call it if release_may_retry has returned false. Reports the error of the call, and adds it to the failure. */
 enum outcome release_fail_by_call(struct release *release);
 
-/* Adds to the failure why the last poll shows the build as not current, and returns the outcome. */
-enum outcome release_fail_by_rollout(struct release *release, enum outcome outcome);
-
-/* Asks for the rollout, the service and its silos, until a tracker answers or the time is over. */
-enum outcome release_poll(struct release *release);
-
-/* Sends a request that changes something. Returns OUTCOME_OK even if the tracker is unreachable or refuses to drain a
- * needed build, because the next poll shows that. */
-enum outcome release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
+/* ---- reading the last poll ---- */
 
 /* What the last poll has shown of the builds that match a name. */
 struct build_state {
@@ -167,8 +163,19 @@ struct build_state {
 
 struct build_state release_find_build(const struct release *release, const char *name);
 
-/* Whether the build has a share, and a silo that the proxies use. It sets release->checks. The session has the
- * error. */
-QVT_MUST_CHECK qvt_status checks_ask_if_serving(struct release *release, const build_message *build, bool *serves);
+/* Returns a state that has only this record and its silos. */
+struct build_state release_find_silos(const struct release *release, const build_message *build);
+
+/* Whether the build's rollout waits for this. */
+bool release_rollout_waits_for(const struct release *release, Quark__Version__V1__RolloutWait wait);
+
+/* Whether the build's rollout is frozen because it would cut callers off. */
+bool release_cuts_off_callers(const struct release *release);
+
+/* Adds to the failure why the build is not current, and returns the outcome. */
+enum outcome release_fail_by_rollout(struct release *release, enum outcome outcome);
+
+/* Adds to the failure that a later build has an open rollout, and returns OUTCOME_REPLACED. */
+enum outcome release_fail_by_later_rollout(const struct release *release);
 
 #endif

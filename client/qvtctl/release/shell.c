@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/qvtctl/release/release.h"
+#include "client/qvtctl/release/phases.h"
 #include "rules/rollouts/build_key.h"
 
 struct shell {

@@ -20,8 +20,4 @@ enum outcome teardown_run(struct teardown *teardown);
 /* Waits some seconds for the silos of the stopped builds to end, and warns of each build that still runs. */
 void teardown_warn_of_running_silos(const struct teardown *teardown);
 
-enum outcome drains_advance_surplus(struct release *release, const silo_message *silo, bool *is_empty);
-enum outcome drains_cancel_unmarked(struct release *release, const struct build_state *build);
-bool drains_are_revocable(const struct release *release, const struct build_state *build);
-
 #endif

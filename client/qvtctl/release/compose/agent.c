@@ -6,7 +6,7 @@
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/compose/compose.h"
-#include "client/qvtctl/release/teardown.h"
+#include "client/qvtctl/release/drains.h"
 
 #define ACTION(name) QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_##name
 

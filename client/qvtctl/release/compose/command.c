@@ -1,12 +1,14 @@
 /* qvtctl release compose: runs the containers of two builds in one Compose service.
  *
  * The release checks the file, names the build, runs the migrations, and adds the new containers. After the rollout, it
- * removes the containers that have lost, and updates the workers. The functions below stand in that order. */
+ * removes the containers that are no longer needed, and updates the workers. The functions below stand in that
+ * order. */
 #include <string.h>
 
 #include "base/minmax.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/compose/compose.h"
+#include "client/qvtctl/release/phases.h"
 
 enum { WRAPPER_GRACE_MS = 30000 };
 
@@ -184,7 +186,7 @@ static enum outcome start(struct release *release)
         volumes_warn_of_left(self, own);
     }
 
-    /* release.c has the rules for a start that has timed out. */
+    /* start_build in phases.c handles a start that has timed out. */
     if (outcome != OUTCOME_OK && self->is_untried && session_now_ms() < late_ms) {
         return remove_half_started(self);
     }
@@ -232,7 +234,7 @@ static bool is_left_over(const struct compose *self, const struct container *con
         return false;
     }
 
-    /* If the container has no QVT_BUILD, its silo has drained with the losers. */
+    /* If the container has no QVT_BUILD, its silo has drained with the old builds. */
     if (container->build[0] == '\0') {
         return !self->release.keep;
     }

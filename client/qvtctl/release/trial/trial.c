@@ -18,6 +18,7 @@
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/steps.h"
+#include "client/qvtctl/release/checks.h"
 #include "client/qvtctl/release/trial/user_test.h"
 #include "client/qvtctl/release/trial/visit.h"
 #include "rules/rollouts/rollout_settings.h"

@@ -1,0 +1,15 @@
+/* Asks the tracker for a rollout that it does not start by itself, because it knows the build already. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_ROLLOUT_REQUEST_H
+#define QVT_CLIENT_QVTCTL_RELEASE_ROLLOUT_REQUEST_H
+
+#include "client/qvtctl/release/release.h"
+
+/* Call it after each poll without a result. A proven build skips its steps, and silos that are left from an earlier try
+ * get a new rollout. *has_skipped starts as false, and records that the tracker has answered the request to skip. */
+enum outcome rollout_request_if_needed(struct release *release, const struct build_state *own, bool *has_skipped);
+
+/* An earlier run may have ended because the rollout would cut callers off. This lets the tracker check that again. If
+ * the tracker refuses, the rollout stays frozen, and the next poll says why. */
+void rollout_request_recheck_callers(const struct release *release);
+
+#endif
