@@ -19,6 +19,7 @@ target_sources(qvtctl_parts PRIVATE
     policy_diff.c
     policy_file.c
     policy_sources.c
+    release.c
     rollout.c
     rollout_follow.c
     route.c

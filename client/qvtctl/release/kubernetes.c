@@ -5,6 +5,8 @@
  *
  * A release may take hours, and the user may turn kubectl to another cluster meanwhile. So each call names the context
  * and the namespace with which the release began. */
+#include "client/qvtctl/release/kubernetes.h"
+
 #include <ctype.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,7 +15,6 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/needed.h"
-#include "client/qvtctl/release/phases.h"
 
 #define HASH_FIELD "metadata.labels['pod-template-hash']"
 #define REVISION "metadata annotations deployment.kubernetes.io/revision"
@@ -23,17 +24,6 @@ enum {
     UNDO_TIMEOUT_MS = 30000, /* enough for a restart of the API server; a missing right still fails soon */
     UNDO_TRIES_MIN = 3,      /* one try that hangs uses all that time */
     UNDO_PAUSE_S = 2
-};
-
-struct kubernetes {
-    struct release release;
-    char *namespace;
-    char *context;
-    char *name;
-    const char *container; /* the container that runs the silo */
-    const char *revision;  /* the Deployment's revision that has the release's build */
-    const char *uid;       /* tells the Deployment from one of the same name in another cluster */
-    struct tool kubectl;
 };
 
 /* Returns a copy for calls that the release repeats if they fail. Their answers live only until the next poll, because
@@ -390,27 +380,9 @@ static enum outcome finish(struct release *release, bool is_current)
     return undo_when_unneeded(self);
 }
 
-static enum exit_code run(const struct invocation *invocation)
-{
-    static const struct platform platform = {
-        .prepare = prepare, .is_replaced = is_replaced, .show_log = show_log, .finish = finish};
-    return release_run(invocation, &platform);
-}
-
-static const struct flag flags[] = {
-    {"--namespace", "NAME", "as for kubectl", OPTION(STRING, struct kubernetes, namespace), .short_name = "-n"},
-    {"--context", "NAME", "as for kubectl", OPTION(STRING, struct kubernetes, context)},
-    RELEASE_SERVICE_FLAG,
-    RELEASE_SHARED_FLAGS,
-    {.name = NULL},
-};
-
-const struct command command_release_kubernetes = {
-    .words = "release kubernetes",
-    .argument = "DEPLOYMENT",
-    .summary = "After `kubectl apply`: follow the rollout, and take a rejected build back",
-    .details = "The pods need their label pod-template-hash in QVT_BUILD.\n",
-    .flags = flags,
-    .options_size = sizeof(struct kubernetes),
-    .run = run,
+const struct platform kubernetes_platform = {
+    .prepare = prepare,
+    .is_replaced = is_replaced,
+    .show_log = show_log,
+    .finish = finish,
 };

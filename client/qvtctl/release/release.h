@@ -84,31 +84,6 @@ struct release {
     size_t silo_count;
 };
 
-#define RELEASE_OPTION(kind, member) OPTION(kind, struct release, member)
-#define RELEASE_SHARED_FLAGS                                                                                           \
-    {"--try", "URL", "load this page and its assets from the new build before any visitor does; may be repeated",      \
-     RELEASE_OPTION(STRING, urls), .is_list = true},                                                                   \
-        {"--test", "COMMAND", "run your own test at that point; it must send the header in $QVT_TESTER_HEADER",        \
-         RELEASE_OPTION(STRING, test)},                                                                                \
-        {"--for", "DURATION", "how long to wait at most (no limit)", RELEASE_OPTION(MESSAGE, time),                    \
-         .takes_no_time = true},                                                                                       \
-    {                                                                                                                  \
-        "--start-timeout", "DURATION", "how long the build may lack silos, and each command may take (5m)",            \
-            RELEASE_OPTION(MESSAGE, start_timeout)                                                                     \
-    }
-#define RELEASE_STOP_FLAGS                                                                                             \
-    {"--keep", NULL, "leave the old build running as a standby", RELEASE_OPTION(BOOL, keep)},                          \
-        {"--force", NULL, "stop a build even if callers need it", RELEASE_OPTION(BOOL, force)},                        \
-    {                                                                                                                  \
-        "--drain-time", "DURATION", "how long a drain (60s), or the wait for pinned users (30m), may take",            \
-            RELEASE_OPTION(MESSAGE, drain_time)                                                                        \
-    }
-#define RELEASE_SERVICE_FLAG                                                                                           \
-    {                                                                                                                  \
-        "--service", "NAME", "the service at the tracker (the container's QVT_SERVICE, else the argument)",            \
-            RELEASE_OPTION(STRING, service)                                                                            \
-    }
-
 /* Sets the service to the first of these that is set: --service, the container's variable, and the platform's name. */
 void release_name_service(struct release *release, char *variable, char *name);
 

@@ -1,16 +1,9 @@
-/* qvtctl release SERVICE BUILD: commands of the user start and stop the silos. */
+#include "client/qvtctl/release/shell.h"
+
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/qvtctl/release/phases.h"
 #include "rules/rollouts/build_key.h"
-
-struct shell {
-    struct release release;
-    char *start;
-    char *stop;
-    char *logs;
-};
 
 /* The names reach the command only as variables, so the shell never reads them as code. */
 static struct tool new_shell(const struct release *release, const char *flag, const char *build)
@@ -69,33 +62,10 @@ static enum outcome stop(struct release *release, const char *build)
     return tool_run(&tool, WORDS(((struct shell *)release)->stop));
 }
 
-static enum exit_code run(const struct invocation *invocation)
-{
-    static const struct platform platform = {
-        .prepare = prepare, .start = start, .show_log = show_log, .stop = stop, .stop_name = "--stop"};
-    return release_run(invocation, &platform);
-}
-
-static const struct flag flags[] = {
-    {"--start", "COMMAND", "starts the silos of $QVT_BUILD beside the others, and returns",
-     OPTION(STRING, struct shell, start)},
-    {"--stop", "COMMAND", "stops the silos of $QVT_BUILD", OPTION(STRING, struct shell, stop)},
-    {"--logs", "COMMAND", "prints the log of $QVT_BUILD", OPTION(STRING, struct shell, logs)},
-    RELEASE_SHARED_FLAGS,
-    RELEASE_STOP_FLAGS,
-    {.name = NULL},
-};
-
-const struct command command_release = {
-    .words = "release",
-    .argument = "SERVICE BUILD",
-    .takes_more = true,
-    .summary = "Start a build with your own commands, follow its rollout, and stop the loser",
-    .details =
-        "Each COMMAND runs in /bin/sh, with $QVT_SERVICE and $QVT_BUILD. If you run the release again, it goes on.\n"
-        "`release compose` and `release kubernetes` need no commands.\n"
-        "example: qvtctl release orders 4be1c07 --start ./start.sh --stop ./stop.sh\n",
-    .flags = flags,
-    .options_size = sizeof(struct shell),
-    .run = run,
+const struct platform shell_platform = {
+    .prepare = prepare,
+    .start = start,
+    .show_log = show_log,
+    .stop = stop,
+    .stop_name = "--stop",
 };

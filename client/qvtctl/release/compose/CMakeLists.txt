@@ -1,11 +1,11 @@
-# `qvtctl release compose`. Begin reading at command.c.
+# `qvtctl release compose`. Begin reading at platform.c.
 target_sources(qvtctl_parts PRIVATE
     agent.c
     build.c
-    command.c
     containers.c
     contents.c
     dependencies.c
     file.c
+    platform.c
     volumes.c
     workers.c)

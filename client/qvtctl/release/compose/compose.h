@@ -57,6 +57,11 @@ struct compose {
     int64_t agent_lost_ms; /* since when the agent does not run; 0: it runs */
 };
 
+/* ---- platform.c ---- */
+
+/* Its release must be the first member of a struct compose. */
+extern const struct platform compose_platform;
+
 /* ---- file.c: the settings ---- */
 
 /* Sets the tools, `file`, `service` and `agent`. Refuses a service whose builds cannot run side by side. */

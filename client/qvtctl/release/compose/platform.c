@@ -8,7 +8,6 @@
 #include "base/minmax.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/compose/compose.h"
-#include "client/qvtctl/release/phases.h"
 
 enum { WRAPPER_GRACE_MS = 30000 };
 
@@ -325,45 +324,18 @@ static void explain(struct release *release, enum outcome outcome)
     }
 }
 
-/* ---- the command ---- */
+/* ---- the platform ---- */
 
-static enum exit_code run(const struct invocation *invocation)
-{
-    static const struct platform platform = {.prepare = prepare,
-                                             .settle = settle,
-                                             .before_start = before_start,
-                                             .start = start,
-                                             .restart_stopped = restart_stopped,
-                                             .watch = watch,
-                                             .show_log = show_log,
-                                             .stop = stop,
-                                             .stop_name = "docker stop",
-                                             .finish = finish,
-                                             .explain = explain};
-    return release_run(invocation, &platform);
-}
-
-static const struct flag flags[] = {
-    {"--file", "FILE", "as for Compose; may be repeated", OPTION(STRING, struct compose, files), .is_list = true,
-     .short_name = "-f"},
-    {"--project-name", "NAME", "as for Compose", OPTION(STRING, struct compose, project), .short_name = "-p"},
-    {"--env-file", "FILE", "as for Compose", OPTION(STRING, struct compose, env_file)},
-    {"--empty-volume", "PATH", "accept that this anonymous volume starts empty; may be repeated",
-     OPTION(STRING, struct compose, empty_volumes), .is_list = true},
-    RELEASE_SERVICE_FLAG,
-    RELEASE_SHARED_FLAGS,
-    RELEASE_STOP_FLAGS,
-    {.name = NULL},
-};
-
-const struct command command_release_compose = {
-    .words = "release compose",
-    .argument = "SERVICE",
-    .summary = "Start a changed Compose service beside the old one, and remove the loser",
-    .details = "Use it in place of `docker compose up -d SERVICE`. A changed image or setting is a new build.\n"
-               "The migrations in `depends_on` run first. Another service must run `qvtctl agent compose`\n"
-               "for SERVICE, or SERVICE runs the wrapper and has `QVT_BUILD:` in its environment.\n",
-    .flags = flags,
-    .options_size = sizeof(struct compose),
-    .run = run,
+const struct platform compose_platform = {
+    .prepare = prepare,
+    .settle = settle,
+    .before_start = before_start,
+    .start = start,
+    .restart_stopped = restart_stopped,
+    .watch = watch,
+    .show_log = show_log,
+    .stop = stop,
+    .stop_name = "docker stop",
+    .finish = finish,
+    .explain = explain,
 };
