@@ -49,7 +49,7 @@ static void add_left_behind(struct table *table, struct session *session, const 
 
     uint32_t slots = 0, unsaved = 0;
     for (size_t i = 0; i < homes->n_silos; i++) {
-        if (!homes->silos[i]->ended && rollout_is_version(homes->silos[i]->version, &target)) {
+        if (!homes->silos[i]->ended && rollout_version_equals(homes->silos[i]->version, &target)) {
             slots += homes->silos[i]->slots;
             unsaved += homes->silos[i]->unsaved;
         }
@@ -176,7 +176,7 @@ static enum exit_code show_followed(struct session *session, const struct follow
         view->has_open = view->has_open || rollout_is_open(answer->rollout);
         view->has_failed = view->has_failed || (was_open && rollout_has_failed(answer->rollout));
 
-        code = rollout_print(session, answer, request->actor_type);
+        code = rollout_show_answer(session, answer, request->actor_type);
         if (answer->rollout->state == STATE(ROLLED_BACK) && !session->settings->json && !table_has_names_only()) {
             print_left_behind(session, answer->rollout);
         }

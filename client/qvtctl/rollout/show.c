@@ -12,7 +12,9 @@
 
 #include "base/minmax.h"
 #include "base/utf8.h"
+#include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/rpcs.h"
 #include "client/qvtctl/rollout/endpoints.h"
 #include "quark/version/v1/upgrade.fields.h"
 #include "rules/guard/finding.h"
@@ -35,17 +37,6 @@ static bool is_summed_up(const rollout_message *rollout)
     return table_columns() != TABLE_WIDE && rollout->n_actor_types > (is_whole_build(rollout) ? 1 : FEW);
 }
 
-const char *build_name(const build_message *build)
-{
-    if (build == NULL) {
-        return "";
-    }
-    if (build->unnamed) {
-        return "(no-service)";
-    }
-    return build->build_id[0] != '\0' ? build->build_id : build->version;
-}
-
 void build_add_standing(struct table *table, Quark__Version__V1__Standing standing)
 {
     char room[12];
@@ -56,15 +47,6 @@ void build_add_standing(struct table *table, Quark__Version__V1__Standing standi
         style = STYLE_BAD;
     }
     table_add_styled(table, style, "%s", show_enum(&quark__version__v1__standing__descriptor, (int)standing, room));
-}
-
-struct rollout_names rollout_names(const rollout_message *rollout, const rollout_type_message *type)
-{
-    if (rollout_has_service(rollout)) {
-        return (struct rollout_names){rollout->service, build_name(rollout->from_build),
-                                      build_name(rollout->target_build)};
-    }
-    return (struct rollout_names){type->actor_type, type->from_version, rollout_target(rollout, type)};
 }
 
 /* Returns the rollout's type with this name, or else its first type. NULL: the rollout's build has no types. */
@@ -590,4 +572,12 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
         return show_timeline(answer);
     }
     return code;
+}
+
+enum exit_code rollout_show_answer(const struct session *session, const rollout_answer *answer, const char *actor_type)
+{
+    if (session->settings->json) {
+        return json_output(rpc_get_rollout.answer, &answer->base);
+    }
+    return rollout_show_status(answer, actor_type);
 }

@@ -24,30 +24,6 @@
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
 
-const rollout_answer *rollout_ask(struct session *session, get_request *request)
-{
-    const rollout_answer *answer = ask_tracker(session, &rpc_get_rollout, &request->base);
-    if (answer != NULL && answer->rollout == NULL) {
-        (void)qvt_error_set(&session->error, QVT_NOT_FOUND, NULL, "there is no such rollout");
-        return NULL;
-    }
-    return answer;
-}
-
-enum exit_code rollout_print(const struct session *session, const rollout_answer *answer, const char *actor_type)
-{
-    if (session->settings->json) {
-        return json_output(rpc_get_rollout.answer, &answer->base);
-    }
-    return rollout_show_status(answer, actor_type);
-}
-
-bool rollout_is_version(const char *text, const struct semver *wanted)
-{
-    struct semver version;
-    return semver_read(&version, qvt_slice_text(text)) && semver_compare(&version, wanted) == 0;
-}
-
 #define POLL_EVERY_NS 500000000
 
 /* Together, these two stay below a minute. People and CI systems end a job that is silent for longer. */
@@ -55,7 +31,7 @@ enum { WARN_EVERY_MS = 30000, CALL_MAX_S = 25 };
 
 static bool is_awaited(const struct rollout_waiter *waiter, const char *text)
 {
-    return waiter->why_no_version == NULL && rollout_is_version(text, &waiter->version);
+    return waiter->why_no_version == NULL && rollout_version_equals(text, &waiter->version);
 }
 
 static bool is_awaited_build(const struct rollout_waiter *waiter, const build_message *build)
@@ -400,7 +376,7 @@ void rollout_waiter_show_rollout(const struct rollout_waiter *waiter, const stru
     const get_request *request = waiter->request;
 
     if (observed->answer != NULL) {
-        (void)rollout_print(waiter->session, observed->answer, request->actor_type);
+        (void)rollout_show_answer(waiter->session, observed->answer, request->actor_type);
     } else if (waiter->session->settings->json) {
         (void)json_output(rpc_get_rollout.answer, &none.base);
     } else if (observed->is_current) {

@@ -4,32 +4,32 @@
 
 #include "client/qvtctl/cli/session.h"
 #include "client/qvtctl/rollout/show.h"
-#include "rules/semver.h"
 
 enum { ROLLOUT_FAILURE_TEXT_MAX = 1024 };
 
+/* Polls the tracker until a version or build is current, or its rollout has another result. */
 struct rollout_waiter {
     struct session *session;
-    /* Has the name of the type or service, and the awaited version or build. */
+    /* The request has the name of the type or service, and the awaited version or build. */
     Quark__Version__V1__GetRolloutRequest *request;
     struct semver version;
     const char *why_no_version; /* NULL: `version` is set */
     bool is_service;
-    bool has_polled;
+    bool has_polled; /* a tracker has answered a whole poll */
     bool is_unreachable;
-    int64_t outage_ms; /* while is_unreachable: when the first call failed */
-    int64_t warned_ms; /* while is_unreachable: when the last warning was printed */
-    int64_t end_ms;
+    int64_t outage_ms;      /* while is_unreachable: when the first call failed */
+    int64_t warned_ms;      /* while is_unreachable: when the last warning was printed */
+    int64_t end_ms;         /* when the time of the wait is over; INT64_MAX: never */
     int64_t give_up_ms;     /* the wait ends at this time if no tracker has ever answered */
     uint64_t ended_before;  /* the number of the rollout that had ended at the first poll; 0: none */
     char progress_key[128]; /* tells whether the last line of progress is still true */
 };
 
-/* What a tracker has answered. */
+/* What one poll has shown. It is valid until the next poll. */
 struct rollout_observation {
     const rollout_answer *answer;   /* NULL: there is no rollout to the version or build */
     const service_message *service; /* NULL: no service has the name */
-    need_message **needs;           /* its needed builds; an older tracker lists none */
+    need_message **needs;           /* the service's needed builds; an older tracker lists none */
     size_t need_count;
     bool is_current;
     bool is_rejected;
@@ -47,15 +47,8 @@ enum rollout_result {
     RESULT_MISNAMED     /* the user has named an actor type, but no version */
 };
 
-/* Asks for a rollout, as ask_tracker does. An answer always has one. */
-const rollout_answer *rollout_ask(struct session *session, Quark__Version__V1__GetRolloutRequest *request);
-
-/* Prints the rollout as JSON, or for people. */
-enum exit_code rollout_print(const struct session *session, const rollout_answer *answer, const char *actor_type);
-
-bool rollout_is_version(const char *text, const struct semver *wanted);
-
-/* time: how long the wait may take. NULL: it has no limit. The session may get new settings, which live in `memory`. */
+/* `time` is how long the wait may take, or NULL for no limit. The session may get new settings, which live in
+ * `memory`. */
 void rollout_waiter_init(struct rollout_waiter *waiter, struct session *session, struct arena *memory,
                          Quark__Version__V1__GetRolloutRequest *request, const Google__Protobuf__Duration *time);
 

@@ -1,0 +1,81 @@
+/* Reads the tracker's messages about rollouts, services and builds. */
+#ifndef QVT_CLIENT_QVTCTL_ROLLOUT_MESSAGES_H
+#define QVT_CLIENT_QVTCTL_ROLLOUT_MESSAGES_H
+
+#include "client/qvtctl/cli/session.h"
+#include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
+#include "rules/semver.h"
+
+typedef Quark__Version__V1__Rollout rollout_message;
+typedef Quark__Version__V1__RolloutType rollout_type_message;
+typedef Quark__Version__V1__GetRolloutResponse rollout_answer;
+typedef Quark__Version__V1__ControlRolloutResponse control_answer;
+typedef Quark__Version__V1__Service service_message;
+typedef Quark__Version__V1__Build build_message;
+typedef Quark__Version__V1__BuildNeed need_message;
+
+#define STATE(name) QUARK__VERSION__V1__ROLLOUT_STATE__ROLLOUT_STATE_##name
+#define STANDING(name) QUARK__VERSION__V1__STANDING__STANDING_##name
+
+/* NULL: no build is current. */
+static inline const build_message *service_current(const service_message *service)
+{
+    bool has_one = !service->settling && service->n_builds > 0 && service->builds[0]->standing == STANDING(PROVEN);
+    return has_one ? service->builds[0] : NULL;
+}
+
+static inline bool service_has_target(const service_message *service, const build_message *build)
+{
+    return service->rollout != 0 && service->target == build->key;
+}
+
+/* NULL: callers do not need the build. */
+static inline const need_message *build_find_need(const build_message *build, need_message *const *needs, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (needs[i]->key == build->key) {
+            return needs[i];
+        }
+    }
+    return NULL;
+}
+
+/* The build's id, or else its version. "" for NULL. */
+const char *build_name(const build_message *build);
+
+static inline bool rollout_has_service(const rollout_message *rollout)
+{
+    return rollout->service[0] != '\0';
+}
+
+/* The service and its two builds, or else an actor type and its two versions. */
+struct rollout_names {
+    const char *owner, *from, *target;
+};
+
+/* `type` is one of the rollout's types. It may be NULL for a service. */
+struct rollout_names rollout_names(const rollout_message *rollout, const rollout_type_message *type);
+
+static inline bool rollout_is_open(const rollout_message *rollout)
+{
+    return rollout->state == STATE(RUNNING) || rollout->state == STATE(PAUSED) || rollout->state == STATE(FROZEN);
+}
+
+/* Whether the rollout has ended without making its target current. */
+static inline bool rollout_has_failed(const rollout_message *rollout)
+{
+    return rollout->state == STATE(ROLLED_BACK) || rollout->state == STATE(REPLACED);
+}
+
+static inline const char *rollout_target(const rollout_message *rollout, const rollout_type_message *type)
+{
+    return type->target_version[0] != '\0' ? type->target_version : rollout->target_version;
+}
+
+/* Whether a version in a message equals `wanted`. False if the text is no version. */
+bool rollout_version_equals(const char *text, const struct semver *wanted);
+
+/* Asks for a rollout, as ask_tracker does. If it returns an answer, that answer has a rollout. */
+const rollout_answer *rollout_ask(struct session *session, Quark__Version__V1__GetRolloutRequest *request);
+
+#endif
