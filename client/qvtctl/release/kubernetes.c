@@ -166,7 +166,7 @@ static enum outcome open_deployment(struct kubernetes *self, const struct docume
     return OUTCOME_OK;
 }
 
-static enum outcome prepare(struct release *release)
+static enum outcome prepare_deployment(struct release *release)
 {
     struct kubernetes *self = (struct kubernetes *)release;
     char *argument = release->invocation->argument, *slash = strchr(argument, '/');
@@ -183,7 +183,7 @@ static enum outcome prepare(struct release *release)
     return find_build(self, deployment);
 }
 
-static bool is_replaced(struct release *release)
+static bool is_deployment_replaced(struct release *release)
 {
     struct failure failure = {.reason = ""};
     const struct kubernetes self = copy_for_try((struct kubernetes *)release, &failure);
@@ -196,7 +196,7 @@ static bool is_replaced(struct release *release)
     return !has_text(deployment, REVISION, self.revision) || !has_text(deployment, "metadata uid", self.uid);
 }
 
-static void show_log(struct release *release)
+static void show_pod_log(struct release *release)
 {
     struct kubernetes *self = (struct kubernetes *)release;
     char set[512];
@@ -371,7 +371,7 @@ static enum outcome undo_when_unneeded(struct kubernetes *self)
     return wait_for_pods(self, false);
 }
 
-static enum outcome finish(struct release *release, bool is_current)
+static enum outcome finish_deployment(struct release *release, bool is_current)
 {
     struct kubernetes *self = (struct kubernetes *)release;
     if (is_current) {
@@ -381,8 +381,8 @@ static enum outcome finish(struct release *release, bool is_current)
 }
 
 const struct platform kubernetes_platform = {
-    .prepare = prepare,
-    .is_replaced = is_replaced,
-    .show_log = show_log,
-    .finish = finish,
+    .prepare = prepare_deployment,
+    .is_replaced = is_deployment_replaced,
+    .show_log = show_pod_log,
+    .finish = finish_deployment,
 };

@@ -1,4 +1,4 @@
-/* What a release does about a build that callers need: it waits out a brief need, and else leaves the build running. */
+/* Handles a build that callers need. The release waits for a brief need to end, and else leaves the build running. */
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_NEEDED_H
 #define QVT_CLIENT_QVTCTL_RELEASE_NEEDED_H
 

@@ -1,6 +1,7 @@
-/* How a release ends. Each step of a release returns an outcome too, and hands up any outcome but OUTCOME_OK.
+/* How a release ends. Each step of a release returns an outcome too, and its caller usually returns any outcome but
+ * OUTCOME_OK at once.
  *
- * No outcome means "not yet" or "try again". A step that has to wait loops until it has an outcome. */
+ * No outcome means "not yet" or "try again". A step that waits has a loop of its own, or is called by one. */
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_OUTCOME_H
 #define QVT_CLIENT_QVTCTL_RELEASE_OUTCOME_H
 

@@ -1,6 +1,6 @@
-/* The state of one run of `qvtctl release`. phases.c has its course, and docs/reference/release.md has the rules.
+/* One run of `qvtctl release`. phases.c has its course, and docs/reference/release.md has the rules.
  *
- * A release keeps no state of its own. It reads what is left to do from the tracker and the platform, so it can run
+ * A release stores nothing. It reads what is left to do from the tracker and the platform, so it can run
  * again. A "poll" is one reading of the rollout, the service and its silos from the tracker. */
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
 #define QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
@@ -38,9 +38,9 @@ struct platform {
     /* Stops a build that has drained. NULL: the platform replaces builds by itself. */
     enum outcome (*stop)(struct release *release, const char *build);
     const char *stop_name; /* what warnings call `stop` */
-    /* Does the rest, after the build has become current, was rolled back, or was given up. */
+    /* Does the rest of the work, after the build has become current, was rolled back, or was abandoned. */
     enum outcome (*finish)(struct release *release, bool is_current);
-    /* Adds to the last line of a release that has failed, even if `prepare` has failed. */
+    /* Adds further reasons to the last line of a release that has failed, even if `prepare` has failed. */
     void (*explain)(struct release *release, enum outcome outcome);
 };
 
@@ -58,12 +58,12 @@ struct release {
     const struct invocation *invocation;
     char *service;
     char *build;
-    Google__Protobuf__Duration *time;
+    Google__Protobuf__Duration *time; /* --for */
     Google__Protobuf__Duration *start_timeout;
     Google__Protobuf__Duration *drain_time;
     protobuf_c_boolean keep;
     protobuf_c_boolean force;
-    struct text_list urls; /* of --try */
+    struct text_list urls; /* --try */
     char *test;
 
     struct trial *trial; /* NULL: the release has neither --try nor --test */
@@ -131,7 +131,7 @@ struct build_state {
     bool is_target;
     const need_message *need; /* why callers need one of them; NULL: they need none */
     uint32_t slots;
-    uint32_t eligible;
+    uint32_t eligible;    /* how many silos of these builds may get calls */
     silo_message **silos; /* the live silos */
     size_t silo_count;
 };

@@ -16,7 +16,7 @@ static struct tool new_shell(const struct release *release, const char *flag, co
     return tool;
 }
 
-static enum outcome prepare(struct release *release)
+static enum outcome read_arguments(struct release *release)
 {
     const struct shell *shell = (struct shell *)release;
     const struct invocation *invocation = release->invocation;
@@ -32,7 +32,7 @@ static enum outcome prepare(struct release *release)
     return OUTCOME_OK;
 }
 
-static enum outcome start(struct release *release)
+static enum outcome run_start_command(struct release *release)
 {
     const size_t running = release_find_build(release, release->build).silo_count;
     const struct tool tool = new_shell(release, "--start", release->build);
@@ -42,7 +42,7 @@ static enum outcome start(struct release *release)
     return tool_run(&tool, WORDS(((struct shell *)release)->start));
 }
 
-static void show_log(struct release *release)
+static void run_logs_command(struct release *release)
 {
     const char *command = ((struct shell *)release)->logs;
     const struct tool tool = new_shell(release, "--logs", release->build);
@@ -52,7 +52,7 @@ static void show_log(struct release *release)
 }
 
 /* The program may put an id of its own before QVT_BUILD. --stop still gets the same name as --start did. */
-static enum outcome stop(struct release *release, const char *build)
+static enum outcome run_stop_command(struct release *release, const char *build)
 {
     const build_message *own = release_find_build(release, release->build).record;
     const char *separator = strrchr(build, BUILD_ID_SEPARATOR);
@@ -63,9 +63,9 @@ static enum outcome stop(struct release *release, const char *build)
 }
 
 const struct platform shell_platform = {
-    .prepare = prepare,
-    .start = start,
-    .show_log = show_log,
-    .stop = stop,
+    .prepare = read_arguments,
+    .start = run_start_command,
+    .show_log = run_logs_command,
+    .stop = run_stop_command,
     .stop_name = "--stop",
 };

@@ -1,4 +1,4 @@
-/* Says what the success of a release rests on: the trial, so many users, or nothing. */
+/* Describes the evidence for a successful release: the trial, a number of users, or none. */
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
 #define QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
 

@@ -30,7 +30,7 @@ static enum outcome name_service(struct compose *self)
     return OUTCOME_OK;
 }
 
-static enum outcome prepare(struct release *release)
+static enum outcome prepare_service(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     for (size_t i = 0; i < self->empty_volumes.count; i++) {
@@ -51,7 +51,7 @@ static enum outcome prepare(struct release *release)
     return build_identify(self);
 }
 
-static enum outcome settle(struct release *release)
+static enum outcome settle_service(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     if (self->agent != NULL) {
@@ -64,7 +64,7 @@ static enum outcome settle(struct release *release)
 }
 
 /* Returns a container of the release's build, or NULL. */
-static const struct container *find_own(const struct compose *self, const struct containers *all)
+static const struct container *find_own_container(const struct compose *self, const struct containers *all)
 {
     for (size_t i = 0; i < all->count; i++) {
         if (container_has_build(&all->items[i], self->build)) {
@@ -74,10 +74,10 @@ static const struct container *find_own(const struct compose *self, const struct
     return NULL;
 }
 
-static enum outcome before_start(struct release *release)
+static enum outcome prepare_dependencies(struct release *release)
 {
     struct compose *self = (struct compose *)release;
-    const struct container *own = find_own(self, &self->before);
+    const struct container *own = find_own_container(self, &self->before);
     if (own != NULL && own->runs && release->observed.is_current) {
         contents_warn_of_changes(self, own);
     }
@@ -129,7 +129,7 @@ static enum outcome start_containers(const struct compose *self, size_t wanted)
     return tool_run(&up, WORDS("--detach", "--no-recreate", "--no-build", self->service->key));
 }
 
-static enum outcome restart_stopped(struct release *release)
+static enum outcome restart_stopped_containers(struct release *release)
 {
     return start_containers((struct compose *)release, 0);
 }
@@ -163,7 +163,7 @@ static enum outcome remove_half_started(const struct compose *self)
     return failure_add(self->release.failure, OUTCOME_FAILED, "no new container of %s is left", self->service->key);
 }
 
-static enum outcome start(struct release *release)
+static enum outcome start_service(struct release *release)
 {
     struct compose *self = (struct compose *)release;
 
@@ -180,7 +180,7 @@ static enum outcome start(struct release *release)
 
     struct containers all;
     OUTCOME_TRY(containers_list(self, self->service, &all));
-    const struct container *own = find_own(self, &all);
+    const struct container *own = find_own_container(self, &all);
     if (own != NULL) {
         volumes_warn_of_left(self, own);
     }
@@ -192,7 +192,7 @@ static enum outcome start(struct release *release)
     return outcome;
 }
 
-static enum outcome watch(struct release *release)
+static enum outcome watch_agent(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     if (self->agent == NULL) {
@@ -201,7 +201,7 @@ static enum outcome watch(struct release *release)
     return agent_watch(self);
 }
 
-static void show_log(struct release *release)
+static void show_container_logs(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     struct containers all;
@@ -215,7 +215,7 @@ static void show_log(struct release *release)
 
 /* ---- after the rollout ---- */
 
-static enum outcome stop(struct release *release, const char *build)
+static enum outcome remove_build_containers(struct release *release, const char *build)
 {
     struct compose *self = (struct compose *)release;
     struct containers all;
@@ -289,7 +289,7 @@ static void warn_of_bypass(const struct compose *self)
     }
 }
 
-static enum outcome finish(struct release *release, bool is_current)
+static enum outcome finish_service(struct release *release, bool is_current)
 {
     struct compose *self = (struct compose *)release;
     if (!is_current) {
@@ -310,7 +310,7 @@ static enum outcome finish(struct release *release, bool is_current)
 }
 
 /* Says what a failed release has not undone. */
-static void explain(struct release *release, enum outcome outcome)
+static void explain_leftovers(struct release *release, enum outcome outcome)
 {
     const struct compose *self = (struct compose *)release;
     if (self->migrated[0] != '\0' && (outcome == OUTCOME_ROLLED_BACK || outcome == OUTCOME_FAILED)) {
@@ -327,15 +327,15 @@ static void explain(struct release *release, enum outcome outcome)
 /* ---- the platform ---- */
 
 const struct platform compose_platform = {
-    .prepare = prepare,
-    .settle = settle,
-    .before_start = before_start,
-    .start = start,
-    .restart_stopped = restart_stopped,
-    .watch = watch,
-    .show_log = show_log,
-    .stop = stop,
+    .prepare = prepare_service,
+    .settle = settle_service,
+    .before_start = prepare_dependencies,
+    .start = start_service,
+    .restart_stopped = restart_stopped_containers,
+    .watch = watch_agent,
+    .show_log = show_container_logs,
+    .stop = remove_build_containers,
     .stop_name = "docker stop",
-    .finish = finish,
-    .explain = explain,
+    .finish = finish_service,
+    .explain = explain_leftovers,
 };

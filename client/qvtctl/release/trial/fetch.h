@@ -7,10 +7,10 @@
 #include "base/buf.h"
 #include "client/qvtctl/release/trial/address.h"
 
-/* These end an answer that hangs or never ends. The size counts after unpacking. */
+/* These limits end an answer that hangs or never ends. The size counts after unpacking. */
 enum { FETCH_TIMEOUT_S = 20, FETCH_MIB_MAX = 32 };
 
-/* Whom the requests of a trial ask. */
+/* Says which build the requests of a trial go to, and for how long. */
 struct fetch_tester {
     const char *token; /* hex digits; not empty */
     bool asks_old_build;

@@ -14,7 +14,7 @@ enum load_result {
     LOAD_UNCLEAR /* the answer says nothing about the build */
 };
 
-/* What came of a page or an asset, after its redirects. */
+/* The result of loading a page or an asset, after its redirects. */
 struct load {
     enum load_result result;
     char text[TRIAL_TEXT_MAX]; /* unless it works: "GET /app.js answered 404" */
@@ -28,7 +28,7 @@ struct load_input {
     bool asks_old_build;
     const struct address *first;
     const struct address *last;        /* with REDIRECT_LEAVES: the foreign address */
-    const struct fetch_answer *answer; /* the last one */
+    const struct fetch_answer *answer; /* the last answer */
     enum redirect redirect;
 };
 
@@ -36,11 +36,11 @@ struct load judge_load(const struct load_input *input);
 
 /* What one build has answered for one URL of --try. */
 struct visit {
-    struct load load;       /* of the page */
+    struct load load;       /* the load of the page */
     struct address address; /* where its redirects have led */
     struct page page;
     size_t failed_assets;
-    struct load asset_load; /* of the first asset that has failed, or of one that is unclear */
+    struct load asset_load; /* the load of the first asset that has failed, or of an unclear one */
     bool has_skipped_assets;
 };
 
@@ -54,7 +54,7 @@ struct trial_verdict {
 
 struct trial_verdict trial_verdict_make(enum trial_result result, const char *format, ...) QVT_PRINTF(2, 3);
 
-/* `old` is NULL if no old silo works. Its assets matter only if some of the new ones have failed. */
+/* `old` is NULL if no old silo works. The old build's assets matter only if some new assets have failed. */
 struct trial_verdict judge_visits(const struct visit *new, const struct visit *old);
 
 #endif

@@ -7,8 +7,8 @@
 /* One URL of --try. */
 struct tried_url {
     struct address address;
-    struct trial_verdict verdict; /* of the last try */
-    bool has_shown_page;          /* it has not led to another origin */
+    struct trial_verdict verdict; /* the verdict of the last try */
+    bool has_shown_page;          /* the URL has not redirected to another origin */
 };
 
 /* Tries the URL once, and sets its results. `tester` asks the new build. */
