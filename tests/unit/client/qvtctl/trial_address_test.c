@@ -40,7 +40,7 @@ static void relative_references_follow_rfc_3986(void)
     EXPECT_TEXT(resolve("/a//./.g/.../h/.."), SHOP " /a//.g/.../");
 }
 
-static void each_spelling_of_an_origin_gives_the_same_text(void)
+static void origins_are_normalized(void)
 {
     EXPECT_TEXT(resolve("HTTP://Shop.EXAMPLE:080?A"), SHOP " /?A");
     EXPECT_TEXT(resolve("//name:word@shop.example:/a"), SHOP " /a");
@@ -48,7 +48,7 @@ static void each_spelling_of_an_origin_gives_the_same_text(void)
     EXPECT_TEXT(resolve("https://shop.example:80"), "https://shop.example:80 /");
 }
 
-static void the_host_is_the_one_that_a_browser_would_ask(void)
+static void the_host_is_parsed_as_a_browser_parses_it(void)
 {
     EXPECT_TEXT(resolve("/\\other.example/a"), "http://other.example /a");
     EXPECT_TEXT(resolve("/\t//other.example"), "http://other.example /");
@@ -59,7 +59,8 @@ static void the_host_is_the_one_that_a_browser_would_ask(void)
     EXPECT_TEXT(resolve("/..//other.example"), SHOP " //other.example");
 }
 
-static void a_target_cannot_end_a_line_of_curls_configuration(void)
+/* A target must not be able to end a line of curl's configuration. */
+static void quotes_and_control_characters_in_a_target_are_escaped_or_dropped(void)
 {
     EXPECT_TEXT(resolve(" /ä b\"\nurl=\x1b?\\%20 "), SHOP " /%C3%A4%20b%22url=%1B?%5C%20");
 }
@@ -72,40 +73,46 @@ static void the_parameter_of_testers_is_dropped(void)
 
 static void a_bad_url_says_what_is_wrong(void)
 {
-    static const char *const cases[][2] = {
+    static const struct {
+        const char *url;
+        const char *fault; /* a part of the error */
+    } rows[] = {
         {"", "must begin"},           {"shop.example:80/", "must begin"},
         {"file:///a", "must begin"},  {"http://", "host name"},
         {"http:///a", "slashes"},     {"http://{a,b}/", "host name"},
         {"http://[::1", "host name"}, {"http://a:65536", "port"},
         {"http://a:8x", "port"},      {"http://a:b@c/", "password"},
     };
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        CU_ASSERT_PTR_NOT_NULL(strstr(resolve_from(NULL, cases[i][0]), cases[i][1]));
+
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i].url);
+        CU_ASSERT_PTR_NOT_NULL(strstr(resolve_from(NULL, rows[i].url), rows[i].fault));
     }
 }
 
-static void a_long_reference_is_refused_and_not_cut(void)
+static void a_long_reference_is_refused_and_not_truncated(void)
 {
     char text[ADDRESS_TARGET_MAX + 1] = "";
     memset(text, 'a', ADDRESS_TARGET_MAX - strlen("/b/c/"));
     EXPECT_TEXT(resolve(text), "is too long");
+
     memset(text, '/', 2);
     EXPECT_TEXT(resolve(text), "is too long");
+
     memset(text, '"', ADDRESS_TARGET_MAX);
     EXPECT_TEXT(resolve(text), "is too long");
 }
 
-static void a_shown_path_keeps_its_end_and_loses_its_secrets(void)
+static void a_shown_path_keeps_its_file_name_and_omits_its_parameters(void)
 {
     struct address address = {SHOP, ""};
     snprintf(address.target, sizeof address.target, "/%0200d/app.js;jsessionid=1?key=2", 0);
     EXPECT_TEXT(strrchr(ADDRESS_PATH(&address), '/'), "/app.js");
 }
 
-SUITE_MAIN("trial/address", SUITE_CASE(relative_references_follow_rfc_3986),
-           SUITE_CASE(each_spelling_of_an_origin_gives_the_same_text),
-           SUITE_CASE(the_host_is_the_one_that_a_browser_would_ask),
-           SUITE_CASE(a_target_cannot_end_a_line_of_curls_configuration),
+SUITE_MAIN("trial/address", SUITE_CASE(relative_references_follow_rfc_3986), SUITE_CASE(origins_are_normalized),
+           SUITE_CASE(the_host_is_parsed_as_a_browser_parses_it),
+           SUITE_CASE(quotes_and_control_characters_in_a_target_are_escaped_or_dropped),
            SUITE_CASE(the_parameter_of_testers_is_dropped), SUITE_CASE(a_bad_url_says_what_is_wrong),
-           SUITE_CASE(a_long_reference_is_refused_and_not_cut),
-           SUITE_CASE(a_shown_path_keeps_its_end_and_loses_its_secrets))
+           SUITE_CASE(a_long_reference_is_refused_and_not_truncated),
+           SUITE_CASE(a_shown_path_keeps_its_file_name_and_omits_its_parameters))

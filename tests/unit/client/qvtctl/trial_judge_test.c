@@ -30,7 +30,7 @@ static void a_page_counts_only_if_the_asked_build_has_answered(void)
     EXPECT_EQUAL(judge_answer(old, FROM_TARGET, 200, ""), LOAD_UNCLEAR);
 }
 
-static void an_asset_needs_its_type_and_may_come_from_a_server_in_front(void)
+static void an_asset_needs_its_content_type_and_may_come_from_another_server(void)
 {
     const struct load_input asset = {.is_asset = true}, at_cdn = {.is_asset = true, .redirect = REDIRECT_LEAVES};
     EXPECT_EQUAL(judge_answer(asset, FROM_TARGET, 200, "text/html"), LOAD_FAILS);
@@ -41,28 +41,21 @@ static void an_asset_needs_its_type_and_may_come_from_a_server_in_front(void)
     EXPECT_EQUAL(judge_answer(at_cdn, FROM_TARGET, 302, ""), LOAD_WORKS);
 }
 
-static void a_hang_is_a_failure_but_a_refused_connection_is_not(void)
+static void a_timeout_fails_a_load_and_a_broken_connection_is_unclear(void)
 {
     struct fetch_answer answer = {.end = FETCH_TOO_SLOW};
     const struct load_input input = {.first = &HOME, .last = &HOME, .answer = &answer};
     EXPECT_EQUAL(judge_load(&input).result, LOAD_FAILS);
+
     answer.end = FETCH_BROKEN;
     EXPECT_EQUAL(judge_load(&input).result, LOAD_UNCLEAR);
 }
 
 /* ---- the two builds ---- */
 
-static struct visit new, old;
-
-static void begin_with_good_pages(void)
+static struct visit good_visit(void)
 {
-    new = (struct visit){.address = HOME, .page = {.title = "Shop", .names_assets = true, .asset_count = 3}};
-    old = new;
-}
-
-static enum trial_result compare_builds(void)
-{
-    return judge_visits(&new, &old).result;
+    return (struct visit){.address = HOME, .page = {.title = "Shop", .names_assets = true, .asset_count = 3}};
 }
 
 static void fail_assets(struct visit *visit, size_t count)
@@ -73,84 +66,99 @@ static void fail_assets(struct visit *visit, size_t count)
 
 static void a_page_fails_only_where_the_old_one_works(void)
 {
-    begin_with_good_pages();
+    struct visit new = good_visit(), old = good_visit();
+
     new.load.result = LOAD_FAILS;
-    EXPECT_EQUAL(compare_builds(), TRIAL_FAILED);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_FAILED);
+
     old.load.result = LOAD_FAILS;
-    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_CANNOT_TELL);
+
     new.load.result = LOAD_WORKS;
-    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_PASSED);
 }
 
 static void without_an_old_silo_no_build_fails(void)
 {
-    begin_with_good_pages();
+    struct visit new = good_visit();
     EXPECT_EQUAL(judge_visits(&new, NULL).result, TRIAL_PASSED);
+
     fail_assets(&new, 1);
     EXPECT_EQUAL(judge_visits(&new, NULL).result, TRIAL_CANNOT_TELL);
+
     new.load.result = LOAD_LEAVES;
     EXPECT_EQUAL(judge_visits(&new, NULL).result, TRIAL_CANNOT_TELL);
 }
 
-static void both_builds_may_leave_for_the_same_page(void)
+static void both_builds_may_redirect_to_the_same_foreign_page(void)
 {
-    begin_with_good_pages();
+    struct visit new = good_visit(), old = good_visit();
+
     new.load.result = LOAD_LEAVES;
     new.address = (struct address){"https://login.example", "/auth?state=1"};
-    EXPECT_EQUAL(compare_builds(), TRIAL_FAILED);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_FAILED);
 
     old.load.result = LOAD_LEAVES;
     old.address = (struct address){"https://login.example", "/auth?state=2"};
-    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_PASSED);
+
     old.address = (struct address){"https://other.example", "/auth?state=1"};
-    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_CANNOT_TELL);
 }
 
 static void the_numbers_of_failed_assets_are_compared(void)
 {
-    begin_with_good_pages();
+    struct visit new = good_visit(), old = good_visit();
+
     fail_assets(&new, 2);
     const struct trial_verdict verdict = judge_visits(&new, &old);
     EXPECT_TEXT(verdict.text, "GET /app.js answered 404, and the old build's scripts load");
 
     fail_assets(&old, 1);
-    EXPECT_EQUAL(compare_builds(), TRIAL_FAILED);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_FAILED);
+
     fail_assets(&old, 2);
-    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_PASSED);
 }
 
-static void assets_that_were_not_loaded_speak_for_no_build(void)
+static void skipped_assets_count_in_favour_of_no_build(void)
 {
-    begin_with_good_pages();
+    struct visit new = good_visit(), old = good_visit();
+
     fail_assets(&new, 1);
     fail_assets(&old, 1);
     new.has_skipped_assets = true;
-    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_CANNOT_TELL);
 
     fail_assets(&new, 2);
-    EXPECT_EQUAL(compare_builds(), TRIAL_FAILED);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_FAILED);
+
     old.has_skipped_assets = true;
-    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_CANNOT_TELL);
 }
 
-static void another_path_or_a_bare_page_needs_a_person(void)
+static void another_path_or_a_page_without_assets_is_inconclusive(void)
 {
-    begin_with_good_pages();
+    struct visit new = good_visit(), old = good_visit();
+
     new.address = (struct address){"http://shop.example", "/install"};
-    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_CANNOT_TELL);
+
     new.address = (struct address){"http://shop.example", "/;jsessionid=1F"};
-    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_PASSED);
 
     new.page.names_assets = false;
-    EXPECT_EQUAL(compare_builds(), TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_CANNOT_TELL);
+
     old.page.names_assets = false;
-    EXPECT_EQUAL(compare_builds(), TRIAL_PASSED);
+    EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_PASSED);
 }
 
 SUITE_MAIN("trial/judge", SUITE_CASE(a_page_counts_only_if_the_asked_build_has_answered),
-           SUITE_CASE(an_asset_needs_its_type_and_may_come_from_a_server_in_front),
-           SUITE_CASE(a_hang_is_a_failure_but_a_refused_connection_is_not),
+           SUITE_CASE(an_asset_needs_its_content_type_and_may_come_from_another_server),
+           SUITE_CASE(a_timeout_fails_a_load_and_a_broken_connection_is_unclear),
            SUITE_CASE(a_page_fails_only_where_the_old_one_works), SUITE_CASE(without_an_old_silo_no_build_fails),
-           SUITE_CASE(both_builds_may_leave_for_the_same_page), SUITE_CASE(the_numbers_of_failed_assets_are_compared),
-           SUITE_CASE(assets_that_were_not_loaded_speak_for_no_build),
-           SUITE_CASE(another_path_or_a_bare_page_needs_a_person))
+           SUITE_CASE(both_builds_may_redirect_to_the_same_foreign_page),
+           SUITE_CASE(the_numbers_of_failed_assets_are_compared),
+           SUITE_CASE(skipped_assets_count_in_favour_of_no_build),
+           SUITE_CASE(another_path_or_a_page_without_assets_is_inconclusive))
