@@ -48,7 +48,8 @@ static enum outcome poll_with_checks(struct release *release)
     }
 }
 
-/* A build can be current before any of its silos serves. The service may not exist yet, so its name is never wrong. */
+/* A build can be current before any of its silos serves, and the release then waits on. It also waits if only an actor
+ * type has the service's name, because the build's silos may still create the service. */
 static enum rollout_result judge_release(const struct release *release, const struct build_state *own)
 {
     const enum rollout_result result = rollout_judge(&release->observed);
@@ -143,11 +144,11 @@ static enum outcome ask_platform(struct release *release, const struct build_sta
 static void show_progress(struct release *release, struct follower *follower, const struct build_state *own,
                           const char *missing_silos)
 {
-    const bool are_overdue = missing_silos != NULL && release_waited_ms(release, follower->had_silos_ms) >= QUIET_MS;
-    if (are_overdue && !follower->has_printed_missing_silos) {
+    const bool lacks_for_long = missing_silos != NULL && release_waited_ms(release, follower->had_silos_ms) >= QUIET_MS;
+    if (lacks_for_long && !follower->has_printed_missing_silos) {
         release_print(release, "the tracker waits for %s", missing_silos);
     }
-    follower->has_printed_missing_silos = are_overdue;
+    follower->has_printed_missing_silos = lacks_for_long;
 
     if (missing_silos == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
         rollout_waiter_show_progress(&release->waiter, &release->observed);
