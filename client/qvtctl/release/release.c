@@ -1,31 +1,35 @@
-/* Starts a build, follows its rollout, and hands the result to losers.c. Begin reading at run(). */
+/* The parts that all phases and platforms share: the settings, the output, the calls to the tracker, and the questions
+ * about the last poll.
+ *
+ * A call that finds no tracker is tried again until the time of --for is over. Any other failed call ends the
+ * release. */
 #include "client/qvtctl/release/release.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
-#include "client/qvtctl/release/checks.h"
-#include "client/qvtctl/release/losers.h"
-#include "client/qvtctl/release/needed.h"
-#include "client/qvtctl/release/success.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/finding.h"
-#include "rules/guard/start.h"
 #include "rules/rollouts/build_key.h"
-#include "rules/validate.h"
 
-enum { START_TIMEOUT_MS = 5 * 60000, QUIET_MS = 10000, ASK_PLATFORM_EVERY = 6 /* looks */ };
+enum { START_TIMEOUT_MS = 5 * 60000 };
 
 #define STATUS(name) QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_##name
 
 int64_t release_start_timeout_ms(const struct release *release)
 {
     return command_milliseconds(release->start_timeout, START_TIMEOUT_MS);
+}
+
+int64_t release_waited_ms(const struct release *release, int64_t since_ms)
+{
+    return session_now_ms() - later_of(since_ms, release->poll_retried_ms);
 }
 
 void release_name_service(struct release *release, char *variable, char *name)
@@ -65,7 +69,7 @@ void release_print(const struct release *release, const char *format, ...)
 qvt_status release_list_silos(struct release *release)
 {
     static Quark__Version__V1__SiloStatus living[] = {STATUS(JOINING), STATUS(ACTIVE), STATUS(SHUTTING_DOWN)};
-    struct session *session = release->waiting.session;
+    struct session *session = release->session;
     Quark__Version__V1__ListSilosRequest *request = ask_new_request(session, &rpc_list_silos);
     request->statuses = living;
     request->n_statuses = sizeof living / sizeof living[0];
@@ -87,14 +91,14 @@ qvt_status release_list_silos(struct release *release)
 }
 
 /* The list of a large cluster is costly, so a release does without it while its rollout is open. */
-qvt_status release_look_once(struct release *release)
+qvt_status release_poll_once(struct release *release)
 {
-    const bool is_first = !release->waiting.has_looked;
+    const bool is_first = !release->waiter.has_polled;
     release->silo_count = 0;
-    QVT_TRY(waiting_look(&release->waiting, &release->seen));
+    QVT_TRY(rollout_waiter_poll(&release->waiter, &release->observed));
     trial_take_token(release);
 
-    const struct build_state own = release_find(release, release->build);
+    const struct build_state own = release_find_build(release, release->build);
     release->has_had_silo |= own.record != NULL;
     if (!is_first && own.is_target) {
         return QVT_OK;
@@ -102,52 +106,61 @@ qvt_status release_look_once(struct release *release)
     return release_list_silos(release);
 }
 
-enum exit_code release_handle_failed_call(struct release *release)
+bool release_may_retry(struct release *release)
 {
-    const qvt_error *error = &release->waiting.session->error;
-    const enum exit_code code = waiting_handle_failure(&release->waiting);
-    if (code == EXIT_DONE) {
-        return EXIT_DONE;
-    }
+    return rollout_waiter_may_retry(&release->waiter);
+}
+
+enum outcome release_fail_by_call(struct release *release)
+{
+    const qvt_error *error = &release->session->error;
+    const enum outcome outcome = outcome_of_reported_error(rollout_waiter_report_failed_call(&release->waiter));
 
     if (session_is_unreachable(error->status)) {
         failure_advise(release->failure, "when `qvtctl status` gets an answer, run `%s` again", release->command);
-        return failure_add(release->failure, code, "no tracker has answered in time: %s", error->message);
+        return failure_add(release->failure, outcome, "no tracker has answered in time: %s", error->message);
     }
-    return failure_add(release->failure, code, "the tracker has refused a call with %s: %s",
+    return failure_add(release->failure, outcome, "the tracker has refused a call with %s: %s",
                        qvt_status_name(error->status), error->message);
 }
 
-enum exit_code release_look(struct release *release)
+enum outcome release_poll(struct release *release)
 {
-    while (release_look_once(release) != QVT_OK) {
-        EXIT_TRY(release_handle_failed_call(release));
-        waiting_pause();
-        release->patient_since_ms = session_now_ms();
+    while (release_poll_once(release) != QVT_OK) {
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
+        rollout_waiter_sleep();
+        release->poll_retried_ms = session_now_ms();
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static bool is_needed(const qvt_error *refusal)
+static bool is_build_needed(const qvt_error *refusal)
 {
     return refusal->reason != NULL && strcmp(refusal->reason, "BUILD_NEEDED") == 0;
 }
 
-enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request)
+enum outcome release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request)
 {
     static char why[] = "qvtctl release";
-    struct session *session = release->waiting.session;
+    struct session *session = release->session;
     *(char **)request_field(&session->memory, request, "why").member = why;
 
     if (ask_tracker(session, rpc, request) != NULL || ask_found_silo_dead(&session->error) ||
-        is_needed(&session->error)) {
-        return EXIT_DONE;
+        is_build_needed(&session->error)) {
+        return OUTCOME_OK;
     }
-    return release_handle_failed_call(release);
+    if (!release_may_retry(release)) {
+        return release_fail_by_call(release);
+    }
+    return OUTCOME_OK;
 }
 
+/* ---- reading the last poll ---- */
+
 /* The tracker answers with the types in the order of their names. */
-static uint64_t key_of(const silo_message *silo)
+static uint64_t build_key_of_silo(const silo_message *silo)
 {
     struct build_key key = build_key_begin(qvt_slice_text(silo->service), qvt_slice_text(silo->build_id));
     for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
@@ -161,16 +174,16 @@ static uint64_t key_of(const silo_message *silo)
 static void add_silos(struct build_state *state, const struct release *release, uint64_t key)
 {
     for (size_t i = 0; i < release->silo_count; i++) {
-        if (key_of(release->silos[i]) == key) {
-            *(silo_message **)request_append(&release->waiting.session->memory, (void **)&state->silos,
-                                             &state->silo_count, sizeof(silo_message *)) = release->silos[i];
+        if (build_key_of_silo(release->silos[i]) == key) {
+            *(silo_message **)request_append(&release->session->memory, (void **)&state->silos, &state->silo_count,
+                                             sizeof(silo_message *)) = release->silos[i];
         }
     }
 }
 
-struct build_state release_find(const struct release *release, const char *name)
+struct build_state release_find_build(const struct release *release, const char *name)
 {
-    const service_message *service = release->seen.service;
+    const service_message *service = release->observed.service;
     struct build_state state = {.record = NULL};
 
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
@@ -180,7 +193,7 @@ struct build_state release_find(const struct release *release, const char *name)
                 state.record = build;
             }
             if (state.need == NULL) {
-                state.need = build_find_need(build, release->seen.needs, release->seen.need_count);
+                state.need = build_find_need(build, release->observed.needs, release->observed.need_count);
             }
             state.is_current |= build == service_current(service);
             state.is_target |= service_has_target(service, build);
@@ -192,561 +205,38 @@ struct build_state release_find(const struct release *release, const char *name)
     return state;
 }
 
-/* ---- a build that the tracker knows already ---- */
-
-static enum exit_code skip_steps(struct release *release)
-{
-    Quark__Version__V1__ControlBuildRequest *request = ask_new_request(release->waiting.session, &rpc_control_build);
-    request->service = release->service;
-    request->build = release->build;
-    request->action = QUARK__VERSION__V1__BUILD_ACTION__BUILD_ACTION_SKIP;
-
-    release_print(release, "build %s is proven, so it takes no steps", release->build);
-    const enum exit_code code = release_write(release, &rpc_control_build, &request->base);
-    release->has_skipped = !release->waiting.is_unreachable;
-
-    if (code == EXIT_REFUSED && release->platform->stop == NULL) {
-        report_notice("warning: the build will become current only when the later one is gone");
-        *release->failure = (struct failure){.reason = ""};
-        return EXIT_DONE;
-    }
-    return code;
-}
-
-static ProtobufCMessage *new_start_request(const struct release *release)
-{
-    struct session *session = release->waiting.session;
-    ProtobufCMessage *request = ask_new_request(session, &rpc_start_rollout);
-    *(char **)request_field(&session->memory, request, "rollout.actor_types.actor_type").member = release->service;
-    *(char **)request_field(&session->memory, request, "rollout.target_version").member = release->build;
-    return request;
-}
-
-static bool cuts_off_callers(const struct sighting *seen)
-{
-    return seen->answer != NULL && rollout_cuts_off_callers(seen->answer->rollout);
-}
-
-/* An earlier run may have ended because the rollout would cut callers off. The tracker checks that again. If it refuses,
- * the rollout stays frozen, and the next look says why. */
-static void check_callers_again(const struct release *release)
-{
-    if (cuts_off_callers(&release->seen)) {
-        (void)ask_tracker(release->waiting.session, &rpc_start_rollout, new_start_request(release));
-    }
-}
-
-static enum exit_code yield_to_later_rollout(const struct release *release)
-{
-    failure_advise(release->failure, "to go back to build %s, run `qvtctl rollout rollback %s` first", release->build,
-                   UTF8_WORD(qvt_slice_text(release->service)));
-    return failure_add(release->failure, EXIT_REPLACED,
-                       "the rollout of a later build is open, so this release stops nothing");
-}
-
-/* The tracker starts no rollout by itself for a proven build, or for silos that are left from an earlier try. */
-static enum exit_code ask_for_rollout(struct release *release, const struct build_state *own)
-{
-    const service_message *service = release->seen.service;
-    if (own->record == NULL || own->silo_count == 0 || service->settling) {
-        return EXIT_DONE;
-    }
-
-    const bool stops = release->platform->stop != NULL;
-    if (stops) {
-        EXIT_TRY(losers_cancel_unmarked_drains(release, own));
-    }
-    if (own->is_current || own->is_target || (own->eligible == 0 && !losers_can_serve_again(release, own))) {
-        return EXIT_DONE;
-    }
-
-    if (own->record->standing == STANDING(PROVEN)) {
-        if (release->has_skipped) {
-            return EXIT_DONE;
-        }
-        return skip_steps(release);
-    }
-
-    if (!stops || own->record->left_at == NULL) {
-        return EXIT_DONE;
-    }
-    if (service->rollout != 0) {
-        return yield_to_later_rollout(release);
-    }
-    return release_write(release, &rpc_start_rollout, new_start_request(release));
-}
-
-/* ---- a build that does not come up ---- */
-
-static bool has_sound_silo(const struct build_state *build)
-{
-    for (size_t i = 0; i < build->silo_count; i++) {
-        if (build->silos[i]->status == STATUS(ACTIVE) && !build->silos[i]->suspect) {
-            return true;
-        }
-    }
-    return false;
-}
-
-qvt_status release_ask_if_serving(struct release *release, const build_message *build, bool *serves)
+struct build_state release_find_silos(const struct release *release, const build_message *build)
 {
     struct build_state state = {.record = build};
     add_silos(&state, release, build->key);
-    *serves = false;
-    if (build->slots == 0 || build->silos == 0 || !has_sound_silo(&state)) {
-        return QVT_OK;
-    }
-
-    QVT_TRY(release_read_checks(release, &state));
-    *serves = release->checks == BUILD_PASSES;
-    return QVT_OK;
+    return state;
 }
 
-static bool is_service_served(struct release *release)
+bool release_rollout_waits_for(const struct release *release, Quark__Version__V1__RolloutWait wait)
 {
-    const service_message *service = release->seen.service;
-    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
-        bool serves;
-        if (release_ask_if_serving(release, service->builds[i], &serves) == QVT_OK && serves) {
-            return true;
-        }
-    }
-    return false;
+    const rollout_answer *answer = release->observed.answer;
+    return answer != NULL && answer->progress != NULL && answer->progress->wait == wait;
 }
 
-/* Says why the release's own build must keep running. NULL: it may stop without a drain. This takes a new look, because
- * a silo may have come while the log was printed. */
-static const char *why_keep_own_build(struct release *release)
+bool release_cuts_off_callers(const struct release *release)
 {
-    if (release_look_once(release) != QVT_OK) {
-        return "no tracker answers";
-    }
-    if (release->has_had_silo) {
-        return "the build has had a silo";
-    }
-    if (release->seen.service != NULL && release->seen.service->settling) {
-        return "the tracker has lost its data, and may not know all silos yet";
-    }
-    if (!is_service_served(release)) {
-        return "no other build serves";
-    }
-    return NULL;
+    const rollout_answer *answer = release->observed.answer;
+    return answer != NULL && rollout_cuts_off_callers(answer->rollout);
 }
 
-static enum exit_code stop_without_drain(struct release *release)
-{
-    if (release->platform->stop == NULL) {
-        return release->platform->finish(release, false);
-    }
+/* ---- failures that a poll shows ---- */
 
-    release_print(release, "stopping build %s", release->build);
-    return release->platform->stop(release, release->build);
+enum outcome release_fail_by_rollout(struct release *release, enum outcome outcome)
+{
+    char reason[ROLLOUT_FAILURE_TEXT_MAX];
+    rollout_waiter_describe_failure(&release->waiter, &release->observed, reason);
+    return failure_add(release->failure, outcome, "%s", reason);
 }
 
-/* Stops the release's own build at --start-timeout, if that is safe. Otherwise its supervisor may start it after a
- * later release, and the tracker would take it for the newest build. Always returns EXIT_REFUSED. */
-static enum exit_code abandon_build(struct release *release)
+enum outcome release_fail_by_later_rollout(const struct release *release)
 {
-    const char *why_keep = why_keep_own_build(release);
-    if (why_keep != NULL) {
-        failure_advise(release->failure, "fix the cause and run `%s` again, or stop the build yourself",
-                       release->command);
-        return failure_add(release->failure, EXIT_REFUSED, "nothing was stopped, because %s", why_keep);
-    }
-
-    if (stop_without_drain(release) != EXIT_DONE) {
-        return EXIT_REFUSED;
-    }
-
-    const char *repair = release->platform->start != NULL ? "fix the cause" : "apply a fix";
-    failure_advise(release->failure, "%s, and run `%s` again", repair, release->command);
-    return failure_add(release->failure, EXIT_REFUSED, "the build never had a silo, so it was stopped");
-}
-
-/* ---- following the rollout ---- */
-
-bool sighting_waits_for(const struct sighting *seen, Quark__Version__V1__RolloutWait wait)
-{
-    return seen->answer != NULL && seen->answer->progress != NULL && seen->answer->progress->wait == wait;
-}
-
-/* Takes a look, and asks for the checks of the release's build. An open rollout tells of them by itself. */
-static enum exit_code look_with_checks(struct release *release)
-{
-    for (;;) {
-        EXIT_TRY(release_look(release));
-        const struct build_state own = release_find(release, release->build);
-        if (!own.is_current) {
-            const bool starts = sighting_waits_for(&release->seen, WAIT(START));
-            release->checks = starts ? BUILD_STARTS : BUILD_PASSES;
-            return EXIT_DONE;
-        }
-        if (release_read_checks(release, &own) == QVT_OK) {
-            return EXIT_DONE;
-        }
-
-        EXIT_TRY(release_handle_failed_call(release));
-        waiting_pause();
-    }
-}
-
-/* EXIT_TIME_OVER: there is no result yet. A build can be current before any of its silos serves. */
-static enum exit_code judge(const struct sighting *seen, const struct build_state *own, enum build_checks checks)
-{
-    const enum exit_code result = waiting_judge(seen);
-    if (result == EXIT_ROLLED_BACK && !seen->is_rejected && seen->answer->rollout->state != STATE(ROLLED_BACK)) {
-        return EXIT_REPLACED;
-    }
-    if (result == EXIT_USAGE || (result == EXIT_DONE && (own->eligible == 0 || checks != BUILD_PASSES))) {
-        return EXIT_TIME_OVER;
-    }
-    return result;
-}
-
-/* Says which silos the tracker waits for. NULL: the build has the silos that it needs. */
-static const char *find_lack(const struct sighting *seen, const struct build_state *own, enum build_checks checks)
-{
-    if (sighting_waits_for(seen, WAIT(SILOS)) || sighting_waits_for(seen, WAIT(START))) {
-        return seen->answer->progress->waits_for;
-    }
-
-    if (checks == BUILD_STARTS) {
-        return "a starting silo, which has not passed the proxy's check yet";
-    }
-    if (checks == BUILD_FAILS) {
-        return "a silo that passes the proxy's check";
-    }
-
-    if (own->eligible > 0) {
-        return NULL;
-    }
-    return own->record != NULL ? "a silo that passes its check" : "a silo that registers";
-}
-
-/* By default, the release outlasts the start of a silo. So it sees the rollback of a build that never passes. */
-static int64_t patience_ms(const struct release *release)
-{
-    if (release->start_timeout == NULL && release->checks == BUILD_STARTS) {
-        return START_TIMEOUT_MS + SILO_START_MAX_US / 1000;
-    }
-    return release_start_timeout_ms(release);
-}
-
-static enum exit_code give_up(struct release *release, const char *lack)
-{
-    const bool is_over = waiting_is_over(&release->waiting);
-    const enum exit_code code =
-        failure_add(release->failure, is_over ? EXIT_TIME_OVER : EXIT_REFUSED,
-                    "build %s of %s has not come up within %s: the tracker waits for %s", release->build,
-                    release->service, is_over ? "--for" : "--start-timeout", lack);
-
-    release->platform->show_log(release);
-    if (is_over) {
-        return failure_add(release->failure, code, "nothing was stopped");
-    }
-    return abandon_build(release);
-}
-
-enum exit_code release_fail_by_rollout(struct release *release, enum exit_code code)
-{
-    char reason[WAITING_TEXT_MAX];
-    waiting_describe_failure(&release->waiting, &release->seen, reason);
-    return failure_add(release->failure, code, "%s", reason);
-}
-
-static enum exit_code ask_platform(struct release *release, const struct build_state *own)
-{
-    const struct platform *platform = release->platform;
-    if (platform->is_replaced != NULL && platform->is_replaced(release)) {
-        return failure_add(release->failure, EXIT_REPLACED, "a later release has replaced build %s", release->build);
-    }
-    if (platform->watch != NULL) {
-        EXIT_TRY(platform->watch(release));
-    }
-    if (platform->start_stopped != NULL && own->is_current) {
-        return platform->start_stopped(release);
-    }
-    return EXIT_DONE;
-}
-
-/* Silos need a moment to start, so missing silos are reported only after QUIET_MS. */
-static void show_progress(struct release *release, const struct build_state *own, const char *lack)
-{
-    const bool lasts = lack != NULL && session_now_ms() - release->patient_since_ms >= QUIET_MS;
-    if (lasts && !release->has_printed_lack) {
-        release_print(release, "the tracker waits for %s", lack);
-    }
-    release->has_printed_lack = lasts;
-
-    if (lack == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
-        waiting_show_progress(&release->waiting, &release->seen);
-    }
-    if (own->is_target && !release->force) {
-        needed_announce(release);
-    }
-    trial_hint_at_flags(release);
-}
-
-/* The tracker keeps the time, so that the pins end in time even if this command is interrupted. A tracker of an earlier
- * release refuses the action as invalid, and does not wait for pinned users. */
-static void send_drain_time(struct release *release, const struct build_state *own)
-{
-    struct session *session = release->waiting.session;
-    if (release->drain_time == NULL || !own->is_target || release->timed_rollout == release->seen.service->rollout) {
-        return;
-    }
-
-    Quark__Version__V1__ControlRolloutRequest *request = ask_new_request(session, &rpc_control_rollout);
-    request->actor_type = release->service;
-    request->version = release->build;
-    request->action = QUARK__VERSION__V1__ROLLOUT_ACTION__ROLLOUT_ACTION_SET_DRAIN_TIME;
-    request->drain_time = release->drain_time;
-    (void)ask_tracker(session, &rpc_control_rollout, &request->base);
-
-    if (session->error.status == QVT_PERMISSION_DENIED) {
-        report_notice("warning: --drain-time does not limit the wait for pinned users: %s", session->error.message);
-    }
-    if (!session_is_unreachable(session->error.status)) {
-        release->timed_rollout = release->seen.service->rollout;
-    }
-}
-
-/* A trial may take minutes, which must not count as a wait for silos. */
-static enum exit_code advance_trial(struct release *release, bool has_silos)
-{
-    EXIT_TRY(trial_advance(release));
-    if (has_silos) {
-        release->patient_since_ms = session_now_ms();
-    }
-    return EXIT_DONE;
-}
-
-static enum exit_code follow_rollout(struct release *release)
-{
-    release->patient_since_ms = session_now_ms();
-    for (unsigned looks = 1;; looks++) {
-        EXIT_TRY(look_with_checks(release));
-        const struct build_state own = release_find(release, release->build);
-        const enum exit_code result = judge(&release->seen, &own, release->checks);
-        const char *lack = find_lack(&release->seen, &own, release->checks);
-        const bool is_over = waiting_is_over(&release->waiting);
-
-        if (result != EXIT_TIME_OVER || (is_over && lack == NULL)) {
-            waiting_show_rollout(&release->waiting, &release->seen);
-            if (result == EXIT_DONE) {
-                return EXIT_DONE;
-            }
-            return release_fail_by_rollout(release, result);
-        }
-
-        if (looks % ASK_PLATFORM_EVERY == 0) {
-            EXIT_TRY(ask_platform(release, &own));
-        }
-
-        if (lack == NULL) {
-            release->patient_since_ms = session_now_ms();
-        } else if (is_over || session_now_ms() - release->patient_since_ms >= patience_ms(release)) {
-            return give_up(release, lack);
-        }
-
-        show_progress(release, &own, lack);
-        send_drain_time(release, &own);
-        EXIT_TRY(ask_for_rollout(release, &own));
-        EXIT_TRY(advance_trial(release, lack == NULL));
-        waiting_pause();
-    }
-}
-
-/* ---- the whole release ---- */
-
-static enum exit_code finish(struct release *release, struct losers *losers, bool has_won)
-{
-    const struct platform *platform = release->platform;
-    enum exit_code code = EXIT_DONE;
-    if (platform->stop != NULL) {
-        code = losers_stop(release, losers);
-    }
-    if (code == EXIT_DONE && platform->finish != NULL) {
-        code = platform->finish(release, has_won);
-    }
-
-    losers_warn_of_survivors(release, losers);
-    return code;
-}
-
-/* Returns EXIT_ROLLED_BACK even if the build cannot be stopped. */
-static enum exit_code remove_own_build(struct release *release)
-{
-    struct losers own = {.count = 0};
-    losers_add(&own, release, release->build);
-
-    /* The drain may take minutes, so the user gets the reason now too. */
-    report_notice("%s", release->failure->reason);
-    release->platform->show_log(release);
-
-    if (finish(release, &own, false) == EXIT_DONE) {
-        failure_advise(
-            release->failure,
-            "release a fix with `qvtctl %s`, or give this build another try with `qvtctl rollout start %s %s`",
-            release->invocation->command->words, UTF8_WORD(qvt_slice_text(release->service)),
-            UTF8_WORD(qvt_slice_text(release->build)));
-    }
-    return EXIT_ROLLED_BACK;
-}
-
-static enum exit_code start(struct release *release)
-{
-    if (release->platform->start == NULL || release->seen.is_rejected) {
-        return EXIT_DONE;
-    }
-    if (release->platform->before_start != NULL) {
-        EXIT_TRY(release->platform->before_start(release));
-    }
-
-    const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
-    const enum exit_code code = release->platform->start(release);
-    if (code != EXIT_DONE && session_now_ms() >= late_ms) {
-        release->platform->show_log(release);
-        return abandon_build(release);
-    }
-    EXIT_TRY(code);
-
-    if (release->seen.is_current && release->seen.service != NULL && release->seen.service->rollout != 0) {
-        return yield_to_later_rollout(release);
-    }
-    return EXIT_DONE;
-}
-
-static enum exit_code finish_winner(struct release *release, struct losers *others)
-{
-    char success[SUCCESS_TEXT_MAX];
-    trial_warn_if_overruled(release);
-    success_describe(release, success);
-    EXIT_TRY(finish(release, others, true));
-
-    release_print(release, "build %s %s; `qvtctl services %s` shows what runs now", release->build, success,
-                  UTF8_WORD(qvt_slice_text(release->service)));
-    return EXIT_DONE;
-}
-
-/* If the rollout would cut callers off, the build is not to blame, and `rollout resume` would lose calls. */
-static void explain_freeze(struct release *release)
-{
-    if (cuts_off_callers(&release->seen)) {
-        failure_advise(release->failure, "remove that cause and run `%s` again, or run `qvtctl rollout rollback %s`",
-                       release->command, UTF8_WORD(qvt_slice_text(release->service)));
-    } else {
-        release->platform->show_log(release);
-    }
-}
-
-static enum exit_code run(struct session *session, const struct invocation *invocation)
-{
-    struct release *release = invocation->options;
-    Quark__Version__V1__GetRolloutRequest *request =
-        (void *)request_new_message(release->memory, rpc_get_rollout.request);
-    request->actor_type = release->service;
-    request->version = release->build;
-    waiting_init(&release->waiting, session, release->memory, request, release->time);
-
-    EXIT_TRY(release_look(release));
-    if (release->platform->settle != NULL) {
-        EXIT_TRY(release->platform->settle(release));
-    }
-    EXIT_TRY(trial_check_setup(release));
-
-    /* A build that starts after this moment belongs to a later release. */
-    struct losers others = losers_find_running(release);
-    release_print(release, "releasing build %s of %s%s", release->build, release->service,
-                  release->seen.is_current ? ", which is current already" : "");
-
-    EXIT_TRY(start(release));
-    check_callers_again(release);
-    enum exit_code result = follow_rollout(release);
-    if (result == EXIT_DONE) {
-        result = finish_winner(release, &others);
-    } else if (result == EXIT_FROZEN) {
-        explain_freeze(release);
-    }
-
-    /* A rollback can also come during finish(), while the losers drain. */
-    if (result == EXIT_ROLLED_BACK) {
-        return remove_own_build(release);
-    }
-    return result;
-}
-
-static enum exit_code prepare_and_run(struct release *release)
-{
-    qvt_error error;
-    EXIT_TRY(trial_prepare(release));
-    EXIT_TRY(release->platform->prepare(release));
-    if (validate_service(qvt_slice_text(release->service), "SERVICE", &error) != QVT_OK ||
-        validate_build_id(qvt_slice_text(release->build), "BUILD", &error) != QVT_OK) {
-        return failure_add(release->failure, EXIT_USAGE, "%s (field %s)", error.message, error.field);
-    }
-
-    /* main.c has already warned if the argument is an odd name. */
-    if (release->service != release->invocation->argument) {
-        report_odd_service(release->service);
-    }
-
-    struct session session;
-    enum exit_code code = session_open(&session, release->invocation->settings);
-    if (code != EXIT_DONE) {
-        return failure_add(release->failure, code, "the endpoints, the token or the files for TLS cannot be used");
-    }
-
-    code = run(&session, release->invocation);
-    session_close(&session);
-    return code;
-}
-
-/* Advises the user after the results that another run of the release would not change. */
-static void advise_by_code(struct release *release, enum exit_code code)
-{
-    const char *service = UTF8_WORD(qvt_slice_text(command_or_empty(release->service)));
-    if (code == EXIT_USAGE) {
-        failure_advise(release->failure, "see `qvtctl %s --help`", release->invocation->command->words);
-    } else if (code == EXIT_REPLACED) {
-        failure_advise(release->failure, "follow the other build with `qvtctl rollout status %s`", service);
-    } else if (code == EXIT_FROZEN) {
-        failure_advise(release->failure,
-                       "run `qvtctl rollout resume %s` or `qvtctl rollout rollback %s`, and then `%s` again", service,
-                       service, release->command);
-    }
-}
-
-static void describe_command(const struct invocation *invocation, char out[RELEASE_COMMAND_MAX])
-{
-    (void)utf8_format(out, RELEASE_COMMAND_MAX, "qvtctl %s", invocation->command->words);
-    for (size_t i = 0; i < invocation->argument_count; i++) {
-        (void)utf8_append(out, RELEASE_COMMAND_MAX, " %s", UTF8_WORD(qvt_slice_text(invocation->arguments[i])));
-    }
-    (void)utf8_append(out, RELEASE_COMMAND_MAX, " ...");
-}
-
-enum exit_code release_run(const struct invocation *invocation, const struct platform *platform)
-{
-    struct release *release = invocation->options;
-    release->platform = platform;
-    release->invocation = invocation;
-    release->memory = invocation->memory;
-    release->failure = command_alloc(release->memory, sizeof *release->failure);
-    describe_command(invocation, release->command);
-    failure_report_signals(release->command);
-
-    const enum exit_code code = prepare_and_run(release);
-    if (code == EXIT_DONE) {
-        return EXIT_DONE;
-    }
-
-    if (release->failure->advice[0] == '\0') {
-        advise_by_code(release, code);
-    }
-    if (platform->explain != NULL) {
-        platform->explain(release, code);
-    }
-    failure_report(release->failure, release->command);
-    return code;
+    failure_advise(release->failure, "to go back to build %s, run `qvtctl rollout rollback %s` first", release->build,
+                   UTF8_WORD(qvt_slice_text(release->service)));
+    return failure_add(release->failure, OUTCOME_REPLACED,
+                       "the rollout of a later build is open, so this release stops nothing");
 }

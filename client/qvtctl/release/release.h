@@ -1,12 +1,12 @@
-/* One run of `qvtctl release`. docs/reference/release.md has the rules.
+/* One run of `qvtctl release`. phases.c has its course, and docs/reference/release.md has the rules.
  *
- * A release keeps no state of its own. It reads what is left to do from the tracker and the platform, so it can run
- * again. A "look" is one reading of the rollout, the service and its silos from the tracker. */
+ * A release stores nothing. It reads what is left to do from the tracker and the platform, so it can run
+ * again. A "poll" is one reading of the rollout, the service and its silos from the tracker. */
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
 #define QVT_CLIENT_QVTCTL_RELEASE_RELEASE_H
 
 #include "client/qvtctl/release/tool.h"
-#include "client/qvtctl/rollout/wait.h"
+#include "client/qvtctl/rollout/waiter.h"
 
 typedef Quark__Version__V1__SiloInfo silo_message;
 
@@ -16,32 +16,32 @@ enum { RELEASE_COMMAND_MAX = 512 };
 
 struct release;
 
-/* A platform starts and stops the silos. A function that fails adds its reason to the release's failure. Only `prepare` and `show_log` are
- * required. */
+/* A platform starts and stops the silos. A function that fails adds its reason to the release's failure. Only `prepare`
+ * and `show_log` are required. */
 struct platform {
     /* Checks the input, and sets the release's service and build. */
-    enum exit_code (*prepare)(struct release *release);
-    /* Runs after the first look, and waits until the tracker knows what runs. It may take further looks. */
-    enum exit_code (*settle)(struct release *release);
+    enum outcome (*prepare)(struct release *release);
+    /* Runs after the first poll, and waits until the tracker knows what runs. It may take further polls. */
+    enum outcome (*settle)(struct release *release);
     /* Runs just before `start`. If it fails, the release starts and stops nothing. */
-    enum exit_code (*before_start)(struct release *release);
+    enum outcome (*before_start)(struct release *release);
     /* Starts those silos of the build that do not run yet. */
-    enum exit_code (*start)(struct release *release);
+    enum outcome (*start)(struct release *release);
     /* Runs every few seconds while the build is current and does not serve. Its silos may have been ending during
      * `start`. */
-    enum exit_code (*start_stopped)(struct release *release);
+    enum outcome (*restart_stopped)(struct release *release);
     /* Whether somebody has deployed another build since `prepare`. The release asks every few seconds. */
     bool (*is_replaced)(struct release *release);
     /* Runs every few seconds while the release waits. It fails if the wait has become useless. */
-    enum exit_code (*watch)(struct release *release);
+    enum outcome (*watch)(struct release *release);
     void (*show_log)(struct release *release);
     /* Stops a build that has drained. NULL: the platform replaces builds by itself. */
-    enum exit_code (*stop)(struct release *release, const char *build);
+    enum outcome (*stop)(struct release *release, const char *build);
     const char *stop_name; /* what warnings call `stop` */
-    /* Does the rest, after the build has become current, was rolled back, or was given up. */
-    enum exit_code (*finish)(struct release *release, bool has_won);
-    /* Adds to the last line of a release that has failed, even if `prepare` has failed. */
-    void (*explain)(struct release *release, enum exit_code code);
+    /* Does the rest of the work, after the build has become current, was rolled back, or was abandoned. */
+    enum outcome (*finish)(struct release *release, bool is_current);
+    /* Adds further reasons to the last line of a release that has failed, even if `prepare` has failed. */
+    void (*explain)(struct release *release, enum outcome outcome);
 };
 
 /* What the checks of the proxies say of a build. */
@@ -58,58 +58,31 @@ struct release {
     const struct invocation *invocation;
     char *service;
     char *build;
-    Google__Protobuf__Duration *time;
+    Google__Protobuf__Duration *time; /* --for */
     Google__Protobuf__Duration *start_timeout;
     Google__Protobuf__Duration *drain_time;
     protobuf_c_boolean keep;
     protobuf_c_boolean force;
-    struct text_list urls; /* of --try */
+    struct text_list urls; /* --try */
     char *test;
 
     struct trial *trial; /* NULL: the release has neither --try nor --test */
     struct failure *failure;
     char command[RELEASE_COMMAND_MAX]; /* for advice; "..." stands for the flags, which may have secrets */
-    struct waiting waiting;
-    enum build_checks checks; /* for the release's own build */
-    bool has_had_silo;        /* a look has shown the release's own build */
-    bool has_printed_lack;
+    struct session *session;           /* NULL: the release has not connected yet */
+    struct rollout_waiter waiter;
+    struct teardown *old_builds; /* the other builds that ran before the release started its own */
+    enum build_checks checks;    /* for the release's own build */
+    bool has_had_silo;           /* a poll has shown the release's own build */
     bool has_printed_need;
     bool has_hinted_at_trial;
-    uint64_t timed_rollout;   /* the number of the rollout that has got --drain-time, or 0 */
-    bool has_skipped;         /* the tracker has answered the request to skip the steps */
-    int64_t patient_since_ms; /* when the last wait for silos began; an outage of the tracker begins it again */
-    /* These three are valid until the next release_look. */
-    struct sighting seen;
+    int64_t poll_retried_ms; /* when an outage of the tracker last made release_poll try again; 0: never */
+
+    /* These three are valid until the next poll. */
+    struct rollout_observation observed;
     silo_message **silos; /* the service's live silos */
     size_t silo_count;
 };
-
-#define RELEASE_OPTION(kind, member) OPTION(kind, struct release, member)
-#define RELEASE_SHARED_FLAGS                                                                                           \
-    {"--try", "URL", "load this page and its assets from the new build before any visitor does; may be repeated",      \
-     RELEASE_OPTION(STRING, urls), .is_list = true},                                                                   \
-        {"--test", "COMMAND", "run your own test at that point; it must send the header in $QVT_TESTER_HEADER",        \
-         RELEASE_OPTION(STRING, test)},                                                                                \
-        {"--for", "DURATION", "how long to wait at most (no limit)", RELEASE_OPTION(MESSAGE, time),                    \
-         .takes_no_time = true},                                                                                       \
-    {                                                                                                                  \
-        "--start-timeout", "DURATION", "how long the build may lack silos, and each command may take (5m)",            \
-            RELEASE_OPTION(MESSAGE, start_timeout)                                                                     \
-    }
-#define RELEASE_STOP_FLAGS                                                                                             \
-    {"--keep", NULL, "leave the old build running as a standby", RELEASE_OPTION(BOOL, keep)},                          \
-        {"--force", NULL, "stop a build even if callers need it", RELEASE_OPTION(BOOL, force)},                        \
-    {                                                                                                                  \
-        "--drain-time", "DURATION", "how long a drain (60s), or the wait for pinned users (30m), may take",            \
-            RELEASE_OPTION(MESSAGE, drain_time)                                                                        \
-    }
-#define RELEASE_SERVICE_FLAG                                                                                           \
-    {                                                                                                                  \
-        "--service", "NAME", "the service at the tracker (the container's QVT_SERVICE, else the argument)",            \
-            RELEASE_OPTION(STRING, service)                                                                            \
-    }
-
-enum exit_code release_run(const struct invocation *invocation, const struct platform *platform);
 
 /* Sets the service to the first of these that is set: --service, the container's variable, and the platform's name. */
 void release_name_service(struct release *release, char *variable, char *name);
@@ -120,45 +93,64 @@ int64_t release_start_timeout_ms(const struct release *release);
 /* Returns a tool whose command line is still empty. */
 struct tool release_tool(const struct release *release, const char *name);
 
+/* How long a wait that began at since_ms has lasted. An outage of the tracker begins each wait anew, because silos
+ * cannot register meanwhile. */
+int64_t release_waited_ms(const struct release *release, int64_t since_ms);
+
 /* Prints a line of progress. */
 void release_print(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
 
-/* Asks once for the rollout, the service and its silos. */
-QVT_MUST_CHECK qvt_status release_look_once(struct release *release);
-
-/* Adds the silos to the last look. A look leaves them out while the release's rollout is open. */
-QVT_MUST_CHECK qvt_status release_list_silos(struct release *release);
-
-bool sighting_waits_for(const struct sighting *seen, Quark__Version__V1__RolloutWait wait);
-
-/* Handles the failure of the session's last call. EXIT_DONE: the caller tries again. */
-enum exit_code release_handle_failed_call(struct release *release);
-
-/* Adds to the failure why the last look shows the build as not current, and returns the code. */
-enum exit_code release_fail_by_rollout(struct release *release, enum exit_code code);
+/* ---- asking the tracker ---- */
 
 /* Asks for the rollout, the service and its silos, until a tracker answers or the time is over. */
-enum exit_code release_look(struct release *release);
+enum outcome release_poll(struct release *release);
 
-/* Sends a request that changes something. Returns EXIT_DONE even if the tracker is unreachable or refuses to drain a
- * needed build, because the next look shows that. */
-enum exit_code release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
+/* As release_poll, but asks only once. The session has the error. */
+QVT_MUST_CHECK qvt_status release_poll_once(struct release *release);
 
-/* What the last look has shown of the builds that match a name. */
+/* Adds the silos to the last poll. A poll leaves them out while the release's rollout is open. */
+QVT_MUST_CHECK qvt_status release_list_silos(struct release *release);
+
+/* Sends a request that changes something. Returns OUTCOME_OK even if the tracker is unreachable or refuses to drain a
+ * needed build, because the next poll shows that. */
+enum outcome release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request);
+
+/* Call it after a call to the tracker has failed. True: the tracker is unreachable, and the release has time to wait
+ * for it. The caller then repeats the call, or leaves that to the next poll. */
+bool release_may_retry(struct release *release);
+
+/* Call it if release_may_retry has returned false. Reports the error of the call, and adds it to the failure. */
+enum outcome release_fail_by_call(struct release *release);
+
+/* ---- reading the last poll ---- */
+
+/* What the last poll has shown of the builds that match a name. */
 struct build_state {
     const build_message *record; /* the most trusted of these builds; NULL: the tracker knows none */
     bool is_current;
     bool is_target;
     const need_message *need; /* why callers need one of them; NULL: they need none */
     uint32_t slots;
-    uint32_t eligible;
+    uint32_t eligible;    /* how many silos of these builds may get calls */
     silo_message **silos; /* the live silos */
     size_t silo_count;
 };
 
-struct build_state release_find(const struct release *release, const char *name);
+struct build_state release_find_build(const struct release *release, const char *name);
 
-/* Whether the build has a share, and a silo that the proxies use. It sets release->checks. The session has the error. */
-QVT_MUST_CHECK qvt_status release_ask_if_serving(struct release *release, const build_message *build, bool *serves);
+/* Returns a state that has only this record and its silos. */
+struct build_state release_find_silos(const struct release *release, const build_message *build);
+
+/* Whether the build's rollout waits for this. */
+bool release_rollout_waits_for(const struct release *release, Quark__Version__V1__RolloutWait wait);
+
+/* Whether the build's rollout is frozen because it would cut callers off. */
+bool release_cuts_off_callers(const struct release *release);
+
+/* Adds to the failure why the build is not current, and returns the outcome. */
+enum outcome release_fail_by_rollout(struct release *release, enum outcome outcome);
+
+/* Adds to the failure that a later build has an open rollout, and returns OUTCOME_REPLACED. */
+enum outcome release_fail_by_later_rollout(const struct release *release);
 
 #endif

@@ -1,7 +1,8 @@
 /* qvtctl release compose: runs the containers of two builds in one Compose service.
  *
  * The release checks the file, names the build, runs the migrations, and adds the new containers. After the rollout, it
- * removes the containers that have lost, and updates the workers. The functions below stand in that order. */
+ * removes the containers that are no longer needed, and updates the workers. The functions below stand in that
+ * order. */
 #include <string.h>
 
 #include "base/minmax.h"
@@ -12,58 +13,58 @@ enum { WRAPPER_GRACE_MS = 30000 };
 
 /* ---- before anything starts ---- */
 
-static enum exit_code name_service(struct compose *self)
+static enum outcome name_service(struct compose *self)
 {
     struct release *release = &self->release;
     char *name = release->invocation->argument;
     if (self->agent == NULL) {
         release_name_service(release, document_text(self->service, "environment QVT_SERVICE"), name);
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     if (release->service != NULL && strcmp(release->service, name) != 0) {
-        return failure_add(release->failure, EXIT_USAGE,
+        return failure_add(release->failure, OUTCOME_BAD_USAGE,
                            "the agent registers the service as %s, so leave out --service", name);
     }
     release->service = name;
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code prepare(struct release *release)
+static enum outcome prepare_service(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     for (size_t i = 0; i < self->empty_volumes.count; i++) {
         if (self->empty_volumes.items[i][0] != '/') {
-            return failure_add(release->failure, EXIT_USAGE,
+            return failure_add(release->failure, OUTCOME_BAD_USAGE,
                                "--empty-volume needs a path in the container, such as /app/cache");
         }
     }
 
-    EXIT_TRY(file_open(self));
-    EXIT_TRY(name_service(self));
+    OUTCOME_TRY(file_open(self));
+    OUTCOME_TRY(name_service(self));
     if (self->agent != NULL) {
-        EXIT_TRY(agent_check_running(self));
+        OUTCOME_TRY(agent_check_running(self));
     }
 
-    EXIT_TRY(containers_list(self, self->service, &self->before));
+    OUTCOME_TRY(containers_list(self, self->service, &self->before));
     release->build = self->build;
     return build_identify(self);
 }
 
-static enum exit_code settle(struct release *release)
+static enum outcome settle_service(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     if (self->agent != NULL) {
-        EXIT_TRY(agent_settle(self));
+        OUTCOME_TRY(agent_settle(self));
     }
 
-    const build_message *record = release_find(release, self->build).record;
+    const build_message *record = release_find_build(release, self->build).record;
     self->is_untried = record == NULL || record->standing == STANDING(UNTRIED);
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* Returns a container of the release's build, or NULL. */
-static const struct container *find_own(const struct compose *self, const struct containers *all)
+static const struct container *find_own_container(const struct compose *self, const struct containers *all)
 {
     for (size_t i = 0; i < all->count; i++) {
         if (container_has_build(&all->items[i], self->build)) {
@@ -73,26 +74,26 @@ static const struct container *find_own(const struct compose *self, const struct
     return NULL;
 }
 
-static enum exit_code before_start(struct release *release)
+static enum outcome prepare_dependencies(struct release *release)
 {
     struct compose *self = (struct compose *)release;
-    const struct container *own = find_own(self, &self->before);
-    if (own != NULL && own->runs && release->seen.is_current) {
+    const struct container *own = find_own_container(self, &self->before);
+    if (own != NULL && own->runs && release->observed.is_current) {
         contents_warn_of_changes(self, own);
     }
 
-    if (dependencies_meet(self, self->service) != EXIT_DONE) {
-        (void)failure_add(release->failure, EXIT_REFUSED, "no container of %s was started", self->service->key);
+    if (dependencies_meet(self, self->service) != OUTCOME_OK) {
+        (void)failure_add(release->failure, OUTCOME_FAILED, "no container of %s was started", self->service->key);
         if (own == NULL && containers_count_running(&self->before, NULL) > 0) {
-            (void)failure_add(release->failure, EXIT_REFUSED,
+            (void)failure_add(release->failure, OUTCOME_FAILED,
                               "do not run `docker compose up` now, because it would stop the old build first");
         }
-        return EXIT_REFUSED;
+        return OUTCOME_FAILED;
     }
     if (self->agent != NULL) {
         return workers_prepare(self);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- starting ---- */
@@ -108,33 +109,33 @@ static size_t find_scale(const struct compose *self)
 }
 
 /* Starts all containers that the build has, and adds more until it has `wanted`. */
-static enum exit_code start_containers(const struct compose *self, size_t wanted)
+static enum outcome start_containers(const struct compose *self, size_t wanted)
 {
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
+    OUTCOME_TRY(containers_list(self, self->service, &all));
     wanted = max_size(wanted, containers_count(&all, self->build));
     const size_t missing = wanted - containers_count_running(&all, self->build);
     if (missing == 0) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* `up` would also start the stopped containers of other builds. */
     for (size_t i = 0; i < all.count; i++) {
         all.items[i].is_marked = !all.items[i].runs && !container_has_build(&all.items[i], self->build);
     }
-    EXIT_TRY(containers_remove_marked(self, &all, 0));
+    OUTCOME_TRY(containers_remove_marked(self, &all, 0));
 
     const struct tool up = containers_up_tool(self, self->service, containers_count_running(&all, NULL) + missing);
     return tool_run(&up, WORDS("--detach", "--no-recreate", "--no-build", self->service->key));
 }
 
-static enum exit_code start_stopped(struct release *release)
+static enum outcome restart_stopped_containers(struct release *release)
 {
     return start_containers((struct compose *)release, 0);
 }
 
-/* How long a program may take to end after its drain. 0: its stop_grace_period. With the wrapper, that period also covers
- * a drain, and a program that hangs would use it all. */
+/* How long a program may take to end after its drain. 0: its stop_grace_period. With the wrapper, that period also
+ * covers a drain, and a program that hangs would use it all. */
 static unsigned grace_after_drain_s(const struct compose *self)
 {
     if (self->agent != NULL) {
@@ -144,10 +145,10 @@ static unsigned grace_after_drain_s(const struct compose *self)
 }
 
 /* A container runs on if Compose has failed at its secrets or its post_start hook. The next run would release it. */
-static enum exit_code remove_half_started(const struct compose *self)
+static enum outcome remove_half_started(const struct compose *self)
 {
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
+    OUTCOME_TRY(containers_list(self, self->service, &all));
     for (size_t i = 0; i < all.count; i++) {
         struct container *container = &all.items[i];
         container->is_marked =
@@ -157,49 +158,50 @@ static enum exit_code remove_half_started(const struct compose *self)
         }
     }
 
-    EXIT_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
+    OUTCOME_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
     failure_advise(self->release.failure, "fix the cause, and run `%s` again", self->release.command);
-    return failure_add(self->release.failure, EXIT_REFUSED, "no new container of %s is left", self->service->key);
+    return failure_add(self->release.failure, OUTCOME_FAILED, "no new container of %s is left", self->service->key);
 }
 
-static enum exit_code start(struct release *release)
+static enum outcome start_service(struct release *release)
 {
     struct compose *self = (struct compose *)release;
 
     /* A migration may have taken minutes. */
     if (self->migrated[0] != '\0') {
-        EXIT_TRY(build_check_unchanged(self));
+        OUTCOME_TRY(build_check_unchanged(self));
     }
 
     /* The last step of a rollout needs the service's whole size, so a smaller scale applies only afterwards. */
-    const service_message *service = release->seen.is_current ? NULL : release->seen.service;
+    const service_message *service = release->observed.is_current ? NULL : release->observed.service;
     const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
-    const enum exit_code code = start_containers(self, max_size(find_scale(self), service != NULL ? service->size : 0));
+    const enum outcome outcome =
+        start_containers(self, max_size(find_scale(self), service != NULL ? service->size : 0));
 
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
-    const struct container *own = find_own(self, &all);
+    OUTCOME_TRY(containers_list(self, self->service, &all));
+    const struct container *own = find_own_container(self, &all);
     if (own != NULL) {
         volumes_warn_of_left(self, own);
     }
 
-    /* release.c has the rules for a start that has timed out. */
-    if (code != EXIT_DONE && self->is_untried && session_now_ms() < late_ms) {
+    /* start_build in phases.c handles a start that has timed out. */
+    if (outcome != OUTCOME_OK && self->is_untried && session_now_ms() < late_ms) {
         return remove_half_started(self);
     }
-    return code;
+    return outcome;
 }
 
-static enum exit_code watch(struct release *release)
+static enum outcome watch_agent(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     if (self->agent == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     return agent_watch(self);
 }
 
-static void show_log(struct release *release)
+static void show_container_logs(struct release *release)
 {
     struct compose *self = (struct compose *)release;
     struct containers all;
@@ -213,11 +215,11 @@ static void show_log(struct release *release)
 
 /* ---- after the rollout ---- */
 
-static enum exit_code stop(struct release *release, const char *build)
+static enum outcome remove_build_containers(struct release *release, const char *build)
 {
     struct compose *self = (struct compose *)release;
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
+    OUTCOME_TRY(containers_list(self, self->service, &all));
     for (size_t i = 0; i < all.count; i++) {
         all.items[i].is_marked = container_has_build(&all.items[i], build);
     }
@@ -231,15 +233,15 @@ static bool is_left_over(const struct compose *self, const struct container *con
         return false;
     }
 
-    /* If the container has no QVT_BUILD, its silo has drained with the losers. */
+    /* If the container has no QVT_BUILD, its silo has drained with the old builds. */
     if (container->build[0] == '\0') {
         return !self->release.keep;
     }
-    return release_find(&self->release, container->build).silo_count == 0;
+    return release_find_build(&self->release, container->build).silo_count == 0;
 }
 
 /* The rollout may have needed more containers than the scale asks for. */
-static enum exit_code remove_surplus(struct compose *self, struct containers *all)
+static enum outcome remove_surplus(struct compose *self, struct containers *all)
 {
     size_t own = 0;
     for (size_t i = 0; i < all->count; i++) {
@@ -252,7 +254,7 @@ static enum exit_code remove_surplus(struct compose *self, struct containers *al
 
     /* The wrapper drains when it gets the signal. */
     if (self->agent != NULL) {
-        EXIT_TRY(agent_drain_marked(self, all));
+        OUTCOME_TRY(agent_drain_marked(self, all));
     }
     return containers_remove_marked(self, all, 0);
 }
@@ -278,7 +280,7 @@ static bool has_seen_requests(const rollout_message *rollout)
 /* Traefik's labels and the service's name lead to all its containers, also to those of an untried build. */
 static void warn_of_bypass(const struct compose *self)
 {
-    const rollout_answer *answer = self->release.seen.answer;
+    const rollout_answer *answer = self->release.observed.answer;
     if (self->is_untried && answer != NULL && !has_seen_requests(answer->rollout)) {
         report_notice(
             "warning: the proxy has reported no visitor's request during the rollout, so traffic may bypass it; "
@@ -287,80 +289,53 @@ static void warn_of_bypass(const struct compose *self)
     }
 }
 
-static enum exit_code finish(struct release *release, bool has_won)
+static enum outcome finish_service(struct release *release, bool is_current)
 {
     struct compose *self = (struct compose *)release;
-    if (!has_won) {
-        return EXIT_DONE;
+    if (!is_current) {
+        return OUTCOME_OK;
     }
 
     struct containers all;
-    EXIT_TRY(containers_list(self, self->service, &all));
+    OUTCOME_TRY(containers_list(self, self->service, &all));
     for (size_t i = 0; i < all.count; i++) {
         all.items[i].is_marked = is_left_over(self, &all.items[i]);
     }
-    EXIT_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
+    OUTCOME_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
 
-    EXIT_TRY(remove_surplus(self, &all));
-    EXIT_TRY(workers_update(self));
+    OUTCOME_TRY(remove_surplus(self, &all));
+    OUTCOME_TRY(workers_update(self));
     warn_of_bypass(self);
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* Says what a failed release has not undone. */
-static void explain(struct release *release, enum exit_code code)
+static void explain_leftovers(struct release *release, enum outcome outcome)
 {
     const struct compose *self = (struct compose *)release;
-    if (self->migrated[0] != '\0' && (code == EXIT_ROLLED_BACK || code == EXIT_REFUSED)) {
-        (void)failure_add(release->failure, code, "the migration stays (%s)", self->migrated);
+    if (self->migrated[0] != '\0' && (outcome == OUTCOME_ROLLED_BACK || outcome == OUTCOME_FAILED)) {
+        (void)failure_add(release->failure, outcome, "the migration stays (%s)", self->migrated);
     }
-    if (code == EXIT_ROLLED_BACK) {
+    if (outcome == OUTCOME_ROLLED_BACK) {
         const bool is_built = document_find(self->service, "build") != NULL;
-        (void)failure_add(release->failure, code,
+        (void)failure_add(release->failure, outcome,
                           "the Compose file still names the bad image or settings, so %s before `docker compose up`",
                           is_built ? "undo your change and run `docker compose build`" : "change it");
     }
 }
 
-/* ---- the command ---- */
+/* ---- the platform ---- */
 
-static enum exit_code run(const struct invocation *invocation)
-{
-    static const struct platform platform = {.prepare = prepare,
-                                             .settle = settle,
-                                             .before_start = before_start,
-                                             .start = start,
-                                             .start_stopped = start_stopped,
-                                             .watch = watch,
-                                             .show_log = show_log,
-                                             .stop = stop,
-                                             .stop_name = "docker stop",
-                                             .finish = finish,
-                                             .explain = explain};
-    return release_run(invocation, &platform);
-}
-
-static const struct flag flags[] = {
-    {"--file", "FILE", "as for Compose; may be repeated", OPTION(STRING, struct compose, files), .is_list = true,
-     .short_name = "-f"},
-    {"--project-name", "NAME", "as for Compose", OPTION(STRING, struct compose, project), .short_name = "-p"},
-    {"--env-file", "FILE", "as for Compose", OPTION(STRING, struct compose, env_file)},
-    {"--empty-volume", "PATH", "accept that this anonymous volume starts empty; may be repeated",
-     OPTION(STRING, struct compose, empty_volumes), .is_list = true},
-    RELEASE_SERVICE_FLAG,
-    RELEASE_SHARED_FLAGS,
-    RELEASE_STOP_FLAGS,
-    {.name = NULL},
-};
-
-const struct command command_release_compose = {
-    .words = "release compose",
-    .argument = "SERVICE",
-    .summary = "Start a changed Compose service beside the old one, and remove the loser",
-    .details = "Use it in place of `docker compose up -d SERVICE`. A changed image or setting is a new build.\n"
-               "The migrations in `depends_on` run first. Another service must run `qvtctl agent compose`\n"
-               "for SERVICE, or SERVICE runs the wrapper and has `QVT_BUILD:` in its environment.\n",
-    .flags = flags,
-    .options_size = sizeof(struct compose),
-    .run = run,
+const struct platform compose_platform = {
+    .prepare = prepare_service,
+    .settle = settle_service,
+    .before_start = prepare_dependencies,
+    .start = start_service,
+    .restart_stopped = restart_stopped_containers,
+    .watch = watch_agent,
+    .show_log = show_container_logs,
+    .stop = remove_build_containers,
+    .stop_name = "docker stop",
+    .finish = finish_service,
+    .explain = explain_leftovers,
 };
