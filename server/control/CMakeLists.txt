@@ -18,6 +18,7 @@ qvt_library(qvt_control
         guard/fallback.c
         guard/proxies.c
         guard/recordings.c
+        guard/reports.c
         guard/series.c
         guard/starting.c
         guard/traffic.c

@@ -85,7 +85,7 @@ ALLOWED = {
     ("server/control/guard/recordings.c", "find_rollout"): AGE,
     ("server/api/methods/traffic.c", "encode_period"): SHOWN,
     ("server/control/rollouts/rollout.c", "join_late"): AGE,
-    ("server/control/guard/calls.c", "find_age_us"): AGE,
+    ("server/control/guard/reports.c", "find_age_us"): AGE,
     ("server/control/rollouts/actor_type.c", "orphaned_left_us"): AGE,
     ("server/control/rollouts/actor_type.c", "look_at_shares"): AGE,
     ("server/control/drains/drain.c", "announced_us"): AGE,

@@ -12,11 +12,6 @@
 
 #include <math.h>
 
-#include "base/minmax.h"
-
-/* Larger counts in a report are capped, so that sums do not wrap around. */
-#define REPORTED_MAX (UINT64_C(1) << 40)
-
 /* ---- thresholds ---- */
 
 /* The tests named here are in comparison_test.c. A "world" is a scenario in verdict_worlds_test.c. */
@@ -79,141 +74,6 @@
  * calls, so that a few of many broken actors do not count. World: "equal, no baseline". */
 #define EXCESS_TO_CURRENT_MIN 0.25
 
-/* ---- sums ---- */
-
-static uint64_t count_from(const struct comparison_calls *calls, size_t first_bucket)
-{
-    uint64_t count = 0;
-    for (size_t i = first_bucket; i < COMPARISON_BUCKETS; i++) {
-        count += calls->buckets[i];
-    }
-    return count;
-}
-
-uint64_t comparison_count_timed(const struct comparison_calls *calls)
-{
-    return count_from(calls, 0);
-}
-
-void comparison_join(struct comparison_calls *restrict sum, const struct comparison_calls *restrict calls)
-{
-    sum->ok += calls->ok;
-    sum->failed += calls->failed;
-    sum->pinned += calls->pinned;
-    sum->pinned_timed += calls->pinned_timed;
-    sum->left_out += calls->left_out;
-    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        sum->buckets[i] += calls->buckets[i];
-    }
-}
-
-void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides)
-{
-    comparison_join(&sum->target, &sides->target);
-    comparison_join(&sum->current, &sides->current);
-}
-
-static uint64_t gain(uint64_t now, uint64_t before)
-{
-    return now > before ? now - before : 0;
-}
-
-uint64_t comparison_count_placed(const struct comparison_calls *calls)
-{
-    return gain(comparison_count(calls), calls->pinned);
-}
-
-struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
-                                               const struct comparison_calls *before)
-{
-    struct comparison_calls calls = {.ok = gain(sum->ok, before->ok), .failed = gain(sum->failed, before->failed)};
-    calls.pinned = gain(sum->pinned, before->pinned);
-    calls.pinned_timed = gain(sum->pinned_timed, before->pinned_timed);
-    calls.left_out = gain(sum->left_out, before->left_out);
-    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        calls.buckets[i] = gain(sum->buckets[i], before->buckets[i]);
-    }
-    return calls;
-}
-
-struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before)
-{
-    return (struct comparison_sides){comparison_calls_since(&sum->target, &before->target),
-                                     comparison_calls_since(&sum->current, &before->current)};
-}
-
-static struct comparison_calls drop_latencies(const struct comparison_calls *calls, uint64_t kept, bool drops_slowest)
-{
-    struct comparison_calls out = *calls;
-    uint64_t surplus = gain(comparison_count_timed(calls), kept);
-    if (surplus > 0) {
-        out.pinned_timed = (uint64_t)llround((double)calls->pinned_timed * (double)kept / (double)(kept + surplus));
-    }
-
-    for (size_t i = 0; surplus > 0 && i < COMPARISON_BUCKETS; i++) {
-        const size_t bucket = drops_slowest ? COMPARISON_BUCKETS - 1 - i : i;
-        out.buckets[bucket] = gain(calls->buckets[bucket], surplus);
-        surplus = gain(surplus, calls->buckets[bucket]);
-    }
-    return out;
-}
-
-struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target)
-{
-    if (calls->failed == 0) {
-        return *calls;
-    }
-    return drop_latencies(calls, calls->ok, is_target);
-}
-
-static uint64_t least_ms_of(size_t bucket)
-{
-    return bucket == 0 ? 0 : UINT64_C(1) << (bucket - 1);
-}
-
-struct comparison_calls comparison_allow_warming(const struct comparison_calls *calls)
-{
-    struct comparison_calls out = *calls;
-    for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        const uint64_t middle_ms = (least_ms_of(i) + least_ms_of(i + 1)) / 2;
-        out.buckets[i] -= calls->buckets[i];
-        out.buckets[comparison_bucket_of(gain(middle_ms, COMPARISON_WARMING_MS))] += calls->buckets[i];
-    }
-    return out;
-}
-
-/* If the buckets add up to more than the number of calls, each call is counted in all later buckets too. */
-static bool is_cumulative(uint64_t calls, const uint64_t *buckets, size_t bucket_count)
-{
-    uint64_t counted = 0;
-    for (size_t i = 0; i < bucket_count && counted <= calls; i++) {
-        counted += buckets[i] <= calls ? buckets[i] : calls + 1;
-    }
-    return counted > calls;
-}
-
-static uint64_t cap_reported(uint64_t reported)
-{
-    return min_u64(reported, REPORTED_MAX);
-}
-
-void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
-                    size_t bucket_count)
-{
-    bool cumulative = is_cumulative(cap_reported(ok) + cap_reported(failed), buckets, bucket_count);
-    uint64_t before = 0;
-    calls->ok += cap_reported(ok);
-    calls->failed += cap_reported(failed);
-
-    for (size_t i = 0; i < bucket_count; i++) {
-        size_t bucket = min_size(i, COMPARISON_BUCKETS - 1);
-        calls->buckets[bucket] += gain(cap_reported(buckets[i]), before);
-        if (cumulative) {
-            before = max_u64(buckets[i], before);
-        }
-    }
-}
-
 /* ---- shares of bad calls ---- */
 
 struct share {
@@ -270,7 +130,7 @@ static struct measure measure_by(const struct comparison_calls *control, const s
     }
 
     size_t first = find_first_slow(control, MARKS[mark]);
-    while (first > 0 && first < COMPARISON_BUCKETS && least_ms_of(first) < test->tolerance.latency_ms) {
+    while (first > 0 && first < COMPARISON_BUCKETS && comparison_bucket_start_ms(first) < test->tolerance.latency_ms) {
         first++;
     }
     return (struct measure){test->kind, first};
@@ -279,7 +139,8 @@ static struct measure measure_by(const struct comparison_calls *control, const s
 static struct share share_of(const struct comparison_calls *calls, struct measure measure)
 {
     if (measure.kind == COMPARISON_SLOWER) {
-        return (struct share){(double)count_from(calls, measure.first_slow), (double)comparison_count_timed(calls)};
+        return (struct share){(double)comparison_count_from(calls, measure.first_slow),
+                              (double)comparison_count_timed(calls)};
     }
     return (struct share){(double)calls->failed, (double)comparison_count(calls)};
 }
@@ -329,19 +190,6 @@ static bool is_hopeless(struct share target)
 
 /* ---- pins ---- */
 
-/* How many of `all` calls remain if each newcomer has at most as many pinned calls as in the judged calls. It counts
- * one newcomer more, so that some calls remain if there was none. */
-static uint64_t count_matching(uint64_t all, uint64_t pinned, uint64_t judged, uint64_t judged_pinned)
-{
-    const double placed = (double)gain(all, pinned), judged_placed = (double)gain(judged, judged_pinned);
-    if (judged_placed == 0) {
-        return all;
-    }
-
-    const double most = placed + (placed + 1) * (double)judged_pinned / judged_placed;
-    return most < (double)all ? (uint64_t)most : all;
-}
-
 /* Newcomers log in, so their calls may be slower and fail more often. If the control has a smaller part of newcomers
  * than the judged calls, it loses its best calls until the parts are equal. This excuses no hopeless version. */
 static struct comparison_calls match_newcomers(const struct comparison_calls *control,
@@ -351,15 +199,7 @@ static struct comparison_calls match_newcomers(const struct comparison_calls *co
         return *control;
     }
 
-    const uint64_t all =
-        count_matching(comparison_count(control), control->pinned, comparison_count(judged), judged->pinned);
-    const uint64_t timed = count_matching(comparison_count_timed(control), control->pinned_timed,
-                                          comparison_count_timed(judged), judged->pinned_timed);
-
-    struct comparison_calls out = drop_latencies(control, timed, false);
-    out.ok = gain(all, out.failed);
-    out.failed = all - out.ok;
-    return out;
+    return comparison_drop_surplus_pinned(control, judged);
 }
 
 /* ---- the comparison ---- */
@@ -372,11 +212,11 @@ static struct comparison count_bad_calls(const struct comparison_calls *target, 
         .verdict = has_few ? COMPARISON_TOO_FEW : COMPARISON_NOT_WORSE,
         .target_calls = comparison_count(target),
         .target_failed = target->failed,
-        .target_slow = slow == 0 ? 0 : count_from(target, slow),
+        .target_slow = slow == 0 ? 0 : comparison_count_from(target, slow),
         .current_calls = comparison_count(current),
         .current_failed = current->failed,
-        .current_slow = count_from(current, slow),
-        .slow_above_ms = least_ms_of(slow),
+        .current_slow = comparison_count_from(current, slow),
+        .slow_above_ms = comparison_bucket_start_ms(slow),
     };
 }
 

@@ -7,10 +7,7 @@
 #include <stdint.h>
 
 #include "quark/version/v1/upgrade.fields.h"
-
-/* Bucket i counts the calls that took at least 2^(i-1) ms and less than 2^i ms. The last one also counts all longer
- * calls. */
-enum { COMPARISON_BUCKETS = 24 };
+#include "rules/guard/comparison_calls.h"
 
 /* With this many calls of each version, the versions count as compared. So a handful of good calls does not pass for a
  * comparison. A finding may need fewer. Test: a_finding_needs_five_bad_calls_and_a_comparison_200_calls. */
@@ -25,38 +22,9 @@ enum { COMPARISON_BUCKETS = 24 };
  * Test: a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it. */
 #define COMPARISON_EVIDENCE 9
 
-/* While a process of the target warms up, it is slow only if it also takes this much more. So a program that compiles
- * its code as it runs, as on the JVM, is not found slower. */
-enum { COMPARISON_WARMING_MS = 100 };
-
 /* Behind a proxy, a faster call is never slow. A JVM that has warmed up still pauses for some milliseconds to compile,
  * which no visitor feels. */
 enum { COMPARISON_PROXIED_SLOW_MIN_MS = 16 };
-
-/* The calls of one version. A call of unknown latency is in no bucket. */
-struct comparison_calls {
-    uint64_t ok;
-    uint64_t failed;
-    uint64_t buckets[COMPARISON_BUCKETS];
-    uint64_t pinned;       /* how many of the calls came with a proxy's pin */
-    uint64_t pinned_timed; /* how many of the calls in the buckets came with a pin */
-    uint64_t left_out;     /* further calls that are not compared: those of earlier users and testers */
-};
-
-static inline size_t comparison_bucket_of(uint64_t ms)
-{
-    size_t bucket = 0;
-    while (bucket + 1 < COMPARISON_BUCKETS && ms >> bucket > 0) {
-        bucket++;
-    }
-    return bucket;
-}
-
-/* The calls of both versions in the same time. */
-struct comparison_sides {
-    struct comparison_calls target;
-    struct comparison_calls current;
-};
 
 /* The calls before those that are compared. */
 struct comparison_past {
@@ -130,44 +98,12 @@ bool comparison_fails_more(const struct comparison_calls *calls, const struct co
 /* From 0 to 1; 0 without calls. */
 double comparison_share_failed(const struct comparison_calls *calls);
 
-/* Returns the calls with at most as many latencies as calls have succeeded. Reports do not say which latencies belong
- * to failed calls. So the target loses its slowest ones and the current version its quickest, and failed calls never
- * make the target look slower. */
-struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target);
-
-/* Returns the calls with latencies that are COMPARISON_WARMING_MS shorter. */
-struct comparison_calls comparison_allow_warming(const struct comparison_calls *calls);
-
 /* The log-likelihood ratio of "bad of all" against the other share. It is 0 unless the first share is the larger
  * one. */
 double comparison_evidence(double bad, double all, double other_bad, double other_all);
 
 /* One term of a log-likelihood ratio: for something that was seen so often, and expected so often. */
 double comparison_surprise(double seen, double expected);
-
-static inline uint64_t comparison_count(const struct comparison_calls *calls)
-{
-    return calls->ok + calls->failed;
-}
-
-/* How many of the calls came without a pin, so that the shares chose their version. */
-uint64_t comparison_count_placed(const struct comparison_calls *calls);
-
-/* How many of the calls have a latency. */
-uint64_t comparison_count_timed(const struct comparison_calls *calls);
-
-void comparison_join(struct comparison_calls *restrict sum, const struct comparison_calls *restrict calls);
-void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides);
-
-/* What a sum has gained since it was `before`. No number falls below 0. */
-struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
-                                               const struct comparison_calls *before);
-struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before);
-
-/* Adds calls that a silo reported by the contract's CallCount. Each call is in one bucket, or in its bucket and all
- * later ones. Numbers above 2^40 count as 2^40, so that sums do not wrap around. */
-void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
-                    size_t bucket_count);
 
 /* The sum of the parts of a baseline, without those of an outage that is over. The newest part is the last one. */
 struct comparison_calls comparison_sum_usual(const struct comparison_calls *const *parts, size_t count);

@@ -6,52 +6,7 @@
 #ifndef QVT_RULES_GUARD_VERDICT_H
 #define QVT_RULES_GUARD_VERDICT_H
 
-#include "rules/guard/comparison.h"
-
-/* Stands for an unknown number of actors. */
-#define VERDICT_MANY_ACTORS UINT32_C(1000000)
-
-/* ---- counting ---- */
-
-/* What silos have reported in a step. Start from all zero. */
-struct verdict_counts {
-    struct comparison_sides step;
-    struct comparison_sides doubted; /* the part that was reported since the suspicion */
-    struct comparison_sides fresh;   /* the part of that which has no calls from before the suspicion */
-    int64_t interval_us;             /* the longest regular time between two reports of a silo */
-    bool has_pins;                   /* a proxy that pins users has reported on the target */
-};
-
-/* The calls that one silo reports with one heartbeat. */
-struct verdict_report {
-    struct comparison_calls calls;
-    bool is_target;
-    int64_t began_us; /* the calls lie between these times */
-    int64_t ended_us;
-    int64_t interval_us;    /* the time between the silo's reports; 0: not known */
-    int64_t first_calls_us; /* when the silo's process had its first calls */
-    bool has_pins;
-};
-
-/* Calls are not judged for speed while caches are cold. */
-struct verdict_cold {
-    int64_t time_us;  /* caches are cold for this long after the first calls of a process */
-    int64_t since_us; /* when the versions got other actors; caches are cold for time_us after that too */
-};
-
-/* suspected_us is when the suspicion began, or INT64_MAX if the target is not suspected. */
-void verdict_count(struct verdict_counts *counts, const struct verdict_report *report, struct verdict_cold cold,
-                   int64_t suspected_us);
-
-/* For how long caches count as cold, in a step of this time. */
-int64_t verdict_cold_us(int64_t step_us);
-
-/* Adds a finished step to the past. A step with few calls counts for the next one too, so it is also added to
- * `carried`. */
-void verdict_add_step(struct comparison_past *past, struct comparison_sides *carried,
-                      const struct comparison_sides *step);
-
-/* ---- judging ---- */
+#include "rules/guard/verdict_counts.h"
 
 /* Samples are 5 s apart, so these span the last 30 s. That window finds a late fault, which the good calls of a long
  * step would hide. See "all bad after 50 good minutes" in verdict_worlds_test.c. */

@@ -1,14 +1,8 @@
 /* Counts the calls that silos report with their heartbeats.
  *
  * The calls go into the table of traffic.c, and into the step of an open rollout if they are of one of its
- * sides. The trackers exchange the counts of steps each second.
- *
- * A silo repeats a report if its heartbeat got no answer, perhaps at another tracker. So the trackers remember and
- * exchange the numbers of the reports that they have counted. If there is no room for that number, the report is
- * counted anyway. */
+ * sides. The trackers exchange the counts of steps each second. */
 #include "server/control/guard/calls.h"
-
-#include <stdlib.h>
 
 #include "base/minmax.h"
 #include "base/wire.h"
@@ -17,199 +11,6 @@
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/rollouts/rollout_silos.h"
-
-/* ---- the reports of silos ---- */
-
-#define KEPT_US INT64_C(600000000) /* a process without a heartbeat is remembered for this long */
-#define SWEEP_EVERY_US INT64_C(60000000)
-#define PUBLISHED_FOR_US INT64_C(60000000) /* a silo repeats a report sooner than this */
-
-/* A tracker that has just begun to count waits for this many heartbeat intervals. So no step passes before the silos
- * could report their calls. */
-#define AWAITED_HEARTBEATS 2
-
-/* If a process is older than this many intervals at its first heartbeat here, it has run without this tracker. Its
- * first two heartbeats may come at once, and that short interval would let a suspicion be decided too soon. */
-#define CATCHING_UP_HEARTBEATS 2
-
-/* What one heartbeat means for its calls. */
-struct report_facts {
-    bool is_repeated; /* the calls were counted already */
-    int64_t began_us; /* the calls lie between these times */
-    int64_t ended_us;
-    int64_t interval_us;       /* the time between the silo's heartbeats; 0: not known */
-    int64_t first_calls_us;    /* as in verdict_report, if the heartbeat has calls */
-    struct reporter *reporter; /* NULL: there was no room */
-};
-
-/* One process of a silo. */
-struct reporter {
-    uint64_t key;
-    uint64_t number;        /* the number of the last report that some tracker has counted */
-    int64_t known_us;       /* when this or another tracker last heard of it */
-    int64_t heard_us;       /* its last heartbeat to this tracker; INT64_MIN: none */
-    int64_t before_us;      /* the one before that */
-    int64_t first_calls_us; /* INT64_MAX: it has had none */
-    bool is_catching_up;    /* it ran before this tracker heard it, so its first two heartbeats may come at once */
-};
-
-/* Identifies a process of a silo. It keeps its instance id when it registers again. */
-static uint64_t key_of(const struct mirror_silo *silo)
-{
-    return table_hash(silo->id, silo->instance_id.len > 0 ? table_hash(silo->instance_id, 0) : silo->incarnation);
-}
-
-/* Returns the time between two heartbeats, which is a third of the lease. */
-static int64_t due_every_us(const struct mirror_silo *silo)
-{
-    return (int64_t)silo->lease_ttl_ms * 1000 / 3;
-}
-
-static bool has_reporter_key(const void *item, const void *key)
-{
-    return ((const struct reporter *)item)->key == *(const uint64_t *)key;
-}
-
-/* Forgets the processes that no tracker has heard since this time. */
-static void forget_before(struct reports *reports, int64_t before_us)
-{
-    struct reporter *reporter;
-    size_t cursor = 0;
-    while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
-        if (reporter->known_us < before_us) {
-            table_remove_at(&reports->reporters, &cursor);
-            free(reporter);
-        }
-    }
-}
-
-static void reports_deinit(struct reports *reports)
-{
-    forget_before(reports, INT64_MAX);
-    table_deinit(&reports->reporters);
-}
-
-/* Finds the process, or adds it. NULL: there is no room. */
-static struct reporter *find_or_add_reporter(struct reports *reports, const struct mirror *mirror, uint64_t key,
-                                             int64_t now_us)
-{
-    struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
-    if (reporter != NULL) {
-        return reporter;
-    }
-
-    if (now_us - reports->swept_us >= SWEEP_EVERY_US) {
-        reports->swept_us = now_us;
-        forget_before(reports, now_us - KEPT_US);
-    }
-
-    bool has_room = reports->reporters.count < 2 * (size_t)cluster_limits(mirror)->silos + 1000;
-    if (!has_room || table_reserve(&reports->reporters, 1) != QVT_OK) {
-        return NULL;
-    }
-    reporter = malloc(sizeof *reporter);
-    if (reporter == NULL) {
-        return NULL;
-    }
-
-    *reporter = (struct reporter){
-        .key = key, .known_us = now_us, .heard_us = INT64_MIN, .before_us = INT64_MIN, .first_calls_us = INT64_MAX};
-    table_add(&reports->reporters, key, reporter);
-    return reporter;
-}
-
-static int64_t find_age_us(const struct reports *reports, const struct mirror_silo *silo)
-{
-    int64_t age_us = store_wall_us(reports->store) - silo->started_at_us;
-    return longer_of(age_us, 0);
-}
-
-/* Records an answered heartbeat, and returns what it means for its calls. */
-static struct report_facts record_heartbeat(struct reports *reports, const struct mirror *mirror,
-                                            const struct mirror_silo *silo,
-                                            const Quark__Version__V1__HeartbeatRequest *heartbeat)
-{
-    uint64_t number = heartbeat->report;
-    int64_t now_us = store_monotonic_us(reports->store);
-    struct reporter *reporter = find_or_add_reporter(reports, mirror, key_of(silo), now_us);
-
-    /* If this tracker has had no heartbeat from the process, its calls may date from its start. */
-    bool is_first = reporter == NULL || reporter->heard_us == INT64_MIN;
-    int64_t before_us = is_first ? now_us - find_age_us(reports, silo) : reporter->heard_us;
-    struct report_facts facts = {
-        .began_us = before_us, .ended_us = now_us, .first_calls_us = before_us, .reporter = reporter};
-    if (is_first) {
-        facts.began_us = now_us - shorter_of(now_us - before_us, due_every_us(silo));
-    }
-    if (reporter == NULL) {
-        return facts;
-    }
-
-    facts.first_calls_us = earlier_of(reporter->first_calls_us, before_us);
-    /* A lower number is a repeat too, unless the silo has no instance id and may be a new process. */
-    facts.is_repeated =
-        number != 0 && (number == reporter->number || (number < reporter->number && silo->instance_id.len > 0));
-
-    if (is_first) {
-        reporter->is_catching_up = now_us - before_us > CATCHING_UP_HEARTBEATS * due_every_us(silo);
-    } else if (reporter->before_us != INT64_MIN) {
-        /* The shorter of the last two intervals counts, so that one late heartbeat does not stretch it. */
-        int64_t gap_us = now_us - reporter->heard_us;
-        facts.interval_us = reporter->is_catching_up ? 0 : shorter_of(gap_us, reporter->heard_us - reporter->before_us);
-        reporter->is_catching_up = false;
-    }
-
-    reporter->known_us = now_us;
-    if (!facts.is_repeated) {
-        if (number != 0) {
-            reporter->number = number;
-        }
-        reporter->before_us = reporter->heard_us;
-        reporter->heard_us = now_us;
-    }
-    return facts;
-}
-
-bool reports_are_in(const struct reports *reports, const struct mirror_silo *silo, int64_t since_us)
-{
-    uint64_t key = key_of(silo);
-    const struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
-    return (reporter != NULL && reporter->before_us >= since_us) ||
-           store_monotonic_us(reports->store) - since_us >= AWAITED_HEARTBEATS * due_every_us(silo);
-}
-
-/* Appends a field for each process whose numbered report this tracker has just counted. A silo that gets no answer
- * repeats its report at another tracker, which must not count it again. */
-static void encode_reports(const struct reports *reports, uint32_t field, struct encoder *encoder)
-{
-    int64_t since_us = store_monotonic_us(reports->store) - PUBLISHED_FOR_US;
-    const struct reporter *reporter;
-    size_t cursor = 0;
-    while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
-        if (reporter->number != 0 && reporter->heard_us >= since_us) {
-            size_t offset = encode_begin(encoder);
-            encode_fixed64(encoder, COUNTED_REPORT_FIELD_KEY, reporter->key);
-            encode_uint(encoder, COUNTED_REPORT_FIELD_NUMBER, reporter->number);
-            encode_end(encoder, field, offset);
-        }
-    }
-}
-
-/* Merges a CountedReport from another tracker. */
-static void merge_report(struct reports *reports, const struct mirror *mirror, qvt_slice message)
-{
-    int64_t now_us = store_monotonic_us(reports->store);
-    struct wire_field fields[COUNTED_REPORT_FIELD_NUMBER + 1];
-    if (!wire_read_fields(message, fields, COUNTED_REPORT_FIELD_NUMBER + 1)) {
-        return;
-    }
-
-    struct reporter *reporter = find_or_add_reporter(reports, mirror, fields[COUNTED_REPORT_FIELD_KEY].value, now_us);
-    if (reporter != NULL && fields[COUNTED_REPORT_FIELD_NUMBER].value > reporter->number) {
-        reporter->number = fields[COUNTED_REPORT_FIELD_NUMBER].value;
-        reporter->known_us = now_us;
-    }
-}
 
 /* ---- the types that are counted ---- */
 
@@ -298,7 +99,7 @@ static void encode_calls(void *data, struct encoder *encoder)
     while ((type = table_next(&calls->types, &cursor)) != NULL) {
         encode_type(calls, type, encoder);
     }
-    encode_reports(&calls->reports, CALLS_FIELD_REPORTS, encoder);
+    reports_encode(&calls->reports, CALLS_FIELD_REPORTS, encoder);
 }
 
 static void merge_sides(struct comparison_sides *sum, const struct wire_field *target_and_current)
@@ -360,7 +161,7 @@ static void merge_calls(void *data, const struct store_value *values, size_t cou
             if (field.number == CALLS_FIELD_TYPES) {
                 merge_type(calls, field.bytes);
             } else if (field.number == CALLS_FIELD_REPORTS) {
-                merge_report(&calls->reports, mirror_of(calls), field.bytes);
+                reports_merge(&calls->reports, mirror_of(calls), field.bytes);
             }
         }
     }
@@ -483,9 +284,7 @@ static void count_calls(struct calls *calls, const struct mirror_silo *silo, con
 
     if (comparison_count(&report.calls) > 0) {
         traffic_add_report(&calls->traffic, names, team_of(silo), &report, count_actors(joined->actors, activity));
-        if (facts->reporter != NULL) {
-            facts->reporter->first_calls_us = facts->first_calls_us;
-        }
+        reports_record_calls(facts);
     }
 
     report.calls = joined->compared;
@@ -498,7 +297,8 @@ static void count_calls(struct calls *calls, const struct mirror_silo *silo, con
 bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const struct mirror_silo *silo,
                            const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
-    const struct report_facts facts = record_heartbeat(&calls->reports, mirror_of(calls), silo, heartbeat);
+    const struct report_facts facts =
+        reports_record_heartbeat(&calls->reports, mirror_of(calls), silo, heartbeat->report);
     const struct placement_build *build = mirror_silo_build(mirror_of(calls), silo);
     const bool has_proxies = proxies != NULL && proxies_begin_heartbeat(proxies);
 

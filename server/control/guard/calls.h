@@ -7,19 +7,9 @@
 #include "server/record/table.h"
 #include "server/store/store.h"
 #include "server/control/guard/proxies.h"
+#include "server/control/guard/reports.h"
 #include "server/control/guard/traffic.h"
 #include "server/control/guard/votes.h"
-
-/* When each process of a silo sent heartbeats to this tracker, and which of its reports were counted. Times:
- * store_monotonic_us. */
-struct reports {
-    struct store *store;
-    struct table reporters; /* struct reporter */
-    int64_t swept_us;
-};
-
-/* Whether the silo has sent two heartbeats since then, or had the time for them. */
-bool reports_are_in(const struct reports *reports, const struct mirror_silo *silo, int64_t since_us);
 
 /* The step for which the calls of a rollout's types are counted. Times: store_monotonic_us. */
 struct calls_step {
