@@ -276,7 +276,7 @@ static struct rollout_type_metrics make_type(const struct cluster *cluster, cons
         .basis_points = read_share(replica_mirror(cluster->replica), rollout, type->actor_type),
         .findings = rollout_findings(rollout, type->actor_type),
         .finding = finding != NULL ? finding->text : NULL,
-        .is_question = finding_asks(rollout),
+        .is_question = finding_asks_operator(rollout),
         .is_suspected = rollout_suspicion_of(rollout, type) != NULL,
         .is_stalled = status != NULL && status->is_stalled,
         .waits_for_approval = status != NULL && status->view.plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL,

@@ -82,7 +82,7 @@ ALLOWED = {
     ("server/control/guard/traffic.c", "traffic_to_wall_us"): CLOCK,
     ("server/control/guard/traffic.c", "encode_totals"): CHARTED,
     ("server/control/guard/traffic.c", "read_time_us"): CHARTED,
-    ("server/control/guard/recordings.c", "find_rollout"): AGE,
+    ("server/control/guard/recordings.c", "find_or_begin_recordings"): AGE,
     ("server/api/methods/traffic.c", "encode_period"): SHOWN,
     ("server/control/rollouts/rollout.c", "join_late"): AGE,
     ("server/control/guard/reports.c", "find_age_us"): AGE,

@@ -7,7 +7,7 @@
  * same time. If these are too few, its past calls are added, and the difference must be larger.
  *
  * With too little evidence, the target is not worse. An outage that is over is left out of the baseline.
- * docs/internals/adr/guard-statistics.md explains the method. */
+ * docs/internals/adr/guard-statistics.md explains the method, and docs/internals/guard.md shows who uses it. */
 #include "rules/guard/comparison.h"
 
 #include <math.h>
@@ -18,7 +18,7 @@
 
 /* The target's odds of a bad call must be this many times the control's. Otherwise a million calls would turn any tiny
  * difference into a finding.
- * Test: a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it. */
+ * Test: target_fails_more_at_1_5_times_the_odds_with_enough_evidence. */
 #define RATIO_MIN 1.5
 
 /* The past had another load, so a comparison with past calls needs this larger ratio.
@@ -29,24 +29,26 @@
 #define ODDS_CORRECTION 0.5
 
 /* The current version is a control if it has at least 1/CONTROL_PART of the target's calls. Otherwise a version with
- * hardly any calls would let every target pass. */
+ * hardly any calls would let every target pass.
+ * Test: current_version_is_a_control_with_a_tenth_of_the_targets_calls. */
 #define CONTROL_PART 10
 
 /* Calls count as harmed only if their share of failures has risen by more than this. So a rise that users hardly feel
- * holds no step. */
+ * holds no step. Test: harm_needs_half_a_percentage_point_more_failures. */
 #define HARM_MIN 0.005
 
 /* Fewer calls of the current version prove nothing about speed, because they may all be of one quick kind.
- * Test: few_old_calls_prove_nothing_about_speed. */
+ * Test: control_with_fewer_than_20_latencies_needs_the_past_to_agree. */
 #define TIMED_MIN 20
 
 /* The tail above a percentile may be this many standard deviations too large. Otherwise chance would decide on which
- * side of the 99th percentile a slow tail of exactly 1 % falls. */
+ * side of the 99th percentile a slow tail of exactly 1 % falls.
+ * Test: tail_of_about_one_percent_lies_above_the_99th_percentile. */
 #define TAIL_DEVIATIONS 3
 
 /* A target with this many bad calls, and this share of them, is hopeless. It is stopped for failures even if there is
- * nothing to compare it with. Test: without_calls_of_the_current_version_the_baseline_is_the_control. */
-#define HOPELESS_BAD_MIN (4 * COMPARISON_BAD_MIN)
+ * nothing to compare it with. Test: without_any_control_only_a_hopeless_target_is_worse. */
+#define HOPELESS_BAD_MIN 20
 #define HOPELESS_SHARE_MIN 0.9
 
 /* If the current version has this share of bad calls, even a hopeless target hardly adds to their sum. Such a target is
@@ -54,20 +56,20 @@
 #define OUTAGE_SHARE_MIN 0.2
 #define RATIO_IN_OUTAGE_MIN 50
 
-/* The next four say when the bad calls of the whole type have grown. They keep a good target from being blamed for
- * actors that were broken before they moved to it. The target's "excess" is the number of its bad calls beyond the
- * current version's rate. Test: actors_that_failed_before_they_moved_are_not_the_targets_fault. */
+/* The next four thresholds say when the bad calls of the whole type have grown. They keep a good target from being
+ * blamed for actors that were broken before they moved to it. The target's "excess" is the number of its bad calls
+ * beyond the current version's rate. Test: actors_that_failed_before_they_moved_are_not_the_targets_fault. */
 
-/* The excess must be this part of the type's usual bad calls. A smaller one cannot be told from a drift of their rate.
- * World: "equal, bad calls wander, 10 actors always bad". */
+/* The excess must be this part of the type's usual bad calls. A smaller excess cannot be told from a drift of
+ * their rate. Test: excess_below_a_quarter_of_the_usual_failures_is_not_worse. */
 #define EXCESS_TO_USUAL_MIN 0.25
 
 /* The type's bad calls must have grown by this part of the excess. A broken actor that moves makes an excess, but no
  * growth. */
 #define GROWTH_TO_EXCESS_MIN 0.5
 
-/* The growth needs the test's log-likelihood ratio divided by this, so that growth by chance does not count. World:
- * "equal, 50 types". */
+/* The growth needs the test's log-likelihood ratio divided by this, so that growth by chance does not count.
+ * Test: growth_of_failures_needs_a_third_of_the_evidence. */
 #define GROWTH_EVIDENCE_DIVISOR 3
 
 /* A missing or short baseline can prove no growth. The excess must then be this part of the current version's bad
@@ -76,16 +78,19 @@
 
 /* ---- shares of bad calls ---- */
 
+/* The bad calls among all calls. For speed, only calls with a latency count. */
 struct share {
     double bad;
     double all;
 };
 
-/* Which calls are bad. */
-struct measure {
+/* Says which calls are bad. */
+struct criterion {
     enum comparison_verdict kind;
     size_t first_slow; /* the first bucket of slow calls */
 };
+
+static const struct criterion FAILURES = {.kind = COMPARISON_FAILS_MORE};
 
 /* A latency of the current version that speed is judged at. */
 struct mark {
@@ -122,65 +127,73 @@ static size_t find_first_slow(const struct comparison_calls *calls, struct mark 
     return first == 0 ? 0 : first + mark.doublings;
 }
 
-static struct measure measure_by(const struct comparison_calls *control, const struct comparison_test *test,
-                                 size_t mark)
+/* In a test of speed, this mark of the control's calls decides which calls are slow. */
+static struct criterion make_criterion(const struct comparison_calls *control, const struct comparison_test *test,
+                                       size_t mark)
 {
     if (test->kind != COMPARISON_SLOWER) {
-        return (struct measure){test->kind, 0};
+        return (struct criterion){test->kind, 0};
     }
 
     size_t first = find_first_slow(control, MARKS[mark]);
     while (first > 0 && first < COMPARISON_BUCKETS && comparison_bucket_start_ms(first) < test->tolerance.latency_ms) {
         first++;
     }
-    return (struct measure){test->kind, first};
+    return (struct criterion){test->kind, first};
 }
 
-static struct share share_of(const struct comparison_calls *calls, struct measure measure)
+static struct share share_of(const struct comparison_calls *calls, struct criterion criterion)
 {
-    if (measure.kind == COMPARISON_SLOWER) {
-        return (struct share){(double)comparison_count_from(calls, measure.first_slow),
+    if (criterion.kind == COMPARISON_SLOWER) {
+        return (struct share){(double)comparison_count_from(calls, criterion.first_slow),
                               (double)comparison_count_timed(calls)};
     }
     return (struct share){(double)calls->failed, (double)comparison_count(calls)};
 }
 
-static struct share both(struct share a, struct share b)
+static struct share join_shares(struct share a, struct share b)
 {
     return (struct share){a.bad + b.bad, a.all + b.all};
 }
 
-double comparison_surprise(double seen, double expected)
+double comparison_evidence_term(double observed, double expected)
 {
-    return seen > 0 ? seen * log(seen / expected) : 0;
+    return observed > 0 ? observed * log(observed / expected) : 0;
 }
 
 /* The log-likelihood ratio of "each side has its own rate" against "both have the same rate". It is 0 unless the first
  * share is the larger one. */
-static double evidence(struct share a, struct share b)
+static double evidence_of(struct share a, struct share b)
 {
     if (a.bad * b.all <= b.bad * a.all) {
         return 0;
     }
 
     double pooled = (a.bad + b.bad) / (a.all + b.all);
-    return comparison_surprise(a.bad, a.all * pooled) + comparison_surprise(a.all - a.bad, a.all * (1 - pooled)) +
-           comparison_surprise(b.bad, b.all * pooled) + comparison_surprise(b.all - b.bad, b.all * (1 - pooled));
+    return comparison_evidence_term(a.bad, a.all * pooled) +
+           comparison_evidence_term(a.all - a.bad, a.all * (1 - pooled)) +
+           comparison_evidence_term(b.bad, b.all * pooled) +
+           comparison_evidence_term(b.all - b.bad, b.all * (1 - pooled));
 }
 
 double comparison_evidence(double bad, double all, double other_bad, double other_all)
 {
-    return evidence((struct share){bad, all}, (struct share){other_bad, other_all});
+    return evidence_of((struct share){bad, all}, (struct share){other_bad, other_all});
 }
 
-static double odds(struct share share)
+static double rate_of(struct share share)
+{
+    return share.all == 0 ? 0 : share.bad / share.all;
+}
+
+static double odds_of(struct share share)
 {
     return (share.bad + ODDS_CORRECTION) / (share.all - share.bad + ODDS_CORRECTION);
 }
 
-static bool is_larger(struct share a, struct share b, double ratio, double needed)
+static bool is_clearly_larger(struct share a, struct share b, double ratio, double evidence_min)
 {
-    return a.bad >= COMPARISON_BAD_MIN && odds(a) >= ratio * odds(b) && evidence(a, b) >= needed;
+    return a.bad >= COMPARISON_BAD_MIN && odds_of(a) >= ratio * odds_of(b) && evidence_of(a, b) >= evidence_min;
 }
 
 static bool is_hopeless(struct share target)
@@ -188,51 +201,51 @@ static bool is_hopeless(struct share target)
     return target.bad >= HOPELESS_BAD_MIN && target.bad >= HOPELESS_SHARE_MIN * target.all;
 }
 
-/* ---- pins ---- */
-
-/* Newcomers log in, so their calls may be slower and fail more often. If the control has a smaller part of newcomers
- * than the judged calls, it loses its best calls until the parts are equal. This excuses no hopeless version. */
-static struct comparison_calls match_newcomers(const struct comparison_calls *control,
-                                               const struct comparison_calls *judged)
-{
-    if (control->pinned == 0 || is_hopeless(share_of(judged, (struct measure){.kind = COMPARISON_FAILS_MORE}))) {
-        return *control;
-    }
-
-    return comparison_drop_surplus_pinned(control, judged);
-}
-
-/* ---- the comparison ---- */
+/* ---- the numbers that people see ---- */
 
 static struct comparison count_bad_calls(const struct comparison_calls *target, const struct comparison_calls *current,
-                                         size_t slow)
+                                         size_t first_slow)
 {
     bool has_few = comparison_count(target) < COMPARISON_CALLS_MIN || comparison_count(current) < COMPARISON_CALLS_MIN;
     return (struct comparison){
         .verdict = has_few ? COMPARISON_TOO_FEW : COMPARISON_NOT_WORSE,
         .target_calls = comparison_count(target),
         .target_failed = target->failed,
-        .target_slow = slow == 0 ? 0 : comparison_count_from(target, slow),
+        .target_slow = first_slow == 0 ? 0 : comparison_count_from(target, first_slow),
         .current_calls = comparison_count(current),
         .current_failed = current->failed,
-        .current_slow = comparison_count_from(current, slow),
-        .slow_above_ms = comparison_bucket_start_ms(slow),
+        .current_slow = comparison_count_from(current, first_slow),
+        .slow_above_ms = comparison_bucket_start_ms(first_slow),
     };
 }
 
 /* The result counts slow calls at the first mark where the target has clearly more of them. If no mark shows that, it
- * uses the first one. */
+ * uses the 99th percentile. */
 struct comparison comparison_make(const struct comparison_calls *target, const struct comparison_calls *current)
 {
     const struct comparison_test test = {.kind = COMPARISON_SLOWER};
     const bool may_be_slower = comparison_count_timed(target) >= COMPARISON_BAD_MIN;
     for (size_t mark = 0; may_be_slower && mark < count_marks(&test); mark++) {
-        struct measure measure = measure_by(current, &test, mark);
-        if (is_larger(share_of(target, measure), share_of(current, measure), RATIO_MIN, COMPARISON_EVIDENCE)) {
-            return count_bad_calls(target, current, measure.first_slow);
+        struct criterion criterion = make_criterion(current, &test, mark);
+        if (is_clearly_larger(share_of(target, criterion), share_of(current, criterion), RATIO_MIN,
+                              COMPARISON_EVIDENCE)) {
+            return count_bad_calls(target, current, criterion.first_slow);
         }
     }
     return count_bad_calls(target, current, find_first_slow(current, MARKS[0]));
+}
+
+/* ---- the control ---- */
+
+/* Newcomers log in, so their calls may be slower and fail more often. If the control has a smaller part of newcomers
+ * than the judged calls, it loses its best calls until the parts are equal. This excuses no hopeless version. */
+static struct comparison_calls match_newcomers(const struct comparison_calls *control,
+                                               const struct comparison_calls *judged)
+{
+    if (control->pinned == 0 || is_hopeless(share_of(judged, FAILURES))) {
+        return *control;
+    }
+    return comparison_drop_surplus_pinned(control, judged);
 }
 
 bool comparison_has_control(const struct comparison_sides *sides)
@@ -242,18 +255,19 @@ bool comparison_has_control(const struct comparison_sides *sides)
 }
 
 /* The calls of the current version during the rollout, and those of the baseline. */
-static struct comparison_calls join_past(const struct comparison_past *past, bool with_baseline)
+static struct comparison_calls join_past_calls(const struct comparison_past *past, bool with_baseline)
 {
     struct comparison_calls calls = past->steps.current;
-    comparison_join(&calls, &past->lately);
+    comparison_join(&calls, &past->earlier_in_step);
     if (with_baseline) {
         comparison_join(&calls, &past->baseline);
     }
     return calls;
 }
 
-/* The calls of a cold control say nothing about speed. */
-static bool uses_control(const struct comparison_sides *sides, const struct comparison_test *test)
+/* Whether the current version's calls in the same time are the whole control. If its caches are cold, its calls say
+ * nothing about speed. */
+static bool is_current_the_control(const struct comparison_sides *sides, const struct comparison_test *test)
 {
     const struct comparison_calls current = match_newcomers(&sides->current, &sides->target);
     const bool is_cold = test->kind == COMPARISON_SLOWER &&
@@ -267,16 +281,18 @@ static struct comparison_calls find_control(const struct comparison_sides *sides
                                             const struct comparison_test *test, bool with_baseline)
 {
     struct comparison_calls control = sides->current;
-    if (!uses_control(sides, test)) {
-        const struct comparison_calls before = join_past(past, with_baseline);
+    if (!is_current_the_control(sides, test)) {
+        const struct comparison_calls before = join_past_calls(past, with_baseline);
         comparison_join(&control, &before);
     }
     return control;
 }
 
-static struct share whole_type(const struct comparison_sides *sides, struct measure measure)
+/* ---- whether the target is worse ---- */
+
+static struct share share_of_both_sides(const struct comparison_sides *sides, struct criterion criterion)
 {
-    return both(share_of(&sides->target, measure), share_of(&sides->current, measure));
+    return join_shares(share_of(&sides->target, criterion), share_of(&sides->current, criterion));
 }
 
 /* Whether the baseline has an outage that is over. Such a baseline would excuse a bad version. The sign is that the
@@ -286,17 +302,30 @@ static bool is_baseline_spoiled(const struct comparison_sides *sides, const stru
 {
     bool is_first = comparison_count(&past->steps.current) == 0;
     const struct comparison_sides *since = is_first ? sides : &past->steps;
-    struct measure measure = measure_by(&since->current, test, mark);
+    struct criterion criterion = make_criterion(&since->current, test, mark);
     return comparison_count(&since->current) > 0 &&
-           is_larger(share_of(&past->baseline, measure), whole_type(since, measure),
-                     is_first ? RATIO_MIN : RATIO_TO_PAST_MIN, test->needed);
+           is_clearly_larger(share_of(&past->baseline, criterion), share_of_both_sides(since, criterion),
+                             is_first ? RATIO_MIN : RATIO_TO_PAST_MIN, test->evidence_min);
+}
+
+/* The share of bad calls that the whole type usually has. It has no calls if nothing is known that excuses the
+ * target. */
+static struct share find_usual_share(const struct comparison_past *past, bool is_spoiled, struct criterion criterion)
+{
+    if (past->baseline.pinned > comparison_count_placed(&past->baseline)) {
+        return (struct share){0, 0}; /* pinned users do not move, so their bad calls excuse nothing */
+    }
+    if (is_spoiled) {
+        return share_of_both_sides(&past->steps, criterion);
+    }
+    return share_of(&past->baseline, criterion);
 }
 
 /* Actors that had bad calls before they moved are not the target's fault. So the bad calls of the whole type must have
  * grown. */
-static bool adds_bad_calls(struct share target, struct share current, struct share usual, double needed)
+static bool have_bad_calls_grown(struct share target, struct share current, struct share usual, double evidence_min)
 {
-    struct share whole = both(target, current);
+    struct share whole = join_shares(target, current);
     double excess = target.bad - target.all * current.bad / current.all;
     bool outweighs_current = excess >= EXCESS_TO_CURRENT_MIN * current.bad;
     if (usual.all == 0) {
@@ -305,55 +334,53 @@ static bool adds_bad_calls(struct share target, struct share current, struct sha
 
     double expected = whole.all * usual.bad / usual.all;
     /* A short past can prove no growth, however many calls follow it. */
-    bool is_certain =
-        evidence(whole, usual) >= needed / GROWTH_EVIDENCE_DIVISOR || (usual.all < whole.all && outweighs_current);
+    bool is_certain = evidence_of(whole, usual) >= evidence_min / GROWTH_EVIDENCE_DIVISOR ||
+                      (usual.all < whole.all && outweighs_current);
     return excess >= EXCESS_TO_USUAL_MIN * expected && whole.bad - expected >= GROWTH_TO_EXCESS_MIN * excess &&
            is_certain;
 }
 
-static double rate_of(struct share share)
+static bool is_worse_than_control(const struct comparison_sides *sides, struct share control, struct share usual,
+                                  const struct comparison_test *test, struct criterion criterion)
 {
-    return share.all == 0 ? 0 : share.bad / share.all;
-}
-
-static bool is_worse_than(const struct comparison_sides *sides, struct share current, struct share usual,
-                          const struct comparison_test *test, struct measure measure)
-{
-    struct share target = share_of(&sides->target, measure);
-    if (test->kind == COMPARISON_FAILS_MORE && rate_of(target) - rate_of(current) <= test->tolerance.failures) {
+    struct share target = share_of(&sides->target, criterion);
+    if (test->kind == COMPARISON_FAILS_MORE && rate_of(target) - rate_of(control) <= test->tolerance.failures) {
         return false;
     }
 
-    if (current.all == 0) {
+    if (control.all == 0) {
         return test->kind == COMPARISON_FAILS_MORE && is_hopeless(target);
     }
-    if (!uses_control(sides, test)) {
-        return is_larger(target, current, RATIO_TO_PAST_MIN, test->needed);
+    if (!is_current_the_control(sides, test)) {
+        return is_clearly_larger(target, control, RATIO_TO_PAST_MIN, test->evidence_min);
     }
 
-    if (is_hopeless(target) && current.bad >= OUTAGE_SHARE_MIN * current.all &&
-        is_larger(target, current, RATIO_IN_OUTAGE_MIN, test->needed)) {
+    if (is_hopeless(target) && control.bad >= OUTAGE_SHARE_MIN * control.all &&
+        is_clearly_larger(target, control, RATIO_IN_OUTAGE_MIN, test->evidence_min)) {
         return true; /* the current version has so many bad calls that their sum hardly grows */
     }
-    return is_larger(target, current, RATIO_MIN, test->needed) && adds_bad_calls(target, current, usual, test->needed);
+    return is_clearly_larger(target, control, RATIO_MIN, test->evidence_min) &&
+           have_bad_calls_grown(target, control, usual, test->evidence_min);
 }
 
 /* A control with few latencies needs the past to agree with it. */
 static bool is_slower_than_past(const struct comparison_sides *sides, const struct comparison_past *past,
                                 const struct comparison_test *test, size_t mark)
 {
-    const struct comparison_calls before = join_past(past, true), matched = match_newcomers(&before, &sides->target);
-    const struct measure measure = measure_by(&matched, test, mark);
+    const struct comparison_calls before = join_past_calls(past, true);
+    const struct comparison_calls matched = match_newcomers(&before, &sides->target);
+    const struct criterion criterion = make_criterion(&matched, test, mark);
     return comparison_count_timed(&before) >= TIMED_MIN &&
-           is_larger(share_of(&sides->target, measure), share_of(&matched, measure), RATIO_TO_PAST_MIN, test->needed);
+           is_clearly_larger(share_of(&sides->target, criterion), share_of(&matched, criterion), RATIO_TO_PAST_MIN,
+                             test->evidence_min);
 }
 
 bool comparison_is_worse(const struct comparison_sides *sides, const struct comparison_past *past,
                          const struct comparison_test *test, struct comparison *out)
 {
-    bool is_speed = test->kind == COMPARISON_SLOWER;
-
-    if ((is_speed ? comparison_count_timed(&sides->target) : sides->target.failed) < COMPARISON_BAD_MIN) {
+    const bool is_speed = test->kind == COMPARISON_SLOWER;
+    const uint64_t bad_at_most = is_speed ? comparison_count_timed(&sides->target) : sides->target.failed;
+    if (bad_at_most < COMPARISON_BAD_MIN) {
         return false;
     }
 
@@ -361,18 +388,10 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
         bool is_spoiled = is_baseline_spoiled(sides, past, test, mark);
         const struct comparison_calls control = find_control(sides, past, test, !is_spoiled);
         const struct comparison_calls matched = match_newcomers(&control, &sides->target);
-        struct measure measure = measure_by(&matched, test, mark);
+        const struct criterion criterion = make_criterion(&matched, test, mark);
+        const struct share usual = find_usual_share(past, is_spoiled, criterion);
 
-        struct share usual;
-        if (past->baseline.pinned > comparison_count_placed(&past->baseline)) {
-            usual = (struct share){0, 0}; /* pinned users do not move, so their bad calls excuse nothing */
-        } else if (is_spoiled) {
-            usual = whole_type(&past->steps, measure);
-        } else {
-            usual = share_of(&past->baseline, measure);
-        }
-
-        if (!is_worse_than(sides, share_of(&matched, measure), usual, test, measure)) {
+        if (!is_worse_than_control(sides, share_of(&matched, criterion), usual, test, criterion)) {
             continue;
         }
         if (is_speed && comparison_count_timed(&control) < TIMED_MIN && !is_slower_than_past(sides, past, test, mark)) {
@@ -380,7 +399,7 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
         }
 
         if (is_speed) {
-            *out = count_bad_calls(&sides->target, &control, measure.first_slow);
+            *out = count_bad_calls(&sides->target, &control, criterion.first_slow);
         } else {
             *out = comparison_make(&sides->target, &control);
         }
@@ -390,13 +409,16 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
     return false;
 }
 
+/* ---- other comparisons ---- */
+
 bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
                             const struct comparison_test *test)
 {
-    const struct comparison_calls earlier = join_past(past, true), before = match_newcomers(&earlier, current);
+    const struct comparison_calls earlier = join_past_calls(past, true), before = match_newcomers(&earlier, current);
     for (size_t mark = 0; mark < count_marks(test); mark++) {
-        struct measure measure = measure_by(&before, test, mark);
-        if (is_larger(share_of(current, measure), share_of(&before, measure), RATIO_TO_PAST_MIN, test->needed)) {
+        struct criterion criterion = make_criterion(&before, test, mark);
+        if (is_clearly_larger(share_of(current, criterion), share_of(&before, criterion), RATIO_TO_PAST_MIN,
+                              test->evidence_min)) {
             return true;
         }
     }
@@ -406,34 +428,36 @@ bool comparison_is_troubled(const struct comparison_calls *current, const struct
 bool comparison_is_harmed(const struct comparison_calls *calls, const struct comparison_calls *usual,
                           const struct comparison_test *test)
 {
-    const struct measure failures = {.kind = COMPARISON_FAILS_MORE};
     const struct comparison_calls matched = match_newcomers(usual, calls);
-    const struct share now = share_of(calls, failures), before = share_of(&matched, failures);
+    const struct share now = share_of(calls, FAILURES), before = share_of(&matched, FAILURES);
     return rate_of(now) - rate_of(before) > fmax(HARM_MIN, test->tolerance.failures) &&
-           is_larger(now, before, RATIO_TO_PAST_MIN, test->needed);
+           is_clearly_larger(now, before, RATIO_TO_PAST_MIN, test->evidence_min);
 }
 
-bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other, double needed)
+bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other,
+                           double evidence_min)
 {
-    const struct measure failures = {.kind = COMPARISON_FAILS_MORE};
-    return is_larger(share_of(calls, failures), share_of(other, failures), RATIO_MIN, needed);
+    return is_clearly_larger(share_of(calls, FAILURES), share_of(other, FAILURES), RATIO_MIN, evidence_min);
 }
 
 double comparison_share_failed(const struct comparison_calls *calls)
 {
-    return rate_of(share_of(calls, (struct measure){.kind = COMPARISON_FAILS_MORE}));
+    return rate_of(share_of(calls, FAILURES));
 }
 
+/* ---- baselines ---- */
+
+/* Whether one part of a sum has far more bad calls than the other parts. */
 static bool is_outage(const struct comparison_calls *part, const struct comparison_calls *sum)
 {
-    static const struct comparison_test FAILS = {.kind = COMPARISON_FAILS_MORE, .needed = COMPARISON_EVIDENCE};
-    static const struct comparison_test SLOW = {.kind = COMPARISON_SLOWER, .needed = COMPARISON_EVIDENCE};
+    static const struct comparison_test FAILS = {.kind = COMPARISON_FAILS_MORE, .evidence_min = COMPARISON_EVIDENCE};
+    static const struct comparison_test SLOW = {.kind = COMPARISON_SLOWER, .evidence_min = COMPARISON_EVIDENCE};
     const struct comparison_calls others = comparison_calls_since(sum, part);
-    const struct comparison_past rest = {.baseline = comparison_drop_failed_latencies(&others, false)};
+    const struct comparison_past rest = {.baseline = comparison_drop_failed_latencies(&others, SIDE_CURRENT)};
     return comparison_is_troubled(part, &rest, &FAILS) || comparison_is_troubled(part, &rest, &SLOW);
 }
 
-struct comparison_calls comparison_sum_usual(const struct comparison_calls *const *parts, size_t count)
+struct comparison_calls comparison_sum_baseline(const struct comparison_calls *const *parts, size_t count)
 {
     struct comparison_calls sum = {.ok = 0}, usual = {.ok = 0};
     for (size_t i = 0; i < count; i++) {

@@ -13,24 +13,25 @@
  * comparison. A finding may need fewer. Test: a_finding_needs_five_bad_calls_and_a_comparison_200_calls. */
 #define COMPARISON_CALLS_MIN 200u
 
-/* A finding needs this many bad calls or votes, so that a few stray failures stop no rollout.
+/* One set of calls or votes is worse than another only if it has this many bad ones. So a few stray failures stop no
+ * rollout.
  * Test: a_finding_needs_five_bad_calls_and_a_comparison_200_calls. */
 #define COMPARISON_BAD_MIN 5u
 
 /* The log-likelihood ratio from which chance hardly explains a difference. It keeps 15 against 10 failures in 1,000
  * calls from stopping a rollout.
- * Test: a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it. */
+ * Test: target_fails_more_at_1_5_times_the_odds_with_enough_evidence. */
 #define COMPARISON_EVIDENCE 9
 
-/* Behind a proxy, a faster call is never slow. A JVM that has warmed up still pauses for some milliseconds to compile,
- * which no visitor feels. */
+/* Behind a proxy, a call that is faster than this is never slow. A JVM that has warmed up still pauses for some
+ * milliseconds to compile, which no visitor feels. */
 enum { COMPARISON_PROXIED_SLOW_MIN_MS = 16 };
 
 /* The calls before those that are compared. */
 struct comparison_past {
-    struct comparison_calls baseline; /* the current version's calls before the rollout */
-    struct comparison_sides steps;    /* the calls in the earlier steps */
-    struct comparison_calls lately;   /* the current version's calls earlier in this step */
+    struct comparison_calls baseline;        /* the current version's calls before the rollout */
+    struct comparison_sides steps;           /* the calls in the earlier steps */
+    struct comparison_calls earlier_in_step; /* the current version's calls earlier in this step */
 };
 
 /* The contract's Verdict. Its UNSPECIFIED has a meaning here, which the name says. */
@@ -57,16 +58,16 @@ struct comparison {
     uint64_t slow_above_ms; /* a call is slow from this latency on; 0: no latency is known */
 };
 
-/* What is not worth a stop: the contract's Tolerance. All zero: nothing is tolerated. */
+/* The differences that stop no rollout: the contract's Tolerance. All zero: nothing is tolerated. */
 struct comparison_tolerance {
     double failures;     /* the target's share of failed calls may be larger by this much */
-    uint64_t latency_ms; /* a faster call is never slow */
+    uint64_t latency_ms; /* a call that is faster than this is never slow */
 };
 
-/* How calls are compared. */
+/* The parameters of one statistical test. */
 struct comparison_test {
     enum comparison_verdict kind; /* FAILS_MORE or SLOWER. It says which calls are bad */
-    double needed;                /* the log-likelihood ratio that rules out chance */
+    double evidence_min;          /* the log-likelihood ratio that rules out chance */
     struct comparison_tolerance tolerance;
     bool takes_any_control; /* the current version's calls are the control, however few they are */
     bool adds_past;         /* without takes_any_control, the past calls are always added to the control */
@@ -88,24 +89,25 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
 bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
                             const struct comparison_test *test);
 
-/* Whether the calls fail so much more often than the usual ones that users feel it. */
+/* Whether the calls fail so much more often than the usual calls that users feel it. */
 bool comparison_is_harmed(const struct comparison_calls *calls, const struct comparison_calls *usual,
                           const struct comparison_test *test);
 
-/* Whether the odds of a failure are clearly larger than in the other calls. needed: as in comparison_test. */
-bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other, double needed);
+/* Whether the odds of a failure are clearly larger than in the other calls. evidence_min: as in comparison_test. */
+bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other,
+                           double evidence_min);
 
-/* From 0 to 1; 0 without calls. */
+/* The share of the calls that failed, from 0 to 1; 0 without calls. */
 double comparison_share_failed(const struct comparison_calls *calls);
 
-/* The log-likelihood ratio of "bad of all" against the other share. It is 0 unless the first share is the larger
- * one. */
+/* The log-likelihood ratio for the claim that the share bad / all is larger than the share other_bad / other_all. It is
+ * 0 if the first share is not larger. */
 double comparison_evidence(double bad, double all, double other_bad, double other_all);
 
-/* One term of a log-likelihood ratio: for something that was seen so often, and expected so often. */
-double comparison_surprise(double seen, double expected);
+/* One term of a log-likelihood ratio: for an event with this observed count and this expected count. */
+double comparison_evidence_term(double observed, double expected);
 
-/* The sum of the parts of a baseline, without those of an outage that is over. The newest part is the last one. */
-struct comparison_calls comparison_sum_usual(const struct comparison_calls *const *parts, size_t count);
+/* Adds up the parts of a baseline, the oldest part first. The parts of an outage that is over are left out. */
+struct comparison_calls comparison_sum_baseline(const struct comparison_calls *const *parts, size_t count);
 
 #endif

@@ -1,6 +1,7 @@
 #include "rules/guard/comparison_calls.h"
 
 #include <math.h>
+#include <stdbool.h>
 
 #include "base/minmax.h"
 
@@ -39,57 +40,63 @@ void comparison_join_sides(struct comparison_sides *sum, const struct comparison
     comparison_join(&sum->current, &sides->current);
 }
 
-static uint64_t gain(uint64_t now, uint64_t before)
+static uint64_t subtract_or_zero(uint64_t now, uint64_t before)
 {
     return now > before ? now - before : 0;
 }
 
 uint64_t comparison_count_placed(const struct comparison_calls *calls)
 {
-    return gain(comparison_count(calls), calls->pinned);
+    return subtract_or_zero(comparison_count(calls), calls->pinned);
 }
 
 struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
                                                const struct comparison_calls *before)
 {
-    struct comparison_calls calls = {.ok = gain(sum->ok, before->ok), .failed = gain(sum->failed, before->failed)};
-    calls.pinned = gain(sum->pinned, before->pinned);
-    calls.pinned_timed = gain(sum->pinned_timed, before->pinned_timed);
-    calls.left_out = gain(sum->left_out, before->left_out);
+    struct comparison_calls calls = {.ok = subtract_or_zero(sum->ok, before->ok),
+                                     .failed = subtract_or_zero(sum->failed, before->failed)};
+    calls.pinned = subtract_or_zero(sum->pinned, before->pinned);
+    calls.pinned_timed = subtract_or_zero(sum->pinned_timed, before->pinned_timed);
+    calls.left_out = subtract_or_zero(sum->left_out, before->left_out);
     for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
-        calls.buckets[i] = gain(sum->buckets[i], before->buckets[i]);
+        calls.buckets[i] = subtract_or_zero(sum->buckets[i], before->buckets[i]);
     }
     return calls;
 }
 
-struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before)
+struct comparison_sides comparison_sides_since(const struct comparison_sides *sum,
+                                               const struct comparison_sides *before)
 {
     return (struct comparison_sides){comparison_calls_since(&sum->target, &before->target),
                                      comparison_calls_since(&sum->current, &before->current)};
 }
 
-static struct comparison_calls drop_latencies(const struct comparison_calls *calls, uint64_t kept, bool drops_slowest)
+enum dropped_latencies { DROP_QUICKEST, DROP_SLOWEST };
+
+/* Returns the calls with at most `kept` latencies. */
+static struct comparison_calls drop_latencies(const struct comparison_calls *calls, uint64_t kept,
+                                              enum dropped_latencies which)
 {
     struct comparison_calls out = *calls;
-    uint64_t surplus = gain(comparison_count_timed(calls), kept);
+    uint64_t surplus = subtract_or_zero(comparison_count_timed(calls), kept);
     if (surplus > 0) {
         out.pinned_timed = (uint64_t)llround((double)calls->pinned_timed * (double)kept / (double)(kept + surplus));
     }
 
     for (size_t i = 0; surplus > 0 && i < COMPARISON_BUCKETS; i++) {
-        const size_t bucket = drops_slowest ? COMPARISON_BUCKETS - 1 - i : i;
-        out.buckets[bucket] = gain(calls->buckets[bucket], surplus);
-        surplus = gain(surplus, calls->buckets[bucket]);
+        const size_t bucket = which == DROP_SLOWEST ? COMPARISON_BUCKETS - 1 - i : i;
+        out.buckets[bucket] = subtract_or_zero(calls->buckets[bucket], surplus);
+        surplus = subtract_or_zero(surplus, calls->buckets[bucket]);
     }
     return out;
 }
 
-struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target)
+struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, enum side side)
 {
     if (calls->failed == 0) {
         return *calls;
     }
-    return drop_latencies(calls, calls->ok, is_target);
+    return drop_latencies(calls, calls->ok, side == SIDE_TARGET ? DROP_SLOWEST : DROP_QUICKEST);
 }
 
 struct comparison_calls comparison_allow_warming(const struct comparison_calls *calls)
@@ -98,7 +105,7 @@ struct comparison_calls comparison_allow_warming(const struct comparison_calls *
     for (size_t i = 0; i < COMPARISON_BUCKETS; i++) {
         const uint64_t middle_ms = (comparison_bucket_start_ms(i) + comparison_bucket_start_ms(i + 1)) / 2;
         out.buckets[i] -= calls->buckets[i];
-        out.buckets[comparison_bucket_of(gain(middle_ms, COMPARISON_WARMING_MS))] += calls->buckets[i];
+        out.buckets[comparison_bucket_of(subtract_or_zero(middle_ms, COMPARISON_WARMING_MS))] += calls->buckets[i];
     }
     return out;
 }
@@ -128,7 +135,7 @@ void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed
 
     for (size_t i = 0; i < bucket_count; i++) {
         size_t bucket = min_size(i, COMPARISON_BUCKETS - 1);
-        calls->buckets[bucket] += gain(cap_reported(buckets[i]), before);
+        calls->buckets[bucket] += subtract_or_zero(cap_reported(buckets[i]), before);
         if (cumulative) {
             before = max_u64(buckets[i], before);
         }
@@ -137,9 +144,10 @@ void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed
 
 /* How many of `all` calls remain if each newcomer has at most as many pinned calls as in the judged calls. It counts
  * one newcomer more, so that some calls remain if there was none. */
-static uint64_t count_matching(uint64_t all, uint64_t pinned, uint64_t judged, uint64_t judged_pinned)
+static uint64_t count_calls_to_keep(uint64_t all, uint64_t pinned, uint64_t judged, uint64_t judged_pinned)
 {
-    const double placed = (double)gain(all, pinned), judged_placed = (double)gain(judged, judged_pinned);
+    const double placed = (double)subtract_or_zero(all, pinned),
+                 judged_placed = (double)subtract_or_zero(judged, judged_pinned);
     if (judged_placed == 0) {
         return all;
     }
@@ -152,12 +160,12 @@ struct comparison_calls comparison_drop_surplus_pinned(const struct comparison_c
                                                        const struct comparison_calls *judged)
 {
     const uint64_t all =
-        count_matching(comparison_count(control), control->pinned, comparison_count(judged), judged->pinned);
-    const uint64_t timed = count_matching(comparison_count_timed(control), control->pinned_timed,
-                                          comparison_count_timed(judged), judged->pinned_timed);
+        count_calls_to_keep(comparison_count(control), control->pinned, comparison_count(judged), judged->pinned);
+    const uint64_t timed = count_calls_to_keep(comparison_count_timed(control), control->pinned_timed,
+                                               comparison_count_timed(judged), judged->pinned_timed);
 
-    struct comparison_calls out = drop_latencies(control, timed, false);
-    out.ok = gain(all, out.failed);
+    struct comparison_calls out = drop_latencies(control, timed, DROP_QUICKEST);
+    out.ok = subtract_or_zero(all, out.failed);
     out.failed = all - out.ok;
     return out;
 }

@@ -2,9 +2,10 @@
 #ifndef QVT_RULES_GUARD_COMPARISON_CALLS_H
 #define QVT_RULES_GUARD_COMPARISON_CALLS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "rules/guard/side.h"
 
 /* Bucket i counts the calls that took at least 2^(i-1) ms and less than 2^i ms. The last one also counts all longer
  * calls. */
@@ -24,6 +25,7 @@ struct comparison_calls {
     uint64_t left_out;     /* further calls that are not compared: those of earlier users and testers */
 };
 
+/* The bucket that counts this latency. */
 static inline size_t comparison_bucket_of(uint64_t ms)
 {
     size_t bucket = 0;
@@ -59,23 +61,25 @@ uint64_t comparison_count_placed(const struct comparison_calls *calls);
 /* How many of the calls have a latency. */
 uint64_t comparison_count_timed(const struct comparison_calls *calls);
 
+/* Adds calls to a sum. */
 void comparison_join(struct comparison_calls *restrict sum, const struct comparison_calls *restrict calls);
 void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides);
 
 /* What a sum has gained since it was `before`. No number falls below 0. */
 struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
                                                const struct comparison_calls *before);
-struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before);
+struct comparison_sides comparison_sides_since(const struct comparison_sides *sum,
+                                               const struct comparison_sides *before);
 
 /* Adds calls that a silo reported by the contract's CallCount. Each call is in one bucket, or in its bucket and all
- * later ones. Numbers above 2^40 count as 2^40, so that sums do not wrap around. */
+ * later buckets. Numbers above 2^40 count as 2^40, so that sums do not wrap around. */
 void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
                     size_t bucket_count);
 
 /* Returns the calls with at most as many latencies as calls have succeeded. Reports do not say which latencies belong
- * to failed calls. So the target loses its slowest ones and the current version its quickest, and failed calls never
- * make the target look slower. */
-struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target);
+ * to failed calls. So the target loses its slowest latencies, and the current version loses its quickest. Then failed
+ * calls never make the target look slower. */
+struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, enum side side);
 
 /* Returns the calls with latencies that are COMPARISON_WARMING_MS shorter. */
 struct comparison_calls comparison_allow_warming(const struct comparison_calls *calls);

@@ -5,19 +5,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Fewer crashes stop no rollout, so that the loss of one machine does not.
+/* Fewer crashes stop no rollout, so that the loss of one machine does not stop it.
  * Test: a_crash_loop_stops_at_its_third_crash_unless_the_current_version_crashes_too. */
 #define CRASHES_TO_STOP 3u
 
 /* The crashes of one version in a rollout: the contract's Crashes. Start from all zero. */
 struct crashes {
-    uint32_t count;
-    uint32_t processes;
-    uint32_t silos;
-    uint32_t accepted;
-    int64_t same_until_us;
-    uint32_t late;
-    int64_t run_us; /* for how long the version's silos have run in the rollout, all together */
+    uint32_t count;        /* processes that one machine may have ended together count once */
+    uint32_t processes;    /* each crashed process counts */
+    uint32_t silos;        /* the most silos that the version had at a crash */
+    uint32_t accepted;     /* how many of the crashes an operator has accepted */
+    int64_t same_until_us; /* a lease that lapses before this time belongs to the last crash */
+    uint32_t late;         /* how many of the crashes came too late in a process for a crash loop */
+    int64_t run_us;        /* for how long the version's silos have run in the rollout, all together */
 };
 
 /* One process that has crashed. */
@@ -29,6 +29,7 @@ struct crash {
     int64_t now_us;
 };
 
+/* Counts one crashed process. */
 void crashes_add(struct crashes *crashes, struct crash crash);
 
 /* Whether the crashes of the target stop the rollout: they are a crash loop, or chance hardly explains them. They do

@@ -46,7 +46,7 @@ const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version_
     return is_stopped && rollout->reason[0] == '\0' && rollout->decision != NULL ? rollout->decision->votes : NULL;
 }
 
-bool finding_asks(const Quark__Version__V1__Rollout *rollout)
+bool finding_asks_operator(const Quark__Version__V1__Rollout *rollout)
 {
     const Quark__Version__V1__EndpointFinding *votes = finding_of_stop(rollout);
     return (int)rollout->state == ROLLOUT_STATE_FROZEN && votes != NULL && votes->question;

@@ -16,6 +16,7 @@ enum finding_basis {
     FINDING_WITHOUT_NUMBERS
 };
 
+/* What programs need to know of one Verdict. */
 struct finding_kind {
     const char *name; /* for logs and metrics: the contract's name without VERDICT_ */
     enum finding_basis basis;
@@ -35,22 +36,23 @@ uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uin
 /* The votes that say why the rollout is frozen or rolled back. NULL: it is neither, or no votes say why. */
 const Quark__Version__V1__EndpointFinding *finding_of_stop(const Quark__Version__V1__Rollout *rollout);
 
-/* Whether the rollout is frozen because of a change that may be meant. */
-bool finding_asks(const Quark__Version__V1__Rollout *rollout);
+/* Whether a question has frozen the rollout: a finding about a change that may be meant. */
+bool finding_asks_operator(const Quark__Version__V1__Rollout *rollout);
 
 /* Whether the rollout is still frozen at its start, because callers would lose their silos. */
 bool rollout_cuts_off_callers(const Quark__Version__V1__Rollout *rollout);
 
 /* Whether the votes are the finding, and do not only explain the sums of calls. Such a comparison repeats its votes as
- * calls, for programs that know no votes. NULL is fine. */
+ * calls, for programs that know no votes. The comparison may be NULL. */
 bool finding_counts_votes(const Quark__Version__V1__Comparison *comparison);
 
-/* Behind a proxy, texts say "user", "users" and "requests" for these. */
+/* The nouns that texts use for the actors and the calls of a rollout. Behind a proxy, they are "user", "users" and
+ * "requests". */
 struct finding_words {
     const char *actor, *actors, *calls;
 };
 
-/* rollout: NULL is fine. */
+/* The rollout may be NULL. */
 struct finding_words finding_words(const Quark__Version__V1__Rollout *rollout);
 
 #endif

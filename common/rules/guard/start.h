@@ -4,8 +4,8 @@
 
 #include <stdint.h>
 
-/* After its registration, a silo has so long to pass the check of a proxy. Without a limit, a build that never passes
- * would hold its rollout for ever. */
+/* After its registration, a silo has this long to pass the check of a proxy. Without a limit, a build that never
+ * passes would hold its rollout for ever. */
 #define SILO_START_MAX_US INT64_C(300000000)
 
 #endif

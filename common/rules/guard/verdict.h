@@ -12,50 +12,66 @@
  * step would hide. See "all bad after 50 good minutes" in verdict_worlds_test.c. */
 enum { VERDICT_SAMPLES = 7 };
 
-/* What a judge remembers from one verdict to the next. Private; start from all zero, and call verdict_begin_step. */
+/* What the guard remembers of one type from one verdict to the next. The members are private. Start from all zero, and
+ * call verdict_begin_step. */
 struct verdict_memory {
+    /* The windows of calls that are judged. */
     struct comparison_sides carried;                  /* the calls of earlier steps that had few calls */
     struct comparison_sides cleared;                  /* the step's calls that a cleared suspicion was about */
     struct comparison_sides samples[VERDICT_SAMPLES]; /* the step's calls every 5 s, the oldest first */
     int64_t sampled_us;
+
+    /* The current version. */
+    struct comparison_calls current;        /* its calls at the last verdict */
+    struct comparison_calls current_newest; /* the calls that it has reported last */
+    int64_t current_failed_us;              /* when it last reported a failed call */
+
+    /* The suspicion. */
     int64_t suspected_us;
-    int64_t called_us; /* when the target last had a call under suspicion */
-    uint64_t called;   /* how many calls the target had then */
-    uint64_t seen;     /* the current version's calls without a pin at the last verdict */
-    uint64_t served;   /* those of them that came while the target had silos */
-    unsigned clearings;
-    bool is_trouble_shared;          /* the current version has had the suspected trouble too */
-    bool has_failed_alike;           /* the current version has failed too, but in too few calls to prove a trouble */
-    int64_t excused_us;              /* when such failures last excused the target */
-    struct comparison_calls current; /* the current version's calls at the last verdict */
-    struct comparison_calls newest;  /* those of them that were reported last */
-    int64_t failed_us;               /* when the current version last reported a failed call */
-    struct comparison_sides harmed;  /* the step's calls when both versions were last seen harmed */
-    int64_t harmed_us;               /* when that was */
-    double harm;                     /* the share of the calls that failed then; 0: the harm is over */
+    int64_t target_called_us; /* when the target last had a call under suspicion */
+    uint64_t target_calls;    /* how many calls under suspicion the target had then */
+    unsigned clearings;       /* how many suspicions were cleared in the rollout */
+    bool is_trouble_shared;   /* the current version has had the suspected trouble too */
+    bool has_failed_alike;    /* the current version has failed too, but in too few calls to prove a trouble */
+    int64_t excused_us;       /* when such failures last excused the target */
+
+    /* Harm to both versions. */
+    struct comparison_sides harmed; /* the step's calls when both versions were last seen harmed */
+    int64_t harmed_us;              /* when that was */
+    double harm_share;              /* the share of the calls that failed then; 0: the harm is over */
+
+    /* Silence. */
+    uint64_t placed;               /* the current version's calls without a pin, at the last verdict */
+    uint64_t placed_beside_target; /* how many of these calls came while the target had silos */
 };
 
+/* Forgets the last step. `carried` comes from verdict_add_step. */
 void verdict_begin_step(struct verdict_memory *memory, const struct comparison_sides *carried, int64_t now_us);
 
-/* A judge calls this when it joins a step whose counts may be lost. `recorded` has the step's calls from the rollout's
- * record. A target that was silent in them stays silent until it answers. */
+/* A tracker calls this when it joins a step whose counts may be lost. `recorded` has the step's calls from the
+ * rollout's record. A target that was silent in them stays silent until it answers. */
 void verdict_recall_silence(struct verdict_memory *memory, const struct comparison_sides *recorded);
 
+/* A tracker calls this if it has missed a part of the step. The target had silos in that part, so all calls that the
+ * current version has had so far count towards the target's silence. */
+void verdict_assume_target_had_silos(struct verdict_memory *memory);
+
+/* Call these when the rollout's record has gained or lost the suspicion. */
 void verdict_begin_suspicion(struct verdict_memory *memory, int64_t now_us);
 void verdict_clear_suspicion(struct verdict_memory *memory, const struct verdict_counts *counts);
 
-struct verdict_question {
+struct verdict_input {
     const struct verdict_counts *counts; /* the sums of all trackers */
-    const struct comparison_past *past;  /* without `lately` */
-    struct comparison suspicion;         /* the verdict TOO_FEW: there is none */
+    const struct comparison_past *past;  /* without `earlier_in_step` */
+    struct comparison suspicion;         /* its verdict is TOO_FEW if there is no suspicion */
     unsigned accepted;                   /* 1 << verdict for each finding that an operator has accepted */
-    size_t types;                        /* how many the rollout has */
+    size_t types;                        /* how many actor types the rollout has */
     int64_t now_us;
     struct comparison_tolerance tolerance;
     bool asks_control; /* the step has 100 %, and the current version has got some actors back */
     int64_t cold_us;   /* as verdict_cold.time_us */
 
-    /* These are only for silence. */
+    /* Only the rule for silence reads the following members. */
     bool has_silos;        /* the target has silos */
     bool is_alone;         /* the current version has no silos, so the target gets all calls, whatever its share */
     uint32_t basis_points; /* the target's share, with that of a control */
@@ -64,6 +80,7 @@ struct verdict_question {
     int64_t step_us;       /* how much of the step's time has run */
 };
 
+/* What happens to the suspicion: nothing, it begins, it is cleared, or it becomes a finding. */
 enum verdict_move { VERDICT_STAYS, VERDICT_SUSPECTS, VERDICT_CLEARS, VERDICT_FINDS };
 
 struct verdict {
@@ -75,10 +92,12 @@ struct verdict {
     bool has_pins;            /* a proxy pins the users of the type */
 };
 
-struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_question *question);
+/* Judges the step so far, and updates the memory. The caller carries out the move. */
+struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_input *input);
 
 /* Changes the verdict for a rollout whose fallback fails clearly more (rules/guard/fallback.h). No suspicion begins,
- * and none is confirmed. If that `has_lasted` for some reports, suspicion and harm no longer hold the step. */
+ * and none is confirmed. has_lasted: the fallback has failed more for some reports. Then suspicion and harm no longer
+ * hold the step. */
 void verdict_spare_target(struct verdict *verdict, bool is_suspected, bool has_lasted);
 
 #endif

@@ -6,6 +6,8 @@
 
 #define SECOND_US INT64_C(1000000)
 
+/* A "world" is a scenario in verdict_worlds_test.c. */
+
 /* Caches count as cold for this long, so that a process that warms up is not found slower. World: "equal, a new silo
  * warms up for 25 s". */
 #define COLD_US (30 * SECOND_US)
@@ -13,45 +15,54 @@
 /* Caches count as cold for at most 1/COLD_STEP_PART of a step, so that short steps judge speed too. */
 #define COLD_STEP_PART 4
 
-/* Calls are fresh only if their report began up to this long after the suspicion. Otherwise the end of a short trouble
- * would confirm it. World: "equal, the target is bad for 2 s". */
+/* Calls are fresh only if their report began more than this long after the suspicion. Otherwise the end of a short
+ * trouble would confirm the suspicion. Test: end_of_a_short_trouble_does_not_confirm_a_suspicion. */
 #define GRACE_US (2 * SECOND_US)
 
-static void add_calls(struct comparison_sides *sides, bool is_target, const struct comparison_calls *calls)
+/* A silo that reports at least this often gets no grace, because its short lease asks for quick decisions. With longer
+ * intervals, the grace grows up to GRACE_US. Test: frequent_reports_confirm_a_suspicion_without_grace. */
+#define FREQUENT_INTERVAL_US (2 * SECOND_US)
+
+static void add_calls(struct comparison_sides *sides, enum side side, const struct comparison_calls *calls)
 {
-    comparison_join(is_target ? &sides->target : &sides->current, calls);
+    comparison_join(side == SIDE_TARGET ? &sides->target : &sides->current, calls);
 }
 
-/* A short trouble may last a little beyond the suspicion. Silos that report often decide sooner, and get no grace. */
 static int64_t grace_us(int64_t interval_us)
 {
-    if (interval_us <= GRACE_US) {
+    if (interval_us <= FREQUENT_INTERVAL_US) {
         return 0;
     }
-    return shorter_of(interval_us - GRACE_US, GRACE_US);
+    return shorter_of(interval_us - FREQUENT_INTERVAL_US, GRACE_US);
+}
+
+/* Returns the report's calls without the latencies of failed calls, and without any latency if caches were cold. */
+static struct comparison_calls keep_judged_latencies(const struct verdict_report *report, struct verdict_cold cold)
+{
+    const struct comparison_calls *calls = &report->calls;
+    const int64_t warm_from_us = later_of(report->first_calls_us, cold.since_us) + cold.time_us;
+    if (report->began_us < warm_from_us) {
+        return (struct comparison_calls){
+            .ok = calls->ok, .failed = calls->failed, .pinned = calls->pinned, .left_out = calls->left_out};
+    }
+    return comparison_drop_failed_latencies(calls, report->side);
 }
 
 void verdict_count(struct verdict_counts *counts, const struct verdict_report *report, struct verdict_cold cold,
                    int64_t suspected_us)
 {
-    const struct comparison_calls untimed = {.ok = report->calls.ok,
-                                             .failed = report->calls.failed,
-                                             .pinned = report->calls.pinned,
-                                             .left_out = report->calls.left_out};
-    const struct comparison_calls timed = comparison_drop_failed_latencies(&report->calls, report->is_target);
-    int64_t cold_since_us = later_of(report->first_calls_us, cold.since_us);
-    const struct comparison_calls *calls = report->began_us < cold_since_us + cold.time_us ? &untimed : &timed;
+    const struct comparison_calls calls = keep_judged_latencies(report, cold);
 
-    add_calls(&counts->step, report->is_target, calls);
+    add_calls(&counts->step, report->side, &calls);
     if (suspected_us != INT64_MAX) {
-        add_calls(&counts->doubted, report->is_target, calls);
+        add_calls(&counts->doubted, report->side, &calls);
     }
     if (report->began_us - grace_us(report->interval_us) > suspected_us) {
-        add_calls(&counts->fresh, report->is_target, calls);
+        add_calls(&counts->fresh, report->side, &calls);
     }
 
     counts->interval_us = longer_of(report->interval_us, counts->interval_us);
-    counts->has_pins |= report->is_target && report->has_pins;
+    counts->has_pins |= report->side == SIDE_TARGET && report->has_pins;
 }
 
 int64_t verdict_cold_us(int64_t step_us)

@@ -10,8 +10,8 @@
 /* What silos have reported in a step. Start from all zero. */
 struct verdict_counts {
     struct comparison_sides step;
-    struct comparison_sides doubted; /* the part that was reported since the suspicion */
-    struct comparison_sides fresh;   /* the part of that which has no calls from before the suspicion */
+    struct comparison_sides doubted; /* the calls of the step that were reported since the suspicion */
+    struct comparison_sides fresh;   /* the doubted calls whose report began after the suspicion */
     int64_t interval_us;             /* the longest regular time between two reports of a silo */
     bool has_pins;                   /* a proxy that pins users has reported on the target */
 };
@@ -19,12 +19,12 @@ struct verdict_counts {
 /* The calls that one silo reports with one heartbeat. */
 struct verdict_report {
     struct comparison_calls calls;
-    bool is_target;
+    enum side side;
     int64_t began_us; /* the calls lie between these times */
     int64_t ended_us;
     int64_t interval_us;    /* the time between the silo's reports; 0: not known */
     int64_t first_calls_us; /* when the silo's process had its first calls */
-    bool has_pins;
+    bool has_pins;          /* a proxy that pins users has counted the calls */
 };
 
 /* Calls are not judged for speed while caches are cold. */
@@ -33,7 +33,8 @@ struct verdict_cold {
     int64_t since_us; /* when the versions got other actors; caches are cold for time_us after that too */
 };
 
-/* suspected_us is when the suspicion began, or INT64_MAX if the target is not suspected. */
+/* Adds the report to the counts. suspected_us is when the suspicion began, or INT64_MAX if the target is not
+ * suspected. */
 void verdict_count(struct verdict_counts *counts, const struct verdict_report *report, struct verdict_cold cold,
                    int64_t suspected_us);
 

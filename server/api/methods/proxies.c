@@ -37,7 +37,8 @@ static void encode_use(struct read *read, const char *actor_type, const struct m
 
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_ROUTED, is_routed);
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_BUSY, is_busy);
-    encode_uint(&read->encoder, PROXIED_SILO_FIELD_STARTING, starting_includes(proxies_of(read), silo, actor_type));
+    encode_uint(&read->encoder, PROXIED_SILO_FIELD_STARTING,
+                starting_includes_silo(proxies_of(read), silo, actor_type));
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_TAKEN_OUT, is_taken_out);
 }
 

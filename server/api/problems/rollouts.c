@@ -140,7 +140,7 @@ static void add_frozen(const struct subject *subject)
                      subject->rollout->reason, effect);
         return;
     }
-    if (finding_asks(subject->rollout)) {
+    if (finding_asks_operator(subject->rollout)) {
         add_question(subject, &problem, describe_decision(why, subject->rollout), effect);
         return;
     }

@@ -1,7 +1,9 @@
-/* Counts the calls that silos report with their heartbeats.
+/* Counts the calls that silos report with their heartbeats. This is the stage "count" of docs/internals/guard.md.
  *
- * The calls go into the table of traffic.c, and into the step of an open rollout if they are of one of its
- * sides. The trackers exchange the counts of steps each second. */
+ * All calls go into the table of traffic.c. If the silo runs the target or the current build of an open rollout, its
+ * calls also go into the counts of the running step. The trackers exchange these counts each second.
+ *
+ * A repeated report is not counted (reports.h). Neither are calls for a version that the silo does not offer. */
 #include "server/control/guard/calls.h"
 
 #include "base/minmax.h"
@@ -16,20 +18,20 @@
 
 #define PUBLISH_EVERY_US INT64_C(1000000)
 
-/* The counts of a tracker that has ended are used for so long. */
+/* The counts of a tracker that has ended are used for this long. */
 #define CALLS_TTL_MS 600000
 
 /* Two services may have a type in common, so a type may be in several rollouts. */
-struct counted_name {
+struct counted_type_key {
     uint64_t rollout;
     qvt_slice actor_type;
 };
 
-static bool has_name(const void *item, const void *key)
+static bool has_type_key(const void *item, const void *key)
 {
     const struct calls_of_type *type = item;
-    const struct counted_name *name = key;
-    return type->step->rollout == name->rollout && qvt_slice_equal(type->actor_type, name->actor_type);
+    const struct counted_type_key *wanted = key;
+    return type->step->rollout == wanted->rollout && qvt_slice_equal(type->actor_type, wanted->actor_type);
 }
 
 static struct calls_of_type *find_type(const struct calls *calls, uint64_t rollout, qvt_slice actor_type)
@@ -38,16 +40,16 @@ static struct calls_of_type *find_type(const struct calls *calls, uint64_t rollo
         return NULL;
     }
 
-    const struct counted_name name = {rollout, actor_type};
-    return table_find(&calls->types, table_hash(actor_type, rollout), has_name, &name);
+    const struct counted_type_key key = {rollout, actor_type};
+    return table_find(&calls->types, table_hash(actor_type, rollout), has_type_key, &key);
 }
 
-void calls_add(struct calls *calls, struct calls_of_type *type)
+void calls_add_type(struct calls *calls, struct calls_of_type *type)
 {
     table_add(&calls->types, table_hash(type->actor_type, type->step->rollout), type);
 }
 
-void calls_remove(struct calls *calls, const struct calls_of_type *type)
+void calls_remove_type(struct calls *calls, const struct calls_of_type *type)
 {
     table_remove(&calls->types, table_hash(type->actor_type, type->step->rollout), type);
 }
@@ -61,17 +63,17 @@ static const struct mirror *mirror_of(const struct calls *calls)
 
 enum { TYPE_FIELDS = COUNTED_STEP_FIELD_PINS + 1 };
 
-static uint32_t share_of(const struct calls *calls, const struct calls_of_type *type)
+static uint32_t basis_points_of(const struct calls *calls, const struct calls_of_type *type)
 {
     const struct mirror_type_state *state = mirror_type_state(mirror_of(calls), type->actor_type);
     return state == NULL ? 0 : state->placement.basis_points;
 }
 
-/* Writes the target's calls into `field`, and those of the current version into the next field. */
-static void encode_sides(struct encoder *encoder, uint32_t field, const struct comparison_sides *sides)
+static void encode_sides(struct encoder *encoder, uint32_t target_field, uint32_t current_field,
+                         const struct comparison_sides *sides)
 {
-    exchange_put_calls(encoder, field, &sides->target);
-    exchange_put_calls(encoder, field + 1, &sides->current);
+    exchange_put_calls(encoder, target_field, &sides->target);
+    exchange_put_calls(encoder, current_field, &sides->current);
 }
 
 static void encode_type(const struct calls *calls, const struct calls_of_type *type, struct encoder *encoder)
@@ -79,14 +81,14 @@ static void encode_type(const struct calls *calls, const struct calls_of_type *t
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, COUNTED_STEP_FIELD_ACTOR_TYPE, type->actor_type);
     encode_uint(encoder, COUNTED_STEP_FIELD_ROLLOUT, type->step->rollout);
-    encode_uint(encoder, COUNTED_STEP_FIELD_SHARE, share_of(calls, type));
-    encode_sides(encoder, COUNTED_STEP_FIELD_TARGET, &type->own.step);
+    encode_uint(encoder, COUNTED_STEP_FIELD_SHARE, basis_points_of(calls, type));
+    encode_sides(encoder, COUNTED_STEP_FIELD_TARGET, COUNTED_STEP_FIELD_CURRENT, &type->own.step);
     encode_uint(encoder, COUNTED_STEP_FIELD_STARTED_AT_US, (uint64_t)type->step->started_at_us);
     encode_uint(encoder, COUNTED_STEP_FIELD_STEP, type->step->step);
     encode_uint(encoder, COUNTED_STEP_FIELD_INTERVAL_US, (uint64_t)type->own.interval_us);
     encode_uint(encoder, COUNTED_STEP_FIELD_SUSPICION, type->suspicion);
-    encode_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted);
-    encode_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh);
+    encode_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, COUNTED_STEP_FIELD_DOUBTED_CURRENT, &type->own.doubted);
+    encode_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, COUNTED_STEP_FIELD_FRESH_CURRENT, &type->own.fresh);
     encode_uint(encoder, COUNTED_STEP_FIELD_PINS, type->own.has_pins);
     encode_end(encoder, CALLS_FIELD_TYPES, offset);
 }
@@ -102,10 +104,10 @@ static void encode_calls(void *data, struct encoder *encoder)
     reports_encode(&calls->reports, CALLS_FIELD_REPORTS, encoder);
 }
 
-static void merge_sides(struct comparison_sides *sum, const struct wire_field *target_and_current)
+static void merge_sides(struct comparison_sides *sum, qvt_slice target, qvt_slice current)
 {
-    exchange_add_calls(&sum->target, target_and_current[0].bytes);
-    exchange_add_calls(&sum->current, target_and_current[1].bytes);
+    exchange_add_calls(&sum->target, target);
+    exchange_add_calls(&sum->current, current);
 }
 
 /* Whether another tracker's counts belong to this tracker's step. The other tracker may be a step ahead or behind. */
@@ -114,7 +116,7 @@ static bool is_same_step(const struct calls *calls, const struct calls_of_type *
     const struct calls_step *step = type->step;
     if (fields[COUNTED_STEP_FIELD_STARTED_AT_US].value == 0) {
         return fields[COUNTED_STEP_FIELD_ROLLOUT].value == step->rollout &&
-               fields[COUNTED_STEP_FIELD_SHARE].value == share_of(calls, type);
+               fields[COUNTED_STEP_FIELD_SHARE].value == basis_points_of(calls, type);
     }
     return (int64_t)fields[COUNTED_STEP_FIELD_STARTED_AT_US].value == step->started_at_us &&
            fields[COUNTED_STEP_FIELD_STEP].value == step->step;
@@ -133,15 +135,17 @@ static void merge_type(struct calls *calls, qvt_slice message)
         return;
     }
 
-    merge_sides(&type->others.step, &fields[COUNTED_STEP_FIELD_TARGET]);
+    merge_sides(&type->others.step, fields[COUNTED_STEP_FIELD_TARGET].bytes, fields[COUNTED_STEP_FIELD_CURRENT].bytes);
     if ((int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value > type->others.interval_us) {
         type->others.interval_us = (int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value;
     }
     type->others.has_pins |= fields[COUNTED_STEP_FIELD_PINS].value != 0;
 
     if (fields[COUNTED_STEP_FIELD_SUSPICION].value == type->suspicion) {
-        merge_sides(&type->others.doubted, &fields[COUNTED_STEP_FIELD_DOUBTED_TARGET]);
-        merge_sides(&type->others.fresh, &fields[COUNTED_STEP_FIELD_FRESH_TARGET]);
+        merge_sides(&type->others.doubted, fields[COUNTED_STEP_FIELD_DOUBTED_TARGET].bytes,
+                    fields[COUNTED_STEP_FIELD_DOUBTED_CURRENT].bytes);
+        merge_sides(&type->others.fresh, fields[COUNTED_STEP_FIELD_FRESH_TARGET].bytes,
+                    fields[COUNTED_STEP_FIELD_FRESH_CURRENT].bytes);
     }
 }
 
@@ -211,31 +215,33 @@ int64_t calls_deadline_us(const struct calls *calls)
 
 /* ---- counting ---- */
 
-/* NULL: no open rollout compares the silo's calls of this type. */
-static struct calls_of_type *find_compared(const struct calls *calls, const struct mirror_silo *silo,
-                                           qvt_slice actor_type, bool *is_target)
+/* Returns the counts that the silo's calls of this type belong to, and the silo's side. NULL: no open rollout compares
+ * these calls. */
+static struct calls_of_type *find_compared_type(const struct calls *calls, const struct mirror_silo *silo,
+                                                qvt_slice actor_type, enum side *side)
 {
     struct rollout_place place = {.rollout = NULL};
     if (calls->types.count > 0) {
         place = mirror_rollout_place(mirror_of(calls), silo, actor_type);
     }
 
-    *is_target = place.side == ROLLOUT_SIDE_TARGET;
+    *side = side_from_is_target(place.side == ROLLOUT_SIDE_TARGET);
     if (place.rollout == NULL) {
         return NULL;
     }
     return find_type(calls, place.rollout->number, actor_type);
 }
 
-static void count_methods(struct calls *calls, const struct mirror_silo *silo, const struct report_facts *facts,
-                          const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
+static void count_method_votes(struct calls *calls, const struct mirror_silo *silo, const struct report_facts *facts,
+                               const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
 {
-    bool is_target;
-    const struct calls_of_type *type = find_compared(calls, silo, qvt_slice_text(count->actor_type), &is_target);
+    enum side side;
+    const struct calls_of_type *type = find_compared_type(calls, silo, qvt_slice_text(count->actor_type), &side);
     if (type != NULL && type->step->ballot != NULL) {
         struct ballot *ballot = type->step->ballot;
-        const struct votes_report from = {.type = type->index, .is_target = is_target, .has_pins = type->own.has_pins};
-        if (is_target) {
+        const struct votes_report from = {
+            .type = type->index, .is_target = side == SIDE_TARGET, .has_pins = type->own.has_pins};
+        if (side == SIDE_TARGET) {
             ballot->cold.since_us = later_of(ballot->cold.since_us, facts->first_calls_us);
         }
         ballot_add_method_votes(ballot, from, facts->began_us, count, compared);
@@ -245,7 +251,7 @@ static void count_methods(struct calls *calls, const struct mirror_silo *silo, c
 static void count_for_rollout(struct calls *calls, const struct mirror_silo *silo, qvt_slice actor_type,
                               struct verdict_report *report)
 {
-    struct calls_of_type *type = find_compared(calls, silo, actor_type, &report->is_target);
+    struct calls_of_type *type = find_compared_type(calls, silo, actor_type, &report->side);
     if (type != NULL) {
         verdict_count(&type->own, report, type->step->cold, type->suspected_us);
         calls->has_changed = true;
@@ -323,7 +329,7 @@ bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const s
         comparison_add(&joined.visitors, count->ok, count->failed, count->latency_buckets, count->n_latency_buckets);
         joined.compared = joined.visitors;
         if (count->n_methods > 0 && !facts.is_repeated) {
-            count_methods(calls, silo, &facts, count, &joined.compared);
+            count_method_votes(calls, silo, &facts, count, &joined.compared);
         }
         if (has_proxies) {
             (void)proxies_join_calls(proxies, silo, names.actor_type, heartbeat->report, &joined);

@@ -24,33 +24,35 @@ struct calls_step {
 struct calls_of_type {
     const struct calls_step *step;
     qvt_slice actor_type;
-    uint32_t index;       /* the type's index among the rollout's types */
-    uint64_t suspicion;   /* the revision that raised the suspicion; 0: there is none */
-    int64_t suspected_us; /* as for verdict_count */
-    struct verdict_counts own;
-    struct verdict_counts others;
+    uint32_t index;               /* the type's index among the rollout's types */
+    uint64_t suspicion;           /* the revision that raised the suspicion; 0: there is none */
+    int64_t suspected_us;         /* as for verdict_count */
+    struct verdict_counts own;    /* what this tracker has counted */
+    struct verdict_counts others; /* what the other trackers have counted */
 };
 
+/* Everything that the guard counts for one cluster. */
 struct calls {
     struct table types; /* struct calls_of_type */
     struct reports reports;
     struct traffic traffic;
     struct ballots ballots;
     struct exchange exchange;
-    bool has_changed; /* calls of an open rollout were counted; the one who judges them clears it */
+    bool has_changed; /* calls of an open rollout were counted; the caller clears this when it has judged them */
 };
 
 /* Everything is borrowed. The calls must stay until the replica is closed. */
 void calls_init(struct calls *calls, struct replica *replica, struct store *store, const char *tracker);
 void calls_deinit(struct calls *calls);
 
+/* Exchanges the counts with the other trackers if that is due. calls_deadline_us says when it is. */
 void calls_turn(struct calls *calls, int64_t now_us);
 int64_t calls_deadline_us(const struct calls *calls);
 
-/* Counts the type's calls until calls_remove. The type is borrowed. The caller must have reserved room in calls->types
- * (table_reserve). */
-void calls_add(struct calls *calls, struct calls_of_type *type);
-void calls_remove(struct calls *calls, const struct calls_of_type *type);
+/* Counts the type's calls until calls_remove_type. The type is borrowed. The caller must have reserved room in
+ * calls->types (table_reserve). */
+void calls_add_type(struct calls *calls, struct calls_of_type *type);
+void calls_remove_type(struct calls *calls, const struct calls_of_type *type);
 
 /* Counts the calls in a heartbeat that the tracker has answered. Calls of a type count only if the silo offers the type
  * at this version. The calls that proxies have seen are added; `proxies` may be NULL. Returns whether the silo's

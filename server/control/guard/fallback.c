@@ -2,6 +2,10 @@
 
 #include "server/mirror/rollouts/lineup.h"
 
+/* So few fresh calls of the target can confirm a suspicion. They must replace its older calls, or a target that has
+ * just begun to fail would still look better than the fallback. */
+#define FRESH_TARGET_CALLS_MIN COMPARISON_BAD_MIN
+
 /* The fallback of a service is its most trusted build with silos, the target aside. */
 static struct traffic_key find_fallback_key(const struct traffic *traffic, const rollout_message *rollout,
                                             const rollout_type_message *type)
@@ -18,18 +22,19 @@ static struct traffic_key find_fallback_key(const struct traffic *traffic, const
         }
     }
 
-    return traffic_key_of_side(&from_fallback, type, false);
+    return traffic_key_of_side(&from_fallback, type, SIDE_CURRENT);
 }
 
-/* Both sums end with the build's last call, so the smaller one is newer. It is taken if it has `enough` calls. */
-static void prefer_newer(struct comparison_calls *calls, const struct comparison_calls *other, uint64_t enough)
+/* Both sums end with the build's last call, so the smaller sum is newer. `other` replaces `calls` if it is newer and
+ * has `enough` calls. */
+static void prefer_newer_calls(struct comparison_calls *calls, const struct comparison_calls *other, uint64_t enough)
 {
     if (comparison_count(other) >= enough && comparison_count(other) < comparison_count(calls)) {
         *calls = *other;
     }
 }
 
-static void replace_too_few(struct comparison_calls *calls, const struct comparison_calls *other)
+static void replace_too_few_calls(struct comparison_calls *calls, const struct comparison_calls *other)
 {
     if (comparison_count(calls) < FALLBACK_CALLS_MIN && comparison_count(other) > comparison_count(calls)) {
         *calls = *other;
@@ -40,7 +45,7 @@ struct fallback_type fallback_read_type(const struct traffic *traffic, const rol
                                         const rollout_type_message *type, const struct verdict_counts *counts)
 {
     const struct traffic_entry *fallback = traffic_find(traffic, find_fallback_key(traffic, rollout, type));
-    const struct traffic_entry *target = traffic_find(traffic, traffic_key_of_side(rollout, type, true));
+    const struct traffic_entry *target = traffic_find(traffic, traffic_key_of_side(rollout, type, SIDE_TARGET));
     const struct comparison_past past = rollout_read_past(type, UINT32_MAX).past;
     struct fallback_type out = {
         .weight = (double)(1 + comparison_count(&counts->step.target) + comparison_count(&counts->step.current) +
@@ -56,8 +61,8 @@ struct fallback_type fallback_read_type(const struct traffic *traffic, const rol
     /* A tracker that has just started has an empty table. It takes the newest step with calls, or the baseline. */
     for (size_t i = type->n_steps + 1; i-- > 0;) {
         const struct comparison_sides step = i == type->n_steps ? counts->step : rollout_read_step(type->steps[i]);
-        replace_too_few(&out.fallback, &step.current);
-        replace_too_few(&out.target, &step.target);
+        replace_too_few_calls(&out.fallback, &step.current);
+        replace_too_few_calls(&out.target, &step.target);
     }
     if (comparison_count(&out.fallback) == 0) {
         out.fallback = past.baseline;
@@ -67,9 +72,9 @@ struct fallback_type fallback_read_type(const struct traffic *traffic, const rol
         out.fallback = counts->step.current; /* the table has the calls of earlier users too */
     }
 
-    prefer_newer(&out.fallback, &counts->step.current, COMPARISON_CALLS_MIN);
-    prefer_newer(&out.target, &counts->step.target, COMPARISON_CALLS_MIN);
-    prefer_newer(&out.fallback, &counts->fresh.current, FALLBACK_CALLS_MIN);
-    prefer_newer(&out.target, &counts->fresh.target, COMPARISON_BAD_MIN);
+    prefer_newer_calls(&out.fallback, &counts->step.current, COMPARISON_CALLS_MIN);
+    prefer_newer_calls(&out.target, &counts->step.target, COMPARISON_CALLS_MIN);
+    prefer_newer_calls(&out.fallback, &counts->fresh.current, FALLBACK_CALLS_MIN);
+    prefer_newer_calls(&out.target, &counts->fresh.target, FRESH_TARGET_CALLS_MIN);
     return out;
 }

@@ -1,12 +1,12 @@
 /* Keeps the traffic of rollouts.
  *
  * A recording covers a period, and has a series for each version that had calls in it. Once a minute, the points of
- * the traffic that are final are copied into it. A reader gets these and the newer points of the traffic together. A
+ * the traffic that are final are copied into it. A reader gets the copied points and the newer points together. A
  * series that is full doubles the length of its points. That would blur the minutes in which a long rollout went
  * wrong, so a stop gets a second, short recording.
  *
- * Recordings end with the record of their rollout. If room is short, those of the oldest ended rollout go first. If
- * that does not help, the recording says that it is incomplete. */
+ * Recordings end with the record of their rollout. If room is short, the recordings of the oldest ended rollout
+ * go first. If that does not help, the recording says that it is incomplete. */
 #include "server/control/guard/recordings.h"
 
 #include <stdlib.h>
@@ -33,7 +33,7 @@ struct recording {
 struct recorded_rollout {
     struct recorded_rollout *next;
     uint64_t number;
-    int64_t started_at_us; /* wall clock; a store that loses a rollout gives its number to another one */
+    int64_t started_at_us; /* wall clock; a store that loses a rollout gives its number to another rollout */
     bool is_stopped;
     struct recording whole;
     struct recording stop;
@@ -44,7 +44,7 @@ static const struct mirror *mirror_of(const struct recordings *recordings)
     return replica_mirror(recordings->traffic->exchange.replica);
 }
 
-static bool has_key(const void *item, const void *key)
+static bool has_version_key(const void *item, const void *key)
 {
     return ((const struct recorded_version *)item)->key.hash == ((const struct traffic_key *)key)->hash;
 }
@@ -106,7 +106,7 @@ static bool is_stopped(enum proto_rollout_state state)
 
 /* Finds the rollout's recordings, or begins them if it is open. NULL: it ended before this tracker saw it, or there is
  * no memory. */
-static struct recorded_rollout *find_rollout(struct recordings *recordings, const struct image *image)
+static struct recorded_rollout *find_or_begin_recordings(struct recordings *recordings, const struct image *image)
 {
     const rollout_message *rollout = image_message(image);
     struct recorded_rollout **link = &recordings->first;
@@ -132,7 +132,7 @@ static struct recorded_rollout *find_rollout(struct recordings *recordings, cons
 
 static void update_recordings(struct recordings *recordings, const struct image *image)
 {
-    struct recorded_rollout *recorded = find_rollout(recordings, image);
+    struct recorded_rollout *recorded = find_or_begin_recordings(recordings, image);
     enum proto_rollout_state state = rollout_state_of(image);
     int64_t now_us = traffic_now_us(recordings->traffic);
     int64_t end_us = traffic_align_us(recordings->traffic, now_us + MARGIN_US);
@@ -217,12 +217,12 @@ static struct recorded_version *add_version(struct recordings *recordings, struc
 static void copy_version(struct recordings *recordings, struct recording *recording, struct traffic_key key,
                          int64_t until_us)
 {
-    const struct traffic_entry *called = traffic_find(recordings->traffic, key);
-    if (called == NULL) {
+    const struct traffic_entry *entry = traffic_find(recordings->traffic, key);
+    if (entry == NULL) {
         return;
     }
 
-    struct recorded_version *version = table_find(&recording->versions, key.hash, has_key, &key);
+    struct recorded_version *version = table_find(&recording->versions, key.hash, has_version_key, &key);
     if (version == NULL) {
         version = add_version(recordings, recording, key);
     }
@@ -232,7 +232,7 @@ static void copy_version(struct recordings *recordings, struct recording *record
     }
 
     series_widen(&version->series, until_us);
-    series_join(&version->series, &called->recent, recording->copied_us, until_us);
+    series_join(&version->series, &entry->recent, recording->copied_us, until_us);
 }
 
 static void copy_recording(struct recordings *recordings, struct recording *recording, const rollout_message *rollout,
@@ -245,8 +245,8 @@ static void copy_recording(struct recordings *recordings, struct recording *reco
 
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
-        copy_version(recordings, recording, traffic_key_of_side(rollout, type, false), until_us);
-        copy_version(recordings, recording, traffic_key_of_side(rollout, type, true), until_us);
+        copy_version(recordings, recording, traffic_key_of_side(rollout, type, SIDE_CURRENT), until_us);
+        copy_version(recordings, recording, traffic_key_of_side(rollout, type, SIDE_TARGET), until_us);
     }
 
     recording->is_incomplete |= recordings->traffic->lost_us >= recording->copied_us;
@@ -288,13 +288,13 @@ void recordings_turn(struct recordings *recordings, int64_t now_us)
 static void read_version(const struct recordings *recordings, const struct recording *recording, struct traffic_key key,
                          int64_t end_us, struct series *sum)
 {
-    const struct recorded_version *version = table_find(&recording->versions, key.hash, has_key, &key);
-    const struct traffic_entry *called = traffic_find(recordings->traffic, key);
+    const struct recorded_version *version = table_find(&recording->versions, key.hash, has_version_key, &key);
+    const struct traffic_entry *entry = traffic_find(recordings->traffic, key);
     if (version != NULL) {
         series_join(sum, &version->series, INT64_MIN, INT64_MAX);
     }
-    if (called != NULL) {
-        series_join(sum, &called->recent, recording->copied_us, end_us);
+    if (entry != NULL) {
+        series_join(sum, &entry->recent, recording->copied_us, end_us);
     }
 }
 
@@ -335,8 +335,9 @@ bool recordings_read(const struct recordings *recordings, const rollout_message 
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const rollout_type_message *type = rollout->actor_types[i];
         if (only == NULL || type == only) {
-            read_version(recordings, recording, traffic_key_of_side(rollout, type, false), end_us, &out->current);
-            read_version(recordings, recording, traffic_key_of_side(rollout, type, true), end_us, &out->target);
+            read_version(recordings, recording, traffic_key_of_side(rollout, type, SIDE_CURRENT), end_us,
+                         &out->current);
+            read_version(recordings, recording, traffic_key_of_side(rollout, type, SIDE_TARGET), end_us, &out->target);
         }
     }
     return true;

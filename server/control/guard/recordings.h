@@ -5,12 +5,12 @@
 #include "server/mirror/rollouts/rollout.h"
 #include "server/control/guard/traffic.h"
 
-/* So many series are kept, in 9 KiB each. A rollout needs two for each type that has calls, and two more if it was
- * stopped. */
+/* At most this many series are kept, of 9 KiB each. A rollout needs two series for each type that has calls, and two
+ * more if it was stopped. */
 #define RECORDINGS_SERIES_MAX 5120u
 
 /* This many series are reserved for the first RECORDINGS_FIRST_SERIES of each recording. So a large rollout leaves room
- * for the others. */
+ * for the other rollouts. */
 #define RECORDINGS_SERIES_RESERVED 1024u
 #define RECORDINGS_FIRST_SERIES 128u
 
@@ -24,7 +24,7 @@ struct recordings {
 /* The traffic is borrowed. */
 void recordings_init(struct recordings *recordings, struct traffic *traffic);
 
-/* Drops all recordings. They can be used again afterwards. */
+/* Drops all recordings. The struct can be used again afterwards. */
 void recordings_clear(struct recordings *recordings);
 
 /* Call this after the mirror has applied the change. If change is NULL, the mirror was reloaded. */

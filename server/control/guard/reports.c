@@ -10,6 +10,11 @@
 #define SWEEP_EVERY_US INT64_C(60000000)
 #define PUBLISHED_FOR_US INT64_C(60000000) /* a silo repeats a report sooner than this */
 
+/* The table holds this many processes for each silo that the cluster may have, and the spare ones. So a silo can
+ * restart while its old process is still remembered. */
+#define REPORTERS_PER_SILO 2
+#define REPORTERS_SPARE 1000
+
 /* A tracker that has just begun to count waits for this many heartbeat intervals. So no step passes before the silos
  * could report their calls. */
 #define AWAITED_HEARTBEATS 2
@@ -21,22 +26,22 @@
 /* One process of a silo. */
 struct reporter {
     uint64_t key;
-    uint64_t number;        /* the number of the last report that some tracker has counted */
-    int64_t known_us;       /* when this or another tracker last heard of it */
-    int64_t heard_us;       /* its last heartbeat to this tracker; INT64_MIN: none */
-    int64_t before_us;      /* the one before that */
-    int64_t first_calls_us; /* INT64_MAX: it has had none */
-    bool is_catching_up;    /* it ran before this tracker heard it, so its first two heartbeats may come at once */
+    uint64_t number;         /* the number of the last report that some tracker has counted */
+    int64_t known_us;        /* when this or another tracker last heard of it */
+    int64_t heard_us;        /* its last heartbeat to this tracker; INT64_MIN: none */
+    int64_t heard_before_us; /* the heartbeat before that */
+    int64_t first_calls_us;  /* INT64_MAX: it has had no calls */
+    bool is_catching_up;     /* it ran before this tracker heard it, so its first two heartbeats may come at once */
 };
 
 /* Identifies a process of a silo. It keeps its instance id when it registers again. */
-static uint64_t key_of(const struct mirror_silo *silo)
+static uint64_t reporter_key_of(const struct mirror_silo *silo)
 {
     return table_hash(silo->id, silo->instance_id.len > 0 ? table_hash(silo->instance_id, 0) : silo->incarnation);
 }
 
 /* Returns the time between two heartbeats, which is a third of the lease. */
-static int64_t due_every_us(const struct mirror_silo *silo)
+static int64_t heartbeat_interval_us(const struct mirror_silo *silo)
 {
     return (int64_t)silo->lease_ttl_ms * 1000 / 3;
 }
@@ -47,7 +52,7 @@ static bool has_reporter_key(const void *item, const void *key)
 }
 
 /* Forgets the processes that no tracker has heard since this time. */
-static void forget_before(struct reports *reports, int64_t before_us)
+static void forget_reporters_before(struct reports *reports, int64_t before_us)
 {
     struct reporter *reporter;
     size_t cursor = 0;
@@ -61,7 +66,7 @@ static void forget_before(struct reports *reports, int64_t before_us)
 
 void reports_deinit(struct reports *reports)
 {
-    forget_before(reports, INT64_MAX);
+    forget_reporters_before(reports, INT64_MAX);
     table_deinit(&reports->reporters);
 }
 
@@ -76,10 +81,11 @@ static struct reporter *find_or_add_reporter(struct reports *reports, const stru
 
     if (now_us - reports->swept_us >= SWEEP_EVERY_US) {
         reports->swept_us = now_us;
-        forget_before(reports, now_us - KEPT_US);
+        forget_reporters_before(reports, now_us - KEPT_US);
     }
 
-    bool has_room = reports->reporters.count < 2 * (size_t)cluster_limits(mirror)->silos + 1000;
+    bool has_room =
+        reports->reporters.count < REPORTERS_PER_SILO * (size_t)cluster_limits(mirror)->silos + REPORTERS_SPARE;
     if (!has_room || table_reserve(&reports->reporters, 1) != QVT_OK) {
         return NULL;
     }
@@ -88,8 +94,11 @@ static struct reporter *find_or_add_reporter(struct reports *reports, const stru
         return NULL;
     }
 
-    *reporter = (struct reporter){
-        .key = key, .known_us = now_us, .heard_us = INT64_MIN, .before_us = INT64_MIN, .first_calls_us = INT64_MAX};
+    *reporter = (struct reporter){.key = key,
+                                  .known_us = now_us,
+                                  .heard_us = INT64_MIN,
+                                  .heard_before_us = INT64_MIN,
+                                  .first_calls_us = INT64_MAX};
     table_add(&reports->reporters, key, reporter);
     return reporter;
 }
@@ -104,7 +113,7 @@ struct report_facts reports_record_heartbeat(struct reports *reports, const stru
                                              const struct mirror_silo *silo, uint64_t number)
 {
     int64_t now_us = store_monotonic_us(reports->store);
-    struct reporter *reporter = find_or_add_reporter(reports, mirror, key_of(silo), now_us);
+    struct reporter *reporter = find_or_add_reporter(reports, mirror, reporter_key_of(silo), now_us);
 
     /* If this tracker has had no heartbeat from the process, its calls may date from its start. */
     bool is_first = reporter == NULL || reporter->heard_us == INT64_MIN;
@@ -112,7 +121,7 @@ struct report_facts reports_record_heartbeat(struct reports *reports, const stru
     struct report_facts facts = {
         .began_us = before_us, .ended_us = now_us, .first_calls_us = before_us, .reporter = reporter};
     if (is_first) {
-        facts.began_us = now_us - shorter_of(now_us - before_us, due_every_us(silo));
+        facts.began_us = now_us - shorter_of(now_us - before_us, heartbeat_interval_us(silo));
     }
     if (reporter == NULL) {
         return facts;
@@ -124,11 +133,12 @@ struct report_facts reports_record_heartbeat(struct reports *reports, const stru
         number != 0 && (number == reporter->number || (number < reporter->number && silo->instance_id.len > 0));
 
     if (is_first) {
-        reporter->is_catching_up = now_us - before_us > CATCHING_UP_HEARTBEATS * due_every_us(silo);
-    } else if (reporter->before_us != INT64_MIN) {
+        reporter->is_catching_up = now_us - before_us > CATCHING_UP_HEARTBEATS * heartbeat_interval_us(silo);
+    } else if (reporter->heard_before_us != INT64_MIN) {
         /* The shorter of the last two intervals counts, so that one late heartbeat does not stretch it. */
         int64_t gap_us = now_us - reporter->heard_us;
-        facts.interval_us = reporter->is_catching_up ? 0 : shorter_of(gap_us, reporter->heard_us - reporter->before_us);
+        facts.interval_us =
+            reporter->is_catching_up ? 0 : shorter_of(gap_us, reporter->heard_us - reporter->heard_before_us);
         reporter->is_catching_up = false;
     }
 
@@ -137,7 +147,7 @@ struct report_facts reports_record_heartbeat(struct reports *reports, const stru
         if (number != 0) {
             reporter->number = number;
         }
-        reporter->before_us = reporter->heard_us;
+        reporter->heard_before_us = reporter->heard_us;
         reporter->heard_us = now_us;
     }
     return facts;
@@ -152,10 +162,10 @@ void reports_record_calls(const struct report_facts *facts)
 
 bool reports_are_in(const struct reports *reports, const struct mirror_silo *silo, int64_t since_us)
 {
-    uint64_t key = key_of(silo);
+    uint64_t key = reporter_key_of(silo);
     const struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
-    return (reporter != NULL && reporter->before_us >= since_us) ||
-           store_monotonic_us(reports->store) - since_us >= AWAITED_HEARTBEATS * due_every_us(silo);
+    return (reporter != NULL && reporter->heard_before_us >= since_us) ||
+           store_monotonic_us(reports->store) - since_us >= AWAITED_HEARTBEATS * heartbeat_interval_us(silo);
 }
 
 void reports_encode(const struct reports *reports, uint32_t field, struct encoder *encoder)

@@ -4,12 +4,12 @@
 
 #include "base/minmax.h"
 
-static int64_t begin_of(const struct series *series, int64_t index)
+static int64_t point_start_us(const struct series *series, int64_t index)
 {
     return series->start_us + index * series->interval_us;
 }
 
-static void add_part(struct series_point *sum, const struct series_point *point, float part)
+static void add_part_of_point(struct series_point *sum, const struct series_point *point, float part)
 {
     sum->calls += point->calls * part;
     sum->failed += point->failed * part;
@@ -25,21 +25,21 @@ void series_init(struct series *series, int64_t start_us)
 
 void series_slide(struct series *series, int64_t until_us)
 {
-    int64_t missing_us = until_us - begin_of(series, SERIES_POINTS);
+    int64_t missing_us = until_us - point_start_us(series, SERIES_POINTS);
     if (missing_us > 0) {
         int64_t dropped = (missing_us + series->interval_us - 1) / series->interval_us;
         size_t kept = dropped < SERIES_POINTS ? (size_t)(SERIES_POINTS - dropped) : 0;
         memmove(series->points, series->points + (SERIES_POINTS - kept), kept * sizeof series->points[0]);
         memset(series->points + kept, 0, (SERIES_POINTS - kept) * sizeof series->points[0]);
-        series->start_us = begin_of(series, dropped);
+        series->start_us = point_start_us(series, dropped);
     }
 }
 
 void series_widen(struct series *series, int64_t until_us)
 {
-    for (; begin_of(series, SERIES_POINTS) < until_us; series->interval_us *= 2) {
+    for (; point_start_us(series, SERIES_POINTS) < until_us; series->interval_us *= 2) {
         for (size_t i = 1; i < SERIES_POINTS; i++) {
-            add_part(&series->points[i / 2], &series->points[i], 1);
+            add_part_of_point(&series->points[i / 2], &series->points[i], 1);
             series->points[i] = (struct series_point){.calls = 0};
         }
     }
@@ -48,10 +48,10 @@ void series_widen(struct series *series, int64_t until_us)
 static void spread_point(struct series *series, const struct series_point *point, int64_t began_us, int64_t ended_us)
 {
     int64_t index = began_us > series->start_us ? (began_us - series->start_us) / series->interval_us : 0;
-    for (; index < SERIES_POINTS && begin_of(series, index) < ended_us; index++) {
-        int64_t from_us = later_of(began_us, begin_of(series, index));
-        int64_t until_us = earlier_of(ended_us, begin_of(series, index + 1));
-        add_part(&series->points[index], point, (float)(until_us - from_us) / (float)(ended_us - began_us));
+    for (; index < SERIES_POINTS && point_start_us(series, index) < ended_us; index++) {
+        int64_t from_us = later_of(began_us, point_start_us(series, index));
+        int64_t until_us = earlier_of(ended_us, point_start_us(series, index + 1));
+        add_part_of_point(&series->points[index], point, (float)(until_us - from_us) / (float)(ended_us - began_us));
     }
 }
 
@@ -66,9 +66,9 @@ void series_add(struct series *series, const struct comparison_calls *calls, int
 
 void series_join(struct series *series, const struct series *other, int64_t from_us, int64_t until_us)
 {
-    for (int64_t i = 0; i < SERIES_POINTS && begin_of(other, i) < until_us; i++) {
-        if (begin_of(other, i) >= from_us && other->points[i].calls > 0) {
-            spread_point(series, &other->points[i], begin_of(other, i), begin_of(other, i + 1));
+    for (int64_t i = 0; i < SERIES_POINTS && point_start_us(other, i) < until_us; i++) {
+        if (point_start_us(other, i) >= from_us && other->points[i].calls > 0) {
+            spread_point(series, &other->points[i], point_start_us(other, i), point_start_us(other, i + 1));
         }
     }
 }

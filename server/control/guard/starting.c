@@ -10,7 +10,7 @@ static bool may_be_starting(const struct proxies *proxies, const struct mirror_s
 }
 
 /* A proxy that knows the silo's record and does not list the silo has no use for it, for example because of --range. */
-static bool report_awaits(const proxy_report *report, const struct mirror_silo *silo)
+static bool proxy_awaits_silo(const proxy_report *report, const struct mirror_silo *silo)
 {
     const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(report, silo->incarnation);
     if (calls != NULL) {
@@ -19,7 +19,7 @@ static bool report_awaits(const proxy_report *report, const struct mirror_silo *
     return report->checked_revision != 0 && report->checked_revision < silo->mod_revision;
 }
 
-bool starting_includes(const struct proxies *proxies, const struct mirror_silo *silo, const char *actor_type)
+bool starting_includes_silo(const struct proxies *proxies, const struct mirror_silo *silo, const char *actor_type)
 {
     if (!may_be_starting(proxies, silo)) {
         return false;
@@ -32,7 +32,7 @@ bool starting_includes(const struct proxies *proxies, const struct mirror_silo *
         return proxies_last_saw_starting(proxies, silo->incarnation, qvt_slice_text(actor_type));
     }
 
-    while (report != NULL && !report_awaits(report, silo)) {
+    while (report != NULL && !proxy_awaits_silo(report, silo)) {
         report = proxies_next(proxies, actor_type, &cursor);
     }
     return report != NULL;
@@ -41,7 +41,7 @@ bool starting_includes(const struct proxies *proxies, const struct mirror_silo *
 static bool is_starting_target(const struct proxies *proxies, const struct mirror_silo *silo,
                                const rollout_message *rollout, const char *actor_type)
 {
-    if (!starting_includes(proxies, silo, actor_type)) {
+    if (!starting_includes_silo(proxies, silo, actor_type)) {
         return false;
     }
 

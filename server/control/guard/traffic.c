@@ -24,20 +24,26 @@
 
 #define MINUTE_US INT64_C(60000000)
 #define RECENT_US (TRAFFIC_MINUTES * MINUTE_US)
-#define KEPT_US (60 * MINUTE_US)
+#define KEPT_US (60 * MINUTE_US) /* an entry without calls is kept for this long */
 #define SWEEP_EVERY_US MINUTE_US
-#define CROWDED_US INT64_C(1000000)
-#define LISTEN_EVERY_US INT64_C(10000000) /* while nobody has reported calls */
+#define EVICTION_RETRY_US INT64_C(1000000) /* after a search for entries to drop has found none */
+#define LISTEN_EVERY_US INT64_C(10000000)  /* while nobody has reported calls */
 #define BASELINES_EVERY_US INT64_C(5000000)
-#define BASELINES_SOON_US INT64_C(500000)
+#define BASELINES_SOON_US INT64_C(500000) /* after an entry has had its first calls */
 
-/* Charts wait at most so long for late reports. */
+/* Charts wait at most this long for late reports. */
 #define DELAY_MAX_US INT64_C(20000000)
 
-#define SOURCES_MAX (4 * (size_t)TRAFFIC_ENTRIES_MAX)
+/* A long delay of reports is remembered for this long. After that, a shorter delay replaces it. */
+#define DELAY_KEPT_US INT64_C(20000000)
 
-/* A team may have this many entries for each free one, so that it cannot take the baselines from other teams.
- * Test: one_team_leaves_room_for_others_and_idle_entries_make_room. */
+/* The clock of another tracker may be wrong. So its times count as at most this old. */
+#define REMOTE_AGE_MAX_US (MINUTE_US * 60 * 24)
+
+#define REMOTE_TOTALS_MAX (4 * (size_t)TRAFFIC_ENTRIES_MAX)
+
+/* A team may have this many entries for each free entry, so that it cannot take the baselines from other teams.
+ * Test: one_team_cannot_fill_the_table_and_idle_entries_are_evicted. */
 #define TEAM_ENTRIES_PER_FREE 9
 
 /* A build's newest calls span 15 s, so that an outage that is over soon stops counting. If these calls are too few for
@@ -45,7 +51,7 @@
 enum { NEWEST_POINTS_MIN = 3, NEWEST_POINTS_MAX = 12 };
 
 /* What one other tracker last published for one entry. */
-struct source {
+struct remote_total {
     uint64_t key;
     struct comparison_calls calls;
     int64_t until_us;
@@ -77,7 +83,7 @@ struct traffic_period traffic_recent(const struct traffic *traffic)
 
 static void record_delay(struct traffic *traffic, int64_t delay_us, int64_t now_us)
 {
-    if (delay_us >= traffic->delay_us || now_us - traffic->delayed_us > DELAY_MAX_US) {
+    if (delay_us >= traffic->delay_us || now_us - traffic->delayed_us > DELAY_KEPT_US) {
         traffic->delay_us = shorter_of(delay_us, DELAY_MAX_US);
         traffic->delayed_us = now_us;
     }
@@ -113,8 +119,9 @@ static bool make_key(const struct traffic_names *names, struct traffic_key *out)
     return true;
 }
 
-struct traffic_key traffic_key_of_side(const rollout_message *rollout, const rollout_type_message *type, bool is_target)
+struct traffic_key traffic_key_of_side(const rollout_message *rollout, const rollout_type_message *type, enum side side)
 {
+    const bool is_target = side == SIDE_TARGET;
     const build_message *build = is_target ? rollout->target_build : rollout->from_build;
     const qvt_slice actor_type = qvt_slice_text(type->actor_type);
     const qvt_slice version = qvt_slice_text(is_target ? rollout_target(rollout, type) : type->from_version);
@@ -157,7 +164,7 @@ static qvt_status name_entry(struct traffic_entry *entry, const struct traffic_n
 
 /* ---- the table ---- */
 
-/* For entries and sources: both begin with their hash. */
+/* For entries and remote_totals: both begin with their hash. */
 static bool has_hash(const void *item, const void *hash)
 {
     return *(const uint64_t *)item == *(const uint64_t *)hash;
@@ -201,12 +208,12 @@ static bool is_abandoned(const struct traffic *traffic, const struct traffic_ent
            mirror_version_facts(mirror_of(traffic), qvt_slice_text(entry->actor_type), &version).silos.living == 0;
 }
 
-/* Drops what has had no calls since before_us. INT64_MAX: drops everything. If room is short, abandoned entries go
- * too. */
+/* Drops the entries and remote totals without calls since before_us. INT64_MAX: drops everything. If room is short,
+ * abandoned entries go too. */
 static void forget_before(struct traffic *traffic, int64_t before_us, bool is_room_short)
 {
     struct traffic_entry *entry;
-    struct source *source;
+    struct remote_total *known;
     for (size_t cursor = 0; (entry = table_next(&traffic->entries, &cursor)) != NULL;) {
         bool is_idle = entry->called_us < before_us && comparison_count(&entry->others.calls) == 0;
         if (is_idle || before_us == INT64_MAX || (is_room_short && is_abandoned(traffic, entry))) {
@@ -217,10 +224,10 @@ static void forget_before(struct traffic *traffic, int64_t before_us, bool is_ro
         }
     }
 
-    for (size_t cursor = 0; (source = table_next(&traffic->sources, &cursor)) != NULL;) {
-        if (source->until_us < before_us) {
-            table_remove_at(&traffic->sources, &cursor);
-            free(source);
+    for (size_t cursor = 0; (known = table_next(&traffic->remote_totals, &cursor)) != NULL;) {
+        if (known->until_us < before_us) {
+            table_remove_at(&traffic->remote_totals, &cursor);
+            free(known);
         }
     }
 }
@@ -233,10 +240,10 @@ static bool has_room(const struct traffic *traffic, uint8_t team)
 static bool make_room(struct traffic *traffic, uint8_t team)
 {
     int64_t now_us = traffic_now_us(traffic);
-    size_t before = traffic->entries.count;
-    if (!has_room(traffic, team) && now_us >= traffic->crowded_us) {
+    size_t count_before = traffic->entries.count;
+    if (!has_room(traffic, team) && now_us >= traffic->next_eviction_us) {
         forget_before(traffic, now_us - RECENT_US, true);
-        traffic->crowded_us = traffic->entries.count < before ? now_us : now_us + CROWDED_US;
+        traffic->next_eviction_us = traffic->entries.count < count_before ? now_us : now_us + EVICTION_RETRY_US;
     }
     return has_room(traffic, team);
 }
@@ -278,7 +285,8 @@ static struct traffic_entry *find_or_add_entry(struct traffic *traffic, struct t
 }
 
 /* Returns NULL if the names are invalid, or if there is no room for a new entry. */
-static struct traffic_entry *find_or_add_named(struct traffic *traffic, const struct traffic_names *names, uint8_t team)
+static struct traffic_entry *find_or_add_named_entry(struct traffic *traffic, const struct traffic_names *names,
+                                                     uint8_t team)
 {
     struct traffic_key key;
     if (!make_key(names, &key)) {
@@ -332,12 +340,12 @@ static void add_to_minute(struct traffic_entry *entry, const struct verdict_repo
 void traffic_add_report(struct traffic *traffic, const struct traffic_names *names, uint8_t team,
                         const struct verdict_report *report, uint32_t actors)
 {
-    struct traffic_entry *entry = find_or_add_named(traffic, names, team);
+    struct traffic_entry *entry = find_or_add_named_entry(traffic, names, team);
     if (entry == NULL) {
         return;
     }
 
-    struct traffic_count *own = &entry->own;
+    struct traffic_total *own = &entry->own;
     if (own->until_us < report->ended_us - RECENT_US) {
         entry->first_us = entry->round_us = report->began_us;
         traffic->has_changed = true;
@@ -357,7 +365,7 @@ void traffic_add_report(struct traffic *traffic, const struct traffic_names *nam
 
 /* ---- the newest calls ---- */
 
-/* How many of the entry's points begin before this time. NULL has none. */
+/* How many of the entry's points begin before this time. An entry that is NULL has no points. */
 static int count_points_before(const struct traffic_entry *entry, int64_t time_us)
 {
     const int64_t span_us = entry == NULL || time_us <= entry->recent.start_us ? 0 : time_us - entry->recent.start_us;
@@ -405,7 +413,7 @@ struct comparison_calls traffic_sum(const struct traffic_entry *entry, struct tr
 
 /* ---- baselines ---- */
 
-static struct rollout_baseline read_own(const struct traffic_entry *entry, int64_t now_us)
+static struct rollout_baseline read_own_baseline(const struct traffic_entry *entry, int64_t now_us)
 {
     struct rollout_baseline own = {.time_us = 0};
     const struct comparison_calls *parts[TRAFFIC_MINUTES];
@@ -421,12 +429,12 @@ static struct rollout_baseline read_own(const struct traffic_entry *entry, int64
         }
     }
 
-    own.calls = comparison_sum_usual(parts, count);
+    own.calls = comparison_sum_baseline(parts, count);
     return own;
 }
 
 /* Trackers hear different silos during the same time. So their actors add up, and their times do not. */
-static void add_tracker(struct rollout_baseline *sum, int64_t time_us, uint64_t actors)
+static void add_time_and_actors(struct rollout_baseline *sum, int64_t time_us, uint64_t actors)
 {
     sum->time_us = longer_of(time_us, sum->time_us);
     sum->actors = add_actors(sum->actors, actors);
@@ -439,9 +447,9 @@ struct rollout_baseline traffic_baseline(const struct traffic *traffic, struct t
         return (struct rollout_baseline){.time_us = 0};
     }
 
-    struct rollout_baseline sum = read_own(entry, traffic_now_us(traffic));
+    struct rollout_baseline sum = read_own_baseline(entry, traffic_now_us(traffic));
     comparison_join(&sum.calls, &entry->others.calls);
-    add_tracker(&sum, entry->others.time_us, entry->others.actors);
+    add_time_and_actors(&sum, entry->others.time_us, entry->others.actors);
     return sum;
 }
 
@@ -463,7 +471,7 @@ static void encode_baselines(void *data, struct encoder *encoder)
     encode_uint(encoder, BASELINE_FIELD_MADE_US, (uint64_t)store_wall_us(traffic->exchange.store));
 
     for (size_t cursor = 0; (entry = traffic_next(traffic, &cursor)) != NULL;) {
-        const struct rollout_baseline own = read_own(entry, traffic_now_us(traffic));
+        const struct rollout_baseline own = read_own_baseline(entry, traffic_now_us(traffic));
         if (comparison_count(&own.calls) > 0) {
             size_t offset = encode_begin(encoder);
             encode_fixed64(encoder, BASELINE_VERSION_FIELD_KEY, entry->key.hash);
@@ -482,8 +490,8 @@ static void merge_baseline(struct traffic *traffic, const struct wire_field *fie
     struct traffic_entry *entry = find_or_add_entry(traffic, key, (uint8_t)fields[BASELINE_VERSION_FIELD_TEAM].value);
     if (entry != NULL) {
         exchange_add_calls(&entry->others.calls, fields[BASELINE_VERSION_FIELD_CALLS].bytes);
-        add_tracker(&entry->others, (int64_t)fields[BASELINE_VERSION_FIELD_TIME_US].value,
-                    fields[BASELINE_VERSION_FIELD_ACTORS].value);
+        add_time_and_actors(&entry->others, (int64_t)fields[BASELINE_VERSION_FIELD_TIME_US].value,
+                            fields[BASELINE_VERSION_FIELD_ACTORS].value);
     }
 }
 
@@ -527,7 +535,7 @@ enum { TOTAL_FIELDS = TRAFFIC_VERSION_FIELD_TEAM + 1 };
 
 static void encode_total(const struct traffic_entry *entry, int64_t to_wall_us, struct encoder *encoder)
 {
-    const struct traffic_count *own = &entry->own;
+    const struct traffic_total *own = &entry->own;
     size_t offset = encode_begin(encoder);
     encode_text(encoder, TRAFFIC_VERSION_FIELD_ACTOR_TYPE, entry->actor_type);
     encode_text(encoder, TRAFFIC_VERSION_FIELD_VERSION, entry->version);
@@ -554,35 +562,36 @@ static void encode_totals(void *data, struct encoder *encoder)
     }
 }
 
-/* The clock of the other tracker may be wrong. So its times are kept between a day ago and now. */
+/* Converts another tracker's wall-clock time to a time of this module. The result is never in the future. */
 static int64_t read_time_us(const struct traffic *traffic, const struct wire_field *field, int64_t now_us)
 {
     uint64_t wall_us = (uint64_t)(now_us + traffic_to_wall_us(traffic));
     uint64_t age_us = field->value < wall_us ? wall_us - field->value : 0;
-    return now_us - (int64_t)min_u64(age_us, 24 * (uint64_t)KEPT_US);
+    return now_us - (int64_t)min_u64(age_us, (uint64_t)REMOTE_AGE_MAX_US);
 }
 
-/* If a new source began its count long ago, nobody knows when its calls were, so they are left out. Returns NULL if
+/* If a total is new here but began long ago, nobody knows when its calls were, so they are left out. Returns NULL if
  * there is no room. */
-static struct source *find_or_add_source(struct traffic *traffic, uint64_t key, const struct traffic_count *remote,
-                                         int64_t now_us)
+static struct remote_total *find_or_add_remote_total(struct traffic *traffic, uint64_t key,
+                                                     const struct traffic_total *remote, int64_t now_us)
 {
-    struct source *source = table_find(&traffic->sources, key, has_hash, &key);
-    if (source != NULL) {
-        return source;
+    struct remote_total *known = table_find(&traffic->remote_totals, key, has_hash, &key);
+    if (known != NULL) {
+        return known;
     }
 
-    source = add_item(traffic, &traffic->sources, traffic->sources.count < SOURCES_MAX, key, sizeof *source);
-    if (source == NULL) {
+    known = add_item(traffic, &traffic->remote_totals, traffic->remote_totals.count < REMOTE_TOTALS_MAX, key,
+                     sizeof *known);
+    if (known == NULL) {
         return NULL;
     }
 
     if (remote->since_us >= later_of(traffic->since_us, now_us - TRAFFIC_SPAN_MAX_US)) {
-        *source = (struct source){.key = key, .until_us = remote->since_us};
+        *known = (struct remote_total){.key = key, .until_us = remote->since_us};
     } else {
-        *source = (struct source){key, remote->calls, remote->until_us};
+        *known = (struct remote_total){key, remote->calls, remote->until_us};
     }
-    return source;
+    return known;
 }
 
 static void merge_total(struct traffic *traffic, const char *tracker, const struct wire_field *fields, int64_t now_us)
@@ -591,23 +600,25 @@ static void merge_total(struct traffic *traffic, const char *tracker, const stru
         fields[TRAFFIC_VERSION_FIELD_ACTOR_TYPE].bytes, fields[TRAFFIC_VERSION_FIELD_VERSION].bytes,
         fields[TRAFFIC_VERSION_FIELD_SERVICE].bytes, fields[TRAFFIC_VERSION_FIELD_BUILD].bytes};
     uint64_t span_us = fields[TRAFFIC_VERSION_FIELD_SPAN_US].value;
-    struct traffic_count remote = {.since_us = read_time_us(traffic, &fields[TRAFFIC_VERSION_FIELD_SINCE_US], now_us),
+    struct traffic_total remote = {.since_us = read_time_us(traffic, &fields[TRAFFIC_VERSION_FIELD_SINCE_US], now_us),
                                    .until_us = read_time_us(traffic, &fields[TRAFFIC_VERSION_FIELD_UNTIL_US], now_us),
                                    .span_us = (int64_t)min_u64(span_us, TRAFFIC_SPAN_MAX_US)};
     exchange_add_calls(&remote.calls, fields[TRAFFIC_VERSION_FIELD_CALLS].bytes);
 
     uint64_t key = table_hash(qvt_slice_text(tracker), fields[TRAFFIC_VERSION_FIELD_COUNT].value);
-    struct source *source = find_or_add_source(traffic, key, &remote, now_us);
-    if (source == NULL || comparison_count(&remote.calls) <= comparison_count(&source->calls)) {
+    struct remote_total *known = find_or_add_remote_total(traffic, key, &remote, now_us);
+    if (known == NULL || comparison_count(&remote.calls) <= comparison_count(&known->calls)) {
         return;
     }
 
-    const struct comparison_calls gained = comparison_calls_since(&remote.calls, &source->calls);
+    const struct comparison_calls gained = comparison_calls_since(&remote.calls, &known->calls);
     /* The entry may have been idle. Its new reports ended after the last exchange. */
-    int64_t began_us = later_of(source->until_us, remote.until_us - remote.span_us - (now_us - traffic->heard_us));
-    *source = (struct source){key, remote.calls, remote.until_us}; /* first, because making room may free the source */
+    int64_t began_us = later_of(known->until_us, remote.until_us - remote.span_us - (now_us - traffic->heard_us));
+    *known =
+        (struct remote_total){key, remote.calls, remote.until_us}; /* first, because making room may free `known` */
 
-    struct traffic_entry *entry = find_or_add_named(traffic, &names, (uint8_t)fields[TRAFFIC_VERSION_FIELD_TEAM].value);
+    struct traffic_entry *entry =
+        find_or_add_named_entry(traffic, &names, (uint8_t)fields[TRAFFIC_VERSION_FIELD_TEAM].value);
     if (entry != NULL) {
         add_to_points(entry, &gained, began_us, remote.until_us, now_us);
         record_delay(traffic, now_us - began_us + EXCHANGE_EVERY_US, now_us);
@@ -639,7 +650,7 @@ static const struct exchange_subject TOTALS = {
 static void begin_counting(struct traffic *traffic)
 {
     traffic->since_us = traffic->heard_us = traffic->swept_us = traffic_now_us(traffic);
-    traffic->lost_us = traffic->crowded_us = INT64_MIN;
+    traffic->lost_us = traffic->next_eviction_us = INT64_MIN;
 }
 
 void traffic_init(struct traffic *traffic, struct replica *replica, struct store *store, const char *tracker)
@@ -654,7 +665,7 @@ void traffic_deinit(struct traffic *traffic)
 {
     forget_before(traffic, INT64_MAX, false);
     table_deinit(&traffic->entries);
-    table_deinit(&traffic->sources);
+    table_deinit(&traffic->remote_totals);
 }
 
 void traffic_forget(struct traffic *traffic)

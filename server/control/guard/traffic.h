@@ -9,11 +9,11 @@
 #include "server/control/exchange.h"
 #include "server/control/guard/series.h"
 
-/* The table has at most so many entries, of 12 KiB each. One team gets nine tenths of the room that the others
- * leave. */
+/* The table has at most this many entries, of 12 KiB each. One team gets nine tenths of the room that the other
+ * teams leave. */
 #define TRAFFIC_ENTRIES_MAX 8192u
 
-/* No report is spread over a longer time. So the points from before are final. */
+/* No report is spread over a longer time. So older points of a chart are final. */
 #define TRAFFIC_SPAN_MAX_US INT64_C(60000000)
 
 /* Says whose calls an entry has. Only the functions below make one. */
@@ -28,7 +28,7 @@ struct traffic_key traffic_key_of_build(qvt_slice actor_type, qvt_slice service,
 /* Returns the key of a rollout's target for one of its types, or the key of the version that the target replaces. A new
  * type replaces nothing, so that key finds no calls. */
 struct traffic_key traffic_key_of_side(const rollout_message *rollout, const rollout_type_message *type,
-                                       bool is_target);
+                                       enum side side);
 
 /* The names that a key is made from. With a service, the calls are those of its build, and the version is ignored. */
 struct traffic_names {
@@ -39,11 +39,11 @@ struct traffic_names {
 };
 
 /* All calls that silos reported to one tracker for one entry. */
-struct traffic_count {
+struct traffic_total {
     struct comparison_calls calls;
     int64_t since_us; /* when the first report began */
-    int64_t until_us; /* when the last one ended */
-    int64_t span_us;  /* how long the last one was */
+    int64_t until_us; /* when the last report ended */
+    int64_t span_us;  /* how long the last report was */
 };
 
 enum { TRAFFIC_MINUTES = 10 };
@@ -63,7 +63,7 @@ struct traffic_entry {
     const char *build;
     uint8_t team;
     int64_t called_us; /* when this or another tracker last counted a call */
-    struct traffic_count own;
+    struct traffic_total own;
     struct series recent; /* the calls of all trackers, for charts */
 
     /* For baselines. In a round, each silo reports once. So the sum of a round is the number of all actors that are
@@ -76,15 +76,15 @@ struct traffic_entry {
 };
 
 struct traffic {
-    struct table entries; /* struct traffic_entry */
-    struct table sources; /* struct source: what other trackers last published */
+    struct table entries;       /* struct traffic_entry */
+    struct table remote_totals; /* struct remote_total: what other trackers last published */
     uint32_t entries_by_team[SILO_TEAMS];
     struct exchange exchange;  /* exchanges the totals, for charts */
     struct exchange baselines; /* exchanges the sums of 10 minutes */
     bool has_changed;          /* an entry has had its first calls since the baselines were last published */
     int64_t forgot_us;         /* when traffic_forget was last called; wall clock */
-    int64_t crowded_us;        /* until then, nobody looks for entries to drop, because the last look found none */
-    int64_t since_us;          /* counting began; all points begin a multiple of SERIES_INTERVAL_US later */
+    int64_t next_eviction_us;  /* the earliest time for the next search for entries to drop */
+    int64_t since_us;          /* when counting began; all points begin a multiple of SERIES_INTERVAL_US later */
     int64_t lost_us;           /* when there last was no room for calls; INT64_MIN: never */
     int64_t heard_us;          /* when the other trackers were last heard */
     int64_t swept_us;
@@ -96,6 +96,7 @@ struct traffic {
 void traffic_init(struct traffic *traffic, struct replica *replica, struct store *store, const char *tracker);
 void traffic_deinit(struct traffic *traffic);
 
+/* Drops idle entries and exchanges counts if that is due. traffic_deadline_us says when it is. */
 void traffic_turn(struct traffic *traffic, int64_t now_us);
 int64_t traffic_deadline_us(const struct traffic *traffic);
 
@@ -123,7 +124,7 @@ int64_t traffic_to_wall_us(const struct traffic *traffic);
 /* When the point with this time begins. It is never before counting began. */
 int64_t traffic_align_us(const struct traffic *traffic, int64_t time_us);
 
-/* A part of the time. */
+/* The time from start_us until before end_us. */
 struct traffic_period {
     int64_t start_us;
     int64_t end_us;
@@ -132,11 +133,11 @@ struct traffic_period {
 /* The last 10 minutes, without the newest points, whose reports are still on their way. Both ends are aligned. */
 struct traffic_period traffic_recent(const struct traffic *traffic);
 
-/* The time of the entry's newest calls: 15 s, or up to a minute if these have too few for a comparison. NULL is
- * fine. */
+/* The time of the entry's newest calls: 15 s, or up to a minute if 15 s have too few calls for a comparison. The
+ * entry may be NULL. */
 struct traffic_period traffic_last_called(const struct traffic_entry *entry);
 
-/* The calls of all trackers in the points that begin in the period, without latencies. NULL has no calls. */
+/* The calls of all trackers in the points that begin in the period, without latencies. The entry may be NULL. */
 struct comparison_calls traffic_sum(const struct traffic_entry *entry, struct traffic_period period);
 
 #endif

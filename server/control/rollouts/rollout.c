@@ -234,7 +234,7 @@ static void measure_update(struct measure *measure, struct image *image)
     } else if (rollout_recorded_us(rollout) - measure->evidence.time_us > EXCHANGE_EVERY_US) {
         /* This tracker has missed a part of the step, in which the target had silos and should have answered. */
         for (size_t i = 0; i < rollout->n_actor_types; i++) {
-            measure->types[i].memory.served = measure->types[i].memory.seen;
+            verdict_assume_target_had_silos(&measure->types[i].memory);
         }
     }
 
@@ -317,7 +317,7 @@ static qvt_status measure_new(struct measure **out, struct rollouts *rollouts, s
         measure->types[i].calls.step = &measure->step;
         measure->types[i].calls.index = (uint32_t)i;
         measure->types[i].calls.actor_type = qvt_slice_text(rollout->actor_types[i]->actor_type);
-        calls_add(calls, &measure->types[i].calls);
+        calls_add_type(calls, &measure->types[i].calls);
     }
 
     set_clock(measure);
@@ -328,7 +328,7 @@ static qvt_status measure_new(struct measure **out, struct rollouts *rollouts, s
 static void measure_free(struct measure *measure)
 {
     for (size_t i = 0; i < rollout_of(measure)->n_actor_types; i++) {
-        calls_remove(measure->calls, &measure->types[i].calls);
+        calls_remove_type(measure->calls, &measure->types[i].calls);
     }
     if (measure->step.ballot != NULL) {
         ballot_deinit(&measure->ballot);
@@ -390,7 +390,7 @@ static uint32_t count_actors(const struct measure *measure, const rollout_type_m
 {
     uint32_t before = type->baseline == NULL ? 0 : type->baseline->actors;
     uint32_t lately =
-        traffic_baseline(&measure->calls->traffic, traffic_key_of_side(rollout_of(measure), type, false)).actors;
+        traffic_baseline(&measure->calls->traffic, traffic_key_of_side(rollout_of(measure), type, SIDE_CURRENT)).actors;
     return max_u32(lately, before);
 }
 
@@ -414,7 +414,7 @@ static void judge_type(struct measure *measure, size_t index)
     const rollout_type_message *record = rollout->actor_types[index];
     struct measured_type *type = &measure->types[index];
     const struct verdict_counts counts = calls_sum(&type->calls);
-    const struct verdict_question question = {
+    const struct verdict_input input = {
         .counts = &counts,
         .past = &type->past,
         .suspicion = rollout_read_comparison(record->suspicion),
@@ -432,13 +432,13 @@ static void judge_type(struct measure *measure, size_t index)
         .step_us = measure->evidence.time_us,
     };
     measure->evidence.types[index] =
-        (struct rollout_type_evidence){.calls = counts.step, .verdict = verdict_make(&type->memory, &question)};
+        (struct rollout_type_evidence){.calls = counts.step, .verdict = verdict_make(&type->memory, &input)};
     if (measure->evidence.types[index].verdict.is_harmed) {
         measure->evidence.types[index].failing = proxies_failing_endpoint(measure->proxies, record->actor_type);
     }
 
     /* At 0 %, the target's calls come from testers, who have no vote. */
-    if (question.basis_points == 0) {
+    if (input.basis_points == 0) {
         verdict_spare_target(&measure->evidence.types[index].verdict, record->suspicion != NULL, true);
     }
 }
@@ -489,7 +489,7 @@ static void judge_fallback(struct measure *measure)
         const struct verdict_counts counts = calls_sum(&measure->types[i].calls);
         const struct fallback_type type =
             fallback_read_type(&measure->calls->traffic, rollout, rollout->actor_types[i], &counts);
-        fallback_add(&sum, &type);
+        fallback_add_type(&sum, &type);
         interval_us = later_of(interval_us, counts.interval_us);
     }
 
@@ -783,7 +783,7 @@ static struct rollout_baseline get_baseline(void *data, const rollout_message *r
                                             const rollout_type_message *type)
 {
     const struct rollouts *rollouts = data;
-    return traffic_baseline(&rollouts->calls->traffic, traffic_key_of_side(rollout, type, false));
+    return traffic_baseline(&rollouts->calls->traffic, traffic_key_of_side(rollout, type, SIDE_CURRENT));
 }
 
 static qvt_status check_callers(void *data, const rollout_message *rollout, const rollout_type_message *type,

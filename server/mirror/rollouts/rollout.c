@@ -225,7 +225,7 @@ bool rollout_requires_votes(const rollout_message *rollout)
 /* ---- calls and crashes ---- */
 
 /* Baselines have the latencies of failed calls too, and so do the steps that an older tracker has recorded. */
-static struct comparison_calls read_sum(const call_sum_message *sum, bool is_target)
+static struct comparison_calls read_sum(const call_sum_message *sum, enum side side)
 {
     struct comparison_calls calls = {.ok = 0};
     if (sum != NULL) {
@@ -237,17 +237,18 @@ static struct comparison_calls read_sum(const call_sum_message *sum, bool is_tar
             calls.buckets[i] = sum->latency_buckets[i];
         }
     }
-    return comparison_drop_failed_latencies(&calls, is_target);
+    return comparison_drop_failed_latencies(&calls, side);
 }
 
 struct comparison_sides rollout_read_step(const Quark__Version__V1__StepCalls *step)
 {
-    return (struct comparison_sides){read_sum(step->target, true), read_sum(step->current, false)};
+    return (struct comparison_sides){read_sum(step->target, SIDE_TARGET), read_sum(step->current, SIDE_CURRENT)};
 }
 
 struct rollout_past rollout_read_past(const rollout_type_message *type, uint32_t step)
 {
-    struct rollout_past out = {.past.baseline = read_sum(type->baseline == NULL ? NULL : type->baseline->calls, false)};
+    struct rollout_past out = {.past.baseline =
+                                   read_sum(type->baseline == NULL ? NULL : type->baseline->calls, SIDE_CURRENT)};
     for (size_t i = 0; i < type->n_steps; i++) {
         const struct comparison_sides calls = rollout_read_step(type->steps[i]);
         if (type->steps[i]->step < step) {
@@ -464,7 +465,7 @@ static struct rollout_plan_question make_question(const rollout_message *rollout
         .bars_callers = evidence != NULL && evidence->callers.barred[0] != '\0',
         .misses_version = evidence != NULL && evidence->callers.missing[0] != '\0',
         .awaits_earlier_users = evidence != NULL && evidence->earlier.holds_step,
-        .is_asking = finding_asks(rollout),
+        .is_asking = finding_asks_operator(rollout),
         .one_way = rollout->one_way != 0,
         .require_comparison = rollout->require_comparison != 0,
         .rolls_back = rollout->on_bad_version == QUARK__VERSION__V1__BAD_VERSION_ACTION__BAD_VERSION_ACTION_ROLL_BACK,
@@ -476,7 +477,7 @@ static bool has_unrecorded_calls(const rollout_message *rollout, const struct ro
 {
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const struct comparison_sides noted = rollout_read_past(rollout->actor_types[i], rollout->step).step;
-        const struct comparison_sides more = comparison_since(&evidence->types[i].calls, &noted);
+        const struct comparison_sides more = comparison_sides_since(&evidence->types[i].calls, &noted);
         if (comparison_count(&more.target) + comparison_count(&more.current) > 0) {
             return true;
         }

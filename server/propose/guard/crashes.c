@@ -1,5 +1,7 @@
-/* Counts crashes. The change that ends a crashed silo also counts the crash in the open rollouts of its types. So each
- * crash counts once, and a restart of the trackers forgets none.
+/* Counts crashes for the rules of rules/guard/crashes.h; docs/internals/guard.md lists them.
+ *
+ * The change that ends a crashed silo also counts the crash in the open rollouts of its types. So each crash counts
+ * once, and a restart of the trackers forgets none.
  *
  * An orderly end of a process is no crash. But if the process ended by itself and the silo comes back under its id, the
  * change that registers it counts a crash in the open rollouts. */
@@ -20,7 +22,7 @@ typedef Quark__Version__V1__Crashes crashes_message;
 struct crashed_rollout {
     struct crashed_rollout *next;
     rollout_message *rollout;
-    const struct mirror_silo *last; /* a silo counts once, however many of the rollout's types it has */
+    const struct mirror_silo *last_silo; /* each silo counts once, however many of the rollout's types it has */
 };
 
 /* The drain of this process of the silo; phase DRAIN_PHASE_UNSPECIFIED: it had none. */
@@ -51,7 +53,7 @@ static bool has_crashed(const struct draft *draft, const struct mirror_silo *bef
            !has_emptied_itself(draft, before);
 }
 
-/* Whether another process has taken the id, after the one before ended by itself and in order. */
+/* Whether another process has taken the id, after the earlier process ended by itself and in order. */
 static bool has_restarted(const struct draft *draft, const struct mirror_silo *before, const struct mirror_silo *now)
 {
     if (before == NULL || !silo_lives(now) || now->incarnation == before->incarnation) {
@@ -78,8 +80,8 @@ static int64_t ended_at_us(const struct draft *draft, const struct mirror_silo *
     return silo_lives(silo) ? draft->now_us : silo->dead_since_us;
 }
 
-/* Whether the process may have lost its power before another one took its id. That is so if its heartbeats were
- * missing, or if the tracker was away too. The same holds for `qvtctl silo run`, because it reports a crash of its
+/* Whether the process may have lost its power before another process took its id. That is so if its heartbeats
+ * were missing, or if the tracker was away too. The same holds for `qvtctl silo run`, because it reports a crash of its
  * program. */
 static bool may_have_lost_power(const struct draft *draft, const struct mirror_silo *silo, int64_t lease_us)
 {
@@ -113,8 +115,8 @@ static struct crash describe_crash(const struct draft *draft, const struct mirro
 }
 
 /* Finds the rollout in the list, or adds a copy of it. *out is NULL if the batch has ended the rollout. */
-static qvt_status find_rollout(struct draft *draft, struct crashed_rollout **list, uint64_t number,
-                               struct crashed_rollout **out)
+static qvt_status find_or_add_rollout(struct draft *draft, struct crashed_rollout **list, uint64_t number,
+                                      struct crashed_rollout **out)
 {
     for (*out = *list; *out != NULL; *out = (*out)->next) {
         if ((*out)->rollout->number == number) {
@@ -137,9 +139,10 @@ static qvt_status find_rollout(struct draft *draft, struct crashed_rollout **lis
     return QVT_OK;
 }
 
+/* The rollout's record lists this many of the newest crashes of each side. */
 enum { LAST_CRASHES_MAX = 10 };
 
-/* Lists the newest earlier crashes, and then the new one. Returns their number. `before` may be NULL. */
+/* Lists the newest earlier crashes, and then the new crash. Returns their number. `before` may be NULL. */
 static size_t list_crashes(Quark__Version__V1__Crash *out[LAST_CRASHES_MAX], const crashes_message *before,
                            Quark__Version__V1__Crash *crash)
 {
@@ -194,7 +197,7 @@ static void restart_step(rollout_message *rollout)
 
 /* Whether the list has a crash of this process already. A fail-over may lose the change that ended the process, and
  * the rollout then comes back with that crash. */
-static bool is_counted(const crashes_message *crashes, const struct mirror_silo *silo)
+static bool is_crash_counted(const crashes_message *crashes, const struct mirror_silo *silo)
 {
     for (size_t i = 0; crashes != NULL && i < crashes->n_last; i++) {
         if (qvt_slice_equal(qvt_slice_text(crashes->last[i]->silo_id), silo->id) &&
@@ -207,8 +210,8 @@ static bool is_counted(const crashes_message *crashes, const struct mirror_silo 
 
 /* Counts the crash in the open rollout of this type. A leaving silo of the current version does not count, because
  * deployments kill such silos, and that must not excuse crashes of the target. */
-static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **list, const struct mirror_silo *silo,
-                                 qvt_slice actor_type, struct crash crash)
+static qvt_status count_crash_for_type(struct draft *draft, struct crashed_rollout **list,
+                                       const struct mirror_silo *silo, qvt_slice actor_type, struct crash crash)
 {
     const struct mirror *mirror = draft->batch->mirror;
     const struct rollout_place place = mirror_rollout_place(mirror, silo, actor_type);
@@ -217,14 +220,17 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
 
     struct crashed_rollout *crashed = NULL;
     if (is_target || (place.side == ROLLOUT_SIDE_CURRENT && !is_leaving)) {
-        QVT_TRY(find_rollout(draft, list, place.rollout->number, &crashed));
+        QVT_TRY(find_or_add_rollout(draft, list, place.rollout->number, &crashed));
     }
-    if (crashed == NULL || crashed->last == silo ||
-        is_counted(is_target ? crashed->rollout->crashes : crashed->rollout->current_crashes, silo) ||
-        ended_at_us(draft, silo) < timestamp_us(crashed->rollout->started_at)) {
+    if (crashed == NULL || crashed->last_silo == silo) {
         return QVT_OK;
     }
-    crashed->last = silo;
+
+    crashes_message **crashes = is_target ? &crashed->rollout->crashes : &crashed->rollout->current_crashes;
+    if (is_crash_counted(*crashes, silo) || ended_at_us(draft, silo) < timestamp_us(crashed->rollout->started_at)) {
+        return QVT_OK;
+    }
+    crashed->last_silo = silo;
 
     /* A build that was rolled back or replaced may share the version of a library type with the target. */
     if (is_target && place.rollout->whole_build && !rollout_has_service(place.rollout) &&
@@ -240,7 +246,7 @@ static qvt_status count_for_type(struct draft *draft, struct crashed_rollout **l
         rollout_side_facts(mirror, place.rollout, type != NULL ? type : place.rollout->actor_types[0], place.side)
             .silos.living;
     crash.silos = max_u32(silos, 1);
-    return add_crash(draft, is_target ? &crashed->rollout->crashes : &crashed->rollout->current_crashes, silo, crash);
+    return add_crash(draft, crashes, silo, crash);
 }
 
 /* Sets crashed_at in the silo's record that the draft puts at `index`. The record keeps its place in the change. */
@@ -283,7 +289,7 @@ qvt_status crashes_on_commit(struct draft *draft, uint32_t event)
         qvt_slice versions = before->versions, actor_type;
         const struct crash crash = describe_crash(draft, before, event, !is_crash);
         while (may_have_rollouts && silo_view_next_type(&versions, &actor_type)) {
-            QVT_TRY(count_for_type(draft, &list, before, actor_type, crash));
+            QVT_TRY(count_crash_for_type(draft, &list, before, actor_type, crash));
         }
     }
 

@@ -1,5 +1,5 @@
 /* Writes what a tracker has measured into the draft of a rollout: baselines, the calls of steps, votes, suspicions and
- * findings.
+ * findings. This is a part of the stage "act" of docs/internals/guard.md.
  *
  * A baseline has the recent calls of the current build. If that build has no silos and too few calls, another build of
  * the service gives the baseline. The functions fail only if memory runs out. */
@@ -7,6 +7,7 @@
 #include "base/message.h"
 #include "base/minmax.h"
 #include "rules/guard/finding.h"
+#include "rules/guard/side.h"
 #include "rules/guard/tally.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/propose/rollouts/rollout_draft.h"
@@ -15,8 +16,12 @@ typedef Quark__Version__V1__StepCalls step_calls_message;
 
 /* ---- baselines and the calls of steps ---- */
 
-/* The types of a rollout share so many entries for the calls of their steps, beside two of their own. */
+/* Each type has this many entries for the calls of its steps. The types of a rollout share the further entries. */
+#define STEP_ENTRIES_OWN 2u
 #define STEP_ENTRIES_SHARED 4096u
+
+/* A build that failed this share of its calls gives no baseline, because that would excuse a hopeless target. */
+#define BORROWED_FAILURE_SHARE_MAX 0.5
 
 /* A copy that lives as long as the edit; NULL: out of memory. */
 static void *copy_message(struct rollout_draft *edit, const ProtobufCMessage *message)
@@ -25,7 +30,7 @@ static void *copy_message(struct rollout_draft *edit, const ProtobufCMessage *me
 }
 
 /* Makes the message for these calls. It borrows their buckets. */
-static call_sum_message sum_of(struct comparison_calls *calls)
+static call_sum_message make_call_sum(struct comparison_calls *calls)
 {
     call_sum_message sum;
     quark__version__v1__call_sum__init(&sum);
@@ -46,7 +51,7 @@ static call_sum_message sum_of(struct comparison_calls *calls)
 static qvt_status record_baseline(struct rollout_draft *edit, rollout_type_message *type,
                                   struct rollout_baseline baseline)
 {
-    call_sum_message calls = sum_of(&baseline.calls);
+    call_sum_message calls = make_call_sum(&baseline.calls);
     Google__Protobuf__Duration time = duration_of(baseline.time_us);
     Quark__Version__V1__Baseline message;
     if (comparison_count(&baseline.calls) == 0) {
@@ -89,13 +94,12 @@ static struct rollout_baseline baseline_of_build(const struct rollout_draft *edi
     return baseline;
 }
 
-/* The baseline of the build that failed least, the target aside. A build that failed half of its calls gives none,
- * because it would excuse a hopeless target. */
+/* The baseline of the build that failed least, the target aside. */
 static struct rollout_baseline find_best_baseline(const struct rollout_draft *edit, const rollout_type_message *type)
 {
     const service_message *service = draft_service(edit->draft, qvt_slice_text(edit->rollout->service));
     struct rollout_baseline best = {.time_us = 0};
-    double best_rate = 0.5;
+    double best_rate = BORROWED_FAILURE_SHARE_MAX;
 
     for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
         const struct rollout_baseline other = baseline_of_build(edit, type, service->builds[i]);
@@ -109,7 +113,7 @@ static struct rollout_baseline find_best_baseline(const struct rollout_draft *ed
     return best;
 }
 
-/* The baseline of the build that serves in the place of the current one, or else of one that has served lately. */
+/* The baseline of the build that serves in the place of the current one, or else of a build that has served lately. */
 static struct rollout_baseline borrow_baseline(const struct rollout_draft *edit, const rollout_type_message *type)
 {
     build_message *busiest = find_busiest_build(edit);
@@ -125,7 +129,7 @@ static bool lacks_current_silos(const struct rollout_draft *edit, const rollout_
            0;
 }
 
-/* Any baseline is better than none, and one that is enough for a comparison is better than one that is not. */
+/* Any baseline is better than none, and a baseline that is enough for a comparison is better than a smaller one. */
 static bool is_better_baseline(const struct comparison_calls *found, const struct comparison_calls *known)
 {
     return comparison_count(known) == 0 ||
@@ -172,10 +176,10 @@ qvt_status rollout_update_missing_baselines(struct rollout_draft *edit)
     return QVT_OK;
 }
 
-static qvt_status set_entry(struct rollout_draft *edit, step_calls_message **entry, uint32_t step,
-                            struct comparison_sides calls)
+static qvt_status set_step_entry(struct rollout_draft *edit, step_calls_message **entry, uint32_t step,
+                                 struct comparison_sides calls)
 {
-    call_sum_message target = sum_of(&calls.target), current = sum_of(&calls.current);
+    call_sum_message target = make_call_sum(&calls.target), current = make_call_sum(&calls.current);
     step_calls_message message;
     quark__version__v1__step_calls__init(&message);
     message.step = step;
@@ -185,14 +189,14 @@ static qvt_status set_entry(struct rollout_draft *edit, step_calls_message **ent
     return *entry == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-/* Makes room for the calls of one more step. If the type has too many entries, its two oldest ones become one. */
-static qvt_status add_entry(struct rollout_draft *edit, rollout_type_message *type)
+/* Makes room for the calls of one more step. If the type has too many entries, its two oldest entries are merged. */
+static qvt_status add_step_entry(struct rollout_draft *edit, rollout_type_message *type)
 {
-    if (type->n_steps >= 2 + STEP_ENTRIES_SHARED / edit->rollout->n_actor_types) {
+    if (type->n_steps >= STEP_ENTRIES_OWN + STEP_ENTRIES_SHARED / edit->rollout->n_actor_types) {
         struct comparison_sides calls = rollout_read_step(type->steps[0]);
         const struct comparison_sides second = rollout_read_step(type->steps[1]);
         comparison_join_sides(&calls, &second);
-        QVT_TRY(set_entry(edit, &type->steps[1], type->steps[1]->step, calls));
+        QVT_TRY(set_step_entry(edit, &type->steps[1], type->steps[1]->step, calls));
         type->steps++;
         type->n_steps--;
     }
@@ -210,9 +214,9 @@ static qvt_status record_calls(struct rollout_draft *edit, rollout_type_message 
     }
 
     if (type->n_steps == 0 || type->steps[type->n_steps - 1]->step != edit->rollout->step) {
-        QVT_TRY(add_entry(edit, type));
+        QVT_TRY(add_step_entry(edit, type));
     }
-    return set_entry(edit, &type->steps[type->n_steps - 1], edit->rollout->step, *calls);
+    return set_step_entry(edit, &type->steps[type->n_steps - 1], edit->rollout->step, *calls);
 }
 
 static qvt_status record_endpoints(struct rollout_draft *edit, const struct rollout_votes *votes)
@@ -275,9 +279,11 @@ void rollout_record_earlier_users(struct rollout_draft *edit, enum proto_earlier
 
 /* ---- what was not seen ---- */
 
+/* A type without calls at the target is named as not seen if the current build has had this many calls. So the result
+ * does not list types that nobody uses. */
 #define BUSY_CALLS_MIN 10u
 
-static bool is_unseen(const rollout_type_message *type)
+static bool is_type_unseen(const rollout_type_message *type)
 {
     const struct comparison_past past = rollout_read_past(type, UINT32_MAX).past;
     return comparison_count(&past.steps.target) == 0 &&
@@ -357,7 +363,7 @@ qvt_status rollout_record_unseen(struct rollout_draft *edit)
     rollout->unseen_types = names + rollout->n_endpoints;
     rollout->n_unseen_types = 0;
     for (size_t i = 0; next == 0 && rollout_has_service(rollout) && i < rollout->n_actor_types; i++) {
-        if (is_unseen(rollout->actor_types[i])) {
+        if (is_type_unseen(rollout->actor_types[i])) {
             rollout->unseen_types[rollout->n_unseen_types++] = rollout->actor_types[i]->actor_type;
         }
     }
@@ -379,10 +385,10 @@ static qvt_status set_votes(struct rollout_draft *edit, comparison_message *comp
     const finding_message message = {PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__endpoint_finding__descriptor),
                                      .endpoint = found->endpoint.text,
                                      .kind = (Quark__Version__V1__VoteKind)found->kind,
-                                     .target_bad = found->sides[true].bad,
-                                     .target_votes = found->sides[true].all,
-                                     .current_bad = found->sides[false].bad,
-                                     .current_votes = found->sides[false].all,
+                                     .target_bad = found->sides[SIDE_TARGET].bad,
+                                     .target_votes = found->sides[SIDE_TARGET].all,
+                                     .current_bad = found->sides[SIDE_CURRENT].bad,
+                                     .current_votes = found->sides[SIDE_CURRENT].all,
                                      .text = found->text,
                                      .question = found->is_question,
                                      .very_slow = found->is_very_slow};
@@ -390,7 +396,8 @@ static qvt_status set_votes(struct rollout_draft *edit, comparison_message *comp
     return comparison->votes == NULL ? QVT_NO_MEMORY : QVT_OK;
 }
 
-/* Names the endpoint that explains a comparison of the type's sums, if one does. tally: NULL is fine. */
+/* Names the endpoint that explains a comparison of the type's sums, if there is such an endpoint. The tally may be
+ * NULL. */
 static qvt_status explain_sums(struct rollout_draft *edit, comparison_message *sums, size_t type,
                                struct vote_tally *tally)
 {
@@ -405,19 +412,20 @@ static qvt_status explain_sums(struct rollout_draft *edit, comparison_message *s
     return set_votes(edit, sums, found);
 }
 
+/* Repeats the votes of a finding as calls, for programs that know no votes. */
 static struct comparison votes_as_calls(const struct tally_finding *found)
 {
     struct comparison calls = {.verdict = found->verdict,
-                               .target_calls = found->sides[true].all,
-                               .current_calls = found->sides[false].all,
+                               .target_calls = found->sides[SIDE_TARGET].all,
+                               .current_calls = found->sides[SIDE_CURRENT].all,
                                .slow_above_ms = found->slow_above_ms};
 
     if (found->kind == VOTE_KIND_SLOW) {
-        calls.target_slow = found->sides[true].bad;
-        calls.current_slow = found->sides[false].bad;
+        calls.target_slow = found->sides[SIDE_TARGET].bad;
+        calls.current_slow = found->sides[SIDE_CURRENT].bad;
     } else {
-        calls.target_failed = found->sides[true].bad;
-        calls.current_failed = found->sides[false].bad;
+        calls.target_failed = found->sides[SIDE_TARGET].bad;
+        calls.current_failed = found->sides[SIDE_CURRENT].bad;
     }
     return calls;
 }

@@ -70,7 +70,7 @@ struct release {
     struct vote_suspicion_memory suspicion_memory;
     struct verdict_counts counts;
     struct verdict_memory memory;
-    struct verdict_question question;
+    struct verdict_input question;
     struct verdict_cold cold;
     struct comparison_past past;
     struct comparison_sides carried;
@@ -180,7 +180,7 @@ static void take_baseline(struct release *release)
         }
         parts[i] = &minutes[i][0];
     }
-    release->past.baseline = comparison_sum_usual(parts, MINUTES);
+    release->past.baseline = comparison_sum_baseline(parts, MINUTES);
     for (size_t slot = 0; slot < VOTES_SLOTS; slot++) {
         release->question.actors += release->is_busy[slot];
     }
@@ -234,7 +234,7 @@ static const struct tally_finding *judge_votes(struct release *release)
 
 static struct verdict judge_sums(struct release *release, const struct comparison_calls sums[2])
 {
-    struct verdict_question *question = &release->question;
+    struct verdict_input *question = &release->question;
     const int64_t now_us = release->now_s * SECOND_US, interval_us = REPORT_S * SECOND_US;
     for (size_t side = 0; side < 2; side++) {
         const struct verdict_report report = {sums[side], side == 1, now_us - interval_us, now_us,
@@ -261,7 +261,7 @@ static struct verdict judge_sums(struct release *release, const struct compariso
 /* Goes on until the running step ends. */
 static enum outcome finish_step(struct release *release, bool awaits_votes)
 {
-    const struct verdict_question *question = &release->question;
+    const struct verdict_input *question = &release->question;
     const struct vote_tally *tally = &release->tally;
     while (release->is_held ||
            question->step_us < STEP_S * SECOND_US + (awaits_votes && tally->unseen > 0 ? VOTES_WAIT_MAX_US : 0)) {
@@ -304,9 +304,9 @@ static enum outcome begin_release(struct release *release)
 {
     release->now_s = PLAYER_FROM_S;
     release->suspected_us = INT64_MAX;
-    release->question = (struct verdict_question){&release->counts,  &release->past,
-                                                  .types = 1,        .cold_us = verdict_cold_us(STEP_S * SECOND_US),
-                                                  .has_silos = true, .baseline_us = -PLAYER_FROM_S * SECOND_US};
+    release->question = (struct verdict_input){&release->counts,  &release->past,
+                                               .types = 1,        .cold_us = verdict_cold_us(STEP_S * SECOND_US),
+                                               .has_silos = true, .baseline_us = -PLAYER_FROM_S * SECOND_US};
     if (release->has_votes) {
         release->question.tolerance.latency_ms = COMPARISON_PROXIED_SLOW_MIN_MS;
     }

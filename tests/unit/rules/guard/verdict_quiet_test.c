@@ -9,31 +9,44 @@
 
 #define REPORT_US INT64_C(5000000)
 
-/* Each letter is a report: 'o' has good calls, 'x' has failed ones, and a space has none. The end of `current` counts
- * as spaces. Returns the move that ends the first suspicion, or STAYS. */
-static enum verdict_move play(const char *target, const char *current)
+/* Each letter is a report: 'o' has good calls, 'x' has failed calls, and a space has no calls. The end of `current`
+ * counts as spaces. */
+struct script {
+    const char *target;
+    const char *current;
+    enum verdict_move move; /* the move that ends the first suspicion, or STAYS */
+};
+
+static void count_report(struct verdict_counts *counts, enum side side, int letter, int64_t began_us,
+                         int64_t suspected_us)
+{
+    const uint64_t calls = side == SIDE_TARGET ? 100 : 1;
+    const struct verdict_report report = {
+        .calls = {.ok = letter == 'o' ? calls : 0, .failed = letter == 'x' ? calls : 0},
+        .side = side,
+        .began_us = began_us,
+        .interval_us = REPORT_US};
+    verdict_count(counts, &report, (struct verdict_cold){0, 0}, suspected_us);
+}
+
+static enum verdict_move play(const struct script *script)
 {
     const struct comparison_past past = {.baseline = {.ok = 10000}};
     struct verdict_counts counts = {.interval_us = 0};
     struct verdict_memory memory = {.clearings = 0};
-    struct verdict_question question = {.counts = &counts, .past = &past, .types = 1, .basis_points = 5000};
+    struct verdict_input input = {.counts = &counts, .past = &past, .types = 1, .basis_points = 5000};
     int64_t suspected_us = INT64_MAX;
-    for (size_t i = 0; target[i] != '\0'; i++) {
-        const int letters[2] = {i < strlen(current) ? current[i] : ' ', target[i]};
-        for (size_t side = 0; side < 2; side++) {
-            const uint64_t calls = side == 1 ? 100 : 1;
-            const struct verdict_report report = {
-                {.ok = letters[side] == 'o' ? calls : 0, .failed = letters[side] == 'x' ? calls : 0},
-                side == 1,
-                question.now_us,
-                .interval_us = REPORT_US};
-            verdict_count(&counts, &report, (struct verdict_cold){0, 0}, suspected_us);
-        }
-        question.now_us += REPORT_US;
-        const struct verdict verdict = verdict_make(&memory, &question);
+
+    for (size_t i = 0; script->target[i] != '\0'; i++) {
+        const int current = i < strlen(script->current) ? script->current[i] : ' ';
+        count_report(&counts, SIDE_CURRENT, current, input.now_us, suspected_us);
+        count_report(&counts, SIDE_TARGET, script->target[i], input.now_us, suspected_us);
+        input.now_us += REPORT_US;
+
+        const struct verdict verdict = verdict_make(&memory, &input);
         if (verdict.move == VERDICT_SUSPECTS) {
-            suspected_us = question.now_us;
-            question.suspicion = verdict.reason;
+            suspected_us = input.now_us;
+            input.suspicion = verdict.reason;
             verdict_begin_suspicion(&memory, suspected_us);
         } else if (verdict.move != VERDICT_STAYS) {
             return verdict.move;
@@ -44,19 +57,31 @@ static enum verdict_move play(const char *target, const char *current)
 
 static void the_step_waits_while_both_versions_fail(void)
 {
-    EXPECT_EQUAL(play("ooxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx", "o     x         x         x"), VERDICT_STAYS);
-    EXPECT_EQUAL(play("ooxxxxxxxxoooo", "ooxxxxxxxxoooo"), VERDICT_CLEARS);
-    EXPECT_EQUAL(play("ooxxxxxxxxoooo", "o x"), VERDICT_CLEARS);
-    EXPECT_EQUAL(play("ooxx      oooo", "ooxxooooooooo"), VERDICT_CLEARS);
-    EXPECT_EQUAL(play("ooxxxxxxxxoooo", "o x       o"), VERDICT_CLEARS);
+    static const struct script SCRIPTS[] = {
+        {"ooxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx", "o     x         x         x", VERDICT_STAYS},
+        {"ooxxxxxxxxoooo", "ooxxxxxxxxoooo", VERDICT_CLEARS},
+        {"ooxxxxxxxxoooo", "o x", VERDICT_CLEARS},
+        {"ooxx      oooo", "ooxxooooooooo", VERDICT_CLEARS},
+        {"ooxxxxxxxxoooo", "o x       o", VERDICT_CLEARS},
+    };
+
+    FOR_EACH_ROW(i, SCRIPTS) {
+        EXPECT_EQUAL(play(&SCRIPTS[i]), SCRIPTS[i].move);
+    }
 }
 
 static void one_failed_call_does_not_excuse_a_broken_target_for_good(void)
 {
-    EXPECT_EQUAL(play("ooxxx", "ooooo"), VERDICT_FINDS);
-    EXPECT_EQUAL(play("ooxxxxxxx", "oooxooooo"), VERDICT_FINDS);
-    EXPECT_EQUAL(play("ooxxxxxxxxxxxxxxxx", "ooox"), VERDICT_FINDS);
-    EXPECT_EQUAL(play("ooxx            ", "ooox"), VERDICT_FINDS);
+    static const struct script SCRIPTS[] = {
+        {"ooxxx", "ooooo", VERDICT_FINDS},
+        {"ooxxxxxxx", "oooxooooo", VERDICT_FINDS},
+        {"ooxxxxxxxxxxxxxxxx", "ooox", VERDICT_FINDS},
+        {"ooxx            ", "ooox", VERDICT_FINDS},
+    };
+
+    FOR_EACH_ROW(i, SCRIPTS) {
+        EXPECT_EQUAL(play(&SCRIPTS[i]), SCRIPTS[i].move);
+    }
 }
 
 SUITE_MAIN("rules/verdict_quiet", SUITE_CASE(the_step_waits_while_both_versions_fail),

@@ -1,8 +1,9 @@
-/* Whole rollouts in worlds with good and bad versions. At most 5 % of the good ones may stop, and at least 95 % of the bad ones must
- * stop by the share that their world names. A step that waits for 15 minutes counts as a stop. Most worlds run twice: once
- * their bad calls fail, and once they are slow.
+/* Whole rollouts in worlds with good and bad versions. At most 5 % of the good versions may stop, and at least 95 % of
+ * the bad versions must stop by the share that their world names. A step that waits for 15 minutes counts as a stop.
+ * Most worlds run twice: once their bad calls fail, and once they are slow.
  *
- * Two silos of each version report every 5 s, each at a moment of its own. The seed is fixed, because the limits are about chance. */
+ * Two silos of each version report every 5 s, each at a moment of its own. The seed is fixed, because the limits are
+ * about chance. */
 #include <CUnit/CUnit.h>
 #include <math.h>
 #include <stdio.h>
@@ -20,7 +21,7 @@ enum { INTERVAL_S = 5, SILOS = 4, TYPES_MAX = 50, ACTORS_MAX = 10000, STEPS_MAX 
 /* Beside the steps, the calls are split in these two ways. */
 enum { BEFORE = STEPS_MAX, WITH_CONTROL, SPLITS };
 
-/* Members that are left out have the usual value that `fill` gives them. */
+/* Members that are left out have the usual value that fill_defaults gives them. */
 struct world {
     const char *name;
     double stop_by; /* a bad version must stop at this share or earlier; 0: the version is good */
@@ -129,7 +130,7 @@ static const struct world WORLDS[] = {
     {"5 % bad, and less is tolerated", 0.05, .bad = 0.05, .tolerance = {0.005, 50}},
 };
 
-static struct world fill(struct world world)
+static struct world fill_defaults(struct world world)
 {
     world.actors = world.actors == 0 ? ACTORS_MAX : world.actors;
     world.rate = world.rate == 0 ? 2000 : world.rate;
@@ -142,12 +143,12 @@ static struct world fill(struct world world)
 
 /* ---- chance ---- */
 
-static uint64_t dice;
+static uint64_t random_state;
 
 static double uniform(void)
 {
-    dice = dice * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return ((double)(dice >> 11) + 0.5) / 0x1p53;
+    random_state = random_state * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+    return ((double)(random_state >> 11) + 0.5) / 0x1p53;
 }
 
 static double normal(void)
@@ -170,9 +171,15 @@ static uint64_t poisson(double mean)
 
 /* ---- one actor type ---- */
 
+/* The parts of a type's calls that go to the two kinds of actors. */
+struct call_parts {
+    double usual;
+    double always_bad;
+};
+
 struct type {
-    double calls[SPLITS][2][2]; /* by step, version, and whether the actor is always bad */
-    double wander;
+    struct call_parts calls[SPLITS][SIDE_COUNT];
+    double drift_exponent;
     struct verdict_counts counts;
     struct verdict_memory memory;
     struct comparison_past past;
@@ -189,9 +196,18 @@ struct rollout {
     size_t step_count, step;
     double began_s, outage_at_s, blip_at_s, replaced_at_s;
     double moved_s;       /* when the versions last got other actors */
-    double phases[SILOS]; /* ascending; even silos have the target */
+    double phases[SILOS]; /* when each silo reports, in ascending order */
     struct type types[TYPES_MAX];
 };
+
+static void add_actor(struct call_parts *parts, double weight, bool is_always_bad)
+{
+    if (is_always_bad) {
+        parts->always_bad += weight;
+    } else {
+        parts->usual += weight;
+    }
+}
 
 static void make_actors(struct rollout *rollout, struct type *type, bool is_bad)
 {
@@ -201,6 +217,7 @@ static void make_actors(struct rollout *rollout, struct type *type, bool is_bad)
     for (int actor = 0; actor < world->actors; actor++) {
         sum += world->has_hot_actors ? 1.0 / (actor + 1) : 1;
     }
+
     *type = (struct type){.suspected_us = INT64_MAX};
     for (int actor = 0; actor < world->actors; actor++) {
         double weight = (world->has_hot_actors ? 1.0 / (actor + 1) : 1) / sum;
@@ -208,33 +225,42 @@ static void make_actors(struct rollout *rollout, struct type *type, bool is_bad)
         bool is_broken = uniform() * (world->actors - actor) < broken_left;
         bool breaks = is_bad && world->bad_actors > 0 && uniform() < world->bad_actors;
         broken_left -= is_broken;
-        type->calls[BEFORE][0][is_broken] += weight;
-        type->calls[WITH_CONTROL][rank >= world->control * ROLLOUT_SLOTS][is_broken] += weight;
+
+        add_actor(&type->calls[BEFORE][SIDE_CURRENT], weight, is_broken);
+        const enum side side_with_control = side_from_is_target(rank >= world->control * ROLLOUT_SLOTS);
+        add_actor(&type->calls[WITH_CONTROL][side_with_control], weight, is_broken);
         for (size_t step = 0; step < rollout->step_count; step++) {
             bool has_moved = rank < rollout_share(rollout->steps[step]);
-            type->calls[step][has_moved][is_broken || (has_moved && breaks)] += weight;
+            add_actor(&type->calls[step][side_from_is_target(has_moved)], weight, is_broken || (has_moved && breaks));
         }
     }
 }
 
-/* calls: of actors that are usually good and always bad. both, own: the shares of bad calls that both versions and only the target
- * have. If most calls of the current version are slow, only still slower ones count. The slow tail comes on top. */
-static struct comparison_calls draw_calls(const struct rollout *rollout, const double calls[2], double seconds,
+/* `both` is the share of bad calls that both versions have, and `own` is the share that only the target has. If most
+ * calls of the current version are slow, only still slower calls count. The slow tail comes on top. */
+static struct comparison_calls draw_calls(const struct rollout *rollout, struct call_parts parts, double seconds,
                                           double both, double own)
 {
-    double usual = calls[0] * rollout->world.rate * seconds;
+    double usual = parts.usual * rollout->world.rate * seconds;
     own = fmin(own, 1);
     both = fmin(both, 1 - own);
-    uint64_t bad = poisson(calls[1] * rollout->world.rate * seconds + usual * both);
+
+    uint64_t bad = poisson(parts.always_bad * rollout->world.rate * seconds + usual * both);
     uint64_t worse = poisson(usual * own), good = poisson(usual * (1 - both - own));
     if (rollout->kind == COMPARISON_FAILS_MORE) {
         return (struct comparison_calls){.ok = good, .failed = bad + worse};
     }
+
     struct comparison_calls drawn = {.ok = good + bad + worse, .buckets = {[2] = good, [8] = bad}};
     drawn.buckets[rollout->world.base > 0.01 ? 12 : 8] += worse;
-    drawn.buckets[9] = poisson((calls[0] + calls[1]) * rollout->world.rate * seconds * rollout->world.tail);
+    drawn.buckets[9] = poisson((parts.usual + parts.always_bad) * rollout->world.rate * seconds * rollout->world.tail);
     drawn.ok += drawn.buckets[9];
     return drawn;
+}
+
+static enum side side_of_silo(int silo)
+{
+    return side_from_is_target(silo % 2 == 0);
 }
 
 /* Which part of the report that ends now lies in the time span. */
@@ -258,20 +284,20 @@ static double own_bad_share(const struct rollout *rollout, size_t index, int sil
 static double shared_bad_share(const struct rollout *rollout, int silo, double now_s)
 {
     const struct world *world = &rollout->world;
-    double on_noisy_machine = silo % 2 != 0 ? world->noisy : silo == 0;
-    return world->harm + (silo % 2 != 0 ? world->old_bad : 0) +
+    double on_noisy_machine = side_of_silo(silo) == SIDE_CURRENT ? world->noisy : silo == 0;
+    return world->harm + (side_of_silo(silo) == SIDE_CURRENT ? world->old_bad : 0) +
            world->outage * overlap(now_s, rollout->outage_at_s, world->outage_s) +
            on_noisy_machine * overlap(now_s, rollout->outage_at_s, world->noisy_s);
 }
 
 static double base_share(const struct world *world, struct type *type)
 {
-    return world->drift == 0 ? world->base : world->base * pow(world->drift, type->wander);
+    return world->drift == 0 ? world->base : world->base * pow(world->drift, type->drift_exponent);
 }
 
-static void wander(struct type *type)
+static void drift_bad_share(struct type *type)
 {
-    type->wander = 0.95 * type->wander + 0.31 * normal();
+    type->drift_exponent = 0.95 * type->drift_exponent + 0.31 * normal();
 }
 
 static void take_baseline(struct rollout *rollout, struct type *type)
@@ -279,15 +305,16 @@ static void take_baseline(struct rollout *rollout, struct type *type)
     const struct world *world = &rollout->world;
     double piece_s = world->drift == 0 ? world->before_s : INTERVAL_S;
     for (double at_s = 0; at_s < world->before_s; at_s += piece_s) {
-        wander(type);
-        const struct comparison_calls calls = draw_calls(
-            rollout, type->calls[BEFORE][0], piece_s, base_share(world, type) + world->before_bad + world->old_bad, 0);
+        drift_bad_share(type);
+        const struct comparison_calls calls =
+            draw_calls(rollout, type->calls[BEFORE][SIDE_CURRENT], piece_s,
+                       base_share(world, type) + world->before_bad + world->old_bad, 0);
         comparison_join(&type->past.baseline, &calls);
     }
 }
 
 /* Counts one report, and follows the verdict as a tracker does. Returns whether there is a finding. */
-static bool report(struct rollout *rollout, size_t index, int silo, double now_s)
+static bool count_and_judge(struct rollout *rollout, size_t index, int silo, double now_s)
 {
     const struct world *world = &rollout->world;
     struct type *type = &rollout->types[index];
@@ -297,29 +324,33 @@ static bool report(struct rollout *rollout, size_t index, int silo, double now_s
     const bool is_replaced = silo == 0 && world->warms_up_s > 0 && now_s > rollout->replaced_at_s;
     const struct verdict_cold cold = {verdict_cold_us((int64_t)world->step_s * SECOND_US),
                                       (int64_t)(rollout->moved_s * SECOND_US)};
-    struct verdict_report sent = {.is_target = silo % 2 == 0,
+
+    struct verdict_report sent = {.side = side_of_silo(silo),
                                   .began_us = now_us - interval_us - 1000,
                                   .interval_us = interval_us,
                                   .first_calls_us = is_replaced ? (int64_t)(rollout->replaced_at_s * SECOND_US) : 0};
     /* A report has calls of a control only from the suspicion on. */
-    double seconds =
-        asks_control && !sent.is_target ? fmin(now_s - (double)type->suspected_us / SECOND_US, INTERVAL_S) : INTERVAL_S;
-    sent.calls = draw_calls(rollout, type->calls[asks_control ? WITH_CONTROL : rollout->step][sent.is_target],
-                            seconds / 2, base_share(world, type) + shared_bad_share(rollout, silo, now_s),
-                            sent.is_target ? own_bad_share(rollout, index, silo, now_s) : 0);
+    double seconds = asks_control && sent.side == SIDE_CURRENT
+                         ? fmin(now_s - (double)type->suspected_us / SECOND_US, INTERVAL_S)
+                         : INTERVAL_S;
+    sent.calls = draw_calls(rollout, type->calls[asks_control ? WITH_CONTROL : rollout->step][sent.side], seconds / 2,
+                            base_share(world, type) + shared_bad_share(rollout, silo, now_s),
+                            sent.side == SIDE_TARGET ? own_bad_share(rollout, index, silo, now_s) : 0);
     verdict_count(&type->counts, &sent, cold, type->suspected_us);
-    const struct verdict_question question = {.counts = &type->counts,
-                                              .past = &type->past,
-                                              .suspicion = type->suspicion,
-                                              .types = (size_t)world->types,
-                                              .now_us = now_us,
-                                              .tolerance = world->tolerance,
-                                              .asks_control = asks_control,
-                                              .cold_us = cold.time_us,
-                                              .has_silos = true,
-                                              .basis_points = rollout->steps[rollout->step]};
-    const struct verdict verdict = verdict_make(&type->memory, &question);
+
+    const struct verdict_input input = {.counts = &type->counts,
+                                        .past = &type->past,
+                                        .suspicion = type->suspicion,
+                                        .types = (size_t)world->types,
+                                        .now_us = now_us,
+                                        .tolerance = world->tolerance,
+                                        .asks_control = asks_control,
+                                        .cold_us = cold.time_us,
+                                        .has_silos = true,
+                                        .basis_points = rollout->steps[rollout->step]};
+    const struct verdict verdict = verdict_make(&type->memory, &input);
     type->is_harmed = verdict.is_harmed;
+
     if (verdict.move == VERDICT_SUSPECTS) {
         verdict_begin_suspicion(&type->memory, now_us);
     } else if (verdict.move == VERDICT_CLEARS) {
@@ -327,6 +358,7 @@ static bool report(struct rollout *rollout, size_t index, int silo, double now_s
     } else {
         return verdict.move == VERDICT_FINDS;
     }
+
     rollout->moved_s = may_ask_control ? now_s : rollout->moved_s;
     type->suspicion = verdict.move == VERDICT_SUSPECTS ? verdict.reason : (struct comparison){.target_calls = 0};
     type->suspected_us = verdict.move == VERDICT_SUSPECTS ? now_us : INT64_MAX;
@@ -345,22 +377,24 @@ static bool run_step(struct rollout *rollout, double *now_s)
     if (rollout->step == (rollout->world.is_last_step_hit ? 3 : 2)) {
         rollout->outage_at_s = *now_s + 35 + uniform() * INTERVAL_S;
     }
+
     for (size_t i = 0; i < types; i++) {
         struct type *type = &rollout->types[i];
         verdict_add_step(&type->past, &type->carried, &type->counts.step);
         verdict_begin_step(&type->memory, &type->carried, (int64_t)(*now_s * SECOND_US));
         type->counts = (struct verdict_counts){.interval_us = 0};
     }
+
     for (; *now_s - rollout->began_s < rollout->world.step_s || is_held; *now_s += INTERVAL_S) {
         is_held = false;
         if (*now_s - rollout->began_s > rollout->world.step_s + STALLED_S) {
             return false;
         }
         for (size_t i = 0; i < types; i++) {
-            wander(&rollout->types[i]);
+            drift_bad_share(&rollout->types[i]);
             for (int silo = 0; silo < SILOS; silo++) {
-                if (report(rollout, i, rollout->phases[0] < 0.6 ? silo : SILOS - 1 - silo,
-                           *now_s + rollout->phases[silo])) {
+                if (count_and_judge(rollout, i, rollout->phases[0] < 0.6 ? silo : SILOS - 1 - silo,
+                                    *now_s + rollout->phases[silo])) {
                     return false;
                 }
             }
@@ -385,14 +419,17 @@ static double roll_out(struct rollout *rollout)
     rollout->outage_at_s = -1000;
     rollout->replaced_at_s = rollout->world.warms_up_s > 0 ? (2 + uniform() / 2) * rollout->world.step_s : 0;
     rollout->blip_at_s = uniform() * (double)rollout->step_count * rollout->world.step_s;
+
     for (int silo = 0; silo < SILOS; silo++) {
         rollout->phases[silo] = uniform() * INTERVAL_S;
     }
     qsort(rollout->phases, SILOS, sizeof rollout->phases[0], compare_phases);
+
     for (int i = 0; i < rollout->world.types; i++) {
         make_actors(rollout, &rollout->types[i], i == 0);
         take_baseline(rollout, &rollout->types[i]);
     }
+
     for (rollout->step = 0; rollout->step < rollout->step_count; rollout->step++) {
         if (!run_step(rollout, &now_s)) {
             return (double)rollout->steps[rollout->step] / ROLLOUT_BASIS_POINTS_ALL;
@@ -412,13 +449,14 @@ static void run_worlds(enum comparison_verdict kind)
 {
     static struct rollout rollout;
     for (size_t i = 0; i < sizeof WORLDS / sizeof WORLDS[0]; i++) {
-        const struct world world = fill(WORLDS[i]);
+        const struct world world = fill_defaults(WORLDS[i]);
         const int runs = world.types > 1 || world.step_s > 120 ? 20 : 100;
         int stopped = 0;
         if (kind == COMPARISON_SLOWER ? world.is_only_failing : world.is_only_slow) {
             continue;
         }
-        dice = i + 1;
+
+        random_state = i + 1;
         rollout.world = world;
         rollout.kind = kind;
         for (int run = 0; run < runs; run++) {
@@ -468,27 +506,27 @@ enum { CRASH_SILOS_MAX = 100 };
 struct crash_run {
     const struct crash_world *world;
     double now_s;
-    int new_silos; /* the first so many have the target */
+    int new_silos; /* so many silos have the target; they come first in started_s */
     double started_s[CRASH_SILOS_MAX];
     struct crashes target, current;
 };
 
 /* Lets the silos of one version run for one interval, or until the rollout stops. Returns whether one has crashed. */
-static bool run_silos(struct crash_run *run, struct crashes *side, int first, int count, double life_s)
+static bool run_silos(struct crash_run *run, struct crashes *crashes_of_side, int first, int count, double life_s)
 {
     uint64_t crashes = poisson(count * INTERVAL_S / life_s);
-    side->run_us += count * INTERVAL_S * SECOND_US;
+    crashes_of_side->run_us += count * INTERVAL_S * SECOND_US;
     for (uint64_t i = 0; i < crashes && !crashes_are_too_many(&run->target, &run->current); i++) {
         double *started_s = &run->started_s[first + (int)(uniform() * count)];
-        crashes_add(side,
+        crashes_add(crashes_of_side,
                     (struct crash){(uint32_t)count, .ended_us = (int64_t)((run->now_s - *started_s) * SECOND_US)});
         *started_s = run->now_s;
     }
     return crashes > 0;
 }
 
-/* Returns whether the step passes. Each crash of the target begins its time again, until an operator ends it after three times
- * as long. */
+/* Returns whether the step passes. Each crash of the target begins its time again, until an operator ends the
+ * step after three times as long. */
 static bool run_crash_step(struct crash_run *run)
 {
     const struct crash_world *world = run->world;
@@ -528,7 +566,7 @@ static void crashes_stop_bad_versions_and_no_good_ones(void)
         const struct crash_world *world = &CRASH_WORLDS[i];
         const int runs = 400;
         int stopped = 0;
-        dice = i + 1;
+        random_state = i + 1;
         for (int run = 0; run < runs; run++) {
             uint32_t crashes = roll_out_with_crashes(world);
             stopped += crashes > 0 && (world->stop_by == 0 || crashes <= world->stop_by);

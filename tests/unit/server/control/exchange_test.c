@@ -157,7 +157,7 @@ static void calls_decode_by_the_schema(void)
     calls_init(&calls, world.replica, world.store, "one");
     report_calls(&calls);
     EXPECT_EQUAL_FATAL(table_reserve(&calls.types, 1), QVT_OK);
-    calls_add(&calls, &type);
+    calls_add_type(&calls, &type);
     expect_told(&calls.exchange, "Calls",
                 "types { actor_type: \"Cart\" rollout: 4 target { ok: 1 bucket_0: 11 bucket_23: 12 } current { ok: 2 } "
                 "started_at_us: 1000 step: 2 interval_us: 500 suspicion: 77 doubted_target { ok: 3 } "

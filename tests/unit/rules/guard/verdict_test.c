@@ -1,0 +1,162 @@
+/* How a suspicion begins and ends, and when harm holds a step. */
+#include "rules/guard/verdict.h"
+
+#include <CUnit/CUnit.h>
+
+#include "tests/support/suite.h"
+
+#define MS_US INT64_C(1000)
+
+static const struct comparison_calls GOOD = {.ok = 1000};
+static const struct comparison_calls FAILING = {.ok = 600, .failed = 400};
+static const struct comparison_past GOOD_PAST = {.baseline = {.ok = 100000}};
+
+/* A step of 50 %, with one silo of each version. */
+struct step {
+    int64_t interval_ms; /* between two reports of a silo */
+    struct verdict_counts counts;
+    struct verdict_memory memory;
+    struct comparison suspicion;
+    int64_t suspected_us;
+};
+
+static struct step begin_step(int64_t interval_ms)
+{
+    return (struct step){.interval_ms = interval_ms, .suspected_us = INT64_MAX};
+}
+
+/* Counts a report of each silo. Both reports cover one interval, which ends at ended_ms. */
+static void report_at(struct step *step, int64_t ended_ms, struct comparison_sides calls)
+{
+    struct verdict_report report = {.began_us = (ended_ms - step->interval_ms) * MS_US,
+                                    .ended_us = ended_ms * MS_US,
+                                    .interval_us = step->interval_ms * MS_US};
+    for (report.side = SIDE_CURRENT; report.side < SIDE_COUNT; report.side++) {
+        report.calls = report.side == SIDE_TARGET ? calls.target : calls.current;
+        verdict_count(&step->counts, &report, (struct verdict_cold){0, 0}, step->suspected_us);
+    }
+}
+
+/* Makes a verdict, and begins the suspicion if the verdict raises one. */
+static struct verdict judge_at(struct step *step, int64_t now_ms)
+{
+    const struct verdict_input input = {.counts = &step->counts,
+                                        .past = &GOOD_PAST,
+                                        .suspicion = step->suspicion,
+                                        .types = 1,
+                                        .now_us = now_ms * MS_US,
+                                        .has_silos = true,
+                                        .basis_points = 5000};
+    const struct verdict verdict = verdict_make(&step->memory, &input);
+
+    if (verdict.move == VERDICT_SUSPECTS) {
+        step->suspicion = verdict.reason;
+        step->suspected_us = input.now_us;
+        verdict_begin_suspicion(&step->memory, input.now_us);
+    }
+    return verdict;
+}
+
+/* ---- suspicions ---- */
+
+/* Returns a step whose target has been suspected of failures since 5 s. */
+static struct step suspected_at_5_s(int64_t interval_ms)
+{
+    struct step step = begin_step(interval_ms);
+    report_at(&step, 5000, (struct comparison_sides){.target = FAILING, .current = GOOD});
+    EXPECT_EQUAL(judge_at(&step, 5000).move, VERDICT_SUSPECTS);
+    return step;
+}
+
+static void fresh_failures_confirm_a_suspicion(void)
+{
+    struct step step = suspected_at_5_s(5000);
+
+    report_at(&step, 15000, (struct comparison_sides){.target = FAILING, .current = GOOD});
+    const struct verdict verdict = judge_at(&step, 15000);
+
+    EXPECT_EQUAL(verdict.move, VERDICT_FINDS);
+    EXPECT_EQUAL(verdict.reason.verdict, COMPARISON_FAILS_MORE);
+    EXPECT_EQUAL(verdict.reason.target_failed, FAILING.failed);
+}
+
+static void good_fresh_calls_clear_a_suspicion_after_three_reports(void)
+{
+    struct step step = suspected_at_5_s(5000);
+
+    report_at(&step, 15000, (struct comparison_sides){.target = GOOD, .current = GOOD});
+    EXPECT_EQUAL(judge_at(&step, 15000).move, VERDICT_STAYS);
+
+    report_at(&step, 20000, (struct comparison_sides){.target = GOOD, .current = GOOD});
+    EXPECT_EQUAL(judge_at(&step, 20000).move, VERDICT_CLEARS);
+}
+
+static void end_of_a_short_trouble_does_not_confirm_a_suspicion(void)
+{
+    /* This report began 1.9 s after the suspicion, so its failures may be the end of the same trouble. */
+    struct step step = suspected_at_5_s(5000);
+    report_at(&step, 11900, (struct comparison_sides){.target = FAILING, .current = GOOD});
+    EXPECT_EQUAL(judge_at(&step, 11900).move, VERDICT_STAYS);
+
+    /* This report began 2.1 s after the suspicion. */
+    step = suspected_at_5_s(5000);
+    report_at(&step, 12100, (struct comparison_sides){.target = FAILING, .current = GOOD});
+    EXPECT_EQUAL(judge_at(&step, 12100).move, VERDICT_FINDS);
+}
+
+/* In both cases, the second report began 0.1 s after the suspicion. */
+static void frequent_reports_confirm_a_suspicion_without_grace(void)
+{
+    struct step step = suspected_at_5_s(2000);
+    report_at(&step, 7100, (struct comparison_sides){.target = FAILING, .current = GOOD});
+    EXPECT_EQUAL(judge_at(&step, 7100).move, VERDICT_FINDS);
+
+    step = suspected_at_5_s(3000);
+    report_at(&step, 8100, (struct comparison_sides){.target = FAILING, .current = GOOD});
+    EXPECT_EQUAL(judge_at(&step, 8100).move, VERDICT_STAYS);
+}
+
+static void suspicion_is_confirmed_if_the_target_gets_no_more_calls(void)
+{
+    struct step step = suspected_at_5_s(5000);
+
+    report_at(&step, 15000, (struct comparison_sides){.current = GOOD});
+    EXPECT_EQUAL(judge_at(&step, 19000).move, VERDICT_STAYS);
+
+    const struct verdict verdict = judge_at(&step, 20000);
+    EXPECT_EQUAL(verdict.move, VERDICT_FINDS);
+    EXPECT_EQUAL(verdict.reason.verdict, COMPARISON_FAILS_MORE);
+}
+
+/* ---- harm ---- */
+
+static void harm_to_both_versions_holds_the_step_until_one_recovers(void)
+{
+    struct step step = begin_step(5000);
+
+    report_at(&step, 5000, (struct comparison_sides){.target = FAILING, .current = FAILING});
+    const struct verdict verdict = judge_at(&step, 5000);
+    EXPECT_EQUAL(verdict.is_harmed, true);
+    EXPECT_EQUAL(verdict.move, VERDICT_STAYS);
+
+    report_at(&step, 10000, (struct comparison_sides){.target = GOOD, .current = FAILING});
+    EXPECT_EQUAL(judge_at(&step, 10000).is_harmed, false);
+}
+
+static void harm_expires_after_two_minutes_without_calls(void)
+{
+    struct step step = begin_step(5000);
+    report_at(&step, 5000, (struct comparison_sides){.target = FAILING, .current = FAILING});
+
+    EXPECT_EQUAL(judge_at(&step, 5000).is_harmed, true);
+    EXPECT_EQUAL(judge_at(&step, 124000).is_harmed, true);
+    EXPECT_EQUAL(judge_at(&step, 125000).is_harmed, false);
+}
+
+SUITE_MAIN("rules/verdict", SUITE_CASE(fresh_failures_confirm_a_suspicion),
+           SUITE_CASE(good_fresh_calls_clear_a_suspicion_after_three_reports),
+           SUITE_CASE(end_of_a_short_trouble_does_not_confirm_a_suspicion),
+           SUITE_CASE(frequent_reports_confirm_a_suspicion_without_grace),
+           SUITE_CASE(suspicion_is_confirmed_if_the_target_gets_no_more_calls),
+           SUITE_CASE(harm_to_both_versions_holds_the_step_until_one_recovers),
+           SUITE_CASE(harm_expires_after_two_minutes_without_calls))
