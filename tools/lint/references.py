@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Checks that every document, section and C file that a page or a comment names is in the repository.
-It also checks that the index of examples/ names each entry of that folder.
+It also checks that the index of examples/ names each entry of that folder, that the functions and tests on the page about
+the guard are in the files that it names, and that a test exists if a comment names it.
 
 usage: references.py [ROOT]
 """
@@ -19,8 +20,15 @@ CODE_BLOCK = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
 NAMED_PAGE = re.compile(r"(?<![\w/.-])(docs/[\w/-]+\.md|[A-Z]+\.md)(#[\w-]+)?")
 # "NAME §2", 'DESIGN "The core"': a section of a document that has only a name. Standards are found by their names.
 NAMED_SECTION = re.compile(r"(?<![\w.-])(?!RFC\b|HTML\b)(?:([A-Z]{3,}) §|(SPEC|DESIGN)\b)")
-# `mirror/apply.c` or `holder.h` in a comment of the product, or in the page about its architecture.
+# `mirror/apply.c` or `holder.h` in a comment of the product, or in a page that maps the code.
 NAMED_SOURCE = re.compile(r"(?<![\w/.<*-])[\w/]+\.[ch]\b(?![.\w])")
+MAPS = ("docs/internals/architecture.md", "docs/internals/guard.md")
+# "`is_silent` in `guard/verdict.c`" in a page that maps the code.
+NAMED_FUNCTION = re.compile(r"`(\w+)` in `([\w/]+\.(?:c|h|py|cs))`")
+# "Test: small_difference_passes" in a comment of the product.
+NAMED_TEST = re.compile(r"\bTests?:[\s*]+([a-z]\w*_\w+)")
+# The definition of a function in C, in Python, or of a test in C#.
+DEFINITION = re.compile(r"^(?:\w[^(\n]*?|\s*def |\s*public async Task )\b(\w+)\(", re.MULTILINE)
 C_COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
 PRODUCT = ("common/", "server/", "client/")
 PAGES = (".md",)
@@ -83,12 +91,34 @@ def check_sources(path: str, text: str, files: list[str]) -> Iterator[str]:
     if path.startswith(PRODUCT) and path.endswith((".c", ".h")):
         spans = [comment.span() for comment in C_COMMENT.finditer(text)]
     else:
-        spans = [(0, len(text))] if path == "docs/internals/architecture.md" else []
+        spans = [(0, len(text))] if path in MAPS else []
     for begin, end in spans:
         for match in NAMED_SOURCE.finditer(text, begin, end):
             if not any(f"/{file}".endswith(f"/{match.group()}") for file in files):
                 line = text.count("\n", 0, match.start()) + 1
                 yield f"{path}:{line}: {match.group()} is not there"
+
+
+@cache
+def functions(file: Path) -> frozenset[str]:
+    return frozenset(DEFINITION.findall(file.read_text(encoding="utf-8")) if file.is_file() else [])
+
+
+def check_functions(root: Path, path: str, text: str, files: list[str]) -> Iterator[str]:
+    """The name of a file may leave out leading folders."""
+    for match in NAMED_FUNCTION.finditer(text if path in MAPS else ""):
+        name, file_name = match.groups()
+        if not any(name in functions(root / file) for file in files if f"/{file}".endswith(f"/{file_name}")):
+            line = text.count("\n", 0, match.start()) + 1
+            yield f"{path}:{line}: {file_name} does not define {name}"
+
+
+def check_tests(root: Path, path: str, text: str, files: list[str]) -> Iterator[str]:
+    for match in NAMED_TEST.finditer(text if path.startswith(PRODUCT) else ""):
+        tests = (file for file in files if file.startswith("tests/") and file.endswith((".c", ".py")))
+        if not any(match.group(1) in functions(root / file) for file in tests):
+            line = text.count("\n", 0, match.start()) + 1
+            yield f"{path}:{line}: no test is called {match.group(1)}"
 
 
 def check_index(root: Path, files: list[str]) -> Iterator[str]:
@@ -110,6 +140,8 @@ def check(root: Path) -> list[str]:
             continue
         text = (root / path).read_text(encoding="utf-8", errors="replace")
         faults.extend(check_sources(path, text, files))
+        faults.extend(check_functions(root, path, text, files))
+        faults.extend(check_tests(root, path, text, files))
         if path.endswith(PAGES):
             faults.extend(check_links(root, path, text))
         elif not path.startswith("tools/lint/"):
@@ -120,7 +152,7 @@ def check(root: Path) -> list[str]:
 
 def main() -> int:
     faults = check(Path(sys.argv[1] if len(sys.argv) > 1 else Path(__file__).parents[2]))
-    print("\n".join(faults) or "references: every page, section and C file that is named is there")
+    print("\n".join(faults) or "references: every page, section, C file, function and test that is named is there")
     return 1 if faults else 0
 
 

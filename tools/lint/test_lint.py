@@ -265,6 +265,17 @@ class References(Scratch):
         self.write("server/mirror/a.c", '#include "other.h"\n/* mirror/a.c, a.c, <uv.h>,\n * propose/a.c */\n')
         self.assertEqual(references.check(self.root), ["server/mirror/a.c:3: propose/a.c is not there"])
 
+    def test_function_that_its_file_does_not_define_is_found_in_the_map_of_the_guard(self):
+        self.write("common/rules/a.c", "static bool is_bad(void)\n{\n    return has_moved();\n}\n")
+        self.write("tests/test_a.py", "class A:\n    def test_stops(self):\n        pass\n")
+        self.write("docs/internals/guard.md", "`is_bad` in `rules/a.c`, `test_stops` in `test_a.py`\n`has_moved` in `a.c`\n")
+        self.assertEqual(references.check(self.root), ["docs/internals/guard.md:2: a.c does not define has_moved"])
+
+    def test_missing_test_is_found_in_comments(self):
+        self.write("tests/a_test.c", "static void five_calls_stop(void)\n")
+        self.write("common/rules/a.c", "/* Test: five_calls_stop. */\n/* Test:\n * four_calls_stop. */\n")
+        self.assertEqual(references.check(self.root), ["common/rules/a.c:2: no test is called four_calls_stop"])
+
     def test_example_that_the_index_lacks_is_found(self):
         self.write("examples/README.md", "`a/main.c` `b.c` is a silo\n")
         for name in ("a/main.c", "a/other.c", "b.c", "b/main.c", "silo/main.c"):
