@@ -181,7 +181,7 @@ const char *authorizer_name(const struct authorizer *authorizer, uint64_t caller
 }
 
 /* The proof in the old credentials with the same token and secret, or the same certificate name. */
-static const struct proof *find_same(const struct authorizer *authorizer, const struct proof *proof)
+static const struct proof *find_same_proof(const struct authorizer *authorizer, const struct proof *proof)
 {
     if (authorizer->credentials == NULL) {
         return NULL;
@@ -206,7 +206,7 @@ qvt_status authorizer_use(struct authorizer *authorizer, struct credentials *cre
 
     for (size_t i = 0; i < credentials->proof_count; i++) {
         struct proof *proof = &credentials->proofs[i];
-        const struct proof *same = find_same(authorizer, proof);
+        const struct proof *same = find_same_proof(authorizer, proof);
         if (same != NULL) {
             proof->number = same->number;
         } else {
@@ -337,7 +337,7 @@ static const struct proof *find_by_names(const struct authorizer *authorizer, co
 }
 
 /* NULL: the fault says why. */
-static const struct proof *find_proof(const struct authorizer *authorizer, const struct authorizer_shown *shown,
+static const struct proof *find_proof(const struct authorizer *authorizer, const struct presented_credentials *shown,
                                       struct authorizer_fault *fault)
 {
     if (shown->authorization.data != NULL) {
@@ -347,7 +347,7 @@ static const struct proof *find_proof(const struct authorizer *authorizer, const
 }
 
 qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_method *method,
-                               const struct authorizer_shown *shown, uint64_t *caller, qvt_error *error)
+                               const struct presented_credentials *shown, uint64_t *caller, qvt_error *error)
 {
     struct authorizer_fault fault = {.peer = shown->peer, .method = method == NULL ? NULL : method->name};
     *caller = 0;
@@ -363,7 +363,7 @@ qvt_status authorizer_identify(struct authorizer *authorizer, const qvt_rpc_meth
     return QVT_OK;
 }
 
-uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct authorizer_shown *shown)
+uint64_t authorizer_recognize(const struct authorizer *authorizer, const struct presented_credentials *shown)
 {
     struct authorizer_fault fault = {.peer = shown->peer};
     const struct proof *proof = find_proof(authorizer, shown, &fault);

@@ -54,7 +54,8 @@ static void url_safe_alphabet_is_read_where_it_is_allowed(void)
 {
     static const char *const texts[][2] = {
         {"__77", "\xff\xfe\xfb"}, {"-_-_", "\xfb\xff\xbf"}, {"+_-/", "\xfb\xff\xbf"}, {"_w==", "\xff"}};
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+    FOR_EACH_ROW(i, texts) {
+        suite_label_row(texts[i][0]);
         qvt_slice text = qvt_slice_text(texts[i][0]);
         uint8_t out[8];
         size_t len = 0;
@@ -64,7 +65,7 @@ static void url_safe_alphabet_is_read_where_it_is_allowed(void)
     }
 }
 
-static void every_byte_survives(void)
+static void every_byte_survives_a_round_trip(void)
 {
     uint8_t bytes[256];
     for (size_t i = 0; i < sizeof(bytes); i++) {
@@ -81,20 +82,21 @@ static void every_byte_survives(void)
     }
 }
 
-static void what_is_not_base64_leaves_the_output_alone(void)
+static void invalid_base64_leaves_the_output_unchanged(void)
 {
     const char *const bad[] = {"Z",    "Zm9vY", "Zm9v=", "Z===",     "=",     "==",       "====",    "Zg=",
                                "Z g=", "Zm-_",  "=Zg=",  "Zg==Zg==", "Zm 9v", "Zm9v====", "Zm9\xc3", "Zm9v\n"};
     struct buf out = BUF_INIT;
     EXPECT_EQUAL_FATAL(buf_append_text(&out, "kept"), QVT_OK);
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    FOR_EACH_ROW(i, bad) {
+        suite_label_row(bad[i]);
         EXPECT_EQUAL(base64_decode(&out, qvt_slice_text(bad[i])), QVT_INVALID_ARGUMENT);
         EXPECT_SLICE(buf_slice(&out), "kept");
     }
     buf_deinit(&out);
 }
 
-static void without_memory_both_say_so(void)
+static void encoding_and_decoding_report_out_of_memory(void)
 {
     struct buf out = BUF_INIT;
     alloc_fail_at(1);
@@ -106,5 +108,6 @@ static void without_memory_both_say_so(void)
 }
 
 SUITE_MAIN("base/base64", SUITE_CASE(encodes_with_and_without_padding), SUITE_CASE(decodes_with_and_without_padding),
-           SUITE_CASE(url_safe_alphabet_is_read_where_it_is_allowed), SUITE_CASE(every_byte_survives),
-           SUITE_CASE(what_is_not_base64_leaves_the_output_alone), SUITE_CASE(without_memory_both_say_so))
+           SUITE_CASE(url_safe_alphabet_is_read_where_it_is_allowed), SUITE_CASE(every_byte_survives_a_round_trip),
+           SUITE_CASE(invalid_base64_leaves_the_output_unchanged),
+           SUITE_CASE(encoding_and_decoding_report_out_of_memory))

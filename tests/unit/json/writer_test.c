@@ -80,6 +80,7 @@ static void commas_stand_between_values_only(void)
     struct sheet sheet;
     sheet_init(&sheet);
     struct json_writer *writer = &sheet.writer;
+
     json_writer_begin_object(writer);
     json_writer_name(writer, "\"a\"");
     json_writer_begin_array(writer);
@@ -94,6 +95,7 @@ static void commas_stand_between_values_only(void)
     json_writer_key_int(writer, -7);
     json_writer_uint32(writer, 7);
     json_writer_end_object(writer);
+
     sheet_expect(&sheet, "{\"a\":[],\"b\":[true,{},\"-1\"],\"-7\":7}");
 }
 
@@ -138,7 +140,7 @@ static void expect_refused(const struct json_message_type *type, const ProtobufC
     buf_deinit(&sheet.out);
 }
 
-static void what_json_cannot_express_is_refused(void)
+static void values_that_json_cannot_express_are_refused(void)
 {
     Google__Protobuf__Timestamp time;
     google__protobuf__timestamp__init(&time);
@@ -148,6 +150,7 @@ static void what_json_cannot_express_is_refused(void)
     google__protobuf__field_mask__init(&mask);
     Google__Protobuf__Any any;
     google__protobuf__any__init(&any);
+
     char path[] = "camelCase";
     char url[] = "type.googleapis.com/no.such.Type";
     char *paths[] = {path};
@@ -156,6 +159,7 @@ static void what_json_cannot_express_is_refused(void)
     mask.paths = paths;
     mask.n_paths = 1;
     any.type_url = url;
+
     expect_refused(&google_protobuf_timestamp_json_type, &time.base);
     expect_refused(&google_protobuf_duration_json_type, &duration.base);
     expect_refused(&google_protobuf_field_mask_json_type, &mask.base);
@@ -179,4 +183,4 @@ static void the_first_failure_sticks(void)
 SUITE_MAIN("json/writer", SUITE_CASE(strings_are_escaped), SUITE_CASE(text_that_is_not_utf8_is_not_written),
            SUITE_CASE(reals_are_short_and_exact), SUITE_CASE(commas_stand_between_values_only),
            SUITE_CASE(empty_lists_are_written_when_asked), SUITE_CASE(a_map_without_value_has_an_empty_one),
-           SUITE_CASE(what_json_cannot_express_is_refused), SUITE_CASE(the_first_failure_sticks))
+           SUITE_CASE(values_that_json_cannot_express_are_refused), SUITE_CASE(the_first_failure_sticks))

@@ -58,12 +58,14 @@ static void a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits(void)
         {SILO_STATUS_ACTIVE, theirs, 50, false, 0},  /* another has taken it over */
         {SILO_STATUS_DEAD, theirs, 49, false, 0},    /* likewise */
     };
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+
+    FOR_EACH_ROW(i, rows) {
         qvt_error error;
         struct incarnation got;
         const struct incarnation before = known(rows[i].status);
         struct incarnation_request claim = claim_of(rows[i].instance_id, rows[i].held);
         claim.held_by_another = rows[i].held_by_another;
+
         if (rows[i].expected == 0) {
             EXPECT_EQUAL(incarnation_decide(&got, &claim, before, &error), QVT_ABORTED);
             EXPECT_TEXT(error.reason, "SUPERSEDED");
@@ -83,7 +85,7 @@ static uint64_t number_of_unknown(const struct incarnation_request *claim)
     return got.number;
 }
 
-static void an_unknown_silo_keeps_only_what_another_history_gave(void)
+static void an_unknown_silo_keeps_only_an_incarnation_from_another_history(void)
 {
     struct incarnation_request claim = claim_of(ours, 40);
     EXPECT_EQUAL(number_of_unknown(&claim), NEW);
@@ -135,15 +137,17 @@ static void a_status_only_moves_forward(void)
     struct incarnation_request claim = claim_of(ours, 0);
     EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
     EXPECT_EQUAL(got.status, SILO_STATUS_SHUTTING_DOWN);
+
     before.status = SILO_STATUS_JOINING;
     EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
     EXPECT_EQUAL(got.status, SILO_STATUS_ACTIVE);
+
     claim.status = SILO_STATUS_JOINING;
     EXPECT_EQUAL(incarnation_decide(&got, &claim, before, NULL), QVT_OK);
     EXPECT_EQUAL(got.status, SILO_STATUS_JOINING);
 }
 
-static void what_operators_set_outlives_a_drain(void)
+static void scheduling_set_by_operators_survives_a_drain(void)
 {
     struct incarnation drained;
     struct incarnation next;
@@ -154,16 +158,18 @@ static void what_operators_set_outlives_a_drain(void)
     EXPECT_EQUAL(incarnation_decide(&drained, &claim, before, NULL), QVT_OK);
     EXPECT_EQUAL(drained.scheduling, SCHEDULING_DRAINING);
     EXPECT_EQUAL(drained.operator_scheduling, SCHEDULING_CORDONED);
+
     claim.instance_id = theirs;
     EXPECT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
     EXPECT_EQUAL(next.scheduling, SCHEDULING_CORDONED);
     EXPECT_EQUAL(next.operator_scheduling, SCHEDULING_CORDONED);
+
     drained.operator_scheduling = SCHEDULING_UNSPECIFIED;
     EXPECT_EQUAL(incarnation_decide(&next, &claim, drained, NULL), QVT_OK);
     EXPECT_EQUAL(next.scheduling, SCHEDULING_SCHEDULABLE);
 }
 
-static void a_deployer_may_mark_only_a_silo_that_was_never_seen(void)
+static void only_the_first_registration_of_a_silo_may_stage_it(void)
 {
     struct incarnation got;
     struct incarnation_request claim = claim_of(theirs, 0);
@@ -188,12 +194,14 @@ static void only_the_current_incarnation_speaks_for_a_silo(void)
         {SILO_STATUS_DEAD, 50, true, "LEASE_EXPIRED"}, {SILO_STATUS_DEAD, 50, false, NULL},
     };
     qvt_error error;
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+
+    FOR_EACH_ROW(i, rows) {
         const struct incarnation current = known(rows[i].status);
         qvt_status status = incarnation_check(current, qvt_slice_text("a"), rows[i].number, rows[i].alive, &error);
         EXPECT_EQUAL(status == QVT_OK, rows[i].reason == NULL);
         CU_ASSERT(rows[i].reason == NULL || strcmp(error.reason, rows[i].reason) == 0);
     }
+
     EXPECT_EQUAL(incarnation_check((struct incarnation){.number = 0}, qvt_slice_text("b"), 0, false, &error),
                  QVT_NOT_FOUND);
     EXPECT_TEXT(error.reason, "SILO_NOT_FOUND");
@@ -212,10 +220,10 @@ static void an_update_never_moves_a_status_back(void)
 }
 
 SUITE_MAIN("rules/incarnation", SUITE_CASE(a_known_silo_gets_its_incarnation_by_the_first_rule_that_fits),
-           SUITE_CASE(an_unknown_silo_keeps_only_what_another_history_gave),
+           SUITE_CASE(an_unknown_silo_keeps_only_an_incarnation_from_another_history),
            SUITE_CASE(a_new_number_is_above_all_given_ones_and_not_behind_the_clock),
            SUITE_CASE(a_held_number_may_be_an_hour_ahead_of_the_clock),
            SUITE_CASE(a_silo_registers_again_after_the_clock_was_set_back), SUITE_CASE(a_status_only_moves_forward),
-           SUITE_CASE(what_operators_set_outlives_a_drain),
-           SUITE_CASE(a_deployer_may_mark_only_a_silo_that_was_never_seen),
+           SUITE_CASE(scheduling_set_by_operators_survives_a_drain),
+           SUITE_CASE(only_the_first_registration_of_a_silo_may_stage_it),
            SUITE_CASE(only_the_current_incarnation_speaks_for_a_silo), SUITE_CASE(an_update_never_moves_a_status_back))

@@ -62,7 +62,7 @@ static void request_overrides_the_policy(void)
     EXPECT_EQUAL(request.selector, SELECTOR_MINIMUM);
 }
 
-static void policy_fills_what_the_request_leaves_open(void)
+static void policy_fills_the_fields_that_the_request_does_not_set(void)
 {
     struct semver wanted = given_version("1.0.0");
     struct placement_question request = {.version = &wanted};
@@ -72,7 +72,7 @@ static void policy_fills_what_the_request_leaves_open(void)
     EXPECT_EQUAL(request.selector, SELECTOR_CLOSEST);
 }
 
-static void range_of_the_request_beats_mode_and_range_of_the_policy(void)
+static void range_of_the_request_overrides_mode_and_range_of_the_policy(void)
 {
     struct range mine = given_range("^1");
     struct range theirs = given_range("^2");
@@ -91,6 +91,7 @@ static void range_of_the_policy_serves_only_the_mode_range(void)
     struct placement_question request = {.version = &wanted, .mode = COMPATIBILITY_MODE_STRICT};
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     CU_ASSERT_PTR_NULL(request.range);
+
     struct placement_question open = {.version = &wanted};
     EXPECT_EQUAL(combine(&open, policy), QVT_OK);
     CU_ASSERT_PTR_EQUAL(open.range, &theirs);
@@ -105,6 +106,7 @@ static void mode_of_the_policy_does_not_touch_a_request_without_version(void)
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_UNSPECIFIED);
     CU_ASSERT_PTR_NULL(request.range);
+
     request.mode = COMPATIBILITY_MODE_RANGE;
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     CU_ASSERT_PTR_EQUAL(request.range, &theirs);
@@ -119,7 +121,7 @@ static void range_with_another_mode_in_one_request_is_refused(void)
     EXPECT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_OK);
 }
 
-static void range_mode_with_a_range_nowhere_is_refused(void)
+static void range_mode_of_a_policy_is_refused_without_any_range(void)
 {
     struct semver wanted = given_version("1.0.0");
     struct placement_question request = {.version = &wanted};
@@ -143,7 +145,7 @@ static bool offers_prerelease(uint32_t basis_points, const struct placement_requ
     const struct placement_rules rules = {.mode = COMPATIBILITY_MODE_MAJOR,
                                           .ramp_target = qvt_slice_text("2.0.0-rc.1"),
                                           .ramp_basis_points = basis_points};
-    struct placement_asked asked;
+    struct parsed_question asked;
     uint32_t order;
     enum proto_drop_reason drop;
     uint32_t chosen;
@@ -165,31 +167,31 @@ static void ramp_of_0_percent_offers_its_prerelease_to_nobody(void)
 
 static bool combine_no_older(struct placement_request request, struct placement_rules rules)
 {
-    struct placement_asked asked;
+    struct parsed_question asked;
     request.actor_type = qvt_slice_text("Order");
     EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, NULL, NULL), QVT_OK);
     return asked.question.no_older;
 }
 
-static void no_older_of_the_request_rules_over_the_policys(void)
+static void no_older_of_the_request_overrides_the_policy(void)
 {
     const struct placement_rules rules[] = {{.has_no_older = true, .no_older = false},
                                             {.has_no_older = true, .no_older = true}};
-    for (int i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, rules) {
         EXPECT_EQUAL(combine_no_older((struct placement_request){.has_no_older = false}, rules[i]), i == 1);
         CU_ASSERT_TRUE(combine_no_older((struct placement_request){.has_no_older = true, .no_older = true}, rules[i]));
         CU_ASSERT_FALSE(combine_no_older((struct placement_request){.has_no_older = true}, rules[i]));
     }
 }
 
-SUITE_MAIN("rules/placement_combine", SUITE_CASE(no_older_of_the_request_rules_over_the_policys),
+SUITE_MAIN("rules/placement_combine", SUITE_CASE(no_older_of_the_request_overrides_the_policy),
            SUITE_CASE(range_mode_needs_a_range), SUITE_CASE(closest_needs_a_version), SUITE_CASE(ramp_is_refused),
            SUITE_CASE(values_outside_the_enums_are_refused), SUITE_CASE(request_overrides_the_policy),
-           SUITE_CASE(policy_fills_what_the_request_leaves_open),
-           SUITE_CASE(range_of_the_request_beats_mode_and_range_of_the_policy),
+           SUITE_CASE(policy_fills_the_fields_that_the_request_does_not_set),
+           SUITE_CASE(range_of_the_request_overrides_mode_and_range_of_the_policy),
            SUITE_CASE(range_of_the_policy_serves_only_the_mode_range),
            SUITE_CASE(mode_of_the_policy_does_not_touch_a_request_without_version),
            SUITE_CASE(range_with_another_mode_in_one_request_is_refused),
-           SUITE_CASE(range_mode_with_a_range_nowhere_is_refused),
+           SUITE_CASE(range_mode_of_a_policy_is_refused_without_any_range),
            SUITE_CASE(closest_of_the_policy_is_all_for_a_request_without_version),
            SUITE_CASE(ramp_of_0_percent_offers_its_prerelease_to_nobody))

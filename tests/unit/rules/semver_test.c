@@ -14,6 +14,9 @@ static void expect_refused(const char *text, const char *rule)
     struct semver version;
     const char *why = NULL;
     EXPECT_EQUAL(semver_parse(&version, qvt_slice_text(text), &why), QVT_INVALID_ARGUMENT);
+    if (why == NULL || strcmp(why, rule) != 0) {
+        (void)printf("\nversion \"%s\"\n", text);
+    }
     EXPECT_TEXT(why, rule);
 }
 
@@ -39,7 +42,9 @@ static void one_to_four_parts_are_read_and_missing_ones_are_zero(void)
                 {"1.2.3.4", {1, 2, 3, 4}},
                 {"0.0.0.0", {0, 0, 0, 0}},
                 {"4294967295.4294967295.4294967295.4294967295", {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX}}};
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i].text);
         struct semver version = given_version(rows[i].text);
         EXPECT_EQUAL(memcmp(version.part, rows[i].part, sizeof(version.part)), 0);
         CU_ASSERT_FALSE(semver_is_prerelease(&version));
@@ -57,9 +62,10 @@ static void prerelease_is_kept_and_build_is_dropped(void)
     EXPECT_SLICE(given_version("1.0.0-0a.00a").prerelease, "0a.00a");
 }
 
-static void anything_else_is_refused_with_its_rule(void)
+static void invalid_version_is_refused_with_the_broken_rule(void)
 {
     expect_refused("", "a version must not be empty");
+
     expect_refused("a", "a numeric part must consist of digits");
     expect_refused("v", "a numeric part must consist of digits");
     expect_refused("vv1.2.3", "a numeric part must consist of digits");
@@ -68,13 +74,16 @@ static void anything_else_is_refused_with_its_rule(void)
     expect_refused("1..2", "a numeric part must consist of digits");
     expect_refused("1.2.", "a numeric part must consist of digits");
     expect_refused("1.x", "a numeric part must consist of digits");
+
     expect_refused("4294967296", "a numeric part must not exceed 4294967295");
     expect_refused("1.99999999999999999999999999", "a numeric part must not exceed 4294967295");
     expect_refused("1.2.3.4.5", "a version has at most four numeric parts");
+
     expect_refused("1.2.3-", "a pre-release identifier must be one or more of [0-9A-Za-z-]");
     expect_refused("1.2.3-a..b", "a pre-release identifier must be one or more of [0-9A-Za-z-]");
     expect_refused("1.2.3+", "a build identifier must be one or more of [0-9A-Za-z-]");
     expect_refused("1.2.3+a.", "a build identifier must be one or more of [0-9A-Za-z-]");
+
     const char *shape = "a version is numbers, then optionally '-' and a pre-release, '+' and build metadata";
     expect_refused("1.2 .3", shape);
     expect_refused("1.2.3-a_b", shape);
@@ -99,15 +108,18 @@ static void versions_as_people_type_them_are_equal_to_the_plain_ones(void)
         {"1.2.3-0a.00", "1.2.3-0a.0"}, {"2024.01.05.0007", "2024.1.5.7"},
         {"0000000000000000007", "7"},  {"1.0.0-a-01", "1.0.0-a-01"},
     };
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i][0]);
         EXPECT_EQUAL(compare(rows[i][0], rows[i][1]), 0);
         bool is_plain = strcmp(rows[i][0], rows[i][1]) == 0;
         expect_texts(rows[i][0], "", rows[i][1], is_plain ? "" : rows[i][0]);
     }
+
     EXPECT_EQUAL(compare("1.0.0-rc.010", "1.0.0-rc.9"), 1);
 }
 
-static void blanks_around_a_version_do_not_count(void)
+static void blanks_around_a_version_are_ignored(void)
 {
     EXPECT_EQUAL(compare("1.2.3\r\n", "1.2.3"), 0);
     expect_texts(" 1.2.3\r\n", "", "1.2.3", "");
@@ -133,7 +145,7 @@ static void nul_inside_is_refused(void)
     EXPECT_EQUAL(semver_parse(&version, qvt_slice_make(NULL, 0), &why), QVT_INVALID_ARGUMENT);
 }
 
-static void longer_than_128_bytes_is_refused(void)
+static void version_longer_than_128_bytes_is_refused(void)
 {
     char text[130];
     struct semver version;
@@ -174,6 +186,7 @@ static void order_is_semver_precedence(void)
                                             "2.1.1",
                                             "10.0.0"};
     enum { COUNT = sizeof(ascending) / sizeof(ascending[0]) };
+
     for (size_t i = 0; i < COUNT; i++) {
         for (size_t j = 0; j < COUNT; j++) {
             int expected = i < j ? -1 : i > j ? 1 : 0;
@@ -196,7 +209,7 @@ static void fourth_part_orders_after_the_third(void)
     EXPECT_EQUAL(compare("1", "1.0.0.0"), 0);
 }
 
-static void build_metadata_never_orders(void)
+static void build_metadata_does_not_affect_the_order(void)
 {
     EXPECT_EQUAL(compare("1.0.0+a", "1.0.0+b"), 0);
     EXPECT_EQUAL(compare("1.0.0-x+a", "1.0.0-x"), 0);
@@ -232,12 +245,14 @@ static void order_is_total_over_random_versions(void)
 {
     uint64_t state = suite_seed();
     struct entropy entropy = entropy_seeded(&state);
+
     for (int i = 0; i < 20000; i++) {
         char text[3][64];
         struct semver v[3];
         for (int k = 0; k < 3; k++) {
             v[k] = given_version(random_version(&entropy, text[k], sizeof(text[k])));
         }
+
         int ab = sign(semver_compare(&v[0], &v[1]));
         int bc = sign(semver_compare(&v[1], &v[2]));
         int ac = sign(semver_compare(&v[0], &v[2]));
@@ -250,10 +265,11 @@ static void order_is_total_over_random_versions(void)
 }
 
 SUITE_MAIN("rules/semver", SUITE_CASE(one_to_four_parts_are_read_and_missing_ones_are_zero),
-           SUITE_CASE(prerelease_is_kept_and_build_is_dropped), SUITE_CASE(anything_else_is_refused_with_its_rule),
+           SUITE_CASE(prerelease_is_kept_and_build_is_dropped),
+           SUITE_CASE(invalid_version_is_refused_with_the_broken_rule),
            SUITE_CASE(versions_as_people_type_them_are_equal_to_the_plain_ones),
-           SUITE_CASE(blanks_around_a_version_do_not_count), SUITE_CASE(typed_text_of_the_same_version_is_kept),
-           SUITE_CASE(nul_inside_is_refused), SUITE_CASE(longer_than_128_bytes_is_refused),
+           SUITE_CASE(blanks_around_a_version_are_ignored), SUITE_CASE(typed_text_of_the_same_version_is_kept),
+           SUITE_CASE(nul_inside_is_refused), SUITE_CASE(version_longer_than_128_bytes_is_refused),
            SUITE_CASE(order_is_semver_precedence), SUITE_CASE(fourth_part_orders_after_the_third),
-           SUITE_CASE(build_metadata_never_orders), SUITE_CASE(same_numbers_ignore_the_prerelease),
+           SUITE_CASE(build_metadata_does_not_affect_the_order), SUITE_CASE(same_numbers_ignore_the_prerelease),
            SUITE_CASE(order_is_total_over_random_versions))

@@ -12,7 +12,7 @@ static unsigned freed;
 
 /* As a question of the cache: it has a counter. */
 struct question {
-    struct retired retired;
+    struct retired_object retired;
     uint32_t counter;
 };
 
@@ -22,7 +22,7 @@ static void give_back(struct question *question)
     free(question);
 }
 
-static void free_question(struct retired *retired)
+static void free_question(struct retired_object *retired)
 {
     give_back(LIST_ENTRY(retired, struct question, retired));
     freed++;
@@ -57,24 +57,27 @@ static void question_that_outlives_its_owner_is_freed_by_the_next_sweep(void)
     give_back(question);
 }
 
-static void owner_that_goes_frees_what_others_left_behind(void)
+static void abandoning_a_retire_list_frees_earlier_abandoned_lists(void)
 {
     struct retire_list first = {NULL}, second = {NULL};
     struct reader *reader = reader_of_thread();
     struct question *questions[] = {a_question(), a_question()};
     freed = 0;
+
     reader_enter(reader);
     retire_push(&first, &questions[0]->retired, NULL, free_question);
     retire_abandon(&first);
     reader_leave(reader);
+
     reader_enter(reader);
     retire_push(&second, &questions[1]->retired, NULL, free_question);
     retire_abandon(&second);
     EXPECT_EQUAL(freed, 1);
+
     reader_leave(reader);
     retire_sweep_abandoned();
     EXPECT_EQUAL(freed, 2);
 }
 
 SUITE_MAIN("client/readers", SUITE_CASE(question_that_outlives_its_owner_is_freed_by_the_next_sweep),
-           SUITE_CASE(owner_that_goes_frees_what_others_left_behind))
+           SUITE_CASE(abandoning_a_retire_list_frees_earlier_abandoned_lists))

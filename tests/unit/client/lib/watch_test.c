@@ -216,7 +216,7 @@ static void serve_and_break_after_the_walk(struct fake_call *call)
     }
 }
 
-static void broken_stream_goes_on_after_the_last_position(void)
+static void broken_stream_resumes_after_the_last_position(void)
 {
     qvt_client *client = connect_to(serve_and_break_after_the_walk);
     qvt_watch_options options = all_callbacks();
@@ -246,6 +246,7 @@ static void broken_walk_begins_anew_and_not_after_an_older_position(void)
     qvt_watch_options options = all_callbacks();
     options.resume_after = &before;
     begin(client, &options);
+
     await_told("reset5 a0 interrupted14 reset6 a0 end6");
     await_heard("from3 from0 ack6");
     qvt_watch_close(watch);
@@ -262,7 +263,7 @@ static void serve_from_another_store(struct fake_call *call)
     }
 }
 
-static void another_store_is_told(void)
+static void another_store_id_is_reported_to_the_application(void)
 {
     qvt_client *client = connect_to(serve_from_another_store);
     qvt_watch_options options = all_callbacks();
@@ -339,6 +340,7 @@ static void caller_that_is_not_admitted_tries_again(void)
     heard[0] = told[0] = '\0';
     qvt_watch_options options = all_callbacks();
     begin(client, &options);
+
     await_told("interrupted16 interrupted7 reset5 a0 end5");
     await_heard("from0 from0 from0 ack5");
     qvt_watch_close(watch);
@@ -356,19 +358,21 @@ static void serve_silence_after_the_walk(struct fake_call *call)
     (void)acknowledged;
 }
 
-static void silent_tracker_is_left_and_the_watch_goes_on(void)
+static void watch_fails_over_from_a_silent_tracker_and_resumes(void)
 {
     unsigned before = fake_rpc_left_endpoints();
     qvt_client *client = connect_to(serve_silence_after_the_walk);
     qvt_watch_options options = all_callbacks();
     options.silence_ms = 1000;
     begin(client, &options);
+
     pthread_mutex_lock(&tracker.lock);
     AWAIT(strstr(told, "change6") != NULL);
     CU_ASSERT_PTR_NOT_NULL(strstr(told, "end5 interrupted14"));
     CU_ASSERT_PTR_NOT_NULL(strstr(heard, "from5"));
     pthread_mutex_unlock(&tracker.lock);
     EXPECT_COMPARE(fake_rpc_left_endpoints(), >, before);
+
     qvt_watch_close(watch);
     qvt_client_free(client);
 }
@@ -391,6 +395,7 @@ static void filters_are_sent_with_every_start(void)
     options.actor_type_prefix_count = 1;
     options.silo_id_prefixes = prefixes;
     options.silo_id_prefix_count = 1;
+
     begin(client, &options);
     await_heard("type:Order type:Cart silo:a type-prefix:x- silo-prefix:x- from0");
     qvt_watch_close(watch);
@@ -403,7 +408,7 @@ static void close_it(void *data, const qvt_change *change)
     qvt_watch_close(watch);
 }
 
-static void no_callback_but_the_last_follows_a_close_within_one(void)
+static void only_on_closed_follows_a_close_within_a_callback(void)
 {
     qvt_client *client = connect_to(serve_walk_and_changes);
     qvt_watch_options options = all_callbacks();
@@ -431,15 +436,17 @@ static void serve_one_walk(struct fake_call *call)
     }
 }
 
-static void acknowledgement_by_hand_waits_for_the_hand(void)
+static void manual_acknowledgement_is_sent_only_when_the_application_calls_it(void)
 {
     qvt_position applied = {STORE_ID, 5, 55};
     qvt_client *client = connect_to(serve_one_walk);
     qvt_watch_options options = all_callbacks();
     options.acknowledges_by_hand = true;
     begin(client, &options);
+
     await_told("reset5 a0 end5");
     EXPECT_TEXT(heard, "from0");
+
     EXPECT_EQUAL(qvt_watch_acknowledge(watch, &applied), QVT_OK);
     await_heard("from0 ack5");
     qvt_watch_close(watch);
@@ -455,6 +462,7 @@ static void forked_child_does_not_wait_for_the_loop(void)
     qvt_watch_options options = all_callbacks();
     begin(client, &options);
     await_told("reset5 a0 end5");
+
     uv_mutex_lock(&client->loop.lock);
     pid_t child = fork();
     if (child == 0) {
@@ -463,9 +471,11 @@ static void forked_child_does_not_wait_for_the_loop(void)
         qvt_watch_close(watch);
         _exit(is_refused ? 0 : 1);
     }
+
     uv_mutex_unlock(&client->loop.lock);
     EXPECT_EQUAL(waitpid(child, &status, 0), child);
     EXPECT_EQUAL(status, 0);
+
     qvt_watch_close(watch);
     qvt_client_free(client);
 }
@@ -493,12 +503,14 @@ static void bad_options_are_refused_with_the_field(void)
 }
 
 SUITE_MAIN("client/watch", SUITE_CASE(walk_and_changes_come_in_order_and_are_acknowledged_once_a_turn),
-           SUITE_CASE(broken_stream_goes_on_after_the_last_position),
-           SUITE_CASE(broken_walk_begins_anew_and_not_after_an_older_position), SUITE_CASE(another_store_is_told),
+           SUITE_CASE(broken_stream_resumes_after_the_last_position),
+           SUITE_CASE(broken_walk_begins_anew_and_not_after_an_older_position),
+           SUITE_CASE(another_store_id_is_reported_to_the_application),
            SUITE_CASE(unparsable_message_is_asked_for_again), SUITE_CASE(refusal_closes_once_and_is_not_tried_again),
            SUITE_CASE(caller_that_is_not_admitted_tries_again),
-           SUITE_CASE(silent_tracker_is_left_and_the_watch_goes_on), SUITE_CASE(filters_are_sent_with_every_start),
-           SUITE_CASE(no_callback_but_the_last_follows_a_close_within_one),
-           SUITE_CASE(freeing_the_client_closes_the_watch), SUITE_CASE(acknowledgement_by_hand_waits_for_the_hand),
+           SUITE_CASE(watch_fails_over_from_a_silent_tracker_and_resumes),
+           SUITE_CASE(filters_are_sent_with_every_start), SUITE_CASE(only_on_closed_follows_a_close_within_a_callback),
+           SUITE_CASE(freeing_the_client_closes_the_watch),
+           SUITE_CASE(manual_acknowledgement_is_sent_only_when_the_application_calls_it),
            SUITE_CASE(forked_child_does_not_wait_for_the_loop), SUITE_CASE(watch_without_callbacks_works),
            SUITE_CASE(bad_options_are_refused_with_the_field))

@@ -102,11 +102,12 @@ static void endpoint_has_host_and_port(void)
     CU_ASSERT_FALSE(endpoint.spreads);
 }
 
-static void endpoint_may_have_what_other_programs_want_in_front(void)
+static void endpoint_may_have_the_scheme_http_or_dns(void)
 {
     static const char *const given[] = {"http://tracker:7070", "http://tracker:7070/", "dns:///tracker:7070"};
     struct channel_endpoint endpoint;
-    for (size_t i = 0; i < sizeof(given) / sizeof(given[0]); i++) {
+    FOR_EACH_ROW(i, given) {
+        suite_label_row(given[i]);
         EXPECT_EQUAL(channel_endpoint_parse(&endpoint, given[i], NULL), QVT_OK);
         EXPECT_TEXT(endpoint.text, "tracker:7070");
         EXPECT_TEXT(endpoint.host, "tracker");
@@ -114,7 +115,7 @@ static void endpoint_may_have_what_other_programs_want_in_front(void)
     }
 }
 
-static void what_people_write_around_an_endpoint_is_named(void)
+static void error_names_the_url_login_or_separator_in_an_endpoint(void)
 {
     static const char *const cases[][2] = {{"https://a:7070", "is a URL: write HOST:PORT only"},
                                            {"me:hush@a:7070", "an endpoint has a login in it"},
@@ -123,13 +124,14 @@ static void what_people_write_around_an_endpoint_is_named(void)
                                            {"a:7070,b:7070", "has a blank, comma or quote in it"}};
     struct channel_endpoint endpoint;
     qvt_error error;
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    FOR_EACH_ROW(i, cases) {
+        suite_label_row(cases[i][0]);
         EXPECT_EQUAL(channel_endpoint_parse(&endpoint, cases[i][0], &error), QVT_INVALID_ARGUMENT);
         CU_ASSERT_PTR_NOT_NULL(strstr(error.message, cases[i][1]));
     }
 }
 
-static void text_without_host_or_port_is_no_endpoint(void)
+static void endpoint_without_host_or_port_is_refused(void)
 {
     static const char *const wrong[] = {
         "",     "host",   "host:",  ":1",    "host:0",           "host:65536", "host:x", "a b:1",      "ftp://h:1",
@@ -137,7 +139,8 @@ static void text_without_host_or_port_is_no_endpoint(void)
     char long_name[400];
     struct channel_endpoint endpoint;
     qvt_error error;
-    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+    FOR_EACH_ROW(i, wrong) {
+        suite_label_row(wrong[i]);
         EXPECT_EQUAL(channel_endpoint_parse(&endpoint, wrong[i], &error), QVT_INVALID_ARGUMENT);
         EXPECT_EQUAL(error.status, QVT_INVALID_ARGUMENT);
     }
@@ -183,7 +186,7 @@ static void call_fails_fast_when_no_endpoint_answers(void)
     harness_stop(&harness);
 }
 
-static void pause_between_attempts_can_be_ended(void)
+static void connect_ends_the_backoff(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -193,9 +196,11 @@ static void pause_between_attempts_can_be_ended(void)
     qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
     options.backoff_first_ms = options.backoff_max_ms = 3600000;
     harness_start_with(&harness, ignore, &endpoint, 1, &options);
+
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
     record_deinit(&record);
+
     for (unsigned i = 0; i < 3; i++) {
         size_t before = harness.state_count;
         record = (struct record){0};
@@ -208,6 +213,7 @@ static void pause_between_attempts_can_be_ended(void)
         EXPECT_EQUAL(qvt_rpc_channel_get_state(harness.channel), QVT_RPC_CHANNEL_TRANSIENT_FAILURE);
         record_deinit(&record);
     }
+
     harness_stop(&harness);
 }
 
@@ -306,7 +312,7 @@ static void second_address_is_tried_when_the_first_is_silent(void)
     harness_stop(&harness);
 }
 
-static void unknown_name_is_told(void)
+static void unknown_host_name_is_reported(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -319,7 +325,7 @@ static void unknown_name_is_told(void)
     harness_stop(&harness);
 }
 
-static void channel_closed_while_a_name_is_looked_up_goes_away(void)
+static void channel_can_be_closed_during_a_name_lookup(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -433,14 +439,17 @@ static void calls_above_the_last_id_of_a_goaway_are_tried_elsewhere(void)
     record_whole_call(&harness, &warm);
     harness.server.on_event = goaway_at_first;
     harness.server.requests = 0;
+
     for (unsigned i = 0; i < COUNT; i++) {
         record_unary(&harness, &records[i], "request", NULL);
     }
+
     for (unsigned i = 0; i < COUNT; i++) {
         harness_run_until(&harness, &records[i].ends);
         EXPECT_EQUAL(records[i].error.status, QVT_OK);
         record_deinit(&records[i]);
     }
+
     EXPECT_EQUAL(harness.server.connections, 2);
     EXPECT_EQUAL(harness.server.requests, COUNT + COUNT - 1);
     record_deinit(&warm);
@@ -493,7 +502,7 @@ static void endpoint_that_drops_a_call_is_not_the_first_choice_again(void)
     harness_stop(&harness);
 }
 
-static void server_that_never_sends_settings_is_given_up(void)
+static void connect_times_out_if_the_server_never_sends_settings(void)
 {
     struct harness harness;
     struct record record = {0};
@@ -501,16 +510,20 @@ static void server_that_never_sends_settings_is_given_up(void)
     qvt_rpc_channel_options options = quick;
     options.connect_timeout_ms = 30;
     harness_start(&harness, ignore, NULL);
+
     memset(&mute, 0, sizeof(mute));
     mute.on_closed = harness.server.listener.on_closed;
     EXPECT_EQUAL_FATAL(net_listener_open(&mute, qvt_rpc_runtime_loop(harness.runtime), "127.0.0.1:0", NULL), QVT_OK);
     uv_poll_stop(&mute.poll);
+
     const char *endpoint = mute.address;
     qvt_rpc_channel_close(harness.channel, NULL, NULL);
     EXPECT_EQUAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, &endpoint, 1, &options, NULL), QVT_OK);
+
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(record.error.status, QVT_UNAVAILABLE);
     CU_ASSERT_TRUE(strstr(record.error.message, "no answer in time") != NULL);
+
     record_deinit(&record);
     net_listener_close(&mute);
     harness_stop(&harness);
@@ -524,22 +537,25 @@ static void try_next_leaves_open_calls_on_the_old_connection(void)
     harness_start(&harness, ignore, NULL);
     record_start(&harness, &open, &bidi_method, NULL);
     harness_run_until(&harness, &harness.server.requests);
+
     qvt_rpc_channel_try_next(harness.channel);
     harness.server.on_event = answer_whole_requests;
     record_whole_call(&harness, &next);
     EXPECT_EQUAL(next.error.status, QVT_OK);
     EXPECT_EQUAL(harness.server.connections, 2);
     EXPECT_EQUAL(open.ends, 0);
+
     qvt_rpc_client_call_half_close(open.call);
     harness_run_until(&harness, &open.ends);
     EXPECT_EQUAL(open.error.status, QVT_OK);
+
     record_deinit(&open);
     record_deinit(&next);
     harness_stop(&harness);
 }
 
 /* Before the first attempt, and while a name is looked up. */
-static void try_next_leaves_an_endpoint_that_is_not_reached_yet(void)
+static void try_next_skips_an_endpoint_that_is_not_connected_yet(void)
 {
     char by_name[80];
     char own[80];
@@ -547,18 +563,22 @@ static void try_next_leaves_an_endpoint_that_is_not_reached_yet(void)
         struct harness harness;
         struct record record = {0};
         harness_start(&harness, answer_whole_requests, NULL);
+
         const char *address = harness.server.listener.address;
         (void)snprintf(own, sizeof(own), "%s", address);
         (void)snprintf(by_name, sizeof(by_name), "localhost%s", strchr(address, ':'));
         const char *endpoints[] = {by_name, own};
         qvt_rpc_channel *only = harness.channel;
         EXPECT_EQUAL_FATAL(qvt_rpc_channel_new(&harness.channel, harness.runtime, endpoints, 2, NULL, NULL), QVT_OK);
+
         qvt_rpc_channel_connect(harness.channel);
         harness_turn(&harness, turns);
         qvt_rpc_channel_try_next(harness.channel);
+
         record_whole_call(&harness, &record);
         EXPECT_EQUAL(record.error.status, QVT_OK);
         EXPECT_TEXT(qvt_rpc_channel_endpoint(harness.channel), own);
+
         qvt_rpc_channel_close(only, NULL, NULL);
         record_deinit(&record);
         harness_stop(&harness);
@@ -579,22 +599,22 @@ static void bad_endpoint_makes_no_channel(void)
 }
 
 SUITE_MAIN("rpc/call/channel", SUITE_CASE(backoff_grows_by_8_fifths_and_varies_by_a_fifth),
-           SUITE_CASE(endpoint_has_host_and_port), SUITE_CASE(endpoint_may_have_what_other_programs_want_in_front),
-           SUITE_CASE(what_people_write_around_an_endpoint_is_named),
-           SUITE_CASE(text_without_host_or_port_is_no_endpoint),
+           SUITE_CASE(endpoint_has_host_and_port), SUITE_CASE(endpoint_may_have_the_scheme_http_or_dns),
+           SUITE_CASE(error_names_the_url_login_or_separator_in_an_endpoint),
+           SUITE_CASE(endpoint_without_host_or_port_is_refused),
            SUITE_CASE(channel_goes_from_idle_to_ready_at_the_first_call),
-           SUITE_CASE(call_fails_fast_when_no_endpoint_answers), SUITE_CASE(pause_between_attempts_can_be_ended),
+           SUITE_CASE(call_fails_fast_when_no_endpoint_answers), SUITE_CASE(connect_ends_the_backoff),
            SUITE_CASE(waiting_call_survives_failed_attempts_until_its_deadline),
            SUITE_CASE(next_endpoint_is_tried_when_the_first_refuses),
            SUITE_CASE(name_is_looked_up_and_each_address_tried),
            SUITE_CASE(second_address_is_tried_when_the_first_refuses),
-           SUITE_CASE(second_address_is_tried_when_the_first_is_silent), SUITE_CASE(unknown_name_is_told),
-           SUITE_CASE(channel_closed_while_a_name_is_looked_up_goes_away),
-           SUITE_CASE(refused_stream_is_tried_once_more), SUITE_CASE(twice_refused_stream_is_unavailable),
+           SUITE_CASE(second_address_is_tried_when_the_first_is_silent), SUITE_CASE(unknown_host_name_is_reported),
+           SUITE_CASE(channel_can_be_closed_during_a_name_lookup), SUITE_CASE(refused_stream_is_tried_once_more),
+           SUITE_CASE(twice_refused_stream_is_unavailable),
            SUITE_CASE(goaway_lets_calls_finish_and_sends_new_ones_elsewhere),
            SUITE_CASE(calls_above_the_last_id_of_a_goaway_are_tried_elsewhere),
            SUITE_CASE(lost_connection_is_made_again_for_the_next_call),
            SUITE_CASE(endpoint_that_drops_a_call_is_not_the_first_choice_again),
-           SUITE_CASE(server_that_never_sends_settings_is_given_up),
+           SUITE_CASE(connect_times_out_if_the_server_never_sends_settings),
            SUITE_CASE(try_next_leaves_open_calls_on_the_old_connection),
-           SUITE_CASE(try_next_leaves_an_endpoint_that_is_not_reached_yet), SUITE_CASE(bad_endpoint_makes_no_channel))
+           SUITE_CASE(try_next_skips_an_endpoint_that_is_not_connected_yet), SUITE_CASE(bad_endpoint_makes_no_channel))

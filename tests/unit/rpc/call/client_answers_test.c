@@ -81,7 +81,7 @@ static qvt_rpc_tls *client_tls(const struct certificate_files *files)
 }
 
 /* grpc PROTOCOL-HTTP2 "Scheme". */
-static void call_over_tls_says_so(void)
+static void call_over_tls_has_the_scheme_https(void)
 {
     static const struct certificate_facts signer = {.common_name = "Test authority", .is_authority = 1};
     static const struct certificate_facts facts = {.common_name = "server", .address = "127.0.0.1"};
@@ -91,6 +91,7 @@ static void call_over_tls_says_so(void)
     struct harness harness;
     struct record record = {.call = NULL};
     qvt_rpc_channel_options options = QVT_RPC_CHANNEL_OPTIONS_INIT;
+
     certificates_init(&certificates);
     certificates_make(&certificates, &authority, &signer, NULL);
     certificates_make(&certificates, &files, &facts, &authority);
@@ -98,9 +99,11 @@ static void call_over_tls_says_so(void)
     current_answer = answer_ok;
     harness_start(&harness, answer_at_end, &options);
     harness.server.setup.tls = server_tls(&files);
+
     record_whole_call(&harness, &record);
     EXPECT_EQUAL(record.error.status, QVT_OK);
     EXPECT_TEXT(record.error.message, "");
+
     qvt_rpc_tls_unref(harness.server.setup.tls);
     harness_stop(&harness);
     record_deinit(&record);
@@ -177,7 +180,8 @@ static void http_status_without_grpc_status_is_mapped(void)
                 {"404", QVT_UNIMPLEMENTED}, {"429", QVT_UNAVAILABLE},     {"502", QVT_UNAVAILABLE},
                 {"503", QVT_UNAVAILABLE},   {"504", QVT_UNAVAILABLE},     {"500", QVT_UNKNOWN},
                 {"200", QVT_UNKNOWN}};
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i].http);
         struct record record;
         http_status = rows[i].http;
         call_once(answer_http, &record);
@@ -277,7 +281,7 @@ static void answer_compressed(struct script_stream *stream)
 static void broken_framing_is_internal(void)
 {
     static void (*const answers[])(struct script_stream *) = {answer_cut, answer_bad_flag, answer_compressed};
-    for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++) {
+    FOR_EACH_ROW(i, answers) {
         struct record record;
         call_once(answers[i], &record);
         EXPECT_EQUAL(record.error.status, QVT_INTERNAL);
@@ -317,7 +321,7 @@ static void reset_code_is_mapped(void)
         qvt_status status;
     } rows[] = {{0x0, QVT_INTERNAL},  {0x1, QVT_INTERNAL},           {0x2, QVT_INTERNAL},         {0x3, QVT_INTERNAL},
                 {0x8, QVT_CANCELLED}, {0xb, QVT_RESOURCE_EXHAUSTED}, {0xc, QVT_PERMISSION_DENIED}};
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+    FOR_EACH_ROW(i, rows) {
         struct record record;
         reset_code = rows[i].code;
         call_once(answer_reset, &record);
@@ -357,7 +361,7 @@ static void too_large_headers_are_resource_exhausted(void)
 }
 
 SUITE_MAIN("rpc/call/client answers", SUITE_CASE(unary_call_gives_message_and_metadata),
-           SUITE_CASE(call_over_tls_says_so), SUITE_CASE(trailers_only_answer_is_the_status),
+           SUITE_CASE(call_over_tls_has_the_scheme_https), SUITE_CASE(trailers_only_answer_is_the_status),
            SUITE_CASE(details_become_the_error), SUITE_CASE(unreadable_details_do_not_hide_the_status),
            SUITE_CASE(http_status_without_grpc_status_is_mapped),
            SUITE_CASE(answer_of_a_proxy_ends_the_call_before_its_body_ends),

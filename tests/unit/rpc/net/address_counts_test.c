@@ -67,7 +67,8 @@ static void loopback_and_no_limit_are_not_counted(void)
     static const char *const texts[] = {"127.0.0.1:1", "127.9.9.9:1", "[::1]:1", "[::ffff:127.0.0.1]:1"};
     static struct net_address_counts addresses;
     struct net_address_count *count = NULL;
-    for (size_t i = 0; i < 4; i++) {
+    FOR_EACH_ROW(i, texts) {
+        suite_label_row(texts[i]);
         for (int times = 0; times < 3; times++) {
             EXPECT_EQUAL(take(&addresses, texts[i], 1, &count), QVT_OK);
             CU_ASSERT_PTR_NULL(count);
@@ -78,12 +79,13 @@ static void loopback_and_no_limit_are_not_counted(void)
 }
 
 /* Many addresses share buckets: none is lost and none leaks (the sanitizer looks). */
-static void many_addresses_come_and_go(void)
+static void many_addresses_are_counted_and_released_without_a_leak(void)
 {
     enum { COUNT = 3000 };
     static struct net_address_counts addresses;
     static struct net_address_count *counts[COUNT];
     struct sockaddr_storage peer = address("[2001:db8::1]:1");
+
     for (size_t i = 0; i < COUNT; i++) {
         uint8_t *bytes = ((struct sockaddr_in6 *)&peer)->sin6_addr.s6_addr;
         bytes[6] = (uint8_t)(i >> 8);
@@ -92,6 +94,7 @@ static void many_addresses_come_and_go(void)
         struct net_address_count *again = NULL;
         EXPECT_EQUAL(net_address_counts_acquire(&addresses, &peer, 1, &again), QVT_RESOURCE_EXHAUSTED);
     }
+
     for (size_t i = 0; i < COUNT; i++) {
         net_address_counts_release(&addresses, counts[i * 7 % COUNT]);
     }
@@ -102,4 +105,5 @@ static void many_addresses_come_and_go(void)
 
 SUITE_MAIN("rpc/net/address_counts", SUITE_CASE(each_address_has_its_own_limit),
            SUITE_CASE(ipv6_address_counts_as_its_net), SUITE_CASE(mapped_ipv4_address_is_that_address),
-           SUITE_CASE(loopback_and_no_limit_are_not_counted), SUITE_CASE(many_addresses_come_and_go))
+           SUITE_CASE(loopback_and_no_limit_are_not_counted),
+           SUITE_CASE(many_addresses_are_counted_and_released_without_a_leak))

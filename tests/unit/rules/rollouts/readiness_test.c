@@ -1,8 +1,6 @@
 /* Which silos are ready. */
 #include "rules/rollouts/readiness.h"
 
-#include <stdio.h>
-
 #include <CUnit/CUnit.h>
 
 #include "rules/rollouts/shares.h"
@@ -36,12 +34,11 @@ static void readiness_follows_the_standing_of_the_build(void)
         /* The proven silos get no actors and are not ready, so they are no help. */
         {"proven a: 1 silo (lacks states), target x: 9 silos", READINESS_READY, READINESS_READY},
     };
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
-        if (judge_silo(given_lineup(CASES[i].lineup), false, 0) != CASES[i].of_new_silo ||
-            judge_silo(given_lineup(CASES[i].lineup), true, 0) != CASES[i].if_it_was_ready) {
-            (void)printf("\n%s\n", CASES[i].lineup);
-            CU_FAIL("readiness");
-        }
+
+    FOR_EACH_ROW(i, CASES) {
+        suite_label_row(CASES[i].lineup);
+        EXPECT_EQUAL(judge_silo(given_lineup(CASES[i].lineup), false, 0), CASES[i].of_new_silo);
+        EXPECT_EQUAL(judge_silo(given_lineup(CASES[i].lineup), true, 0), CASES[i].if_it_was_ready);
     }
 }
 
@@ -64,7 +61,7 @@ static void in_a_pause_only_successors_get_a_place(void)
     EXPECT_EQUAL(judge_silo(lineup, false, readiness_places(5, 3, true)), READINESS_READY);
 }
 
-static void a_stuck_rollout_lets_untried_silos_in_again(void)
+static void a_stuck_rollout_makes_untried_silos_ready_again(void)
 {
     struct lineup *lineup = given_lineup("proven a: 5 silos, untried x: 4 silos, target b: 1 silo");
     lineup->rollout.lacked_us = GIVEN_GONE_US;
@@ -74,4 +71,5 @@ static void a_stuck_rollout_lets_untried_silos_in_again(void)
 
 SUITE_MAIN("rules/readiness", SUITE_CASE(readiness_follows_the_standing_of_the_build),
            SUITE_CASE(the_target_has_one_place_less_than_it_needs_silos),
-           SUITE_CASE(in_a_pause_only_successors_get_a_place), SUITE_CASE(a_stuck_rollout_lets_untried_silos_in_again))
+           SUITE_CASE(in_a_pause_only_successors_get_a_place),
+           SUITE_CASE(a_stuck_rollout_makes_untried_silos_ready_again))

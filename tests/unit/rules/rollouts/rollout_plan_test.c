@@ -20,19 +20,16 @@ static void silos_needed_are_min_ready_and_the_share_rounded_up(void)
         {5, 9, 500, 5},     {5, 0, 500, 1},       {5, 0, 0, 1},
         {5, 2, 0, 1},       {1, 2, 0, 1},         {4000000000u, 2, 10000, 4000000000u},
     };
-    for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
+
+    FOR_EACH_ROW(i, TABLE) {
         const struct rollout_plan_type type = {.size = TABLE[i].silos, .min_ready = TABLE[i].min_ready};
-        uint32_t needed = rollout_silos_needed(&type, TABLE[i].basis_points);
-        if (needed != TABLE[i].needed) {
-            printf("row %zu: %u\n", i, (unsigned)needed);
-        }
-        EXPECT_EQUAL(needed, TABLE[i].needed);
+        EXPECT_EQUAL(rollout_silos_needed(&type, TABLE[i].basis_points), TABLE[i].needed);
     }
 }
 
 struct row {
     const char *name;
-    struct rollout_plan_question question;
+    struct rollout_plan_input question;
     struct rollout_plan_type type;
     enum rollout_next next;
     enum rollout_wait waits_for;
@@ -50,7 +47,7 @@ struct row {
 static void check_rows(const struct row *rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        struct rollout_plan_question question = rows[i].question;
+        struct rollout_plan_input question = rows[i].question;
         question.types = &rows[i].type;
         question.count = 1;
         struct rollout_plan plan = rollout_plan_make(&question);
@@ -93,10 +90,11 @@ static void step_needs_silos_time_and_evidence(void)
          {SILOS(6, 1, 6), .flags = ROLLOUT_SUSPECTED},
          STAYS(FRESH_CALLS)},
     };
+
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
 
-static void rollout_that_stands_still_stays(void)
+static void rollout_that_is_not_running_takes_no_step(void)
 {
     static const struct row ROWS[] = {
         {"paused", {.state = ROLLOUT_STATE_PAUSED}, {SILOS(6, 0, 6)}, STAYS(RESUME)},
@@ -104,6 +102,7 @@ static void rollout_that_stands_still_stays(void)
         {"completed", {.state = ROLLOUT_STATE_COMPLETED}, {SILOS(6, 0, 6), .flags = ROLLOUT_WORSE}, STAYS(NOTHING)},
         {"rolled back", {.state = ROLLOUT_STATE_ROLLED_BACK}, {SILOS(6, 0, 6)}, STAYS(NOTHING)},
     };
+
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
 
@@ -125,6 +124,7 @@ static void findings_stop_the_rollout_before_the_step_is_over(void)
          STOPS(FREEZES)},
         {"one way", {RUNNING(500, 2500), .one_way = true}, {SILOS(6, 4, 2), .flags = ROLLOUT_UNREADABLE}, STEPS},
     };
+
     check_rows(ROWS, sizeof ROWS / sizeof ROWS[0]);
 }
 
@@ -143,7 +143,8 @@ static void impaired_silos_count_only_if_the_current_version_is_no_better(void)
         {{2, 2, 2, 0, 0, 0}, WELL(0), 0},
         {{3, 2, 2, 2, 0, 0}, WELL(8), 2},
     };
-    for (size_t i = 0; i < sizeof TABLE / sizeof TABLE[0]; i++) {
+
+    FOR_EACH_ROW(i, TABLE) {
         const struct rollout_plan_type type = {.target = TABLE[i].target, .current = TABLE[i].current};
         EXPECT_EQUAL(rollout_silos_counted(&type), TABLE[i].counted);
     }
@@ -152,19 +153,20 @@ static void impaired_silos_count_only_if_the_current_version_is_no_better(void)
 static void share_follows_the_type_that_can_carry_the_least(void)
 {
     static const struct rollout_plan_type TYPES[] = {{SILOS(6, 3, 3)}, {SILOS(20, 16, 4)}, {SILOS(2, 1, 2)}};
-    struct rollout_plan_question question = {RUNNING(500, 5000), .types = TYPES, .count = 3};
+    struct rollout_plan_input question = {RUNNING(500, 5000), .types = TYPES, .count = 3};
     struct rollout_plan plan = rollout_plan_make(&question);
     EXPECT_EQUAL(plan.next, ROLLOUT_GROWS);
     EXPECT_EQUAL(plan.basis_points, 2000);
     EXPECT_EQUAL(plan.type, 1);
     EXPECT_EQUAL(plan.needed, 10);
+
     question.has_passed = true;
     question.basis_points = 3000;
     EXPECT_EQUAL(rollout_plan_make(&question).basis_points, 3000);
 }
 
 SUITE_MAIN("rules/rollout_plan", SUITE_CASE(silos_needed_are_min_ready_and_the_share_rounded_up),
-           SUITE_CASE(step_needs_silos_time_and_evidence), SUITE_CASE(rollout_that_stands_still_stays),
+           SUITE_CASE(step_needs_silos_time_and_evidence), SUITE_CASE(rollout_that_is_not_running_takes_no_step),
            SUITE_CASE(findings_stop_the_rollout_before_the_step_is_over),
            SUITE_CASE(impaired_silos_count_only_if_the_current_version_is_no_better),
            SUITE_CASE(share_follows_the_type_that_can_carry_the_least))

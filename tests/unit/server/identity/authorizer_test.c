@@ -81,7 +81,7 @@ static qvt_status identify(struct authorizer *authorizer, const char *authorizat
                            uint64_t *caller)
 {
     const qvt_rpc_peer_names names = {.common_name = certificate == NULL ? "" : certificate};
-    const struct authorizer_shown shown = {qvt_slice_text(authorization), &names, "10.0.0.1:5"};
+    const struct presented_credentials shown = {qvt_slice_text(authorization), &names, "10.0.0.1:5"};
     error.reason = NULL;
     return authorizer_identify(authorizer, METHOD(GET_SILO), &shown, caller, &error);
 }
@@ -101,26 +101,30 @@ static void a_token_is_known_by_id_and_secret(void)
     struct made made = make_token();
     uint64_t caller = 0;
     refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
+
     use(authorizer, "x reader clusters=* token=$", &made);
     EXPECT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "x");
+
     char loose[sizeof made.text + 16];
     snprintf(loose, sizeof loose, "Bearer  %.*s ", (int)TOKEN_TEXT_LEN, made.text + 7);
     EXPECT_EQUAL(identify(authorizer, loose, NULL, &caller), QVT_OK);
     made.text[0] = 'b';
     EXPECT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+
     made.text[7 + TOKEN_TEXT_LEN - 1] ^= 1;
     refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     refused_for(authorizer, "", NULL, "TOKEN_MALFORMED");
     refused_for(authorizer, "Bearer", NULL, "TOKEN_MALFORMED");
     refused_for(authorizer, "Bearer ", NULL, "TOKEN_MALFORMED");
+
     EXPECT_EQUAL(authorizer_failures(authorizer, DENIAL_TOKEN_UNKNOWN), 2);
     EXPECT_EQUAL(authorizer_failures(authorizer, DENIAL_TOKEN_MISSING), 1);
     authorizer_free(authorizer);
 }
 
-static void a_token_counts_before_a_certificate(void)
+static void a_token_takes_precedence_over_a_certificate(void)
 {
     struct authorizer *authorizer = make(0);
     struct made made = make_token();
@@ -145,7 +149,7 @@ static void every_name_of_a_certificate_counts(void)
     use(authorizer, "x reader clusters=* certificate=x.example\ny reader clusters=* certificate=spiffe://y token=$",
         &made);
     qvt_rpc_peer_names names = {"nobody", DNS, 2, NULL, 0};
-    const struct authorizer_shown shown = {qvt_slice_make(NULL, 0), &names, "10.0.0.1:5"};
+    const struct presented_credentials shown = {qvt_slice_make(NULL, 0), &names, "10.0.0.1:5"};
     EXPECT_EQUAL(authorizer_identify(authorizer, METHOD(GET_SILO), &shown, &caller, &error), QVT_OK);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "x");
     names.uris = URIS;
@@ -155,7 +159,7 @@ static void every_name_of_a_certificate_counts(void)
     authorizer_free(authorizer);
 }
 
-static void a_caller_stays_who_he_is_while_his_proof_does(void)
+static void a_caller_keeps_its_identity_while_its_token_stays_valid(void)
 {
     struct authorizer *authorizer = make(0);
     struct made first = make_token();
@@ -165,16 +169,19 @@ static void a_caller_stays_who_he_is_while_his_proof_does(void)
     uint64_t other = 0;
     use(authorizer, "x reader clusters=* token=$", &first);
     EXPECT_EQUAL(identify(authorizer, first.text, NULL, &caller), QVT_OK);
+
     use(authorizer, "a reader clusters=* certificate=a\nz silo clusters=q silos=* token=$", &first);
     EXPECT_TEXT(authorizer_name(authorizer, caller), "z");
     EXPECT_EQUAL(identify(authorizer, first.text, NULL, &again), QVT_OK);
     EXPECT_EQUAL(again, caller);
+
     use(authorizer, "x reader clusters=* token=$", &second);
     CU_ASSERT_PTR_NULL(authorizer_name(authorizer, caller));
     EXPECT_EQUAL(authorizer_admit_read(authorizer, caller, "reading", "", &error), QVT_UNAUTHENTICATED);
     EXPECT_TEXT(error.reason, "CREDENTIAL_REVOKED");
     EXPECT_EQUAL(identify(authorizer, second.text, NULL, &other), QVT_OK);
     EXPECT_COMPARE(other, !=, caller);
+
     use(authorizer, "x reader clusters=* token=$", &first);
     CU_ASSERT_PTR_NULL(authorizer_name(authorizer, caller));
     authorizer_free(authorizer);
@@ -205,7 +212,7 @@ static const char *admit(struct authorizer *authorizer, uint64_t caller, const q
     return error.reason;
 }
 
-static void grants_add_up_and_the_refusal_says_how_far_one_came(void)
+static void grants_add_up_and_a_refusal_names_the_check_that_failed(void)
 {
     struct authorizer *authorizer = make(0);
     struct made made = make_token();
@@ -217,23 +224,29 @@ static void grants_add_up_and_the_refusal_says_how_far_one_came(void)
         "x admin clusters=c,default",
         &made);
     EXPECT_EQUAL_FATAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+
     Quark__Version__V1__HeartbeatRequest beat;
     quark__version__v1__heartbeat_request__init(&beat);
     beat.cluster = cluster;
     beat.silo_id = silo_id;
+
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "ROLE_TOO_LOW");
+
     cluster[0] = 'b';
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "OK");
     memcpy(silo_id, "carts-1", 8);
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "OK");
     memcpy(silo_id, "other", 6);
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "SILO_NOT_ALLOWED");
+
     cluster[0] = 'c';
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "OK");
     cluster[0] = 'd';
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "CLUSTER_NOT_ALLOWED");
+
     cluster[0] = '\0';
     EXPECT_TEXT(admit(authorizer, caller, METHOD(HEARTBEAT), &beat.base), "OK");
+
     EXPECT_EQUAL(authorizer_admit_read(authorizer, caller, "this", NULL, &error), QVT_PERMISSION_DENIED);
     CU_ASSERT_FALSE(authorizer_reads_all(authorizer, caller));
     authorizer_free(authorizer);
@@ -282,7 +295,7 @@ static void a_silo_serves_the_actor_types_of_its_lines(void)
     authorizer_free(authorizer);
 }
 
-static void a_method_without_a_permission_is_for_nobody(void)
+static void a_method_without_a_permission_is_refused_for_every_caller(void)
 {
     static const qvt_rpc_method STRANGE = {.path = "/a.B/C", .name = "C"};
     struct authorizer *authorizer = make(0);
@@ -294,14 +307,16 @@ static void a_method_without_a_permission_is_for_nobody(void)
     authorizer_free(authorizer);
 }
 
-static void who_fails_too_often_is_slowed_down_and_who_is_right_is_not(void)
+static void repeated_failures_are_rate_limited_but_a_valid_token_is_not(void)
 {
     struct authorizer *authorizer = make(2);
     struct made made = make_token();
     uint64_t caller = 0;
     use(authorizer, "x admin clusters=* token=$", &made);
+
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     refused_for(authorizer, "Bearer x", NULL, "TOKEN_MALFORMED");
+
     EXPECT_EQUAL(identify(authorizer, NULL, NULL, &caller), QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(error.reason, "TOO_MANY_FAILURES");
     EXPECT_EQUAL(error.retry_delay_ms, 30000);
@@ -310,48 +325,56 @@ static void who_fails_too_often_is_slowed_down_and_who_is_right_is_not(void)
     EXPECT_EQUAL_FATAL(error.fact_count, 1);
     EXPECT_TEXT(error.facts[0].name, "cause");
     EXPECT_TEXT(error.facts[0].value, "TOKEN_MISSING");
+
     EXPECT_EQUAL(identify(authorizer, made.text, NULL, &caller), QVT_OK);
+
     virtual_clock_advance_ms(&virtual, 30000);
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     EXPECT_EQUAL(identify(authorizer, NULL, NULL, &caller), QVT_RESOURCE_EXHAUSTED);
     authorizer_free(authorizer);
 }
 
-static void nobody_is_refused_where_everybody_may_come(void)
+static void recognizing_a_caller_counts_and_logs_no_failure(void)
 {
     struct authorizer *authorizer = make(1);
     struct made made = make_token();
     const qvt_rpc_peer_names nobody = {.common_name = ""};
     const qvt_rpc_peer_names known = {.common_name = "x.example"};
-    struct authorizer_shown shown = {qvt_slice_text(made.text), &nobody, "10.0.0.1:5"};
+    struct presented_credentials shown = {qvt_slice_text(made.text), &nobody, "10.0.0.1:5"};
     use(authorizer, "x admin clusters=* token=$\ny reader clusters=a certificate=x.example", &made);
+
     EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &shown)), "x");
     shown.authorization = qvt_slice_text("Bearer nonsense");
     for (int i = 0; i < 3; i++) {
         EXPECT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
     }
+
     shown.authorization = qvt_slice_make(NULL, 0);
     EXPECT_EQUAL(authorizer_recognize(authorizer, &shown), 0);
     shown.names = &known;
     EXPECT_TEXT(authorizer_name(authorizer, authorizer_recognize(authorizer, &shown)), "y");
+
     EXPECT_EQUAL(line_count, 0);
     refused_for(authorizer, NULL, NULL, "TOKEN_MISSING");
     authorizer_free(authorizer);
 }
 
-static void one_line_a_second_tells_of_failures_and_of_no_secret(void)
+static void failures_are_logged_once_a_second_and_without_secrets(void)
 {
     struct authorizer *authorizer = make(0);
     struct made made = make_token();
     use(authorizer, "x admin clusters=* token=$", &made);
     made.text[7 + TOKEN_TEXT_LEN - 1] ^= 1;
+
     for (int i = 0; i < 5; i++) {
         refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
     }
     EXPECT_EQUAL(line_count, 1);
+
     virtual_clock_advance_ms(&virtual, 1000);
     refused_for(authorizer, made.text, NULL, "TOKEN_UNKNOWN");
     EXPECT_EQUAL(line_count, 2);
+
     EXPECT_EQUAL(buf_append_byte(&lines, 0), QVT_OK);
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)lines.data, "unlogged=4"));
     CU_ASSERT_PTR_NOT_NULL(strstr((const char *)lines.data, "credential=x"));
@@ -363,12 +386,12 @@ static void one_line_a_second_tells_of_failures_and_of_no_secret(void)
 }
 
 SUITE_MAIN("server/identity/authorizer", SUITE_CASE(a_token_is_known_by_id_and_secret),
-           SUITE_CASE(a_token_counts_before_a_certificate), SUITE_CASE(every_name_of_a_certificate_counts),
-           SUITE_CASE(a_caller_stays_who_he_is_while_his_proof_does),
+           SUITE_CASE(a_token_takes_precedence_over_a_certificate), SUITE_CASE(every_name_of_a_certificate_counts),
+           SUITE_CASE(a_caller_keeps_its_identity_while_its_token_stays_valid),
            SUITE_CASE(a_new_secret_under_an_old_id_is_another_caller),
-           SUITE_CASE(grants_add_up_and_the_refusal_says_how_far_one_came),
-           SUITE_CASE(a_method_without_a_permission_is_for_nobody),
-           SUITE_CASE(who_fails_too_often_is_slowed_down_and_who_is_right_is_not),
+           SUITE_CASE(grants_add_up_and_a_refusal_names_the_check_that_failed),
+           SUITE_CASE(a_method_without_a_permission_is_refused_for_every_caller),
+           SUITE_CASE(repeated_failures_are_rate_limited_but_a_valid_token_is_not),
            SUITE_CASE(a_silo_serves_the_actor_types_of_its_lines),
-           SUITE_CASE(nobody_is_refused_where_everybody_may_come),
-           SUITE_CASE(one_line_a_second_tells_of_failures_and_of_no_secret))
+           SUITE_CASE(recognizing_a_caller_counts_and_logs_no_failure),
+           SUITE_CASE(failures_are_logged_once_a_second_and_without_secrets))

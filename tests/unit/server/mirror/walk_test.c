@@ -266,12 +266,13 @@ static void check_watcher(struct model *model, struct watcher *watcher)
     EXPECT_EQUAL(memcmp(present, watcher->known, sizeof present), 0);
 }
 
-static void whatever_happens_the_mirror_stays_consistent(void)
+static void random_commands_keep_the_mirror_consistent(void)
 {
     static struct model model;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
     limits.history_changes = 50;
     limits.dead_silos = 2;
+
     memset(&model, 0, sizeof model);
     scene_init(&model.scene);
     mirror_free(model.scene.mirror);
@@ -281,12 +282,14 @@ static void whatever_happens_the_mirror_stays_consistent(void)
     for (size_t i = 0; i < WATCHERS; i++) {
         restart_watcher(&model, &model.watchers[i]);
     }
+
     for (int step = 0; step < STEPS; step++) {
         act(&model);
         check_log(&model);
         check_silos(&model);
         check_index(&model);
         check_order(&model);
+
         struct watcher *watcher = &model.watchers[roll(&model, WATCHERS)];
         watch(&model, watcher, roll(&model, 8));
         if (roll(&model, 50) == 0) {
@@ -296,6 +299,7 @@ static void whatever_happens_the_mirror_stays_consistent(void)
             restart_watcher(&model, watcher);
         }
     }
+
     for (size_t i = 0; i < WATCHERS; i++) {
         mirror_walk_end(model.watchers[i].walk);
     }
@@ -303,12 +307,13 @@ static void whatever_happens_the_mirror_stays_consistent(void)
 }
 
 /* Records and history of one mirror, loaded into another in any order, make the same mirror. */
-static void a_loaded_mirror_is_the_same(void)
+static void a_loaded_mirror_equals_its_original(void)
 {
     static struct model model;
     struct mirror *loaded;
     struct mirror_walk *walk;
     struct mirror_step step;
+
     memset(&model, 0, sizeof model);
     scene_init(&model.scene);
     model.dice_state = suite_seed();
@@ -316,6 +321,7 @@ static void a_loaded_mirror_is_the_same(void)
     for (int i = 0; i < 500; i++) {
         act(&model);
     }
+
     EXPECT_EQUAL_FATAL(mirror_new(&loaded, &model.scene.limits), QVT_OK);
     EXPECT_EQUAL_FATAL(mirror_walk_begin(model.scene.mirror, &walk), QVT_OK);
     struct image *images[KEYS];
@@ -324,6 +330,7 @@ static void a_loaded_mirror_is_the_same(void)
         images[count++] = step.image;
     }
     mirror_walk_end(walk);
+
     for (size_t i = count; i-- > 0;) {
         EXPECT_EQUAL(mirror_load_record(loaded, images[i]), QVT_OK);
     }
@@ -332,6 +339,7 @@ static void a_loaded_mirror_is_the_same(void)
         EXPECT_EQUAL(mirror_load_change(loaded, mirror_change(model.scene.mirror, r)), QVT_OK);
     }
     EXPECT_EQUAL(mirror_load_end(loaded, mirror_head(model.scene.mirror)), QVT_OK);
+
     EXPECT_EQUAL(memcmp(mirror_counts(loaded), mirror_counts(model.scene.mirror), sizeof(struct mirror_counts)), 0);
     EXPECT_EQUAL(mirror_history_first(loaded), first);
     EXPECT_EQUAL_FATAL(mirror_walk_begin(loaded, &walk), QVT_OK);
@@ -342,6 +350,8 @@ static void a_loaded_mirror_is_the_same(void)
         EXPECT_COMPARE(i, <, count);
     }
     mirror_walk_end(walk);
+
+    /* The loaded mirror goes on with higher incarnations. */
     struct mirror *original = model.scene.mirror;
     model.scene.mirror = loaded;
     (void)scene_register(&model.scene, "fresh", 1, "");
@@ -401,23 +411,28 @@ static qvt_status register_named(struct scene *scene, const char *silo_id, const
     return scene_run(scene, &command);
 }
 
-static void names_that_an_earlier_version_took_stay_valid(void)
+static void names_that_an_earlier_version_accepted_stay_valid(void)
 {
     struct scene scene;
     const struct position head = {.store_id = "0123456789abcdef0123456789abcdef", .revision = 1, .token = 1};
     scene_init(&scene);
     load_dead_as(scene.mirror, "\"old\"", 0, scene.now_us);
     EXPECT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
+
     EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"us\"", ""), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "silo.region_id");
     EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-2 "), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(scene.error.field, "silo.zone_id");
+
     EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-1 "), QVT_OK);
     EXPECT_EQUAL(register_named(&scene, "\"old\"", "\"eu\"", "eu-1 "), QVT_OK);
+
     EXPECT_EQUAL(scene_versions(&scene, "\"old\"", "\"A\"=1.0.0"), QVT_OK);
     EXPECT_EQUAL(scene_versions(&scene, "\"old\"", "\"B\"=1.0.0"), QVT_INVALID_ARGUMENT);
+
     EXPECT_EQUAL(scene_register(&scene, "new", 0, "\"A\"=1.0.0"), QVT_OK);
     EXPECT_EQUAL(scene_register(&scene, "new", 0, "\"B\"=1.0.0"), QVT_INVALID_ARGUMENT);
+
     EXPECT_EQUAL(register_named(&scene, "\"new\"", "", ""), QVT_INVALID_ARGUMENT);
     EXPECT_EQUAL(register_named(&scene, "newer", "\"eu\"", ""), QVT_INVALID_ARGUMENT);
     scene_deinit(&scene);
@@ -432,8 +447,10 @@ static void a_silo_that_registers_again_keeps_its_names_without_a_record(void)
     given.silo.address = text("a");
     given.silo.region_id = text("\"eu\"");
     given_types(&given, "\"A\"=1.0.0");
+
     struct command command = command_register(&given);
     EXPECT_EQUAL(scene_run(&scene, &command), QVT_INVALID_ARGUMENT);
+
     given_held(&given, (uint64_t)scene.now_us, "0123456789abcdef0123456789abcdef");
     EXPECT_EQUAL(scene_run(&scene, &command), QVT_OK);
     scene_deinit(&scene);
@@ -450,17 +467,20 @@ static void of_many_dead_silos_the_first_to_die_is_purged_first(void)
     mirror_free(scene.mirror);
     scene.limits.dead_silos = DEAD - 1;
     EXPECT_EQUAL_FATAL(mirror_new(&scene.mirror, &scene.limits), QVT_OK);
+
     for (int i = 0; i < DEAD; i++) {
         load_dead(scene.mirror, i, scene.now_us - DEAD + (int64_t)(i + 1) * STEP % DEAD);
     }
     EXPECT_EQUAL(mirror_load_end(scene.mirror, &head), QVT_OK);
+
     EXPECT_EQUAL(scene_run(&scene, &purge), QVT_OK);
     EXPECT_EQUAL(mirror_counts(scene.mirror)->silos, DEAD - 1);
     CU_ASSERT_PTR_NULL(scene_silo(&scene, "s49999"));
     scene_deinit(&scene);
 }
 
-SUITE_MAIN("server/mirror/walk", SUITE_CASE(whatever_happens_the_mirror_stays_consistent),
-           SUITE_CASE(a_loaded_mirror_is_the_same), SUITE_CASE(names_that_an_earlier_version_took_stay_valid),
+SUITE_MAIN("server/mirror/walk", SUITE_CASE(random_commands_keep_the_mirror_consistent),
+           SUITE_CASE(a_loaded_mirror_equals_its_original),
+           SUITE_CASE(names_that_an_earlier_version_accepted_stay_valid),
            SUITE_CASE(a_silo_that_registers_again_keeps_its_names_without_a_record),
            SUITE_CASE(of_many_dead_silos_the_first_to_die_is_purged_first))

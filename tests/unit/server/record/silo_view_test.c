@@ -137,12 +137,13 @@ static void expect_view(const struct mirror_silo *view, const struct new_silo *s
     expect_versions(view, &silo->versions);
 }
 
-static void the_view_of_a_record_says_what_was_encoded(void)
+static void the_view_of_a_record_has_the_encoded_values(void)
 {
     static struct given_silo given;
     static struct texts texts;
     struct buf bytes = BUF_INIT;
     dice_state = suite_seed();
+
     for (int i = 0; i < SILOS; i++) {
         struct image *image;
         roll_asked(&given, &texts);
@@ -150,14 +151,18 @@ static void the_view_of_a_record_says_what_was_encoded(void)
         const struct image_origin origin = {.revision = silo.mod_revision, .time_us = (int64_t)roll(1000000)};
         EXPECT_EQUAL_FATAL(map_collect_labels(&silo.labels, &given.silo), QVT_OK);
         EXPECT_EQUAL_FATAL(map_collect_versions(&silo.versions, &given.silo), QVT_OK);
+
         buf_clear(&bytes);
         EXPECT_EQUAL_FATAL(new_silo_encode(&silo, &bytes), QVT_OK);
         EXPECT_EQUAL_FATAL(image_new(&image, RECORD_KIND_SILO, RECORD_FIELD_SILO, qvt_slice_text(given.silo.silo_id),
                                      buf_slice(&bytes), origin),
                            QVT_OK);
+
+        /* The view must not point into the bytes that the image was made from. */
         memset(bytes.data, 0xff, bytes.len);
         CU_ASSERT_PTR_NOT_NULL_FATAL(image_silo(image));
         expect_view(image_silo(image), &silo);
+
         image_unref(image);
         map_deinit(&silo.labels);
         map_deinit(&silo.versions);
@@ -252,6 +257,6 @@ static void a_record_that_is_no_silo_info_has_no_view(void)
     image_unref(image);
 }
 
-SUITE_MAIN("server/record/silo_view", SUITE_CASE(the_view_of_a_record_says_what_was_encoded),
+SUITE_MAIN("server/record/silo_view", SUITE_CASE(the_view_of_a_record_has_the_encoded_values),
            SUITE_CASE(a_view_outlives_its_batch_and_its_mirror), SUITE_CASE(a_record_that_is_no_silo_info_has_no_view),
            SUITE_CASE(a_batch_sees_the_versions_of_its_own_silos))

@@ -87,6 +87,7 @@ static void commands_of_one_turn_share_one_append(void)
         submit(i);
     }
     EXPECT_EQUAL(pair.answers, 0);
+
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 1);
     EXPECT_EQUAL(pair.answers, 20);
@@ -101,12 +102,15 @@ static void an_append_has_at_most_a_hundred_changes_and_one_is_in_flight(void)
     for (int i = 0; i < 250; i++) {
         submit(i);
     }
+
     replica_turn(pair.replica);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 1);
     EXPECT_EQUAL(pair.held.last_change_count, 100);
+
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 100);
+
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_PASS);
     replica_turn(pair.replica);
@@ -117,7 +121,7 @@ static void an_append_has_at_most_a_hundred_changes_and_one_is_in_flight(void)
 }
 
 /* An append of two that took its time: the next waits for as many, but not for ever. */
-static void the_next_append_waits_a_moment_for_those_just_answered(void)
+static void the_next_append_waits_briefly_for_the_callers_just_answered(void)
 {
     given_pair(true);
     pair.held.holding = true;
@@ -126,18 +130,23 @@ static void the_next_append_waits_a_moment_for_those_just_answered(void)
     replica_turn(pair.replica);
     virtual_clock_advance_ms(&pair.world.clock, 1);
     held_store_release(&pair.held, HELD_PASS);
+
     submit(2);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 1);
     EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us + 1000);
+
     submit(3);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.last_change_count, 2);
+
+    /* Fewer callers return this time, so the wait ends after a millisecond. */
     virtual_clock_advance_ms(&pair.world.clock, 1);
     held_store_release(&pair.held, HELD_PASS);
     submit(4);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 2);
+
     virtual_clock_advance_ms(&pair.world.clock, 1);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 3);
@@ -146,7 +155,7 @@ static void the_next_append_waits_a_moment_for_those_just_answered(void)
     end_pair();
 }
 
-static void the_mirror_does_not_show_what_is_not_committed(void)
+static void the_mirror_does_not_show_uncommitted_changes(void)
 {
     given_pair(true);
     pair.held.holding = true;
@@ -154,32 +163,36 @@ static void the_mirror_does_not_show_what_is_not_committed(void)
     replica_turn(pair.replica);
     EXPECT_EQUAL(revision(pair.replica), 0);
     CU_ASSERT_PTR_NULL(mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0")));
+
     held_store_release(&pair.held, HELD_PASS);
     CU_ASSERT_PTR_NOT_NULL(mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0")));
     end_pair();
 }
 
-static void a_conflict_applies_what_was_missed_and_proposes_again(void)
+static void a_conflict_applies_the_missed_changes_and_proposes_again(void)
 {
     given_pair(true);
     pair.held.holding = true;
     submit(0);
     replica_turn(pair.replica);
+
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 0);
     EXPECT_EQUAL(revision(pair.replica), 1);
+
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 1);
     EXPECT_EQUAL(revision(pair.replica), 2);
     EXPECT_EQUAL(revision(pair.world.replica), 2);
+
     while (held_store_tell(&pair.held)) {}
     EXPECT_EQUAL(revision(pair.replica), 2);
     end_pair();
 }
 
-static void what_another_replica_commits_is_followed(void)
+static void changes_of_another_replica_are_applied(void)
 {
     given_pair(true);
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
@@ -200,12 +213,14 @@ static void a_failed_append_applies_nothing_and_says_why(void)
     submit(0);
     submit(1);
     pair.given[1].silo.port = 0;
+
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_FAIL_FULL);
     EXPECT_EQUAL(pair.answers, 2);
     EXPECT_EQUAL(pair.status[0], QVT_RESOURCE_EXHAUSTED);
     EXPECT_TEXT(pair.error.reason, "STORE_FULL");
     EXPECT_EQUAL(revision(pair.replica), 0);
+
     submit(2);
     replica_turn(pair.replica);
     held_store_release(&pair.held, HELD_PASS);
@@ -227,12 +242,13 @@ static void a_refusal_before_any_change_keeps_its_own_answer(void)
     end_pair();
 }
 
-static void a_refusal_where_the_store_is_shared_speaks_of_the_head(void)
+static void a_refusal_on_a_shared_store_waits_until_the_mirror_has_the_head(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
     EXPECT_EQUAL(world_register(&pair.world, "s0", 1, 15000), QVT_OK);
+
     Quark__Version__V1__UpdateSiloRequest request;
     quark__version__v1__update_silo_request__init(&request);
     quark__version__v1__silo_info__init(&pair.given[0].silo);
@@ -240,10 +256,12 @@ static void a_refusal_where_the_store_is_shared_speaks_of_the_head(void)
     request.silo = &pair.given[0].silo;
     pair.given[0].silo.port = 5000;
     struct command command = {.kind = COMMAND_UPDATE_SILO, .update_silo = &request};
+
     replica_submit(pair.replica, &command, on_outcome, &numbers[0]);
     replica_turn(pair.replica);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.answers, 0);
+
     CU_ASSERT_TRUE(held_store_tell(&pair.held));
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.answers, 1);
@@ -252,16 +270,18 @@ static void a_refusal_where_the_store_is_shared_speaks_of_the_head(void)
     end_pair();
 }
 
-static void news_that_do_not_come_are_fetched(void)
+static void changes_that_the_store_does_not_announce_are_fetched(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
+
     submit(0);
     pair.given[0].silo.port = 0;
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.answers, 0);
+
     (void)world_beat(&pair.world, "other", -1);
     virtual_clock_advance_ms(&pair.world.clock, 2000);
     EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us);
@@ -281,17 +301,19 @@ static void on_synced(void *data, qvt_status status, const qvt_error *error)
     *(bool *)data = true;
 }
 
-static void a_linearisable_read_does_not_take_an_emptied_store_for_the_past(void)
+static void a_linearisable_read_waits_while_the_store_is_emptied(void)
 {
     bool synced = false;
     given_pair(true);
     submit(0);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.answers, 1);
+
     pair.held.base.shared = true;
     pair.held.holding = true;
     submit(1);
     replica_turn(pair.replica);
+
     pair.held.emptied = true;
     pair.held.heads = 0;
     replica_sync(pair.replica, NULL, on_synced, &synced);
@@ -300,27 +322,31 @@ static void a_linearisable_read_does_not_take_an_emptied_store_for_the_past(void
     }
     CU_ASSERT_FALSE(synced);
     EXPECT_EQUAL(pair.held.heads, 1);
+
     pair.held.emptied = false;
     virtual_clock_advance_ms(&pair.world.clock, 1000);
     replica_turn(pair.replica);
     replica_turn(pair.replica);
     CU_ASSERT_TRUE(synced);
+
     held_store_release(&pair.held, HELD_PASS);
     end_pair();
 }
 
-static void a_linearisable_read_does_not_fail_when_news_do_not_come(void)
+static void a_linearisable_read_succeeds_although_the_store_announces_no_changes(void)
 {
     bool synced = false;
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
+
     replica_sync(pair.replica, NULL, on_synced, &synced);
     for (int i = 0; i < 20 && !synced; i++) {
         replica_turn(pair.replica);
         virtual_clock_advance_ms(&pair.world.clock, 100);
     }
+
     CU_ASSERT_TRUE(synced);
     EXPECT_EQUAL(revision(pair.replica), 1);
     end_pair();
@@ -339,13 +365,16 @@ static void a_read_waits_two_seconds_for_a_position_that_does_not_come(void)
     given_pair(true);
     submit(0);
     replica_turn(pair.replica);
+
     pair.held.base.shared = true;
     struct position ahead = *mirror_head(replica_mirror(pair.replica));
     ahead.revision += 1000;
     replica_sync(pair.replica, &ahead, on_sync_refused, &is_refused);
+
     virtual_clock_advance_ms(&pair.world.clock, 1999);
     replica_turn(pair.replica);
     CU_ASSERT_FALSE(is_refused);
+
     virtual_clock_advance_ms(&pair.world.clock, 1);
     EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us);
     replica_turn(pair.replica);
@@ -353,21 +382,24 @@ static void a_read_waits_two_seconds_for_a_position_that_does_not_come(void)
     end_pair();
 }
 
-static void an_uncertain_append_is_told_and_its_repetition_is_safe(void)
+static void an_uncertain_append_is_reported_and_safe_to_retry(void)
 {
     static const enum held_fate fates[] = {HELD_UNCERTAIN_DONE, HELD_UNCERTAIN_LOST};
-    for (size_t i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, fates) {
         given_pair(true);
         pair.held.holding = true;
         submit(0);
         pair.given[0].request.request_id = text("r-1");
         replica_turn(pair.replica);
+
         held_store_release(&pair.held, fates[i]);
         EXPECT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
         EXPECT_TEXT(pair.error.reason, "UNCERTAIN");
+
         pair.held.holding = false;
         replica_turn(pair.replica);
         EXPECT_EQUAL(replica_ready(pair.replica, NULL), QVT_OK);
+
         struct command command = command_register(&pair.given[0]);
         replica_submit(pair.replica, &command, on_outcome, &numbers[0]);
         replica_turn(pair.replica);
@@ -400,20 +432,24 @@ static void a_silo_that_registers_again_before_its_lease_ends_does_not_expire(vo
         given_pair(true);
         submit(0);
         replica_turn(pair.replica);
+
         pair.held.holding = true;
         submit(1);
         replica_turn(pair.replica);
+
         virtual_clock_advance_ms(&pair.world.clock, 14000);
         submit(0);
         pair.given[0].silo.port = port;
         virtual_clock_advance_ms(&pair.world.clock, 2000);
         replica_turn(pair.replica);
+
         held_store_release(&pair.held, HELD_PASS);
         pair.held.holding = false;
         for (int i = 0; i < 5; i++) {
             virtual_clock_advance_ms(&pair.world.clock, 1);
             replica_turn(pair.replica);
         }
+
         EXPECT_EQUAL(pair.answers, 3);
         EXPECT_EQUAL(pair.status[0], QVT_OK);
         const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
@@ -441,22 +477,25 @@ static void beat_all(int count)
 }
 
 /* The replica asks for lapsed leases before it hears of the silo. */
-static void a_silo_expires_whose_registration_is_heard_of_late(void)
+static void a_silo_expires_although_the_replica_gets_its_registration_late(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
     EXPECT_EQUAL(world_register(&pair.world, "s0", 1, 2000), QVT_OK);
+
     virtual_clock_advance_ms(&pair.world.clock, 2400);
     for (int i = 0; i < 3; i++) {
         replica_turn(pair.replica);
     }
+
     CU_ASSERT_TRUE(held_store_tell(&pair.held));
     pair.held.holding = false;
     for (int i = 0; i < 10; i++) {
         virtual_clock_advance_ms(&pair.world.clock, 500);
         replica_turn(pair.replica);
     }
+
     const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
     EXPECT_EQUAL(silo->status, SILO_STATUS_DEAD);
     end_pair();
@@ -467,18 +506,21 @@ static void silos_that_expired_long_ago_do_not_prolong_a_pause(void)
 {
     char id[16];
     given_pair(true);
+
     for (int i = 0; i < 20; i++) {
         snprintf(id, sizeof id, "old%d", i);
         EXPECT_EQUAL(world_register(&pair.world, id, 1, 60000), QVT_OK);
         world_advance_ms(&pair.world, 61000);
         EXPECT_EQUAL(world_silo(&pair.world, id)->status, SILO_STATUS_DEAD);
     }
+
     for (int i = 0; i < 10; i++) {
         snprintf(id, sizeof id, "s%d", i);
         EXPECT_EQUAL(world_register(&pair.world, id, 1, 60000), QVT_OK);
     }
     world_advance_ms(&pair.world, 61000);
     CU_ASSERT_TRUE(world_counts(&pair.world)->expiry_paused);
+
     beat_all(10);
     for (int i = 0; i < 5; i++) {
         virtual_clock_advance_ms(&pair.world.clock, 500);
@@ -488,13 +530,14 @@ static void silos_that_expired_long_ago_do_not_prolong_a_pause(void)
     end_pair();
 }
 
-static void a_clock_put_forward_keeps_history_and_requests(void)
+static void a_clock_that_steps_forward_keeps_history_and_request_ids(void)
 {
     struct world world;
     world_init(&world);
     EXPECT_EQUAL(world_register(&world, "a", 1, 600000), QVT_OK);
     set_scheduling(&world, SCHEDULING_CORDONED, "x");
     set_scheduling(&world, SCHEDULING_SCHEDULABLE, "y");
+
     world.clock.wall_us += 2 * world.limits.history_us;
     EXPECT_EQUAL(world_register(&world, "b", 1, 600000), QVT_OK);
     set_scheduling(&world, SCHEDULING_CORDONED, "x");
@@ -509,6 +552,7 @@ static void a_replica_that_is_not_loaded_answers_warming_up_and_tries_again(void
     submit(0);
     EXPECT_EQUAL(pair.answers, 1);
     EXPECT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
+
     pair.held.loads_fail = false;
     EXPECT_COMPARE(replica_deadline_us(pair.replica), >, pair.world.clock.monotonic_us);
     virtual_clock_advance_ms(&pair.world.clock, 1000);
@@ -523,7 +567,7 @@ static void on_closed(void *data)
     *(bool *)data = true;
 }
 
-static void closing_answers_what_waits_and_waits_for_what_flies(void)
+static void closing_refuses_queued_commands_and_waits_for_the_append_in_flight(void)
 {
     bool closed = false;
     given_pair(true);
@@ -531,10 +575,12 @@ static void closing_answers_what_waits_and_waits_for_what_flies(void)
     submit(0);
     replica_turn(pair.replica);
     submit(1);
+
     replica_close(pair.replica, on_closed, &closed);
     EXPECT_EQUAL(pair.answers, 1);
     EXPECT_EQUAL(pair.status[1], QVT_UNAVAILABLE);
     CU_ASSERT_FALSE(closed);
+
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 2);
     EXPECT_EQUAL(pair.status[0], QVT_OK);
@@ -552,7 +598,7 @@ static void close_in_outcome(void *data, const struct replica_outcome *outcome)
 static void a_replica_may_be_closed_in_an_answer(void)
 {
     static const enum held_fate fates[] = {HELD_PASS, HELD_FAIL_FULL, HELD_UNCERTAIN_LOST};
-    for (size_t i = 0; i < 3; i++) {
+    FOR_EACH_ROW(i, fates) {
         given_pair(true);
         pair.held.holding = true;
         given_silo(&pair.given[0], "first");
@@ -560,6 +606,7 @@ static void a_replica_may_be_closed_in_an_answer(void)
         replica_submit(pair.replica, &command, close_in_outcome, &numbers[0]);
         submit(1);
         replica_turn(pair.replica);
+
         held_store_release(&pair.held, fates[i]);
         EXPECT_EQUAL(pair.answers, 2);
         CU_ASSERT_TRUE(pair.closed);
@@ -573,9 +620,11 @@ static void a_conflict_while_closing_is_answered(void)
     pair.held.holding = true;
     submit(0);
     replica_turn(pair.replica);
+
     EXPECT_EQUAL(world_register(&pair.world, "other", 1, 15000), QVT_OK);
     replica_close(pair.replica, on_closed, &pair.closed);
     held_store_release(&pair.held, HELD_PASS);
+
     EXPECT_EQUAL(pair.answers, 1);
     EXPECT_EQUAL(pair.status[0], QVT_UNAVAILABLE);
     CU_ASSERT_TRUE(pair.closed);
@@ -595,63 +644,74 @@ static void a_heartbeat_refused_while_closing_is_answered(void)
     Quark__Version__V1__HeartbeatRequest request;
     quark__version__v1__heartbeat_request__init(&request);
     request.silo_id = text("unknown");
+
     given_pair(true);
     pair.held.base.shared = true;
     pair.held.holding = true;
     submit(0);
     replica_turn(pair.replica);
+
     replica_close(pair.replica, on_closed, &pair.closed);
     replica_heartbeat(pair.replica, &request, on_late_beat, &answers);
     EXPECT_EQUAL(answers, 1);
+
     held_store_release(&pair.held, HELD_PASS);
     CU_ASSERT_TRUE(pair.closed);
     world_deinit(&pair.world);
 }
 
 /* It refuses what waits, and asks again after a pause. */
-static void an_emptied_store_that_takes_no_write_is_left_alone_for_a_moment(void)
+static void an_emptied_store_that_refuses_writes_is_retried_after_a_pause(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
     submit(0);
     replica_turn(pair.replica);
+
     pair.held.emptied = true;
     pair.held.holding = true;
     pair.held.appends = 0;
     virtual_clock_advance_ms(&pair.world.clock, 1000);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 1);
+
     submit(1);
     held_store_release(&pair.held, HELD_FAIL_FULL);
     EXPECT_EQUAL(pair.status[1], QVT_RESOURCE_EXHAUSTED);
+
     for (int i = 0; i < 10; i++) {
         replica_turn(pair.replica);
     }
     EXPECT_EQUAL(pair.held.appends, 1);
     EXPECT_COMPARE(replica_deadline_us(pair.replica), <=, pair.world.clock.monotonic_us + 1000000);
+
     virtual_clock_advance_ms(&pair.world.clock, 1000);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.appends, 2);
+
     pair.held.emptied = false;
     held_store_release(&pair.held, HELD_PASS);
     end_pair();
 }
 
-static void a_renewal_in_time_beats_an_expiry_on_its_way(void)
+static void a_renewal_wins_over_an_expiry_in_flight(void)
 {
     given_pair(true);
     submit(0);
     replica_turn(pair.replica);
+
     pair.held.holding = true;
     virtual_clock_advance_ms(&pair.world.clock, 15000);
     replica_turn(pair.replica);
     CU_ASSERT_TRUE(held_store_waits(&pair.held));
     EXPECT_EQUAL(pair.held.last_change_count, 2);
+
     EXPECT_EQUAL(world_beat(&pair.world, "s0", -1), QVT_OK);
     held_store_release(&pair.held, HELD_PASS);
     replica_turn(pair.replica);
     EXPECT_EQUAL(pair.held.last_change_count, 1);
     held_store_release(&pair.held, HELD_PASS);
+
     const struct mirror_silo *silo = mirror_silo(replica_mirror(pair.replica), qvt_slice_text("s0"));
     EXPECT_EQUAL(silo->status, SILO_STATUS_ACTIVE);
     end_pair();
@@ -685,10 +745,12 @@ static void a_deleted_cluster_is_forgotten_at_once(void)
     given_pair(true);
     submit(0);
     replica_turn(pair.replica);
+
     pair.held.holding = true;
     ask_deletion();
     replica_turn(pair.replica);
     pair.woken = false;
+
     held_store_release(&pair.held, HELD_PASS);
     EXPECT_EQUAL(pair.answers, 2);
     for (int i = 0; i < 3 && pair.woken; i++) {
@@ -725,7 +787,7 @@ static void a_shared_store_keeps_each_deletion_for_ten_seconds(void)
     end_pair();
 }
 
-static void time_without_the_store_does_not_count(void)
+static void time_without_the_store_does_not_count_for_keeping_a_deletion(void)
 {
     given_pair(true);
     pair.held.base.shared = true;
@@ -740,27 +802,29 @@ static void time_without_the_store_does_not_count(void)
     end_pair();
 }
 
-SUITE_MAIN(
-    "server/replica/commit", SUITE_CASE(commands_of_one_turn_share_one_append),
-    SUITE_CASE(an_append_has_at_most_a_hundred_changes_and_one_is_in_flight),
-    SUITE_CASE(the_next_append_waits_a_moment_for_those_just_answered),
-    SUITE_CASE(the_mirror_does_not_show_what_is_not_committed),
-    SUITE_CASE(a_conflict_applies_what_was_missed_and_proposes_again),
-    SUITE_CASE(what_another_replica_commits_is_followed), SUITE_CASE(a_failed_append_applies_nothing_and_says_why),
-    SUITE_CASE(a_refusal_before_any_change_keeps_its_own_answer),
-    SUITE_CASE(a_refusal_where_the_store_is_shared_speaks_of_the_head), SUITE_CASE(news_that_do_not_come_are_fetched),
-    SUITE_CASE(a_linearisable_read_does_not_take_an_emptied_store_for_the_past),
-    SUITE_CASE(a_linearisable_read_does_not_fail_when_news_do_not_come),
-    SUITE_CASE(a_read_waits_two_seconds_for_a_position_that_does_not_come),
-    SUITE_CASE(an_uncertain_append_is_told_and_its_repetition_is_safe),
-    SUITE_CASE(a_clock_put_forward_keeps_history_and_requests),
-    SUITE_CASE(a_replica_that_is_not_loaded_answers_warming_up_and_tries_again),
-    SUITE_CASE(closing_answers_what_waits_and_waits_for_what_flies), SUITE_CASE(a_replica_may_be_closed_in_an_answer),
-    SUITE_CASE(a_conflict_while_closing_is_answered), SUITE_CASE(a_heartbeat_refused_while_closing_is_answered),
-    SUITE_CASE(an_emptied_store_that_takes_no_write_is_left_alone_for_a_moment),
-    SUITE_CASE(a_renewal_in_time_beats_an_expiry_on_its_way),
-    SUITE_CASE(a_silo_that_registers_again_before_its_lease_ends_does_not_expire),
-    SUITE_CASE(silos_that_expired_long_ago_do_not_prolong_a_pause),
-    SUITE_CASE(a_silo_expires_whose_registration_is_heard_of_late),
-    SUITE_CASE(a_deletion_ends_the_leases_in_a_shared_store), SUITE_CASE(a_deleted_cluster_is_forgotten_at_once),
-    SUITE_CASE(a_shared_store_keeps_each_deletion_for_ten_seconds), SUITE_CASE(time_without_the_store_does_not_count))
+SUITE_MAIN("server/replica/commit", SUITE_CASE(commands_of_one_turn_share_one_append),
+           SUITE_CASE(an_append_has_at_most_a_hundred_changes_and_one_is_in_flight),
+           SUITE_CASE(the_next_append_waits_briefly_for_the_callers_just_answered),
+           SUITE_CASE(the_mirror_does_not_show_uncommitted_changes),
+           SUITE_CASE(a_conflict_applies_the_missed_changes_and_proposes_again),
+           SUITE_CASE(changes_of_another_replica_are_applied), SUITE_CASE(a_failed_append_applies_nothing_and_says_why),
+           SUITE_CASE(a_refusal_before_any_change_keeps_its_own_answer),
+           SUITE_CASE(a_refusal_on_a_shared_store_waits_until_the_mirror_has_the_head),
+           SUITE_CASE(changes_that_the_store_does_not_announce_are_fetched),
+           SUITE_CASE(a_linearisable_read_waits_while_the_store_is_emptied),
+           SUITE_CASE(a_linearisable_read_succeeds_although_the_store_announces_no_changes),
+           SUITE_CASE(a_read_waits_two_seconds_for_a_position_that_does_not_come),
+           SUITE_CASE(an_uncertain_append_is_reported_and_safe_to_retry),
+           SUITE_CASE(a_clock_that_steps_forward_keeps_history_and_request_ids),
+           SUITE_CASE(a_replica_that_is_not_loaded_answers_warming_up_and_tries_again),
+           SUITE_CASE(closing_refuses_queued_commands_and_waits_for_the_append_in_flight),
+           SUITE_CASE(a_replica_may_be_closed_in_an_answer), SUITE_CASE(a_conflict_while_closing_is_answered),
+           SUITE_CASE(a_heartbeat_refused_while_closing_is_answered),
+           SUITE_CASE(an_emptied_store_that_refuses_writes_is_retried_after_a_pause),
+           SUITE_CASE(a_renewal_wins_over_an_expiry_in_flight),
+           SUITE_CASE(a_silo_that_registers_again_before_its_lease_ends_does_not_expire),
+           SUITE_CASE(silos_that_expired_long_ago_do_not_prolong_a_pause),
+           SUITE_CASE(a_silo_expires_although_the_replica_gets_its_registration_late),
+           SUITE_CASE(a_deletion_ends_the_leases_in_a_shared_store), SUITE_CASE(a_deleted_cluster_is_forgotten_at_once),
+           SUITE_CASE(a_shared_store_keeps_each_deletion_for_ten_seconds),
+           SUITE_CASE(time_without_the_store_does_not_count_for_keeping_a_deletion))

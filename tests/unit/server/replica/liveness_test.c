@@ -17,11 +17,14 @@ static void a_silo_expires_when_its_lease_is_over_and_not_before(void)
     struct world world;
     world_init(&world);
     EXPECT_EQUAL(world_register(&world, "a", 1, 15000), QVT_OK);
+
     world_advance_ms(&world, 14999);
     EXPECT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_ACTIVE);
+
     world_advance_ms(&world, 1);
     EXPECT_EQUAL(world_silo(&world, "a")->status, SILO_STATUS_DEAD);
     EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_SUSPECT SILO_EXPIRED");
+
     EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "LEASE_EXPIRED");
     world_deinit(&world);
@@ -56,11 +59,13 @@ static void heartbeats_keep_a_silo_alive_without_touching_the_log(void)
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
+
     for (int i = 0; i < 1000; i++) {
         world_advance_ms(&world, 5000);
         EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
         EXPECT_EQUAL(world.remaining_ms, 15000);
     }
+
     EXPECT_EQUAL(world.changes, 1);
     EXPECT_EQUAL(world_silo(&world, "a")->type_count, 1);
     world_deinit(&world);
@@ -79,7 +84,7 @@ static void a_silo_that_misses_two_heartbeats_is_suspect(void)
     world_deinit(&world);
 }
 
-static void one_missed_heartbeat_is_enough_where_that_is_set(void)
+static void one_missed_heartbeat_makes_a_silo_suspect_if_the_limit_is_one(void)
 {
     struct world world;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
@@ -93,7 +98,7 @@ static void one_missed_heartbeat_is_enough_where_that_is_set(void)
     world_deinit(&world);
 }
 
-static void one_missed_heartbeat_is_forgiven(void)
+static void one_missed_heartbeat_is_tolerated_by_default(void)
 {
     struct world world;
     world_init(&world);
@@ -111,12 +116,15 @@ static void three_renewals_in_time_clear_suspect(void)
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
+
     world_advance_ms(&world, 13000);
     CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
+
     (void)world_beat(&world, "a", -1);
     world_advance_ms(&world, 5000);
     (void)world_beat(&world, "a", -1);
     CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
+
     world_advance_ms(&world, 5000);
     (void)world_beat(&world, "a", -1);
     CU_ASSERT_FALSE(world_silo(&world, "a")->suspect);
@@ -131,6 +139,7 @@ static void a_restart_is_no_renewal(void)
     (void)world_register(&world, "a", 1, 15000);
     world_advance_ms(&world, 13000);
     CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
+
     world_restart(&world);
     for (int renewals = 0; renewals < 3; renewals++) {
         CU_ASSERT_TRUE(world_silo(&world, "a")->suspect);
@@ -146,20 +155,23 @@ static void a_score_below_fifty_is_unhealthy_at_once_and_clears_after_three_good
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
+
     world_advance_ms(&world, 5000);
     (void)world_beat(&world, "a", 84);
     EXPECT_EQUAL(world_silo(&world, "a")->unhealthy, (0.6 * 16 + 40 < 50));
+
     for (int i = 0; i < 3; i++) {
         CU_ASSERT_TRUE(world_silo(&world, "a")->unhealthy);
         world_advance_ms(&world, 5000);
         (void)world_beat(&world, "a", 10);
     }
+
     CU_ASSERT_FALSE(world_silo(&world, "a")->unhealthy);
     EXPECT_TEXT(world.events, "SILO_REGISTERED SILO_HEALTH SILO_HEALTH");
     world_deinit(&world);
 }
 
-static void exactly_fifty_is_healthy(void)
+static void a_score_of_exactly_fifty_is_healthy(void)
 {
     struct world world;
     world_init(&world);
@@ -171,7 +183,7 @@ static void exactly_fifty_is_healthy(void)
     world_deinit(&world);
 }
 
-static void many_silos_expire_in_one_change_of_a_thousand(void)
+static void one_change_expires_up_to_a_thousand_silos(void)
 {
     enum { SILOS = 1500 };
     struct world world;
@@ -184,6 +196,7 @@ static void many_silos_expire_in_one_change_of_a_thousand(void)
         snprintf(id, sizeof id, "s%d", i);
         EXPECT_EQUAL(world_register(&world, id, 1, 15000), QVT_OK);
     }
+
     world.changes = 0;
     world_advance_ms(&world, 15000);
     EXPECT_EQUAL(world_counts(&world)->silos_by_status[SILO_STATUS_DEAD], 1500);
@@ -192,7 +205,7 @@ static void many_silos_expire_in_one_change_of_a_thousand(void)
     world_deinit(&world);
 }
 
-static void registering_again_is_a_sign_of_life(void)
+static void registering_again_renews_the_lease(void)
 {
     struct world world;
     world_init(&world);
@@ -205,17 +218,17 @@ static void registering_again_is_a_sign_of_life(void)
     world_deinit(&world);
 }
 
-static void a_superseded_heartbeat_is_refused(void)
+static void heartbeats_renew_the_newest_incarnation_and_are_refused_for_an_unknown_silo(void)
 {
     struct world world;
-    Quark__Version__V1__HeartbeatRequest request;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
     uint64_t old = world_silo(&world, "a")->incarnation;
     (void)world_register(&world, "a", 2, 15000);
-    quark__version__v1__heartbeat_request__init(&request);
+
     EXPECT_EQUAL(world_beat(&world, "nobody", -1), QVT_NOT_FOUND);
     EXPECT_TEXT(world.error.reason, "SILO_NOT_FOUND");
+
     EXPECT_COMPARE(old, <, world_silo(&world, "a")->incarnation);
     world_advance_ms(&world, 10000);
     EXPECT_EQUAL(world_beat(&world, "a", -1), QVT_OK);
@@ -242,9 +255,11 @@ static void volatile_facts_are_appended_to_the_record(void)
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
+
     world_advance_ms(&world, 3000);
     (void)world_beat(&world, "a", 50);
     world_advance_ms(&world, 1000);
+
     Quark__Version__V1__SiloInfo *info = get(&world, "a");
     EXPECT_TEXT(info->silo_id, "a");
     EXPECT_EQUAL(info->lease_remaining_ms, 14000);
@@ -263,17 +278,19 @@ static int64_t last_heartbeat(const struct world *world, const char *silo_id)
     return seconds;
 }
 
-static void the_last_heartbeat_is_one_that_was_heard_or_the_registration(void)
+static void the_last_heartbeat_is_a_received_one_or_the_registration(void)
 {
     struct world world;
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
     EXPECT_EQUAL(last_heartbeat(&world, "a"), world.clock.wall_us / 1000000);
+
     world_advance_ms(&world, 3000);
     world_restart(&world);
     EXPECT_EQUAL(last_heartbeat(&world, "a"), -1);
     world_advance_ms(&world, 10000);
     EXPECT_EQUAL(last_heartbeat(&world, "a"), -1);
+
     (void)world_beat(&world, "a", -1);
     EXPECT_EQUAL(last_heartbeat(&world, "a"), world.clock.wall_us / 1000000);
     world_deinit(&world);
@@ -314,19 +331,22 @@ static void the_seven_days_count_from_death_whatever_operators_set_meanwhile(voi
     world_init(&world);
     (void)world_register(&world, "a", 1, 15000);
     (void)world_unregister(&world, "a");
+
     world_advance_ms(&world, INT64_C(6) * 86400 * 1000);
     EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
     EXPECT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
     CU_ASSERT_PTR_NOT_NULL(world_silo(&world, "a"));
+
     world_restart(&world);
     world_advance_ms(&world, INT64_C(86400) * 1000 - 120000);
     CU_ASSERT_PTR_NOT_NULL(world_silo(&world, "a"));
+
     world_advance_ms(&world, 180001);
     CU_ASSERT_PTR_NULL(world_silo(&world, "a"));
     world_deinit(&world);
 }
 
-static void a_dead_silo_that_operators_cordoned_stays_until_they_lift_it(void)
+static void a_dead_cordoned_silo_is_kept_until_it_is_uncordoned(void)
 {
     struct world world;
     world_init(&world);
@@ -341,7 +361,7 @@ static void a_dead_silo_that_operators_cordoned_stays_until_they_lift_it(void)
     world_deinit(&world);
 }
 
-static void who_died_first_goes_first_after_a_restart_too(void)
+static void the_silo_that_died_first_is_purged_first_after_a_restart_too(void)
 {
     struct world world;
     struct cluster_limits limits = CLUSTER_LIMITS_DEFAULT;
@@ -350,12 +370,14 @@ static void who_died_first_goes_first_after_a_restart_too(void)
     for (const char *const *id = (const char *const[]){"a", "b", "c", NULL}; *id != NULL; id++) {
         (void)world_register(&world, *id, 1, 15000);
     }
+
     (void)world_unregister(&world, "a");
     world_advance_ms(&world, 1000);
     (void)world_unregister(&world, "b");
     EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
     EXPECT_EQUAL(world_uncordon(&world, "a"), QVT_OK);
     world_restart(&world);
+
     (void)world_unregister(&world, "c");
     CU_ASSERT_PTR_NULL(world_silo(&world, "a"));
     CU_ASSERT_PTR_NOT_NULL(world_silo(&world, "b"));
@@ -370,11 +392,13 @@ static void the_record_says_since_when_a_silo_is_dead(void)
     (void)world_register(&world, "a", 1, 15000);
     int64_t died_us = world.clock.wall_us;
     (void)world_unregister(&world, "a");
+
     world_advance_ms(&world, 5000);
     EXPECT_EQUAL(world_cordon(&world, "a"), QVT_OK);
     Quark__Version__V1__SiloInfo *info = get(&world, "a");
     EXPECT_EQUAL(info->dead_since->seconds, died_us / 1000000);
     quark__version__v1__silo_info__free_unpacked(info, NULL);
+
     (void)world_register(&world, "a", 2, 15000);
     info = get(&world, "a");
     CU_ASSERT_PTR_NULL(info->dead_since);
@@ -415,17 +439,19 @@ SUITE_MAIN("server/replica/liveness", SUITE_CASE(a_silo_expires_when_its_lease_i
            SUITE_CASE(the_silo_of_an_agent_expires_an_hour_late_and_has_not_crashed),
            SUITE_CASE(heartbeats_keep_a_silo_alive_without_touching_the_log),
            SUITE_CASE(a_silo_that_misses_two_heartbeats_is_suspect),
-           SUITE_CASE(one_missed_heartbeat_is_enough_where_that_is_set), SUITE_CASE(one_missed_heartbeat_is_forgiven),
-           SUITE_CASE(three_renewals_in_time_clear_suspect), SUITE_CASE(a_restart_is_no_renewal),
+           SUITE_CASE(one_missed_heartbeat_makes_a_silo_suspect_if_the_limit_is_one),
+           SUITE_CASE(one_missed_heartbeat_is_tolerated_by_default), SUITE_CASE(three_renewals_in_time_clear_suspect),
+           SUITE_CASE(a_restart_is_no_renewal),
            SUITE_CASE(a_score_below_fifty_is_unhealthy_at_once_and_clears_after_three_good_ones),
-           SUITE_CASE(exactly_fifty_is_healthy), SUITE_CASE(many_silos_expire_in_one_change_of_a_thousand),
-           SUITE_CASE(registering_again_is_a_sign_of_life), SUITE_CASE(a_superseded_heartbeat_is_refused),
+           SUITE_CASE(a_score_of_exactly_fifty_is_healthy), SUITE_CASE(one_change_expires_up_to_a_thousand_silos),
+           SUITE_CASE(registering_again_renews_the_lease),
+           SUITE_CASE(heartbeats_renew_the_newest_incarnation_and_are_refused_for_an_unknown_silo),
            SUITE_CASE(volatile_facts_are_appended_to_the_record),
-           SUITE_CASE(the_last_heartbeat_is_one_that_was_heard_or_the_registration),
+           SUITE_CASE(the_last_heartbeat_is_a_received_one_or_the_registration),
            SUITE_CASE(dead_silos_above_the_limit_are_purged_at_once),
            SUITE_CASE(dead_silos_are_purged_after_seven_days),
            SUITE_CASE(the_seven_days_count_from_death_whatever_operators_set_meanwhile),
-           SUITE_CASE(a_dead_silo_that_operators_cordoned_stays_until_they_lift_it),
-           SUITE_CASE(who_died_first_goes_first_after_a_restart_too),
+           SUITE_CASE(a_dead_cordoned_silo_is_kept_until_it_is_uncordoned),
+           SUITE_CASE(the_silo_that_died_first_is_purged_first_after_a_restart_too),
            SUITE_CASE(the_record_says_since_when_a_silo_is_dead),
            SUITE_CASE(a_superseding_silo_has_its_team_before_its_first_heartbeat))

@@ -94,7 +94,7 @@ static void register_silo(const char *id, struct store_lease lease, const uint64
 }
 
 /* The silo restarts within its lease. The other replica knew the lease that ended with that, and must not ask for it. */
-static void the_lease_of_a_silos_incarnation_before_is_not_granted_again(void)
+static void the_lease_of_a_previous_incarnation_is_not_granted_again(void)
 {
     uint64_t before = 7;
     begin();
@@ -140,7 +140,7 @@ static void on_collect(void *data, qvt_status status, const struct store_value *
     *(bool *)data = true;
 }
 
-static void what_replicas_that_are_gone_published_does_not_stay(void)
+static void values_published_by_replicas_that_are_gone_are_deleted(void)
 {
     bool done = false;
     begin();
@@ -275,9 +275,11 @@ static void a_clock_that_steps_back_does_not_hide_what_another_replica_renews(vo
     while (store_lease_remaining_ms(other, 7) == 0) {
         scene_tick(&scene, other);
     }
+
     scene.clock.wall_us -= INT64_C(3600) * 1000000;
     scene_tick(&scene, other);
     EXPECT_EQUAL(store_lease_remaining_ms(other, 7), 4000);
+
     scene_advance_ms(&scene, other, 2500);
     grant(7, 4000);
     scene_advance_ms(&scene, other, 1000);
@@ -285,11 +287,12 @@ static void a_clock_that_steps_back_does_not_hide_what_another_replica_renews(vo
         scene_tick(&scene, other);
     }
     EXPECT_EQUAL(store_lease_remaining_ms(other, 7), 3000);
+
     store_close_log(other);
     end();
 }
 
-static void ticks_each_second_hold_nothing(void)
+static void ticks_each_second_do_not_extend_leases(void)
 {
     begin();
     grant(7, 2000);
@@ -306,48 +309,56 @@ static void a_turn_left_by_a_loser_makes_others_wait_until_it_is_over(void)
     char turn[64];
     (void)snprintf(turn, sizeof turn, "another 3 %lld", (long long)scene.clock.wall_us + 20000);
     (void)redis_child_ask("HSET", "{qvt:one}:records", "turn", turn, NULL);
+
     struct position next = head;
     struct appended answer;
     struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "w");
     struct store_append asked = {.expected = &head, .changes = &change, .change_count = 1};
     scene_append_start(log_one, &asked, &answer);
+
     for (int i = 0; i < 20; i++) {
         CU_ASSERT_FALSE(answer.done);
         (void)uv_run(&scene.loop, UV_RUN_ONCE);
     }
+
     (void)redis_child_ask("HDEL", "{qvt:one}:records", "turn", NULL);
     scene_wait(&scene, &answer.done);
     EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
     head = next;
+
     appended_deinit(&answer);
     change_unref(change);
     end();
 }
 
 /* A writer counts its wait by its own monotonic clock, which has nothing to do with Redis's clock. */
-static void anothers_turn_is_over_by_the_monotonic_clock(void)
+static void the_turn_of_another_writer_ends_by_the_monotonic_clock(void)
 {
     begin();
     grant(7, 2000);
     char turn[64];
     (void)snprintf(turn, sizeof turn, "another 3 %lld", (long long)scene.clock.wall_us + 20000);
     (void)redis_child_ask("HSET", "{qvt:one}:records", "turn", turn, NULL);
+
     struct position old = head;
     old.token ^= 1;
     struct position next = old;
     struct appended answer;
     struct change *change = scene_put(&scene, &next, RECORD_KIND_POLICY, "k", "w");
     struct store_append asked = {.expected = &old, .changes = &change, .change_count = 1};
+
     int64_t until_us = INT64_MIN;
     scene_append_start(log_one, &asked, &answer);
     while (!answer.done) {
         (void)uv_run(&scene.loop, UV_RUN_ONCE);
         until_us = store_turn_us(log_one) > until_us ? store_turn_us(log_one) : until_us;
     }
+
     int64_t now_us = store_monotonic_us(scene.store);
     EXPECT_COMPARE(until_us, >, now_us);
     EXPECT_COMPARE(until_us, <=, now_us + 21000);
     EXPECT_EQUAL(answer.outcome, STORE_CONFLICT);
+
     appended_deinit(&answer);
     change_unref(change);
     end();
@@ -374,21 +385,25 @@ static void a_reset_needs_the_head_it_saw_and_forgets_the_history(void)
     begin();
     grant(7, 2000);
     grant(8, 2000);
+
     struct position wrong = head;
     wrong.token ^= 1;
     store_reset(log_one, &wrong, store_id, on_reset, &answer);
     scene_wait(&scene, &answer.done);
     CU_ASSERT_TRUE(position_equal(&answer.head, &head));
+
     answer.done = false;
     store_reset(log_one, &head, store_id, on_reset, &answer);
     scene_wait(&scene, &answer.done);
     EXPECT_TEXT(answer.head.store_id, store_id);
     EXPECT_EQUAL(answer.head.revision, head.revision);
     EXPECT_EQUAL(answer.head.token, head.token);
+
     scene_load(&scene, log_one, &loaded);
     EXPECT_EQUAL(loaded.history_count, 0);
     EXPECT_EQUAL(loaded.record_count, 1);
     loaded_deinit(&loaded);
+
     head = answer.head;
     grant(9, 2000);
     end();
@@ -401,14 +416,14 @@ int main(int argc, char **argv)
         SUITE_CASE(the_hold_of_an_earlier_version_becomes_new_leases),
         SUITE_CASE(a_clock_that_steps_back_cuts_leases_to_their_own_length),
         SUITE_CASE(a_clock_that_steps_back_does_not_hide_what_another_replica_renews),
-        SUITE_CASE(ticks_each_second_hold_nothing),
-        SUITE_CASE(what_replicas_that_are_gone_published_does_not_stay),
+        SUITE_CASE(ticks_each_second_do_not_extend_leases),
+        SUITE_CASE(values_published_by_replicas_that_are_gone_are_deleted),
         SUITE_CASE(a_large_value_lasts_while_it_is_published_again),
         SUITE_CASE(a_large_value_is_replaced_while_it_is_collected),
-        SUITE_CASE(the_lease_of_a_silos_incarnation_before_is_not_granted_again),
+        SUITE_CASE(the_lease_of_a_previous_incarnation_is_not_granted_again),
         SUITE_CASE(a_replica_that_is_behind_drops_only_leases_that_are_over),
         SUITE_CASE(a_turn_left_by_a_loser_makes_others_wait_until_it_is_over),
-        SUITE_CASE(anothers_turn_is_over_by_the_monotonic_clock),
+        SUITE_CASE(the_turn_of_another_writer_ends_by_the_monotonic_clock),
         SUITE_CASE(a_reset_needs_the_head_it_saw_and_forgets_the_history),
     };
     return suite_run("server/store/redis", cases, sizeof cases / sizeof cases[0], argc, argv);

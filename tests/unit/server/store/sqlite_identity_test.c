@@ -125,7 +125,7 @@ static void on_list(void *data, qvt_status status, const char *const *names, siz
     *(size_t *)data = count;
 }
 
-static void closing_waits_for_what_is_pending(void)
+static void closing_waits_for_pending_operations(void)
 {
     struct position head = {.revision = 0};
     size_t counts[3] = {9, 9, 9};
@@ -193,19 +193,23 @@ static void a_file_of_another_program_is_refused_untouched(void)
     begin();
     scene_stop(&scene);
     QVT_ASSERT(unlink(scene.path) == 0);
+
     execute("CREATE TABLE t (x); INSERT INTO t VALUES (1)");
     expect_refusal(QVT_FAILED_PRECONDITION, "is not a qvt store");
     execute("PRAGMA journal_mode = WAL; PRAGMA application_id = 12345");
     expect_refusal(QVT_FAILED_PRECONDITION, "is not a qvt store");
+
     struct buf text = BUF_INIT;
     for (int i = 0; i < 300; i++) {
         QVT_ASSERT(buf_append_text(&text, "this is no database\n") == QVT_OK);
     }
     write_file(scene.path, &text);
     expect_refusal(QVT_FAILED_PRECONDITION, "is not a qvt store");
+
     text.len = 20;
     write_file(scene.path, &text);
     expect_refusal(QVT_FAILED_PRECONDITION, "is not a qvt store");
+
     buf_deinit(&text);
     end();
 }
@@ -260,7 +264,7 @@ static qvt_status start_as_a_user(uid_t me)
     return status;
 }
 
-static void what_may_only_be_read_is_refused_and_called_so(void)
+static void a_read_only_store_is_refused_with_that_cause(void)
 {
     begin();
     scene_stop(&scene);
@@ -287,10 +291,12 @@ static void a_damaged_file_is_data_loss(void)
         append_one("a", &head);
     }
     scene_stop(&scene);
+
     read_file(scene.path, &content);
     EXPECT_COMPARE_FATAL(content.len, >, 16384);
     memset(content.data + 8192, 0xa5, content.len - 8192);
     write_file(scene.path, &content);
+
     qvt_status status = scene_start(&scene, &error);
     if (status == QVT_OK) {
         struct store_log *log = scene_log(&scene, "c");
@@ -299,6 +305,7 @@ static void a_damaged_file_is_data_loss(void)
         status = loaded.status;
         error = loaded.error;
     }
+
     EXPECT_EQUAL(status, QVT_DATA_LOSS);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.message, "damaged"));
     buf_deinit(&content);
@@ -306,22 +313,25 @@ static void a_damaged_file_is_data_loss(void)
 }
 
 /* Only the token tells the restored history from the one it replaced. */
-static void an_older_copy_put_back_goes_on_under_other_tokens(void)
+static void a_restored_older_copy_continues_with_other_tokens(void)
 {
     struct buf copy = BUF_INIT;
     struct position head = {.revision = 0};
     struct position restored;
     begin();
+
     append_one("a", &head);
     scene_stop(&scene);
     read_file(scene.path, &copy);
     restored = head;
+
     EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
     append_one("lost", &head);
     append_one("lost", &head);
     scene_stop(&scene);
     write_file(scene.path, &copy);
     EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+
     struct store_log *log = scene_log(&scene, "c");
     struct position mine = head;
     struct change *change = scene_put(&scene, &mine, RECORD_KIND_POLICY, "b", "value");
@@ -332,18 +342,20 @@ static void an_older_copy_put_back_goes_on_under_other_tokens(void)
     EXPECT_EQUAL(answer.missed_count, 0);
     appended_deinit(&answer);
     change_unref(change);
+
     append_one("b", &restored);
     append_one("b", &restored);
     EXPECT_EQUAL(restored.revision, head.revision);
     EXPECT_TEXT(restored.store_id, head.store_id);
     CU_ASSERT_FALSE(position_equal(&restored, &head));
+
     store_close_log(log);
     buf_deinit(&copy);
     end();
 }
 
 /* The table has room for logs of other kinds, and an older file may have one under the name of a cluster. */
-static void a_log_of_another_kind_is_left_alone(void)
+static void a_log_of_another_kind_is_ignored(void)
 {
     struct position head = {.revision = 0};
     struct loaded loaded;
@@ -351,16 +363,20 @@ static void a_log_of_another_kind_is_left_alone(void)
     begin();
     append_one("a", &head);
     scene_stop(&scene);
+
     execute("INSERT INTO logs SELECT id + 1, name, 1, store_id, 9, 9, 0, 1 FROM logs;"
             "INSERT INTO logs SELECT id + 2, 'other', 1, store_id, 9, 9, 0, 1 FROM logs WHERE kind = 0");
     EXPECT_EQUAL_FATAL(scene_start(&scene, &error), QVT_OK);
+
     append_one("b", &head);
     scene_names(&scene, names, sizeof names);
     EXPECT_TEXT(names, "c");
+
     struct store_log *log = scene_log(&scene, "c");
     scene_load(&scene, log, &loaded);
     CU_ASSERT_TRUE(position_equal(&loaded.head, &head));
     EXPECT_EQUAL(loaded.record_count, 2);
+
     loaded_deinit(&loaded);
     store_close_log(log);
     end();
@@ -371,7 +387,7 @@ int main(int argc, char **argv)
     static const struct suite_case cases[] = {
         SUITE_CASE(its_files_are_for_their_owner_only),
         SUITE_CASE(closing_leaves_one_file),
-        SUITE_CASE(closing_waits_for_what_is_pending),
+        SUITE_CASE(closing_waits_for_pending_operations),
         SUITE_CASE(a_second_store_in_the_process_is_refused),
         SUITE_CASE(another_process_is_refused_as_long_as_the_store_is_open),
         SUITE_CASE(the_lock_ends_with_the_process_that_held_it),
@@ -379,10 +395,10 @@ int main(int argc, char **argv)
         SUITE_CASE(a_newer_format_and_an_older_one_are_refused_untouched),
         SUITE_CASE(an_empty_file_becomes_a_store),
         SUITE_CASE(a_path_that_cannot_be_a_file_is_refused),
-        SUITE_CASE(what_may_only_be_read_is_refused_and_called_so),
+        SUITE_CASE(a_read_only_store_is_refused_with_that_cause),
         SUITE_CASE(a_damaged_file_is_data_loss),
-        SUITE_CASE(an_older_copy_put_back_goes_on_under_other_tokens),
-        SUITE_CASE(a_log_of_another_kind_is_left_alone),
+        SUITE_CASE(a_restored_older_copy_continues_with_other_tokens),
+        SUITE_CASE(a_log_of_another_kind_is_ignored),
     };
     if (argc == 4 && strcmp(argv[1], "--child") == 0) {
         return child_main(argv[2], argv[3]);

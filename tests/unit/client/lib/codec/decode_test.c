@@ -44,6 +44,7 @@ static void answer_cut_anywhere_is_an_error_or_a_shorter_answer(void)
                                                  {.actor_type = "Cart", .version = "1.0.0"}};
     struct buf wire = BUF_INIT;
     answer_capabilities(&wire, "silo-1", versions, 2);
+
     for (size_t len = 0; len <= wire.len; len++) {
         const qvt_actor_version *found;
         size_t count;
@@ -51,12 +52,14 @@ static void answer_cut_anywhere_is_an_error_or_a_shorter_answer(void)
         /* An exact copy, so that a sanitizer sees a read behind the end. */
         struct buf cut = BUF_INIT;
         EXPECT_EQUAL_FATAL(buf_append(&cut, wire.data, len), QVT_OK);
+
         arena_init(&arena, 1 << 20);
         qvt_status status = decode_capabilities(buf_slice(&cut), &arena, &found, &count, NULL);
         CU_ASSERT(status == QVT_INTERNAL || (status == QVT_OK && count == (len == wire.len ? 2 : 0)));
         arena_deinit(&arena);
         buf_deinit(&cut);
     }
+
     buf_deinit(&wire);
 }
 
@@ -86,7 +89,7 @@ static void number_in_place_of_a_string_or_a_message_is_refused(void)
     /* Field 4 (capabilities), in it a fixed64 as field 1 (silo_id) or 3 (actor_type_versions). Its bytes would be valid there. */
     static const uint8_t wires[][11] = {{0x22, 9, 0x09, 'a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'},
                                         {0x22, 9, 0x19, 0x18, 1, 0x18, 1, 0x18, 1, 0x18, 1}};
-    for (size_t i = 0; i < 2; i++) {
+    FOR_EACH_ROW(i, wires) {
         const qvt_actor_version *versions;
         size_t count;
         struct arena arena;
@@ -146,7 +149,7 @@ static void durations_are_clamped(void)
     EXPECT_EQUAL(decode_duration_ms(&(google_protobuf_Duration){.seconds = 4294967, .nanos = 295000000}), UINT32_MAX);
 }
 
-static void registration_without_incarnation_or_lease_is_no_answer(void)
+static void registration_answer_without_incarnation_or_lease_is_refused(void)
 {
     struct silo_grant grant = {.incarnation = 1};
     struct buf wire = BUF_INIT;
@@ -177,5 +180,5 @@ SUITE_MAIN("client/decode", SUITE_CASE(answer_cut_anywhere_is_an_error_or_a_shor
            SUITE_CASE(number_in_place_of_a_string_or_a_message_is_refused),
            SUITE_CASE(answer_over_its_budget_is_out_of_memory), SUITE_CASE(last_of_equal_map_keys_counts),
            SUITE_CASE(unknown_fields_are_skipped), SUITE_CASE(durations_are_clamped),
-           SUITE_CASE(registration_without_incarnation_or_lease_is_no_answer),
+           SUITE_CASE(registration_answer_without_incarnation_or_lease_is_refused),
            SUITE_CASE(time_that_overflows_by_its_nanos_is_zero))
