@@ -111,12 +111,12 @@ static char *copy_name(struct arena *memory, const char *name)
 }
 
 static endpoint_calls *describe_batch(struct arena *memory, const struct voter_batch *batch, const char *name,
-                                      bool is_target)
+                                      enum side side)
 {
     endpoint_calls *calls = command_alloc(memory, sizeof *calls);
     quark__version__v1__endpoint_calls__init(calls);
     calls->endpoint = copy_name(memory, name);
-    calls->target = is_target;
+    calls->target = side == SIDE_TARGET;
     calls->calls = batch->calls;
 
     calls->votes = command_alloc(memory, (batch->count + 1) * sizeof(Quark__Version__V1__Vote *));
@@ -130,14 +130,14 @@ static endpoint_calls *describe_batch(struct arena *memory, const struct voter_b
 }
 
 static endpoint_calls **describe_batches(struct arena *memory, const struct endpoint_table *table,
-                                         struct voter_batch batches[ENDPOINT_COUNT][2], size_t *count)
+                                         struct voter_batch batches[ENDPOINT_COUNT][SIDE_COUNT], size_t *count)
 {
-    endpoint_calls **list = command_alloc(memory, sizeof(endpoint_calls *) * 2 * ENDPOINT_COUNT);
+    endpoint_calls **list = command_alloc(memory, sizeof(endpoint_calls *) * SIDE_COUNT * ENDPOINT_COUNT);
     for (size_t index = 0; index < ENDPOINT_COUNT; index++) {
-        for (int is_target = 0; is_target <= 1; is_target++) {
-            const struct voter_batch *batch = &batches[index][is_target];
+        for (enum side side = 0; side < SIDE_COUNT; side++) {
+            const struct voter_batch *batch = &batches[index][side];
             if (batch->calls > 0 || batch->regression.kind != 0) {
-                list[(*count)++] = describe_batch(memory, batch, endpoint_table_name(table, index), is_target);
+                list[(*count)++] = describe_batch(memory, batch, endpoint_table_name(table, index), side);
             }
         }
     }

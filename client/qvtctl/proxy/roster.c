@@ -262,8 +262,8 @@ uint32_t roster_busy_slots(const struct roster_entry *entry, int64_t now_ms)
 
 bool roster_target_drops_streams(const struct roster *roster, const struct proxy_plan *plan, int64_t now_ms)
 {
-    const uint32_t target = count_recent_slots(roster->dropped_s[true], now_ms);
-    const uint32_t current = count_recent_slots(roster->dropped_s[false], now_ms);
+    const uint32_t target = count_recent_slots(roster->dropped_s[SIDE_TARGET], now_ms);
+    const uint32_t current = count_recent_slots(roster->dropped_s[SIDE_CURRENT], now_ms);
     return target >= DROPS_MIN &&
            target * (QVT_ROUTES_SLOTS - plan->target_slots) > DROPS_FACTOR * (current + 1) * plan->target_slots;
 }

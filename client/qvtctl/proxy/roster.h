@@ -62,8 +62,8 @@ struct roster {
     bool is_cut_off;     /* no tracker has answered for some seconds */
     struct moved_users moved;
     struct voter voter;
-    uint32_t now_s;                          /* the time of the last roster_apply_plan */
-    uint32_t dropped_s[2][QVT_ROUTES_SLOTS]; /* by is_target: when each slot last had a dropped stream; 0: never */
+    uint32_t now_s;                                   /* the time of the last roster_apply_plan */
+    uint32_t dropped_s[SIDE_COUNT][QVT_ROUTES_SLOTS]; /* when each slot last had a dropped stream; 0: never */
 };
 
 void roster_deinit(struct roster *roster);

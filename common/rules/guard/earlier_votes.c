@@ -33,8 +33,9 @@ static bool is_in_doubt(struct votes_slot slot, enum earlier_phase phase)
 /* A few visitors with the pins of an old release must not replace many newcomers. */
 static bool compares_earlier_users(const struct votes_endpoint *endpoint, enum earlier_phase phase)
 {
-    const uint32_t moved = count_side(&endpoint->earlier[true]).votes;
-    return moved > count_side(&endpoint->sides[true]).votes || (phase != EARLIER_PINNED && moved >= COMPARISON_BAD_MIN);
+    const uint32_t moved = count_side(&endpoint->earlier[SIDE_TARGET]).votes;
+    return moved > count_side(&endpoint->sides[SIDE_TARGET]).votes ||
+           (phase != EARLIER_PINNED && moved >= COMPARISON_BAD_MIN);
 }
 
 /* An answer in doubt only shows that the request has not failed. Without it, a few failures would be all the votes. */
@@ -56,15 +57,15 @@ static struct votes_slot make_target_vote(struct votes_slot slot, enum earlier_p
  * stay. */
 static void put_earlier_users(struct votes_endpoint *endpoint, enum earlier_phase phase)
 {
-    const bool keeps_newcomers = count_side(&endpoint->earlier[false]).votes < COMPARISON_BAD_MIN;
+    const bool keeps_newcomers = count_side(&endpoint->earlier[SIDE_CURRENT]).votes < COMPARISON_BAD_MIN;
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        struct votes_slot current = endpoint->earlier[false].slots[i];
+        struct votes_slot current = endpoint->earlier[SIDE_CURRENT].slots[i];
         current.slowest = current.time;
         if (current.kind != 0 || !keeps_newcomers) {
-            endpoint->sides[false].slots[i] = current;
+            endpoint->sides[SIDE_CURRENT].slots[i] = current;
         }
 
-        endpoint->sides[true].slots[i] = make_target_vote(endpoint->earlier[true].slots[i], phase);
+        endpoint->sides[SIDE_TARGET].slots[i] = make_target_vote(endpoint->earlier[SIDE_TARGET].slots[i], phase);
     }
 }
 
@@ -76,10 +77,10 @@ static bool is_seen(const struct votes_endpoint *endpoint, const struct tally_si
 {
     uint32_t moved = 0, newcomers = 0;
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        const struct votes_slot slot = endpoint->earlier[true].slots[i];
+        const struct votes_slot slot = endpoint->earlier[SIDE_TARGET].slots[i];
         moved += slot.kind == VOTE_KIND_GOOD || (slot.kind != 0 && !is_in_doubt(slot, phase));
 
-        const uint8_t kind = endpoint->sides[true].slots[i].kind;
+        const uint8_t kind = endpoint->sides[SIDE_TARGET].slots[i].kind;
         newcomers += kind == VOTE_KIND_GOOD || 2 * current->of_kind[kind] > current->votes;
     }
     return moved + newcomers >= VOTES_ENOUGH || moved >= current->votes;
@@ -103,26 +104,26 @@ static void mark_unseen(struct vote_tally *tally, const struct votes *votes, str
 {
     double all_calls = 0;
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
-        all_calls += (double)votes->endpoints[i].earlier[false].calls;
+        all_calls += (double)votes->endpoints[i].earlier[SIDE_CURRENT].calls;
     }
 
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
         const struct votes_endpoint *endpoint = &votes->endpoints[i];
-        const struct tally_side current = count_side(&endpoint->earlier[false]);
+        const struct tally_side current = count_side(&endpoint->earlier[SIDE_CURRENT]);
         if (i == ENDPOINT_OTHER || current.votes < COMPARISON_BAD_MIN) {
             continue;
         }
 
         struct tally_row *row = find_or_add_row(tally, endpoint_table_name(&votes->table, i));
-        if (row->sides[false].votes == 0) {
-            row->sides[false] = current;
+        if (row->sides[SIDE_CURRENT].votes == 0) {
+            row->sides[SIDE_CURRENT] = current;
         }
         row->is_tolerated = endpoint_is_listed(tolerated, row->endpoint.text);
 
         /* requireComparison waits for is_unseen, and only newcomers can end that wait. */
-        row->is_unseen &= count_side(&endpoint->sides[false]).votes >= COMPARISON_BAD_MIN;
+        row->is_unseen &= count_side(&endpoint->sides[SIDE_CURRENT]).votes >= COMPARISON_BAD_MIN;
 
-        const bool is_busy = (double)endpoint->earlier[false].calls >= VOTES_BUSY_SHARE * all_calls;
+        const bool is_busy = (double)endpoint->earlier[SIDE_CURRENT].calls >= VOTES_BUSY_SHARE * all_calls;
         row->is_unseen_for_earlier_users = is_busy && !row->is_tolerated && !is_seen(endpoint, &current, phase);
     }
 }
@@ -133,7 +134,7 @@ static bool has_outage(const struct votes *votes)
 {
     uint32_t all = 0, failed = 0;
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
-        const struct tally_side current = count_side(&votes->endpoints[i].earlier[false]);
+        const struct tally_side current = count_side(&votes->endpoints[i].earlier[SIDE_CURRENT]);
         all += current.votes;
         failed += current.of_kind[VOTE_KIND_FAILED];
     }
@@ -144,8 +145,9 @@ static bool has_moved(const struct votes *votes, size_t slot)
 {
     bool was_on_current = false, is_on_target = false;
     for (const struct votes_endpoint *each = votes->endpoints; each < votes->endpoints + ENDPOINT_COUNT; each++) {
-        was_on_current |= each->earlier[false].slots[slot].kind != 0 || each->sides[false].slots[slot].kind != 0;
-        is_on_target |= each->earlier[true].slots[slot].kind != 0;
+        was_on_current |=
+            each->earlier[SIDE_CURRENT].slots[slot].kind != 0 || each->sides[SIDE_CURRENT].slots[slot].kind != 0;
+        is_on_target |= each->earlier[SIDE_TARGET].slots[slot].kind != 0;
     }
     return was_on_current && is_on_target;
 }
@@ -161,12 +163,12 @@ static uint32_t estimate_moved_users(const struct votes *votes)
 }
 
 void earlier_votes_tally(struct vote_tally *out, struct earlier_tally *earlier, const struct votes *votes,
-                         const struct tally_question *question, enum earlier_phase phase)
+                         const struct tally_input *input, enum earlier_phase phase)
 {
     if (!votes->has_earlier_users) {
         earlier->has_outage = false;
         earlier->moved_users = 0;
-        tally_make(out, votes, question);
+        tally_make(out, votes, input);
         return;
     }
 
@@ -176,9 +178,9 @@ void earlier_votes_tally(struct vote_tally *out, struct earlier_tally *earlier, 
             put_earlier_users(&earlier->compared.endpoints[i], phase);
         }
     }
-    tally_make(out, &earlier->compared, question);
+    tally_make(out, &earlier->compared, input);
 
-    mark_unseen(out, votes, question->tolerated, phase);
+    mark_unseen(out, votes, input->tolerated, phase);
     earlier->has_outage = has_outage(votes);
     earlier->moved_users = estimate_moved_users(votes);
 }

@@ -21,6 +21,6 @@ struct earlier_tally {
 
 /* As tally_make, but it also counts the earlier users. */
 void earlier_votes_tally(struct vote_tally *out, struct earlier_tally *earlier, const struct votes *votes,
-                         const struct tally_question *question, enum earlier_phase phase);
+                         const struct tally_input *input, enum earlier_phase phase);
 
 #endif

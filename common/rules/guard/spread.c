@@ -104,9 +104,9 @@ static bool may_be_outage(const struct spread *spread, const uint32_t *recent, u
 
 void spread_update(struct spread *spread, uint32_t now_s)
 {
-    const uint32_t *current = spread->sides[false].users, *target = spread->sides[true].users;
+    const uint32_t *current = spread->sides[SIDE_CURRENT].users, *target = spread->sides[SIDE_TARGET].users;
     uint32_t recent[SPREAD_TROUBLES] = {0};
-    count_recent_users(recent, &spread->sides[true], now_s);
+    count_recent_users(recent, &spread->sides[SIDE_TARGET], now_s);
 
     for (size_t trouble = 0; trouble < SPREAD_TROUBLES; trouble++) {
         /* If the current build has no users, as in a single step of 100 %, nothing shows how many are usual. */
@@ -136,13 +136,13 @@ static bool has_served_others(const struct spread *spread, uint16_t slot)
     return spread->served_slots[1] != 0 || (spread->served_slots[0] != 0 && spread->served_slots[0] != slot + 1u);
 }
 
-static void add_trouble(struct spread *spread, struct spread_user *user, size_t trouble, bool is_target)
+static void add_trouble(struct spread *spread, struct spread_user *user, size_t trouble, enum side side)
 {
-    spread->sides[is_target].users[trouble] += user->calls[trouble] == 0;
-    spread->sides[is_target].calls[trouble]++;
+    spread->sides[side].users[trouble] += user->calls[trouble] == 0;
+    spread->sides[side].calls[trouble]++;
     user->calls[trouble]++;
 
-    if (!is_target) {
+    if (side == SIDE_CURRENT) {
         spread->usual_until_s[trouble] = user->seen_s + USUAL_S;
     }
 }
@@ -158,22 +158,22 @@ static bool stands_out(const struct spread_side *side, const struct spread_user 
     return has_larger_share && has_more;
 }
 
-bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id_hash, bool is_target, uint32_t now_s)
+bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id_hash, enum side side, uint32_t now_s)
 {
-    struct spread_side *side = &spread->sides[is_target];
-    struct spread_user *user = &side->slots[vote->slot];
+    struct spread_side *build = &spread->sides[side];
+    struct spread_user *user = &build->slots[vote->slot];
     if (user->id_hash != id_hash && now_s - user->seen_s >= LEFT_S) {
         *user = (struct spread_user){.id_hash = 0};
     }
     user->id_hash = id_hash;
     user->seen_s = now_s;
-    add_trouble(spread, user, SPREAD_ANY_CALL, is_target);
+    add_trouble(spread, user, SPREAD_ANY_CALL, side);
 
     if (vote->kind == VOTE_KIND_FAILED) {
-        add_trouble(spread, user, SPREAD_FAILURE, is_target);
+        add_trouble(spread, user, SPREAD_FAILURE, side);
         const bool is_first = user->calls[SPREAD_FAILURE] == 1;
-        const bool is_shared = spread->is_widespread[SPREAD_FAILURE] && !stands_out(side, user, SPREAD_FAILURE);
-        return !is_target || is_first || is_shared || !has_served_others(spread, vote->slot);
+        const bool is_shared = spread->is_widespread[SPREAD_FAILURE] && !stands_out(build, user, SPREAD_FAILURE);
+        return side == SIDE_CURRENT || is_first || is_shared || !has_served_others(spread, vote->slot);
     }
     if (vote->time_ms == 0) {
         return true;
@@ -181,7 +181,7 @@ bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id
 
     const size_t bucket = comparison_bucket_of(vote->time_ms);
     for (size_t trouble = SPREAD_ANY_CALL + 1; trouble <= bucket; trouble++) {
-        add_trouble(spread, user, trouble, is_target);
+        add_trouble(spread, user, trouble, side);
     }
-    return (!is_target || spread->is_widespread[bucket]) && !stands_out(side, user, bucket);
+    return (side == SIDE_CURRENT || spread->is_widespread[bucket]) && !stands_out(build, user, bucket);
 }

@@ -28,7 +28,7 @@ struct spread {
     bool may_be_outage; /* the target's failures are not just those of a few users */
 
     /* Private. */
-    struct spread_side sides[2]; /* by is_target */
+    struct spread_side sides[SIDE_COUNT];
     bool is_widespread[SPREAD_TROUBLES];
     uint32_t usual_until_s[SPREAD_TROUBLES]; /* until then, the trouble counts as one that the current build has too */
     uint32_t serves_until_s;                 /* until then, the target counts as serving */
@@ -45,6 +45,6 @@ void spread_update(struct spread *spread, uint32_t now_s);
 void spread_add_success(struct spread *spread, uint16_t slot, uint32_t now_s);
 
 /* Records the call of a user. Returns whether its failure or its time counts for its build. */
-bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id_hash, bool is_target, uint32_t now_s);
+bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id_hash, enum side side, uint32_t now_s);
 
 #endif

@@ -91,14 +91,14 @@ struct group {
     uint64_t slow_if_warming_ms; /* a process that warms up must take this long too */
     bool is_new;                 /* the current build does not serve it */
     bool is_in_all;
-    bool is_only_shown; /* it makes no finding */
-    bool is_post;       /* it is a POST that the target has not removed on purpose */
-    unsigned since[2];  /* by is_target; below 100 %, both are the running step */
-    uint32_t counts[VIEWS][2][FACTS];
+    bool is_only_shown;         /* it makes no finding */
+    bool is_post;               /* it is a POST that the target has not removed on purpose */
+    unsigned since[SIDE_COUNT]; /* below 100 %, both are the running step */
+    uint32_t counts[VIEWS][SIDE_COUNT][FACTS];
 };
 
 struct count {
-    const struct tally_question *question;
+    const struct tally_input *input;
     struct group groups[ENDPOINT_COUNT];
     size_t len;
 };
@@ -112,7 +112,7 @@ static bool is_about_speed(unsigned fact)
 
 static bool is_last_step(const struct count *count)
 {
-    return count->question->suspicion != NULL;
+    return count->input->suspicion != NULL;
 }
 
 static unsigned speed_facts(const struct group *group, uint8_t time, double factor)
@@ -175,7 +175,7 @@ static unsigned current_facts(const struct group *group, struct votes_slot slot,
 
 /* A user who mistypes a password gets a page first, and a redirect later. A user who was logged out gets them in the
  * other order. That redirect does not show how the current build answers a POST that works. */
-static unsigned post_facts(struct votes_slot slot, bool is_target)
+static unsigned post_facts(struct votes_slot slot, enum side side)
 {
     const bool has_page = (slot.kinds & 1u << VOTE_KIND_GOOD) != 0;
     if ((slot.kinds & 1u << VOTE_KIND_REDIRECTED) == 0) {
@@ -183,26 +183,26 @@ static unsigned post_facts(struct votes_slot slot, bool is_target)
     }
 
     const bool was_logged_out = has_page && slot.kind == VOTE_KIND_REDIRECTED;
-    return was_logged_out && !is_target ? POST_FACTS : 1u << POSTED;
+    return was_logged_out && side == SIDE_CURRENT ? POST_FACTS : 1u << POSTED;
 }
 
-static void count_slot(struct group *sum, const struct group *group, bool is_target, struct votes_slot slot)
+static void count_slot(struct group *sum, const struct group *group, enum side side, struct votes_slot slot)
 {
     unsigned voted = 1u << VOTED;
     if (sum->is_post) {
-        voted |= post_facts(slot, is_target);
+        voted |= post_facts(slot, side);
     }
 
     unsigned (*const tested)(const struct group *, struct votes_slot, enum view) =
-        is_target ? target_facts : current_facts;
+        side == SIDE_TARGET ? target_facts : current_facts;
     const unsigned facts[VIEWS] = {[SHOWN] = voted | 1u << slot.kind | speed_facts_as_voted(group, slot, slot.time),
                                    [TESTED] = voted | tested(group, slot, TESTED),
-                                   [STEP] = slot.step >= sum->since[is_target] ? voted | tested(group, slot, STEP) : 0,
+                                   [STEP] = slot.step >= sum->since[side] ? voted | tested(group, slot, STEP) : 0,
                                    [EVER] = voted | slot.kinds | speed_facts_as_voted(group, slot, slot.slowest)};
 
     for (size_t view = 0; view < VIEWS; view++) {
         for (unsigned fact = 0; fact < FACTS; fact++) {
-            sum->counts[view][is_target][fact] += facts[view] >> fact & 1;
+            sum->counts[view][side][fact] += facts[view] >> fact & 1;
         }
     }
 }
@@ -240,12 +240,12 @@ static enum proto_vote_kind kind_of(unsigned fact)
 }
 
 /* Returns 1 << kind for each finding about this name that an operator has accepted. */
-static unsigned find_accepted(const struct tally_question *question, const char *name)
+static unsigned find_accepted(const struct tally_input *input, const char *name)
 {
     unsigned kinds = 0;
-    for (size_t i = 0; i < question->accepted_count; i++) {
-        const unsigned kind = (unsigned)question->accepted[i]->kind;
-        if (kind < VOTE_KIND_ARRAY_SIZE && strcmp(question->accepted[i]->endpoint, name) == 0) {
+    for (size_t i = 0; i < input->accepted_count; i++) {
+        const unsigned kind = (unsigned)input->accepted[i]->kind;
+        if (kind < VOTE_KIND_ARRAY_SIZE && strcmp(input->accepted[i]->endpoint, name) == 0) {
             kinds |= 1u << kind;
         }
     }
@@ -257,7 +257,7 @@ static void count_slots(struct group *group)
     const struct votes_side *sides = group->votes->sides;
     memset(group->counts, 0, sizeof group->counts);
 
-    for (size_t side = 0; side < 2; side++) {
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
         for (size_t i = 0; i < VOTES_SLOTS; i++) {
             if (sides[side].slots[i].kind != 0) {
                 count_slot(group, group, side, sides[side].slots[i]);
@@ -274,22 +274,22 @@ static void choose_newest_votes(struct group *group, unsigned last_step)
     const struct votes_side *sides = group->votes->sides;
     unsigned newest = 0;
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        newest = max_u32(newest, sides[true].slots[i].step);
+        newest = max_u32(newest, sides[SIDE_TARGET].slots[i].step);
     }
 
     const unsigned since = min_u32(newest, last_step + 1);
     unsigned current_votes = 0;
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        current_votes += sides[false].slots[i].kind != 0 && sides[false].slots[i].step >= since;
+        current_votes += sides[SIDE_CURRENT].slots[i].kind != 0 && sides[SIDE_CURRENT].slots[i].step >= since;
     }
 
-    group->since[true] = newest;
-    group->since[false] = current_votes >= TALLY_FRESH_MIN ? since : 0;
+    group->since[SIDE_TARGET] = newest;
+    group->since[SIDE_CURRENT] = current_votes >= TALLY_FRESH_MIN ? since : 0;
 }
 
 static void count_endpoint(struct count *count, const struct votes *votes, size_t index)
 {
-    const struct tally_question *question = count->question;
+    const struct tally_input *input = count->input;
     const struct votes_side *sides = votes->endpoints[index].sides;
     struct group *group = &count->groups[count->len];
     *group = (struct group){.name = endpoint_table_name(&votes->table, index), .votes = &votes->endpoints[index]};
@@ -298,38 +298,38 @@ static void count_endpoint(struct count *count, const struct votes *votes, size_
     }
 
     if (index != ENDPOINT_OTHER) {
-        const uint64_t median_ms = find_median_ms(&sides[false], COMPARISON_BAD_MIN);
-        group->slow_ms = find_slow_ms(median_ms, question->tolerance.latency_ms);
+        const uint64_t median_ms = find_median_ms(&sides[SIDE_CURRENT], COMPARISON_BAD_MIN);
+        group->slow_ms = find_slow_ms(median_ms, input->tolerance.latency_ms);
         group->slow_if_warming_ms = median_ms + COMPARISON_WARMING_MS;
     }
-    group->is_new = votes_count_served(&sides[false]) == 0;
+    group->is_new = votes_count_served(&sides[SIDE_CURRENT]) == 0;
     group->is_post =
         strncmp(group->name, "POST ", strlen("POST ")) == 0 && group->votes->statuses[VOTE_KIND_GOOD] != 410;
     group->is_only_shown = is_last_step(count) && group->votes->is_method;
-    group->is_in_all = !group->is_only_shown && !endpoint_is_listed(question->tolerated, group->name) &&
-                       find_accepted(question, group->name) == 0;
+    group->is_in_all = !group->is_only_shown && !endpoint_is_listed(input->tolerated, group->name) &&
+                       find_accepted(input, group->name) == 0;
 
-    group->since[false] = group->since[true] = question->step;
+    group->since[SIDE_CURRENT] = group->since[SIDE_TARGET] = input->step;
     if (is_last_step(count)) {
-        choose_newest_votes(group, question->step);
+        choose_newest_votes(group, input->step);
     }
     count_slots(group);
 
-    if (group->counts[SHOWN][false][VOTED] + group->counts[SHOWN][true][VOTED] > 0) {
+    if (group->counts[SHOWN][SIDE_CURRENT][VOTED] + group->counts[SHOWN][SIDE_TARGET][VOTED] > 0) {
         count->len++;
     }
 }
 
 /* A hash chooses which of a slot's newest votes counts for all endpoints. Its first answer would nearly always be that
  * of the start page. NULL: the slot has no vote. */
-static const struct group *choose_vote(const struct count *count, const struct group *left_out, bool is_target,
+static const struct group *choose_vote(const struct count *count, const struct group *left_out, enum side side,
                                        size_t slot, bool is_speed)
 {
     const struct group *chosen = NULL;
     uint64_t highest = 0;
     for (size_t i = 0; i < count->len; i++) {
         const struct group *group = &count->groups[i];
-        const struct votes_slot *vote = &group->votes->sides[is_target].slots[slot];
+        const struct votes_slot *vote = &group->votes->sides[side].slots[slot];
         if (vote->kind == 0 || !group->is_in_all || group == left_out ||
             (is_speed && speed_facts(group, vote->time, 1) == 0)) {
             continue;
@@ -347,7 +347,7 @@ static const struct group *choose_vote(const struct count *count, const struct g
 static struct group count_all(const struct count *count, const struct group *left_out, bool is_speed)
 {
     struct group all = {.name = ""};
-    for (size_t side = 0; side < 2; side++) {
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
         for (size_t i = 0; i < count->len; i++) {
             all.since[side] = max_u32(all.since[side], count->groups[i].since[side]);
         }
@@ -364,9 +364,9 @@ static struct group count_all(const struct count *count, const struct group *lef
 
 /* ---- tests ---- */
 
-static struct tally_share share_of(const struct group *group, enum view view, bool is_target, unsigned fact)
+static struct tally_share share_of(const struct group *group, enum view view, enum side side, unsigned fact)
 {
-    const uint32_t *counts = group->counts[view][is_target];
+    const uint32_t *counts = group->counts[view][side];
     if (fact == NOT_REDIRECTED) {
         return (struct tally_share){counts[fact], counts[POSTED]};
     }
@@ -376,7 +376,8 @@ static struct tally_share share_of(const struct group *group, enum view view, bo
 /* How much larger the target's share of bad votes is. 0: a build has no votes. */
 static double excess_of(const struct group *group, enum view view, unsigned fact)
 {
-    const struct tally_share target = share_of(group, view, true, fact), current = share_of(group, view, false, fact);
+    const struct tally_share target = share_of(group, view, SIDE_TARGET, fact),
+                             current = share_of(group, view, SIDE_CURRENT, fact);
     if (target.all == 0 || current.all == 0) {
         return 0;
     }
@@ -386,14 +387,15 @@ static double excess_of(const struct group *group, enum view view, unsigned fact
 /* If the current build has no votes, this assumes as many good ones as the target has votes. */
 static double evidence_of(const struct group *group, enum view view, unsigned fact)
 {
-    const struct tally_share target = share_of(group, view, true, fact), current = share_of(group, view, false, fact);
+    const struct tally_share target = share_of(group, view, SIDE_TARGET, fact),
+                             current = share_of(group, view, SIDE_CURRENT, fact);
     return comparison_evidence(target.bad, target.all, current.bad, current.all > 0 ? current.all : target.all);
 }
 
 static bool is_judged(const struct count *count, const char *name, unsigned fact)
 {
-    const unsigned accepted = find_accepted(count->question, name) | find_accepted(count->question, "");
-    return (accepted & 1u << kind_of(fact)) == 0 && !endpoint_is_listed(count->question->tolerated, name);
+    const unsigned accepted = find_accepted(count->input, name) | find_accepted(count->input, "");
+    return (accepted & 1u << kind_of(fact)) == 0 && !endpoint_is_listed(count->input->tolerated, name);
 }
 
 /* Whether the target's share of bad votes is so much larger that it matters. */
@@ -402,7 +404,7 @@ static bool differs_enough(const struct count *count, const struct group *group,
     const double least = fact == NOT_REDIRECTED ? NOT_REDIRECTED_MORE_MIN : TALLY_MORE_MIN;
     const double excess = excess_of(group, TESTED, fact);
     return excess >= least && excess_of(group, STEP, fact) >= least &&
-           (is_about_speed(fact) || excess > count->question->tolerance.failures);
+           (is_about_speed(fact) || excess > count->input->tolerance.failures);
 }
 
 /* A client with a token asks both builds in turn. If only the target refuses it, its token is not the cause. */
@@ -410,7 +412,8 @@ static bool is_refused_only_by_target(const struct votes_endpoint *votes)
 {
     unsigned users = 0;
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        const struct votes_slot current = votes->sides[false].slots[i], target = votes->sides[true].slots[i];
+        const struct votes_slot current = votes->sides[SIDE_CURRENT].slots[i],
+                                target = votes->sides[SIDE_TARGET].slots[i];
         if ((target.kinds & VOTES_SERVED) != 0) {
             return false;
         }
@@ -425,9 +428,9 @@ static bool is_refused_only_by_target(const struct votes_endpoint *votes)
 /* Whether chance hardly explains the target's bad votes. */
 static bool has_evidence(const struct count *count, const struct group *group, unsigned fact)
 {
-    const uint32_t bad = group->counts[TESTED][true][fact];
+    const uint32_t bad = group->counts[TESTED][SIDE_TARGET][fact];
     const double evidence = evidence_of(group, TESTED, fact), needed = COMPARISON_EVIDENCE + log((double)count->len);
-    if (fact == NOT_REDIRECTED && bad == group->counts[TESTED][true][POSTED]) {
+    if (fact == NOT_REDIRECTED && bad == group->counts[TESTED][SIDE_TARGET][POSTED]) {
         return bad >= NOBODY_REDIRECTED_MIN && evidence >= NOBODY_REDIRECTED_EVIDENCE;
     }
     if (fact == VOTE_KIND_REFUSED && group->votes != NULL && !group->votes->is_method &&
@@ -451,13 +454,13 @@ static bool has_evidence(const struct count *count, const struct group *group, u
  * this assumes as many good ones as the target has votes. The control then shows whether that is true. */
 static void assume_good_votes(struct group *group)
 {
-    if (group->counts[EVER][false][VOTE_KIND_FAILED] > 0) {
+    if (group->counts[EVER][SIDE_CURRENT][VOTE_KIND_FAILED] > 0) {
         return;
     }
 
     for (size_t view = TESTED; view <= STEP; view++) {
-        uint32_t *votes = &group->counts[view][false][VOTED];
-        *votes = max_u32(*votes, group->counts[view][true][VOTED]);
+        uint32_t *votes = &group->counts[view][SIDE_CURRENT][VOTED];
+        *votes = max_u32(*votes, group->counts[view][SIDE_TARGET][VOTED]);
     }
 }
 
@@ -511,7 +514,8 @@ static enum comparison_verdict verdict_of(unsigned fact)
 static void describe(struct tally_finding *out, const struct group *group, const struct group *worst, enum view view,
                      unsigned fact)
 {
-    const struct tally_share target = share_of(group, view, true, fact), current = share_of(group, view, false, fact);
+    const struct tally_share target = share_of(group, view, SIDE_TARGET, fact),
+                             current = share_of(group, view, SIDE_CURRENT, fact);
     const bool is_method = worst->votes->is_method, is_other = strcmp(worst->name, ENDPOINT_OTHER_NAME) == 0;
 
     *out = (struct tally_finding){.verdict = verdict_of(fact),
@@ -583,7 +587,7 @@ static const struct group *find_worst(const struct count *count, enum view view,
 static enum rank rank_all(const struct count *count, const struct group *worst, unsigned fact)
 {
     const struct group rest = count_all(count, worst, is_about_speed(fact));
-    if (rest.counts[TESTED][true][fact] >= BROAD_BAD_MIN && excess_of(&rest, TESTED, fact) >= BROAD_MORE_MIN) {
+    if (rest.counts[TESTED][SIDE_TARGET][fact] >= BROAD_BAD_MIN && excess_of(&rest, TESTED, fact) >= BROAD_MORE_MIN) {
         return RANK_BROAD;
     }
     return may_be_meant(fact) && count->len > 1 ? RANK_QUESTION_OF_ALL : RANK_ALL;
@@ -595,9 +599,9 @@ static bool is_too_early_to_ask(const struct count *count, const struct tally_fi
 {
     const struct group *worst = find_worst(count, TESTED, finding->kind, 0);
     const struct group rest = count_all(count, worst, false);
-    const struct tally_share target = share_of(&rest, TESTED, true, finding->kind);
-    return worst != NULL && worst->votes->sides[true].calls < QUESTION_CALLS && target.bad == target.all &&
-           rest.counts[STEP][false][VOTED] >= COMPARISON_BAD_MIN;
+    const struct tally_share target = share_of(&rest, TESTED, SIDE_TARGET, finding->kind);
+    return worst != NULL && worst->votes->sides[SIDE_TARGET].calls < QUESTION_CALLS && target.bad == target.all &&
+           rest.counts[STEP][SIDE_CURRENT][VOTED] >= COMPARISON_BAD_MIN;
 }
 
 static void judge(struct tally_finding *out, const struct count *count)
@@ -626,13 +630,13 @@ static void judge(struct tally_finding *out, const struct count *count)
 
 static bool is_regression_tolerated(const struct count *count, const struct group *group)
 {
-    const struct comparison_tolerance tolerance = count->question->tolerance;
+    const struct comparison_tolerance tolerance = count->input->tolerance;
     const struct vote *vote = &group->votes->regression;
     if (vote->kind != VOTE_KIND_FAILED) {
         return vote->time_ms < tolerance.latency_ms || !is_judged(count, group->name, SLOW);
     }
 
-    const struct tally_share failed = share_of(group, EVER, true, VOTE_KIND_FAILED);
+    const struct tally_share failed = share_of(group, EVER, SIDE_TARGET, VOTE_KIND_FAILED);
     return failed.bad < tolerance.failures * failed.all || !is_judged(count, group->name, VOTE_KIND_FAILED);
 }
 
@@ -649,8 +653,8 @@ static void ask_about_regression(struct tally_finding *out, const struct count *
         describe(out, group, group, EVER, is_failure ? VOTE_KIND_FAILED : SLOW);
         out->is_question = true;
         out->slow_above_ms = 0;
-        out->sides[true] = (struct tally_share){.bad = 1, .all = 1};
-        out->sides[false] = (struct tally_share){.bad = 0, .all = 1};
+        out->sides[SIDE_TARGET] = (struct tally_share){.bad = 1, .all = 1};
+        out->sides[SIDE_CURRENT] = (struct tally_share){.bad = 0, .all = 1};
 
         const bool is_other = strcmp(group->name, ENDPOINT_OTHER_NAME) == 0;
         utf8_format(out->text, sizeof out->text, "%s", is_other ? "A path with few users" : group->name);
@@ -675,15 +679,15 @@ static void explain(struct tally_finding *out, const struct count *count, unsign
 /* ---- the votes since a suspicion ---- */
 
 /* Counts the votes for the finding again, from these rounds on. That overwrites what `count` has for the second test. */
-static void count_since(struct tally_share out[2], struct count *count, const struct tally_finding *suspected,
+static void count_since(struct tally_share out[SIDE_COUNT], struct count *count, const struct tally_finding *suspected,
                         unsigned current_round, unsigned target_round)
 {
     const unsigned fact = suspected->is_very_slow ? VERY_SLOW : (unsigned)suspected->kind;
     struct group counted = {.name = ""};
 
     for (struct group *group = count->groups; group < count->groups + count->len; group++) {
-        group->since[false] = current_round;
-        group->since[true] = target_round;
+        group->since[SIDE_CURRENT] = current_round;
+        group->since[SIDE_TARGET] = target_round;
         if (strcmp(group->name, suspected->endpoint.text) == 0) {
             counted = *group;
             count_slots(&counted);
@@ -693,8 +697,8 @@ static void count_since(struct tally_share out[2], struct count *count, const st
         counted = count_all(count, NULL, is_about_speed(fact));
     }
 
-    out[false] = share_of(&counted, STEP, false, fact);
-    out[true] = share_of(&counted, STEP, true, fact);
+    out[SIDE_CURRENT] = share_of(&counted, STEP, SIDE_CURRENT, fact);
+    out[SIDE_TARGET] = share_of(&counted, STEP, SIDE_TARGET, fact);
 }
 
 static void count_fresh(struct tally_fresh *out, struct count *count, const struct vote_suspicion *suspicion)
@@ -709,26 +713,26 @@ static void count_fresh(struct tally_fresh *out, struct count *count, const stru
 
 /* ---- the table ---- */
 
-static struct tally_side make_side(const struct group *group, bool is_target)
+static struct tally_side make_side(const struct group *group, enum side side)
 {
-    const uint32_t *counts = group->counts[SHOWN][is_target];
-    struct tally_side side = {.votes = counts[VOTED],
-                              .timed = counts[TIMED],
-                              .median_ms = find_median_ms(&group->votes->sides[is_target], 1)};
-    memcpy(side.of_kind, counts, sizeof side.of_kind);
-    return side;
+    const uint32_t *counts = group->counts[SHOWN][side];
+    struct tally_side shown = {
+        .votes = counts[VOTED], .timed = counts[TIMED], .median_ms = find_median_ms(&group->votes->sides[side], 1)};
+    memcpy(shown.of_kind, counts, sizeof shown.of_kind);
+    return shown;
 }
 
 static struct tally_row make_row(const struct count *count, const struct group *group, double current_calls)
 {
-    struct tally_row row = {.sides = {make_side(group, false), make_side(group, true)},
+    struct tally_row row = {.sides = {make_side(group, SIDE_CURRENT), make_side(group, SIDE_TARGET)},
                             .slow_above_ms = (uint32_t)group->slow_ms,
-                            .is_tolerated = endpoint_is_listed(count->question->tolerated, group->name)};
+                            .is_tolerated = endpoint_is_listed(count->input->tolerated, group->name)};
     utf8_format(row.endpoint.text, sizeof row.endpoint.text, "%s", group->name);
 
-    const bool is_busy = (double)group->votes->sides[false].calls >= VOTES_BUSY_SHARE * current_calls &&
-                         row.sides[false].votes >= COMPARISON_BAD_MIN && strcmp(group->name, ENDPOINT_OTHER_NAME) != 0;
-    row.is_unseen = is_busy && !row.is_tolerated && row.sides[true].votes < VOTES_ENOUGH;
+    const bool is_busy = (double)group->votes->sides[SIDE_CURRENT].calls >= VOTES_BUSY_SHARE * current_calls &&
+                         row.sides[SIDE_CURRENT].votes >= COMPARISON_BAD_MIN &&
+                         strcmp(group->name, ENDPOINT_OTHER_NAME) != 0;
+    row.is_unseen = is_busy && !row.is_tolerated && row.sides[SIDE_TARGET].votes < VOTES_ENOUGH;
 
     for (unsigned fact = VOTE_KIND_FAILED; fact <= VERY_SLOW; fact++) {
         row.evidence = fmax(row.evidence, evidence_of(group, TESTED, fact));
@@ -748,15 +752,15 @@ static int compare_rows(const void *left, const void *right)
     return strcmp(a->endpoint.text, b->endpoint.text);
 }
 
-void tally_make(struct vote_tally *out, const struct votes *votes, const struct tally_question *question)
+void tally_make(struct vote_tally *out, const struct votes *votes, const struct tally_input *input)
 {
-    struct count count = {.question = question};
+    struct count count = {.input = input};
     double current_calls[2] = {0}; /* by is_method, because one request may cause many calls */
     memset(out, 0, sizeof *out);
 
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
         count_endpoint(&count, votes, i);
-        current_calls[votes->endpoints[i].is_method] += (double)votes->endpoints[i].sides[false].calls;
+        current_calls[votes->endpoints[i].is_method] += (double)votes->endpoints[i].sides[SIDE_CURRENT].calls;
     }
 
     for (; out->count < count.len; out->count++) {
@@ -774,7 +778,7 @@ void tally_make(struct vote_tally *out, const struct votes *votes, const struct 
     explain(&out->most_failed, &count, VOTE_KIND_FAILED);
     explain(&out->most_slowed, &count, SLOW);
 
-    if (is_last_step(&count) && tally_has_found(&question->suspicion->finding)) {
-        count_fresh(&out->fresh, &count, question->suspicion);
+    if (is_last_step(&count) && tally_has_found(&input->suspicion->finding)) {
+        count_fresh(&out->fresh, &count, input->suspicion);
     }
 }

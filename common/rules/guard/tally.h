@@ -12,7 +12,7 @@
 /* At 100 %, a build needs this many fresh votes to prove anything. So one user neither blames nor excuses the target. */
 enum { TALLY_FRESH_MIN = 3 };
 
-struct tally_question {
+struct tally_input {
     uint8_t step;
     const struct vote_suspicion *suspicion; /* NULL below 100 %; otherwise the finding only raises a suspicion */
     struct comparison_tolerance tolerance;
@@ -32,7 +32,7 @@ struct tally_side {
 /* The contract's ComparedEndpoint. */
 struct tally_row {
     struct endpoint_name endpoint;
-    struct tally_side sides[2]; /* by is_target */
+    struct tally_side sides[SIDE_COUNT];
     uint32_t slow_above_ms;
     bool is_unseen;
     bool is_unseen_for_earlier_users;
@@ -54,8 +54,8 @@ struct tally_finding {
     bool is_method; /* comes from the same endpoint as `type` */
     bool is_very_slow;
     bool is_question;
-    bool is_early;               /* more votes may turn the question into a finding about all endpoints */
-    struct tally_share sides[2]; /* by is_target */
+    bool is_early; /* more votes may turn the question into a finding about all endpoints */
+    struct tally_share sides[SIDE_COUNT];
     uint32_t slow_above_ms;
     char text[ENDPOINT_NAME_MAX + 200];
 };
@@ -78,11 +78,11 @@ struct vote_suspicion {
     uint8_t control_round;        /* the round of the control's first vote; 0: no finished round had one */
 };
 
-/* The votes for the endpoint of a suspicion since it began. Arrays are by is_target. */
+/* The votes for the endpoint of a suspicion since it began. */
 struct tally_fresh {
-    struct tally_share in_round[2];
-    struct tally_share with_control[2]; /* all of the control, and the target's after control_round */
-    bool is_accepted;                   /* an operator has accepted the finding, or tolerates the endpoint */
+    struct tally_share in_round[SIDE_COUNT];
+    struct tally_share with_control[SIDE_COUNT]; /* all of the control, and the target's after control_round */
+    bool is_accepted;                            /* an operator has accepted the finding, or tolerates the endpoint */
 };
 
 struct vote_tally {
@@ -98,6 +98,6 @@ struct vote_tally {
 };
 
 /* This reads all votes several times, which may take a millisecond. */
-void tally_make(struct vote_tally *out, const struct votes *votes, const struct tally_question *question);
+void tally_make(struct vote_tally *out, const struct votes *votes, const struct tally_input *input);
 
 #endif

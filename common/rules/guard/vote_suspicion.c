@@ -48,25 +48,25 @@ static bool is_clearly_worse(struct tally_share share, struct tally_share other)
 }
 
 /* Whether the target's votes in the running round show half of the suspected trouble, or enough for a new suspicion. */
-static bool is_round_bad(const struct tally_finding *suspected, const struct vote_suspicion_question *question)
+static bool is_round_bad(const struct tally_finding *suspected, const struct vote_suspicion_input *input)
 {
-    const double usual = rate_of(suspected->sides[false]);
-    const double excess = rate_of(question->tally->fresh.in_round[true]) - usual;
-    const double tolerated = suspected->kind == VOTE_KIND_SLOW ? 0 : question->tolerated_failures;
+    const double usual = rate_of(suspected->sides[SIDE_CURRENT]);
+    const double excess = rate_of(input->tally->fresh.in_round[SIDE_TARGET]) - usual;
+    const double tolerated = suspected->kind == VOTE_KIND_SLOW ? 0 : input->tolerated_failures;
 
-    return excess > tolerated && excess >= fmin((rate_of(suspected->sides[true]) - usual) / 2, TALLY_MORE_MIN);
+    return excess > tolerated && excess >= fmin((rate_of(suspected->sides[SIDE_TARGET]) - usual) / 2, TALLY_MORE_MIN);
 }
 
 /* Whether the control has votes, and they show the suspected trouble too. */
 static bool is_trouble_shared(const struct tally_finding *suspected, const struct tally_fresh *fresh)
 {
     const struct tally_share *sides = fresh->with_control;
-    if (sides[false].bad == 0) {
+    if (sides[SIDE_CURRENT].bad == 0) {
         return false;
     }
 
-    const double usual = rate_of(suspected->sides[false]), control = rate_of(sides[false]);
-    const double target = rate_of(sides[true].all > 0 ? sides[true] : suspected->sides[true]);
+    const double usual = rate_of(suspected->sides[SIDE_CURRENT]), control = rate_of(sides[SIDE_CURRENT]);
+    const double target = rate_of(sides[SIDE_TARGET].all > 0 ? sides[SIDE_TARGET] : suspected->sides[SIDE_TARGET]);
     return target - control < TALLY_MORE_MIN ||
            (suspected->kind == VOTE_KIND_FAILED && target - usual < FAR_WORSE_RATIO * (control - usual));
 }
@@ -74,8 +74,9 @@ static bool is_trouble_shared(const struct tally_finding *suspected, const struc
 /* The control needs a good vote in the running round too, because an outage may have come back since its last one. */
 static bool does_control_confirm(const struct tally_finding *suspected, const struct tally_fresh *fresh)
 {
-    return is_clearly_worse(fresh->with_control[true], fresh->with_control[false]) &&
-           fresh->in_round[false].bad < fresh->in_round[false].all && !is_trouble_shared(suspected, fresh);
+    return is_clearly_worse(fresh->with_control[SIDE_TARGET], fresh->with_control[SIDE_CURRENT]) &&
+           fresh->in_round[SIDE_CURRENT].bad < fresh->in_round[SIDE_CURRENT].all &&
+           !is_trouble_shared(suspected, fresh);
 }
 
 /* ---- moves ---- */
@@ -108,31 +109,31 @@ static enum verdict_move clear_suspicion(struct vote_suspicion *suspicion)
 /* ---- judging ---- */
 
 static enum verdict_move judge_fresh_votes(struct vote_suspicion *suspicion, struct vote_suspicion_memory *memory,
-                                           const struct vote_suspicion_question *question)
+                                           const struct vote_suspicion_input *input)
 {
     const struct tally_finding *suspected = &suspicion->finding;
-    const struct tally_fresh *fresh = &question->tally->fresh;
-    if (question->now_us - memory->round_since_us < ROUND_US + suspicion->round * ROUND_GROWTH_US) {
+    const struct tally_fresh *fresh = &input->tally->fresh;
+    if (input->now_us - memory->round_since_us < ROUND_US + suspicion->round * ROUND_GROWTH_US) {
         return VERDICT_STAYS;
     }
 
-    const bool is_bad = is_round_bad(suspected, question);
+    const bool is_bad = is_round_bad(suspected, input);
     if (is_bad && does_control_confirm(suspected, fresh)) {
         return VERDICT_FINDS;
     }
-    if (!is_bad && is_clearly_worse(suspected->sides[true], fresh->in_round[true])) {
+    if (!is_bad && is_clearly_worse(suspected->sides[SIDE_TARGET], fresh->in_round[SIDE_TARGET])) {
         return clear_suspicion(suspicion);
     }
 
     /* The step waits while both builds fail at an endpoint that worked before, because the release may be the cause. */
     const bool is_shared = is_trouble_shared(suspected, fresh);
-    if (is_bad && is_shared && suspected->kind == VOTE_KIND_FAILED && suspected->sides[false].all > 0) {
-        memory->waits_since_us = question->now_us;
+    if (is_bad && is_shared && suspected->kind == VOTE_KIND_FAILED && suspected->sides[SIDE_CURRENT].all > 0) {
+        memory->waits_since_us = input->now_us;
     }
 
-    if (question->now_us - memory->waits_since_us >= WAIT_MAX_US) {
-        if ((!is_bad && fresh->in_round[true].all >= LAST_VOTES_MIN) ||
-            (is_shared && fresh->with_control[false].all >= TALLY_FRESH_MIN)) {
+    if (input->now_us - memory->waits_since_us >= WAIT_MAX_US) {
+        if ((!is_bad && fresh->in_round[SIDE_TARGET].all >= LAST_VOTES_MIN) ||
+            (is_shared && fresh->with_control[SIDE_CURRENT].all >= TALLY_FRESH_MIN)) {
             return clear_suspicion(suspicion);
         }
         return ask_operator(suspicion);
@@ -141,23 +142,23 @@ static enum verdict_move judge_fresh_votes(struct vote_suspicion *suspicion, str
         return VERDICT_STAYS;
     }
 
-    if (suspicion->control_round == 0 && fresh->in_round[false].all > 0) {
+    if (suspicion->control_round == 0 && fresh->in_round[SIDE_CURRENT].all > 0) {
         suspicion->control_round = suspicion->round;
     }
     return begin_round(suspicion);
 }
 
 static void update_times(struct vote_suspicion_memory *memory, const struct vote_suspicion *suspicion,
-                         const struct vote_suspicion_question *question)
+                         const struct vote_suspicion_input *input)
 {
-    if (!memory->is_suspected || question->is_frozen) {
-        memory->waits_since_us = question->now_us;
+    if (!memory->is_suspected || input->is_frozen) {
+        memory->waits_since_us = input->now_us;
     }
-    if (!memory->is_suspected || !question->is_fallback_worse) {
-        memory->spared_since_us = question->now_us;
+    if (!memory->is_suspected || !input->is_fallback_worse) {
+        memory->spared_since_us = input->now_us;
     }
     if (suspicion->round != memory->round) {
-        memory->round_since_us = question->now_us;
+        memory->round_since_us = input->now_us;
     }
 
     memory->is_suspected = tally_has_found(&suspicion->finding);
@@ -165,17 +166,17 @@ static void update_times(struct vote_suspicion_memory *memory, const struct vote
 }
 
 enum verdict_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct vote_suspicion_memory *memory,
-                                       const struct vote_suspicion_question *question)
+                                       const struct vote_suspicion_input *input)
 {
-    const struct tally_finding *found = &question->tally->finding;
+    const struct tally_finding *found = &input->tally->finding;
     const bool is_suspected = tally_has_found(&suspicion->finding);
-    update_times(memory, suspicion, question);
+    update_times(memory, suspicion, input);
 
-    const bool is_spared = question->now_us - memory->spared_since_us > question->settle_us;
-    if (is_suspected && (is_spared || question->tally->fresh.is_accepted)) {
+    const bool is_spared = input->now_us - memory->spared_since_us > input->settle_us;
+    if (is_suspected && (is_spared || input->tally->fresh.is_accepted)) {
         return clear_suspicion(suspicion);
     }
-    if (question->is_fallback_worse) {
+    if (input->is_fallback_worse) {
         return VERDICT_STAYS;
     }
 
@@ -186,10 +187,10 @@ enum verdict_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct 
     }
 
     if (is_suspected) {
-        return judge_fresh_votes(suspicion, memory, question);
+        return judge_fresh_votes(suspicion, memory, input);
     }
 
     /* One user is too few for a control, so a regression asks at once. */
-    suspicion->finding = question->tally->regression;
+    suspicion->finding = input->tally->regression;
     return tally_has_found(&suspicion->finding) ? VERDICT_FINDS : VERDICT_STAYS;
 }

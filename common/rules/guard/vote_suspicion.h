@@ -18,7 +18,7 @@ struct vote_suspicion_memory {
     int64_t spared_since_us;
 };
 
-struct vote_suspicion_question {
+struct vote_suspicion_input {
     const struct vote_tally *tally; /* made with the same suspicion */
     int64_t now_us;
     int64_t settle_us; /* is_fallback_worse may be wrong for this long */
@@ -33,6 +33,6 @@ struct vote_suspicion_question {
  *   CLEARS    the suspicion is over
  *   FINDS     its finding stops the rollout; without a control's confirmation, it has become a question */
 enum verdict_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct vote_suspicion_memory *memory,
-                                       const struct vote_suspicion_question *question);
+                                       const struct vote_suspicion_input *input);
 
 #endif

@@ -50,7 +50,7 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
     }
     if (rollout != voter->rollout) {
         memset(voter->has_failed, 0, sizeof voter->has_failed);
-        voter->knows_past = voter->served_paths[false] > 0;
+        voter->knows_past = voter->served_paths[SIDE_CURRENT] > 0;
         voter->failing.text[0] = '\0';
         voter->failing_lead = 0;
         voter->has_moved_users = false;
@@ -94,7 +94,7 @@ static size_t use_name(struct voter *voter, const char *name, uint16_t slot, boo
 static struct voter_batch *batch_of(struct voter *voter, size_t index, const struct voter_request *request)
 {
     struct voter_batch *sides = request->is_of_earlier_user ? voter->earlier_batches[index] : voter->batches[index];
-    return &sides[request->is_target];
+    return &sides[request->side];
 }
 
 static void cast_vote(struct voter *voter, const char *name, const struct voter_request *request)
@@ -117,27 +117,27 @@ static void cast_vote(struct voter *voter, const char *name, const struct voter_
 
 /* ---- endpoints of one build ---- */
 
-static void count_served(struct voter *voter, size_t path, bool is_target)
+static void count_served(struct voter *voter, size_t path, enum side side)
 {
-    uint8_t *served = voter->served[is_target];
-    voter->served_paths[is_target] += served[path] == 0;
+    uint8_t *served = voter->served[side];
+    voter->served_paths[side] += served[path] == 0;
     if (served[path] < UINT8_MAX) {
         served[path]++;
     }
 
     /* Halving forgets the rare paths. */
-    if (voter->served_paths[is_target] > SERVED_PATHS_MAX) {
+    if (voter->served_paths[side] > SERVED_PATHS_MAX) {
         for (size_t i = 0; i < VOTER_PATHS; i++) {
-            voter->served_paths[is_target] -= served[i] == 1;
+            voter->served_paths[side] -= served[i] == 1;
             served[i] /= 2;
         }
     }
 }
 
-static bool is_one_sided(const struct voter *voter, size_t path, bool is_target)
+static bool is_one_sided(const struct voter *voter, size_t path, enum side side)
 {
-    return voter->served[is_target][path] >= votes_one_sided_min(is_target) && voter->served[!is_target][path] == 0 &&
-           voter->served_paths[!is_target] > 0;
+    return voter->served[side][path] >= votes_one_sided_min(side) && voter->served[votes_other_side(side)][path] == 0 &&
+           voter->served_paths[votes_other_side(side)] > 0;
 }
 
 /* ---- endpoints that fail in both builds ---- */
@@ -161,7 +161,7 @@ static void record_shared_failure(struct voter *voter, const struct endpoint_nam
 
 static bool has_never_worked(const struct voter *voter, size_t path)
 {
-    return voter->knows_past && voter->served[false][path] == 0 && voter->served[true][path] == 0;
+    return voter->knows_past && voter->served[SIDE_CURRENT][path] == 0 && voter->served[SIDE_TARGET][path] == 0;
 }
 
 /* ---- processes that warm up ---- */
@@ -181,7 +181,7 @@ static void allow_for_warming(const struct voter *voter, struct voter_request *r
     if ((*answered & bit) == 0) {
         request->vote.time_ms = 0;
     }
-    request->vote.is_warming = request->is_target && voter_is_warming(voter, process);
+    request->vote.is_warming = request->side == SIDE_TARGET && voter_is_warming(voter, process);
 
     *answered |= bit;
     process->calls++;
@@ -214,7 +214,7 @@ static bool compare_with_history(struct voter *voter, const struct voter_request
                                          .endpoint = (uint32_t)path,
                                          .vote = request->vote,
                                          .now_s = voter->now_s};
-    if (request->is_target) {
+    if (request->side == SIDE_TARGET) {
         return request->has_id && regressions_add_target(&voter->regressions, &call);
     }
 
@@ -231,7 +231,7 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
         return VOTER_TIMED;
     }
 
-    const bool counts = spread_add_call(&voter->spread, vote, request->id_hash, request->is_target, voter->now_s);
+    const bool counts = spread_add_call(&voter->spread, vote, request->id_hash, request->side, voter->now_s);
 
     /* If many users have the trouble, the sums and the votes decide. They can tell an outage of both builds. */
     const bool is_of_few_users = vote->kind == VOTE_KIND_FAILED ? !voter->spread.may_be_outage : !counts;
@@ -242,7 +242,7 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
     if (!counts && vote->kind == VOTE_KIND_FAILED) {
         return VOTER_EXCUSED;
     }
-    if (voter->rollout != 0 && voter->has_many_users && !admit_call(&voter->calls[request->is_target], vote->slot)) {
+    if (voter->rollout != 0 && voter->has_many_users && !admit_call(&voter->calls[request->side], vote->slot)) {
         return VOTER_EXCUSED;
     }
     return counts ? VOTER_TIMED : VOTER_UNTIMED;
@@ -273,14 +273,14 @@ static enum voter_use choose_use(struct voter *voter, struct voter_request reque
         return VOTER_EXCUSED;
     }
 
-    if (is_failure && voter->has_failed[!request.is_target][path]) {
+    if (is_failure && voter->has_failed[votes_other_side(request.side)][path]) {
         if (has_never_worked(voter, path)) {
             return VOTER_EXCUSED;
         }
         record_shared_failure(voter, name, request.vote.slot);
     }
 
-    if (is_failure || is_one_sided(voter, path, request.is_target)) {
+    if (is_failure || is_one_sided(voter, path, request.side)) {
         request.vote.time_ms = 0;
     }
     const enum voter_use use = limit_user(voter, &request, name->text, path);
@@ -294,7 +294,7 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
     endpoint_fold(&name, request.method, request.path);
     const size_t path = path_of(&name);
 
-    if (request.is_of_earlier_user && request.is_target && voter->basis_points == ROLLOUT_BASIS_POINTS_ALL) {
+    if (request.is_of_earlier_user && request.side == SIDE_TARGET && voter->basis_points == ROLLOUT_BASIS_POINTS_ALL) {
         voter->has_moved_users = true;
     }
     allow_for_warming(voter, &request, path);
@@ -303,11 +303,11 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
     }
 
     if (vote_is_served(request.vote.kind)) {
-        count_served(voter, path, request.is_target);
+        count_served(voter, path, request.side);
     }
     if (request.vote.kind == VOTE_KIND_FAILED) {
-        voter->has_failed[request.is_target][path] = true;
-    } else if (request.is_target) {
+        voter->has_failed[request.side][path] = true;
+    } else if (request.side == SIDE_TARGET) {
         spread_add_success(&voter->spread, request.vote.slot, voter->now_s);
     }
     return choose_use(voter, request, &name, path);

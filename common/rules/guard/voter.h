@@ -24,24 +24,24 @@ struct voter_calls {
     uint32_t counts[VOTES_SLOTS];
 };
 
-/* Start from all zero. Arrays of two are by is_target. */
+/* Start from all zero. */
 struct voter {
     struct endpoint_table table;
-    struct voter_batch batches[ENDPOINT_COUNT][2];
-    struct voter_batch earlier_batches[ENDPOINT_COUNT][2];
+    struct voter_batch batches[ENDPOINT_COUNT][SIDE_COUNT];
+    struct voter_batch earlier_batches[ENDPOINT_COUNT][SIDE_COUNT];
     struct endpoint_list tolerated; /* borrowed; the owner sets it */
     uint64_t rollout;
     struct endpoint_name failing; /* as the contract's ReportProxyRequest.failing_endpoint */
 
     /* Private. */
     uint32_t basis_points;
-    bool has_moved_users;            /* users who have lost their pin have come to the target at 100 % */
-    uint8_t served[2][VOTER_PATHS];  /* how often the build has served the endpoints with this hash */
-    uint32_t served_paths[2];        /* how many of these numbers are not 0 */
-    bool has_failed[2][VOTER_PATHS]; /* the build has failed an endpoint with this hash in the rollout */
-    bool knows_past;                 /* the proxy has seen answers from before the rollout */
-    uint32_t failing_lead;           /* by how many failures `failing` leads the other endpoints */
-    struct voter_calls calls[2];
+    bool has_moved_users;                     /* users who have lost their pin have come to the target at 100 % */
+    uint8_t served[SIDE_COUNT][VOTER_PATHS];  /* how often the build has served the endpoints with this hash */
+    uint32_t served_paths[SIDE_COUNT];        /* how many of these numbers are not 0 */
+    bool has_failed[SIDE_COUNT][VOTER_PATHS]; /* the build has failed an endpoint with this hash in the rollout */
+    bool knows_past;                          /* the proxy has seen answers from before the rollout */
+    uint32_t failing_lead;                    /* by how many failures `failing` leads the other endpoints */
+    struct voter_calls calls[SIDE_COUNT];
     struct spread spread;
     struct regressions regressions;
     uint32_t now_s;
@@ -69,7 +69,7 @@ struct voter_request {
     struct vote vote; /* the slot is below VOTES_SLOTS */
     bool has_id;      /* the client has sent the id that chose the slot */
     bool has_token;   /* it has no id, and the vote's slot is a hash of its credentials. This only adds the vote */
-    bool is_target;
+    enum side side;
     uint32_t id_hash;              /* tells the users of one slot apart */
     struct voter_process *process; /* the one that has answered */
     bool is_of_earlier_user;       /* earlier_votes.h */

@@ -73,7 +73,7 @@ static void use_name(struct votes *votes, const char *name, uint16_t slot)
 
 static void add_vote(struct votes_endpoint *endpoint, const struct votes_report *report, const struct vote *vote)
 {
-    struct votes_slot *slot = &endpoint->sides[report->is_target].slots[vote->slot];
+    struct votes_slot *slot = &endpoint->sides[report->side].slots[vote->slot];
     const uint8_t time = report->is_cold || !vote_is_served(vote->kind) ? 0 : class_of(vote->time_ms);
     /* With pins, a later step gives the target more users who have just arrived. They get other answers than users who
      * have logged in, so only the first answers in the whole rollout are comparable. But the rounds of a suspicion must
@@ -85,7 +85,7 @@ static void add_vote(struct votes_endpoint *endpoint, const struct votes_report 
     const unsigned warming = vote->is_warming ? VOTES_WARMING : 0;
     const struct votes_slot before = *slot;
     join_slot(slot, (struct votes_slot){report->step, kind, time, (uint8_t)(1u << vote->kind | warming), {time}});
-    if (report->is_target && memcmp(slot, &before, sizeof before) != 0) {
+    if (report->side == SIDE_TARGET && memcmp(slot, &before, sizeof before) != 0) {
         endpoint->statuses[vote->kind] = vote->status;
     }
 }
@@ -95,7 +95,7 @@ static void add_vote(struct votes_endpoint *endpoint, const struct votes_report 
 static void add_earlier_vote(struct votes_endpoint *endpoint, const struct votes_report *report,
                              const struct vote *vote)
 {
-    struct votes_slot *slot = &endpoint->earlier[report->is_target].slots[vote->slot];
+    struct votes_slot *slot = &endpoint->earlier[report->side].slots[vote->slot];
     const struct votes_slot before = *slot;
     if (slot->step != report->step) {
         *slot = (struct votes_slot){.step = report->step};
@@ -103,7 +103,7 @@ static void add_earlier_vote(struct votes_endpoint *endpoint, const struct votes
 
     slot->kind = (uint8_t)vote->kind;
     slot->kinds = (uint8_t)((slot->kinds & ~VOTES_IN_DOUBT) | 1u << vote->kind);
-    if (report->is_target && (vote->may_lack_login || before.kind == 0)) {
+    if (report->side == SIDE_TARGET && (vote->may_lack_login || before.kind == 0)) {
         slot->kinds |= VOTES_IN_DOUBT;
     }
     if (!report->is_cold && vote_is_served(vote->kind)) {
@@ -113,7 +113,7 @@ static void add_earlier_vote(struct votes_endpoint *endpoint, const struct votes
 
     if (memcmp(slot, &before, sizeof before) != 0 && slot->changes < UINT8_MAX) {
         slot->changes++;
-        if (report->is_target) {
+        if (report->side == SIDE_TARGET) {
             endpoint->statuses[vote->kind] = vote->status;
         }
     }
@@ -137,7 +137,7 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     endpoint->is_method = report->is_method;
     votes->has_earlier_users |= report->is_of_earlier_users;
     struct votes_side *sides = report->is_of_earlier_users ? endpoint->earlier : endpoint->sides;
-    sides[report->is_target].calls += min_u64(report->calls, UINT32_MAX);
+    sides[report->side].calls += min_u64(report->calls, UINT32_MAX);
     if (has_regression(report)) {
         endpoint->regression = report->regression;
     }
@@ -180,8 +180,9 @@ static void merge_earlier_side(struct votes *votes, struct votes_side *side, con
 
 static bool has_voted(const struct votes_endpoint *endpoint, size_t slot)
 {
-    return endpoint->sides[false].slots[slot].kind != 0 || endpoint->sides[true].slots[slot].kind != 0 ||
-           endpoint->earlier[false].slots[slot].kind != 0 || endpoint->earlier[true].slots[slot].kind != 0;
+    return endpoint->sides[SIDE_CURRENT].slots[slot].kind != 0 || endpoint->sides[SIDE_TARGET].slots[slot].kind != 0 ||
+           endpoint->earlier[SIDE_CURRENT].slots[slot].kind != 0 ||
+           endpoint->earlier[SIDE_TARGET].slots[slot].kind != 0;
 }
 
 static size_t count_voters(const struct votes_endpoint *endpoint)
@@ -225,10 +226,11 @@ void votes_merge(struct votes *votes, const char *name, const struct votes_endpo
             endpoint->statuses[i] = remote->statuses[i];
         }
     }
-    merge_side(&endpoint->sides[false], &remote->sides[false]);
-    merge_side(&endpoint->sides[true], &remote->sides[true]);
-    merge_earlier_side(votes, &endpoint->earlier[false], &remote->earlier[false]);
-    merge_earlier_side(votes, &endpoint->earlier[true], &remote->earlier[true]);
+
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
+        merge_side(&endpoint->sides[side], &remote->sides[side]);
+        merge_earlier_side(votes, &endpoint->earlier[side], &remote->earlier[side]);
+    }
 }
 
 size_t votes_count_served(const struct votes_side *side)
@@ -240,15 +242,15 @@ size_t votes_count_served(const struct votes_side *side)
     return count;
 }
 
-bool votes_is_one_sided(const struct votes *votes, const char *name, bool is_target)
+bool votes_is_one_sided(const struct votes *votes, const char *name, enum side side)
 {
     const size_t index = endpoint_table_find(&votes->table, name);
     const struct votes_side *sides = votes->endpoints[index].sides;
     bool has_other_calls = false;
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
-        has_other_calls |= votes->endpoints[i].sides[!is_target].calls > 0;
+        has_other_calls |= votes->endpoints[i].sides[votes_other_side(side)].calls > 0;
     }
 
-    return has_other_calls && index != ENDPOINT_OTHER && sides[is_target].calls >= votes_one_sided_min(is_target) &&
-           votes_count_served(&sides[!is_target]) == 0;
+    return has_other_calls && index != ENDPOINT_OTHER && sides[side].calls >= votes_one_sided_min(side) &&
+           votes_count_served(&sides[votes_other_side(side)]) == 0;
 }

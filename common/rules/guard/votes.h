@@ -5,6 +5,7 @@
 
 #include "rules/guard/comparison.h"
 #include "rules/guard/endpoint.h"
+#include "rules/guard/side.h"
 
 enum {
     VOTES_SLOTS = 1024,
@@ -64,6 +65,11 @@ struct votes_slot {
 /* The shortest time of a class. */
 uint64_t votes_least_ms(uint8_t time);
 
+static inline enum side votes_other_side(enum side side)
+{
+    return side == SIDE_TARGET ? SIDE_CURRENT : SIDE_TARGET;
+}
+
 struct votes_side {
     uint64_t calls;
     struct votes_slot slots[VOTES_SLOTS];
@@ -74,9 +80,9 @@ struct votes_endpoint {
     bool is_method; /* silos vote for it, and no proxy */
     /* for each kind, the HTTP status of the target's last answer that changed a slot */
     uint16_t statuses[VOTE_KIND_ARRAY_SIZE];
-    struct votes_side sides[2];   /* by is_target */
-    struct votes_side earlier[2]; /* the same for the users of earlier_votes.h */
-    struct vote regression;       /* the last one that a proxy has reported to this tracker; the kind 0: none */
+    struct votes_side sides[SIDE_COUNT];
+    struct votes_side earlier[SIDE_COUNT]; /* the same for the users of earlier_votes.h */
+    struct vote regression; /* the last one that a proxy has reported to this tracker; the kind 0: none */
 };
 
 /* Start from all zero. */
@@ -91,7 +97,7 @@ struct votes_report {
     const char *endpoint; /* endpoint_is_valid */
     uint32_t type;
     bool is_method;
-    bool is_target;
+    enum side side;
     bool is_cold; /* caches may be cold, so the times do not count */
     bool has_pins;
     bool is_further_round; /* a vote_suspicion has begun the round in `step` */
@@ -117,13 +123,13 @@ size_t votes_count_served(const struct votes_side *side);
  * share may get its first call of an endpoint late. Test: only_endpoints_that_both_builds_serve_are_timed. */
 enum { VOTES_ONE_SIDED_TARGET_MIN = 3, VOTES_ONE_SIDED_CURRENT_MIN = 200 };
 
-static inline unsigned votes_one_sided_min(bool is_target)
+static inline unsigned votes_one_sided_min(enum side side)
 {
-    return is_target ? VOTES_ONE_SIDED_TARGET_MIN : VOTES_ONE_SIDED_CURRENT_MIN;
+    return side == SIDE_TARGET ? VOTES_ONE_SIDED_TARGET_MIN : VOTES_ONE_SIDED_CURRENT_MIN;
 }
 
 /* Whether the other build has votes, but only this one serves the endpoint. The sums of calls then leave its times
  * out. */
-bool votes_is_one_sided(const struct votes *votes, const char *name, bool is_target);
+bool votes_is_one_sided(const struct votes *votes, const char *name, enum side side);
 
 #endif

@@ -433,7 +433,8 @@ static void count_methods(struct calls *calls, const struct mirror_silo *silo, c
     const struct calls_of_type *type = find_compared(calls, silo, qvt_slice_text(count->actor_type), &is_target);
     if (type != NULL && type->step->ballot != NULL) {
         struct ballot *ballot = type->step->ballot;
-        const struct votes_report from = {.type = type->index, .is_target = is_target, .has_pins = type->own.has_pins};
+        const struct votes_report from = {
+            .type = type->index, .side = side_from_is_target(is_target), .has_pins = type->own.has_pins};
         if (is_target) {
             ballot->cold.since_us = later_of(ballot->cold.since_us, facts->first_calls_us);
         }

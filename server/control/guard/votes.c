@@ -34,10 +34,10 @@ typedef Quark__Version__V1__EndpointCalls endpoint_calls;
 
 struct shown_row {
     endpoint_message message;
-    Quark__Version__V1__VoteCounts sides[2];
+    Quark__Version__V1__VoteCounts sides[SIDE_COUNT];
 };
 
-/* Times: as in ballot_question. */
+/* Times: as in ballot_input. */
 struct ballot_box {
     struct votes votes;
     struct vote_tally tally;
@@ -140,7 +140,7 @@ static void add_endpoints(struct ballot *ballot, struct votes_report from, int64
 {
     for (size_t i = 0; i < count; i++) {
         from.endpoint = endpoints[i]->endpoint;
-        from.is_target = endpoints[i]->target;
+        from.side = side_from_is_target(endpoints[i]->target);
         add_votes(ballot, from, began_us, endpoints[i]);
     }
 }
@@ -195,7 +195,7 @@ void ballot_add_method_votes(struct ballot *ballot, struct votes_report from, in
                        method->n_latency_buckets);
         if (endpoint_is_listed(rollout_tolerated_endpoints(ballot->rollout), name.text)) {
             *compared = comparison_calls_since(compared, &calls);
-        } else if (ballot->box != NULL && votes_is_one_sided(&ballot->box->votes, name.text, from.is_target)) {
+        } else if (ballot->box != NULL && votes_is_one_sided(&ballot->box->votes, name.text, from.side)) {
             calls.ok = calls.failed = 0;
             *compared = comparison_calls_since(compared, &calls);
         }
@@ -242,10 +242,10 @@ static void encode_calls(void *data, struct encoder *encoder)
 
             const size_t offset = encode_begin(encoder);
             encode_identity(encoder, ballot->rollout, name, endpoint);
-            encode_uint(encoder, COUNTED_VOTES_FIELD_CURRENT_CALLS, endpoint->sides[false].calls);
-            encode_uint(encoder, COUNTED_VOTES_FIELD_TARGET_CALLS, endpoint->sides[true].calls);
-            encode_uint(encoder, COUNTED_VOTES_FIELD_EARLIER_CURRENT_CALLS, endpoint->earlier[false].calls);
-            encode_uint(encoder, COUNTED_VOTES_FIELD_EARLIER_TARGET_CALLS, endpoint->earlier[true].calls);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_CURRENT_CALLS, endpoint->sides[SIDE_CURRENT].calls);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_TARGET_CALLS, endpoint->sides[SIDE_TARGET].calls);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_EARLIER_CURRENT_CALLS, endpoint->earlier[SIDE_CURRENT].calls);
+            encode_uint(encoder, COUNTED_VOTES_FIELD_EARLIER_TARGET_CALLS, endpoint->earlier[SIDE_TARGET].calls);
             encode_end(encoder, VOTES_FIELD_ENDPOINTS, offset);
         }
     }
@@ -274,7 +274,7 @@ static void encode_endpoint(struct encoder *encoder, const rollout_message *roll
     encode_end(encoder, COUNTED_VOTES_FIELD_STATUSES, offset);
     encode_identity(encoder, rollout, name, endpoint);
 
-    for (uint32_t side = 0; side < 2; side++) {
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
         encode_slots(encoder, COUNTED_VOTES_FIELD_CURRENT_SLOTS + side, &endpoint->sides[side]);
         encode_slots(encoder, COUNTED_VOTES_FIELD_EARLIER_CURRENT_SLOTS + side, &endpoint->earlier[side]);
     }
@@ -346,7 +346,7 @@ static void merge_endpoint(struct ballot *ballot, const struct wire_field *field
         remote.statuses[kind] = read_uint16(statuses.data + 2 * kind);
     }
 
-    for (size_t side = 0; side < 2; side++) {
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
         remote.sides[side].calls = fields[COUNTED_VOTES_FIELD_CURRENT_CALLS + side].value;
         remote.earlier[side].calls = fields[COUNTED_VOTES_FIELD_EARLIER_CURRENT_CALLS + side].value;
         read_slots(&remote.sides[side], ballot, fields[COUNTED_VOTES_FIELD_CURRENT_SLOTS + side].bytes);
@@ -421,7 +421,7 @@ void ballots_init(struct ballots *ballots, struct replica *replica, struct store
 
 static endpoint_message *show_row(struct shown_row *room, struct tally_row *row)
 {
-    for (size_t i = 0; i < 2; i++) {
+    for (enum side i = 0; i < SIDE_COUNT; i++) {
         const struct tally_side *side = &row->sides[i];
         room->sides[i] =
             (Quark__Version__V1__VoteCounts){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__vote_counts__descriptor),
@@ -438,8 +438,8 @@ static endpoint_message *show_row(struct shown_row *room, struct tally_row *row)
 
     room->message = (endpoint_message){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__compared_endpoint__descriptor),
                                        .endpoint = row->endpoint.text,
-                                       .target = &room->sides[true],
-                                       .current = &room->sides[false],
+                                       .target = &room->sides[SIDE_TARGET],
+                                       .current = &room->sides[SIDE_CURRENT],
                                        .slow_above_ms = row->slow_above_ms,
                                        .unseen = row->is_unseen,
                                        .unseen_for_earlier_users = row->is_unseen_for_earlier_users,
@@ -469,7 +469,7 @@ static void make_table(struct ballot_box *box, const rollout_message *rollout)
         if (at == box->tally.count && box->count < ENDPOINT_COUNT) {
             box->table[box->count++] = recorded;
         } else if (at < box->tally.count && count_votes(recorded) > count_votes(box->table[at]) &&
-                   box->tally.rows[at].sides[true].votes < VOTES_ENOUGH &&
+                   box->tally.rows[at].sides[SIDE_TARGET].votes < VOTES_ENOUGH &&
                    strcmp(recorded->endpoint, box->tally.finding.endpoint.text) != 0) {
             box->table[at] = recorded;
         }
@@ -512,13 +512,13 @@ static void read_suspicion(struct vote_suspicion *out, const rollout_message *ro
 
     const finding_message *votes = recorded->votes;
     out->control_round = (uint8_t)rollout->step_state->control_round;
-    out->finding = (struct tally_finding){
-        .verdict = (enum comparison_verdict)recorded->verdict,
-        .kind = (enum proto_vote_kind)votes->kind,
-        .is_very_slow = votes->very_slow != 0,
-        .is_question = votes->question != 0,
-        .sides = {{votes->current_bad, votes->current_votes}, {votes->target_bad, votes->target_votes}},
-        .slow_above_ms = (uint32_t)recorded->slow_above_ms};
+    out->finding = (struct tally_finding){.verdict = (enum comparison_verdict)recorded->verdict,
+                                          .kind = (enum proto_vote_kind)votes->kind,
+                                          .is_very_slow = votes->very_slow != 0,
+                                          .is_question = votes->question != 0,
+                                          .sides = {[SIDE_CURRENT] = {votes->current_bad, votes->current_votes},
+                                                    [SIDE_TARGET] = {votes->target_bad, votes->target_votes}},
+                                          .slow_above_ms = (uint32_t)recorded->slow_above_ms};
     utf8_format(out->finding.endpoint.text, sizeof out->finding.endpoint.text, "%s", votes->endpoint);
     utf8_format(out->finding.text, sizeof out->finding.text, "%s", votes->text);
 
@@ -549,19 +549,19 @@ static void make_tally(struct ballot_box *box, const rollout_message *rollout)
 
     read_suspicion(&box->suspicion, rollout);
     earlier_votes_tally(&box->tally, &box->earlier, &box->votes,
-                        &(struct tally_question){.step = (uint8_t)rollout->step,
-                                                 .suspicion = is_in_last_step(rollout) ? &box->suspicion : NULL,
-                                                 .tolerance = rollout_read_tolerance(rollout),
-                                                 .tolerated = rollout_tolerated_endpoints(rollout),
-                                                 .accepted = accepted,
-                                                 .accepted_count = count},
+                        &(struct tally_input){.step = (uint8_t)rollout->step,
+                                              .suspicion = is_in_last_step(rollout) ? &box->suspicion : NULL,
+                                              .tolerance = rollout_read_tolerance(rollout),
+                                              .tolerated = rollout_tolerated_endpoints(rollout),
+                                              .accepted = accepted,
+                                              .accepted_count = count},
                         box->phase);
 }
 
 static bool is_current_failing(const struct vote_tally *tally)
 {
     for (size_t i = 0; i < tally->count; i++) {
-        const struct tally_side *side = &tally->rows[i].sides[false];
+        const struct tally_side *side = &tally->rows[i].sides[SIDE_CURRENT];
         const uint32_t failed = side->of_kind[VOTE_KIND_FAILED];
         if (failed >= FAILING_USERS_MIN && FAILING_USERS_PART * failed > side->votes) {
             return true;
@@ -572,27 +572,27 @@ static bool is_current_failing(const struct vote_tally *tally)
 
 /* A proxy reports both builds at once, so its finding needs no wait. But silos report at different moments. And if the
  * current build fails too, only the next heartbeats show whether it is the worse one. */
-static unsigned flag_finding(const struct ballot_box *box, const struct ballot_question *question)
+static unsigned flag_finding(const struct ballot_box *box, const struct ballot_input *input)
 {
     const bool is_in_doubt = box->tally.finding.is_method || is_current_failing(&box->tally);
-    if (is_in_doubt && question->now_us - box->found_us < question->settle_us) {
+    if (is_in_doubt && input->now_us - box->found_us < input->settle_us) {
         return ROLLOUT_SUSPECTED;
     }
-    if (is_in_doubt && question->is_fallback_worse) {
+    if (is_in_doubt && input->is_fallback_worse) {
         return 0;
     }
     return box->tally.finding.is_question ? ROLLOUT_QUESTIONED : ROLLOUT_OUTVOTED;
 }
 
 static void judge_last_step(struct rollout_votes *out, struct ballot_box *box, const rollout_message *rollout,
-                            const struct ballot_question *question)
+                            const struct ballot_input *input)
 {
-    const struct vote_suspicion_question asked = {.tally = &box->tally,
-                                                  .now_us = question->now_us,
-                                                  .settle_us = question->settle_us,
-                                                  .tolerated_failures = rollout_read_tolerance(rollout).failures,
-                                                  .is_fallback_worse = question->is_fallback_worse,
-                                                  .is_frozen = (int)rollout->state == ROLLOUT_STATE_FROZEN};
+    const struct vote_suspicion_input asked = {.tally = &box->tally,
+                                               .now_us = input->now_us,
+                                               .settle_us = input->settle_us,
+                                               .tolerated_failures = rollout_read_tolerance(rollout).failures,
+                                               .is_fallback_worse = input->is_fallback_worse,
+                                               .is_frozen = (int)rollout->state == ROLLOUT_STATE_FROZEN};
     box->judged = box->suspicion;
     const enum verdict_move move = vote_suspicion_judge(&box->judged, &box->memory, &asked);
 
@@ -617,7 +617,7 @@ static void update_phase(struct ballot_box *box, const rollout_message *rollout,
     box->phase = phase;
 }
 
-struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_question *question)
+struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_input *input)
 {
     /* After a restart, the record's suspicion must be judged even if nobody votes. */
     const rollout_message *rollout = ballot->rollout;
@@ -627,15 +627,15 @@ struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_que
 
     struct ballot_box *box = ballot->box;
     struct tally_finding *finding = &box->tally.finding;
-    update_phase(box, rollout, question->is_time_over);
-    if (box->has_changed && (question->needs_newest || question->now_us >= box->may_tally_us)) {
+    update_phase(box, rollout, input->is_time_over);
+    if (box->has_changed && (input->needs_newest || input->now_us >= box->may_tally_us)) {
         const enum comparison_verdict before = finding->verdict;
         make_tally(box, rollout);
         make_table(box, rollout);
         if (finding->verdict != before) {
-            box->found_us = question->now_us;
+            box->found_us = input->now_us;
         }
-        box->may_tally_us = question->now_us + TALLY_EVERY_US;
+        box->may_tally_us = input->now_us + TALLY_EVERY_US;
         box->has_changed = false;
     }
 
@@ -646,9 +646,9 @@ struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_que
                                   .fails_earlier_users = box->earlier.has_outage,
                                   .moved_users = box->earlier.moved_users};
     if (is_in_last_step(rollout)) {
-        judge_last_step(&votes, box, rollout, question);
-    } else if (tally_stops(finding, question->is_time_over)) {
-        votes.flag = flag_finding(box, question);
+        judge_last_step(&votes, box, rollout, input);
+    } else if (tally_stops(finding, input->is_time_over)) {
+        votes.flag = flag_finding(box, input);
     }
     return votes;
 }

@@ -42,7 +42,7 @@ void ballot_deinit(struct ballot *ballot);
 void ballot_add_method_votes(struct ballot *ballot, struct votes_report from, int64_t began_us,
                              const Quark__Version__V1__CallCount *count, struct comparison_calls *compared);
 
-struct ballot_question {
+struct ballot_input {
     int64_t now_us;    /* by a clock that runs while the tracker counts */
     int64_t settle_us; /* within this time, the tracker hears of two reports of each silo */
     bool is_time_over; /* the step's time is over */
@@ -51,6 +51,6 @@ struct ballot_question {
 };
 
 /* The result is borrowed until the next call with this ballot. */
-struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_question *question);
+struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_input *input);
 
 #endif

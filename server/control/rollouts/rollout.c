@@ -516,12 +516,12 @@ static void judge_votes(struct measure *measure, bool needs_newest)
     }
 
     const int64_t settle_us = 2 * (interval_us > 0 ? interval_us : USUAL_INTERVAL_US) + EXCHANGE_EVERY_US;
-    const struct ballot_question question = {.now_us = measure->counted_us,
-                                             .settle_us = settle_us,
-                                             .is_time_over = measure->evidence.time_us >= rollout_step_us(rollout),
-                                             .is_fallback_worse = measure->evidence.is_fallback_worse,
-                                             .needs_newest = needs_newest};
-    measure->evidence.votes = ballot_judge(&measure->ballot, &question);
+    const struct ballot_input input = {.now_us = measure->counted_us,
+                                       .settle_us = settle_us,
+                                       .is_time_over = measure->evidence.time_us >= rollout_step_us(rollout),
+                                       .is_fallback_worse = measure->evidence.is_fallback_worse,
+                                       .needs_newest = needs_newest};
+    measure->evidence.votes = ballot_judge(&measure->ballot, &input);
 }
 
 /* Whether the calls of a step that waits for approval should be written into the record, where the approver reads them.

@@ -379,10 +379,10 @@ static qvt_status set_votes(struct rollout_draft *edit, comparison_message *comp
     const finding_message message = {PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__endpoint_finding__descriptor),
                                      .endpoint = found->endpoint.text,
                                      .kind = (Quark__Version__V1__VoteKind)found->kind,
-                                     .target_bad = found->sides[true].bad,
-                                     .target_votes = found->sides[true].all,
-                                     .current_bad = found->sides[false].bad,
-                                     .current_votes = found->sides[false].all,
+                                     .target_bad = found->sides[SIDE_TARGET].bad,
+                                     .target_votes = found->sides[SIDE_TARGET].all,
+                                     .current_bad = found->sides[SIDE_CURRENT].bad,
+                                     .current_votes = found->sides[SIDE_CURRENT].all,
                                      .text = found->text,
                                      .question = found->is_question,
                                      .very_slow = found->is_very_slow};
@@ -408,16 +408,16 @@ static qvt_status explain_sums(struct rollout_draft *edit, comparison_message *s
 static struct comparison votes_as_calls(const struct tally_finding *found)
 {
     struct comparison calls = {.verdict = found->verdict,
-                               .target_calls = found->sides[true].all,
-                               .current_calls = found->sides[false].all,
+                               .target_calls = found->sides[SIDE_TARGET].all,
+                               .current_calls = found->sides[SIDE_CURRENT].all,
                                .slow_above_ms = found->slow_above_ms};
 
     if (found->kind == VOTE_KIND_SLOW) {
-        calls.target_slow = found->sides[true].bad;
-        calls.current_slow = found->sides[false].bad;
+        calls.target_slow = found->sides[SIDE_TARGET].bad;
+        calls.current_slow = found->sides[SIDE_CURRENT].bad;
     } else {
-        calls.target_failed = found->sides[true].bad;
-        calls.current_failed = found->sides[false].bad;
+        calls.target_failed = found->sides[SIDE_TARGET].bad;
+        calls.current_failed = found->sides[SIDE_CURRENT].bad;
     }
     return calls;
 }

@@ -49,7 +49,7 @@ static const char *find_lack(const struct site *site, const struct played_build 
 static void print_results(const struct site *site, const struct outcomes *results, unsigned runs)
 {
     static const char *const TITLES[JUDGES_COUNT] = {"sums alone", "with votes", "with the wait"};
-    unsigned kinds[2] = {0}, caught[JUDGES_COUNT] = {0}, rolled_back[JUDGES_COUNT] = {0};
+    unsigned good_kinds = 0, bad_kinds = 0, caught[JUDGES_COUNT] = {0}, rolled_back[JUDGES_COUNT] = {0};
     printf("Of %u releases, so many are rolled back, freeze and ask, or are stuck after an hour. The wait is that of "
            "requireComparison.\n",
            runs);
@@ -58,7 +58,8 @@ static void print_results(const struct site *site, const struct outcomes *result
     for (size_t i = 0; i < PLAYER_BUILD_COUNT; i++) {
         const struct played_build *build = &PLAYER_BUILDS[i];
         const char *lack = find_lack(site, build);
-        kinds[build->is_bad] += lack == NULL;
+        good_kinds += lack == NULL && !build->is_bad;
+        bad_kinds += lack == NULL && build->is_bad;
         printf("%-5s%-29s", build->is_bad ? "bad" : "good", build->name);
         for (size_t judges = 0; judges < JUDGES_COUNT; judges++) {
             const unsigned *counts = results[i].counts[judges], back = counts[OUTCOME_ROLLED_BACK];
@@ -71,7 +72,7 @@ static void print_results(const struct site *site, const struct outcomes *result
     puts("Of the builds that the log can show:");
     for (size_t judges = 0; judges < JUDGES_COUNT; judges++) {
         printf("  %s, %u of %u bad kinds stop in 95 %% of the runs, and %.1f %% of the good releases are rolled back\n",
-               TITLES[judges], caught[judges], kinds[1], 100.0 * rolled_back[judges] / kinds[0] / runs);
+               TITLES[judges], caught[judges], bad_kinds, 100.0 * rolled_back[judges] / good_kinds / runs);
     }
 }
 

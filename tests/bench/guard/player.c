@@ -63,7 +63,7 @@ struct release {
     char renamed[512];
 
     struct voter voter;
-    struct voter_process processes[2]; /* by is_target */
+    struct voter_process processes[SIDE_COUNT];
     struct votes votes;
     struct vote_tally tally;
     struct vote_suspicion suspicion;
@@ -122,14 +122,14 @@ static void change_answer(struct release *release, struct request *request, bool
 
 /* ---- the proxy ---- */
 
-static void serve_request(struct release *release, uint32_t basis_points, struct comparison_calls sums[2])
+static void serve_request(struct release *release, uint32_t basis_points, struct comparison_calls sums[SIDE_COUNT])
 {
     struct request request = release->traffic->items[release->next];
     const bool is_hit = is_in_scope(release, &request);
     const uint64_t user = is_hit && release->build->scope == SCOPE_ONE_USER ? release->seed : request.user;
     const uint16_t slot = (uint16_t)(site_chance(user, 2) * VOTES_SLOTS);
-    const bool is_target = slot < rollout_share(basis_points);
-    change_answer(release, &request, is_hit, is_target);
+    const enum side side = slot < rollout_share(basis_points) ? SIDE_TARGET : SIDE_CURRENT;
+    change_answer(release, &request, is_hit, side == SIDE_TARGET);
     release->is_busy[slot] = true;
 
     const bool is_timed = request.bytes <= LARGE_BYTES;
@@ -137,23 +137,19 @@ static void serve_request(struct release *release, uint32_t basis_points, struct
     const bool is_empty = request.bytes == 0 && strcmp(request.method, "HEAD") != 0;
     const struct vote vote = {slot, (uint16_t)request.status, is_timed ? ms + 1 : 0,
                               .kind = vote_kind_of(request.status, is_empty)};
-    const struct voter_request noted = {qvt_slice_text(request.method),
-                                        qvt_slice_text(request.path),
-                                        vote,
-                                        .has_id = true,
-                                        .is_target = is_target,
-                                        .id_hash = (uint16_t)user,
-                                        .process = &release->processes[is_target]};
+    const struct voter_request noted = {
+        qvt_slice_text(request.method), qvt_slice_text(request.path),        vote, .has_id = true, .side = side,
+        .id_hash = (uint16_t)user,      .process = &release->processes[side]};
     const enum voter_use use = !release->has_votes ? VOTER_TIMED : voter_count_request(&release->voter, &noted);
     if (use != VOTER_EXCUSED) {
-        sums[is_target].ok += vote.kind != VOTE_KIND_FAILED;
-        sums[is_target].failed += vote.kind == VOTE_KIND_FAILED;
-        sums[is_target].buckets[comparison_bucket_of(ms)] += is_timed && use == VOTER_TIMED;
+        sums[side].ok += vote.kind != VOTE_KIND_FAILED;
+        sums[side].failed += vote.kind == VOTE_KIND_FAILED;
+        sums[side].buckets[comparison_bucket_of(ms)] += is_timed && use == VOTER_TIMED;
     }
 }
 
-/* Serves the requests of one report. `sums` is by is_target. */
-static void serve_requests(struct release *release, uint32_t basis_points, struct comparison_calls sums[2])
+/* Serves the requests of one report. */
+static void serve_requests(struct release *release, uint32_t basis_points, struct comparison_calls sums[SIDE_COUNT])
 {
     const struct requests *traffic = release->traffic;
     voter_clear_batches(&release->voter);
@@ -162,8 +158,8 @@ static void serve_requests(struct release *release, uint32_t basis_points, struc
     for (; release->next < traffic->count && traffic->items[release->next].time_s < release->now_s; release->next++) {
         serve_request(release, basis_points, sums);
     }
-    if (release->has_votes && voter_is_warming(&release->voter, &release->processes[true])) {
-        sums[true] = comparison_allow_warming(&sums[true]);
+    if (release->has_votes && voter_is_warming(&release->voter, &release->processes[SIDE_TARGET])) {
+        sums[SIDE_TARGET] = comparison_allow_warming(&sums[SIDE_TARGET]);
     }
 }
 
@@ -171,14 +167,14 @@ static void serve_requests(struct release *release, uint32_t basis_points, struc
 
 static void take_baseline(struct release *release)
 {
-    struct comparison_calls minutes[MINUTES][2] = {{{.ok = 0}}};
+    struct comparison_calls minutes[MINUTES][SIDE_COUNT] = {{{.ok = 0}}};
     const struct comparison_calls *parts[MINUTES];
     for (size_t i = 0; i < MINUTES; i++) {
         memset(release->is_busy, 0, sizeof release->is_busy);
         for (int report = 0; report < 60 / REPORT_S; report++) {
             serve_requests(release, 0, minutes[i]);
         }
-        parts[i] = &minutes[i][0];
+        parts[i] = &minutes[i][SIDE_CURRENT];
     }
     release->past.baseline = comparison_sum_usual(parts, MINUTES);
     for (size_t slot = 0; slot < VOTES_SLOTS; slot++) {
@@ -190,10 +186,10 @@ static void add_votes(struct release *release)
 {
     const bool is_cold = (release->now_s - REPORT_S) * SECOND_US < release->cold.since_us + release->cold.time_us;
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
-        for (size_t side = 0; side < 2; side++) {
+        for (enum side side = 0; side < SIDE_COUNT; side++) {
             const struct voter_batch *batch = &release->voter.batches[i][side];
             const struct votes_report report = {endpoint_table_name(&release->voter.table, i),
-                                                .is_target = side == 1,
+                                                .side = side,
                                                 .is_cold = is_cold,
                                                 .is_further_round = release->suspicion.round > release->step,
                                                 .step = release->suspicion.round,
@@ -216,28 +212,28 @@ static const struct tally_finding *judge_votes(struct release *release)
 
     if (release->step == STEP_COUNT - 1) {
         struct vote_suspicion *suspicion = &release->suspicion;
-        const struct vote_suspicion_question question = {.tally = tally, .now_us = release->now_s * SECOND_US};
+        const struct vote_suspicion_input input = {.tally = tally, .now_us = release->now_s * SECOND_US};
         enum verdict_move move;
         do { /* a tracker judges again after each change of the record */
-            tally_make(tally, &release->votes, &(struct tally_question){.step = release->step, .suspicion = suspicion});
-            move = vote_suspicion_judge(suspicion, &release->suspicion_memory, &question);
+            tally_make(tally, &release->votes, &(struct tally_input){.step = release->step, .suspicion = suspicion});
+            move = vote_suspicion_judge(suspicion, &release->suspicion_memory, &input);
         } while (move == VERDICT_SUSPECTS || move == VERDICT_CLEARS);
         return move == VERDICT_FINDS ? &suspicion->finding : NULL;
     }
 
     /* To save time, a step that waits counts the votes only every 30 s. */
     if (release->question.step_us <= STEP_S * SECOND_US || release->now_s % 30 == 0) {
-        tally_make(tally, &release->votes, &(struct tally_question){.step = release->step});
+        tally_make(tally, &release->votes, &(struct tally_input){.step = release->step});
     }
     return tally_stops(&tally->finding, release->question.step_us >= STEP_S * SECOND_US) ? &tally->finding : NULL;
 }
 
-static struct verdict judge_sums(struct release *release, const struct comparison_calls sums[2])
+static struct verdict judge_sums(struct release *release, const struct comparison_calls sums[SIDE_COUNT])
 {
     struct verdict_question *question = &release->question;
     const int64_t now_us = release->now_s * SECOND_US, interval_us = REPORT_S * SECOND_US;
-    for (size_t side = 0; side < 2; side++) {
-        const struct verdict_report report = {sums[side], side == 1, now_us - interval_us, now_us,
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
+        const struct verdict_report report = {sums[side], side == SIDE_TARGET, now_us - interval_us, now_us,
                                               .interval_us = interval_us};
         verdict_count(&release->counts, &report, release->cold, release->suspected_us);
     }
@@ -268,7 +264,7 @@ static enum outcome finish_step(struct release *release, bool awaits_votes)
         if (release->now_s >= PLAYER_UNTIL_S) {
             return OUTCOME_STALLED;
         }
-        struct comparison_calls sums[2] = {{.ok = 0}};
+        struct comparison_calls sums[SIDE_COUNT] = {{.ok = 0}};
         serve_requests(release, question->basis_points / (question->asks_control ? 2 : 1), sums);
         const struct verdict verdict = judge_sums(release, sums);
         const struct tally_finding *found = release->has_votes ? judge_votes(release) : NULL;

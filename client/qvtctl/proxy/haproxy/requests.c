@@ -154,7 +154,7 @@ static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entr
                                           .has_id = attempt->has_id && !has_voted,
                                           .has_token = attempt->has_token && !has_voted,
                                           .is_of_earlier_user = is_left_out || has_moved,
-                                          .is_target = entry->side == VOTES_FOR_TARGET,
+                                          .side = side_from_is_target(entry->side == VOTES_FOR_TARGET),
                                           .id_hash = (uint32_t)attempt->id_hash,
                                           .process = &entry->process};
     if (is_left_out) {
@@ -163,7 +163,7 @@ static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entr
     }
 
     if ((request.has_id || request.has_token) && request.vote.kind == VOTE_KIND_DROPPED) {
-        roster->dropped_s[request.is_target][attempt->voter] = roster->now_s;
+        roster->dropped_s[request.side][attempt->voter] = roster->now_s;
     }
 
     /* Users who have moved all log in at once, and call other pages than newcomers. So only their votes have times. */

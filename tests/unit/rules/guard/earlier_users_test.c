@@ -8,14 +8,13 @@
 
 #define SECOND_US INT64_C(1000000)
 
-enum { OLD, NEW };
 enum group { NEWCOMERS, LOGGED_IN, WITHOUT_COOKIE };
 
 static struct votes votes;
 static struct vote_tally tally;
 static struct earlier_tally earlier;
 
-static void answer(enum group group, bool is_target, uint16_t users, uint16_t status)
+static void answer(enum group group, enum side side, uint16_t users, uint16_t status)
 {
     for (uint16_t slot = 0; slot < users; slot++) {
         const struct vote vote = {.slot = slot,
@@ -23,7 +22,7 @@ static void answer(enum group group, bool is_target, uint16_t users, uint16_t st
                                   .kind = vote_kind_of(status, false),
                                   .may_lack_login = group == WITHOUT_COOKIE};
         votes_add(&votes, &(struct votes_report){.endpoint = "POST /save",
-                                                 .is_target = is_target,
+                                                 .side = side,
                                                  .has_pins = true,
                                                  .is_of_earlier_users = group != NEWCOMERS,
                                                  .calls = 1,
@@ -35,19 +34,19 @@ static void answer(enum group group, bool is_target, uint16_t users, uint16_t st
 static void begin(uint16_t status)
 {
     memset(&votes, 0, sizeof votes);
-    answer(LOGGED_IN, OLD, 40, status);
+    answer(LOGGED_IN, SIDE_CURRENT, 40, status);
 }
 
 static const char *finding(enum earlier_phase phase)
 {
-    earlier_votes_tally(&tally, &earlier, &votes, &(struct tally_question){.step = 0}, phase);
+    earlier_votes_tally(&tally, &earlier, &votes, &(struct tally_input){.step = 0}, phase);
     return tally.finding.text;
 }
 
 static void anonymous_newcomers_make_no_finding_and_see_nothing(void)
 {
     begin(200);
-    answer(NEWCOMERS, NEW, 60, 403);
+    answer(NEWCOMERS, SIDE_TARGET, 60, 403);
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_PINNED), "");
     CU_ASSERT(tally.rows[0].is_unseen_for_earlier_users && !tally.rows[0].is_unseen);
 }
@@ -55,7 +54,7 @@ static void anonymous_newcomers_make_no_finding_and_see_nothing(void)
 static void newcomers_with_the_same_answers_make_an_endpoint_seen(void)
 {
     begin(302);
-    answer(NEWCOMERS, NEW, VOTES_ENOUGH, 302);
+    answer(NEWCOMERS, SIDE_TARGET, VOTES_ENOUGH, 302);
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_PINNED), "");
     CU_ASSERT_FALSE(tally.rows[0].is_unseen_for_earlier_users);
 }
@@ -63,11 +62,11 @@ static void newcomers_with_the_same_answers_make_an_endpoint_seen(void)
 static void failures_count_at_once_and_among_all_answers(void)
 {
     begin(302);
-    answer(WITHOUT_COOKIE, NEW, 40, 302);
-    answer(WITHOUT_COOKIE, NEW, 6, 500);
+    answer(WITHOUT_COOKIE, SIDE_TARGET, 40, 302);
+    answer(WITHOUT_COOKIE, SIDE_TARGET, 6, 500);
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_LOGGING_IN), "");
 
-    answer(WITHOUT_COOKIE, NEW, 40, 500);
+    answer(WITHOUT_COOKIE, SIDE_TARGET, 40, 500);
     EXPECT_TEXT(finding(EARLIER_LOGGING_IN), "POST /save answered 500 for 40 of 40 users, against 0 of 40");
     EXPECT_EQUAL(earlier.moved_users, 41);
 }
@@ -75,12 +74,12 @@ static void failures_count_at_once_and_among_all_answers(void)
 static void refusals_count_after_a_cookie_and_the_time_to_log_in(void)
 {
     begin(200);
-    answer(WITHOUT_COOKIE, NEW, 40, 403);
-    answer(WITHOUT_COOKIE, NEW, 40, 403);
+    answer(WITHOUT_COOKIE, SIDE_TARGET, 40, 403);
+    answer(WITHOUT_COOKIE, SIDE_TARGET, 40, 403);
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_SETTLED), "");
     CU_ASSERT(tally.rows[0].is_unseen_for_earlier_users);
 
-    answer(LOGGED_IN, NEW, 40, 403);
+    answer(LOGGED_IN, SIDE_TARGET, 40, 403);
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_LOGGING_IN), "");
     EXPECT_TEXT(finding(EARLIER_SETTLED),
                 "The service answered 403 for 40 of 40 users, against 0 of 40, most clearly at POST /save");
@@ -89,7 +88,7 @@ static void refusals_count_after_a_cookie_and_the_time_to_log_in(void)
 static void a_stale_form_is_no_finding(void)
 {
     begin(302);
-    answer(LOGGED_IN, NEW, 40, 403);
+    answer(LOGGED_IN, SIDE_TARGET, 40, 403);
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_SETTLED), "");
 }
 
@@ -98,9 +97,9 @@ static void trackers_agree_on_the_newest_vote(void)
     static struct votes_endpoint older, newer;
     begin(200);
     struct votes_endpoint *own = &votes.endpoints[endpoint_table_find(&votes.table, "POST /save")];
-    answer(LOGGED_IN, NEW, 40, 500);
+    answer(LOGGED_IN, SIDE_TARGET, 40, 500);
     older = *own;
-    answer(LOGGED_IN, NEW, 40, 200);
+    answer(LOGGED_IN, SIDE_TARGET, 40, 200);
     newer = *own;
 
     *own = older;

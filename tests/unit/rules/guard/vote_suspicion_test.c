@@ -32,16 +32,16 @@ static struct vote_suspicion suspicion;
 static int now_s;
 static unsigned clearings;
 
-static void answer(const struct site *site, unsigned slot, bool is_target, bool is_bad)
+static void answer(const struct site *site, unsigned slot, enum side side, bool is_bad)
 {
     const uint16_t status = is_bad ? site->status : 200;
     const struct vote vote = {(uint16_t)slot, status, is_bad ? 900 : 20, .kind = vote_kind_of(status, false)};
     const bool is_further_round = suspicion.round > 1, is_cold = is_further_round && now_s < 35;
-    votes_add(&votes, &(struct votes_report){
-                          "PUT /save", .is_method = site->is_method, .is_target = is_target, .is_cold = is_cold,
-                          .has_pins = site->has_pins, .is_further_round = is_further_round,
-                          .regression = site->has_regression && is_bad ? vote : (struct vote){.slot = 0},
-                          .step = suspicion.round, .calls = 1, .votes = &vote, .count = 1});
+    votes_add(&votes,
+              &(struct votes_report){"PUT /save", .is_method = site->is_method, .side = side, .is_cold = is_cold,
+                                     .has_pins = site->has_pins, .is_further_round = is_further_round,
+                                     .regression = site->has_regression && is_bad ? vote : (struct vote){.slot = 0},
+                                     .step = suspicion.round, .calls = 1, .votes = &vote, .count = 1});
 }
 
 static void serve_second(const struct site *site)
@@ -51,8 +51,8 @@ static void serve_second(const struct site *site)
     const unsigned first_slot = site->has_new_users ? (unsigned)now_s / 5 * site->users : 0;
 
     for (unsigned user = (unsigned)now_s % 5; user < site->users; user += 5) {
-        const bool is_target = !has_control || user % 2 == 0;
-        answer(site, first_slot + user, is_target, has_trouble && (is_target || site->is_shared));
+        const enum side side = has_control && user % 2 == 1 ? SIDE_CURRENT : SIDE_TARGET;
+        answer(site, first_slot + user, side, has_trouble && (side == SIDE_TARGET || site->is_shared));
     }
 }
 
@@ -63,7 +63,7 @@ static enum ending play_site(struct site site)
     suspicion = (struct vote_suspicion){.round = 0};
     clearings = 0;
     for (unsigned user = 0; !site.has_single_step && user < site.users; user++) {
-        answer(&site, user, false, false);
+        answer(&site, user, SIDE_CURRENT, false);
     }
 
     suspicion.round = 1;
@@ -74,9 +74,9 @@ static enum ending play_site(struct site site)
         }
         serve_second(&site);
 
-        tally_make(&tally, &votes, &(struct tally_question){.step = 1, .suspicion = &suspicion});
-        const struct vote_suspicion_question question = {&tally, now_s * SECOND_US, .is_fallback_worse = site.is_fix};
-        const enum verdict_move move = vote_suspicion_judge(&suspicion, &memory, &question);
+        tally_make(&tally, &votes, &(struct tally_input){.step = 1, .suspicion = &suspicion});
+        const struct vote_suspicion_input input = {&tally, now_s * SECOND_US, .is_fallback_worse = site.is_fix};
+        const enum verdict_move move = vote_suspicion_judge(&suspicion, &memory, &input);
         clearings += move == VERDICT_CLEARS;
 
         if (move == VERDICT_FINDS) {
@@ -140,7 +140,7 @@ static void a_trouble_that_ends_needs_no_control(void)
 {
     EXPECT_EQUAL(play_site((struct site){7, 500, .until_s = 30, .control_from_s = NEVER_S, .has_pins = true}),
                  COMPLETES);
-    EXPECT_EQUAL(tally.rows[0].sides[true].of_kind[VOTE_KIND_FAILED], 0);
+    EXPECT_EQUAL(tally.rows[0].sides[SIDE_TARGET].of_kind[VOTE_KIND_FAILED], 0);
 }
 
 static void what_both_builds_refuse_or_have_always_failed_is_cleared(void)

@@ -6,27 +6,23 @@
 #include "tests/support/suite.h"
 
 static struct voter voter;
-static struct voter_process processes[2];
+static struct voter_process processes[SIDE_COUNT];
 static uint32_t now_s;
 
 /* A user below 0 has no id. Users whose numbers differ by VOTES_SLOTS share a slot. */
-static enum voter_use answer(const char *path, int user, unsigned status, uint32_t ms, bool is_target)
+static enum voter_use answer(const char *path, int user, unsigned status, uint32_t ms, enum side side)
 {
     const struct vote vote = {(uint16_t)((unsigned)user % VOTES_SLOTS), (uint16_t)status, ms,
                               .kind = vote_kind_of(status, false)};
-    const struct voter_request request = {qvt_slice_text("GET"),
-                                          qvt_slice_text(path),
-                                          vote,
-                                          .has_id = user >= 0,
-                                          .is_target = is_target,
-                                          .id_hash = (uint32_t)user,
-                                          .process = &processes[is_target]};
+    const struct voter_request request = {qvt_slice_text("GET"),      qvt_slice_text(path), vote,
+                                          .has_id = user >= 0,        .side = side,         .id_hash = (uint32_t)user,
+                                          .process = &processes[side]};
     return voter_count_request(&voter, &request);
 }
 
-static enum voter_use ask(const char *path, unsigned slot, unsigned status, bool is_target)
+static enum voter_use ask(const char *path, unsigned slot, unsigned status, enum side side)
 {
-    return answer(path, (int)slot, status, 5, is_target);
+    return answer(path, (int)slot, status, 5, side);
 }
 
 static void pass_second(void)
@@ -35,10 +31,10 @@ static void pass_second(void)
 }
 
 /* Each of the users asks for the start page once. */
-static void serve(unsigned first, unsigned users, unsigned status, bool is_target)
+static void serve(unsigned first, unsigned users, unsigned status, enum side side)
 {
     for (unsigned slot = first; slot < first + users; slot++) {
-        ask("/", slot, status, is_target);
+        ask("/", slot, status, side);
     }
     pass_second();
 }
@@ -48,15 +44,15 @@ static void begin_rollout(unsigned users)
     memset(&voter, 0, sizeof voter);
     memset(processes, 0, sizeof processes);
     now_s = 0;
-    serve(0, users, 200, false);
+    serve(0, users, 200, SIDE_CURRENT);
 }
 
 /* The target serves the first users, and the current build as many from slot 500 on. */
 static void begin_canary(unsigned users)
 {
     begin_rollout(3);
-    serve(500, users, 200, false);
-    serve(0, users, 200, true);
+    serve(500, users, 200, SIDE_CURRENT);
+    serve(0, users, 200, SIDE_TARGET);
 }
 
 /* ---- names ---- */
@@ -74,28 +70,28 @@ static void a_million_paths_of_single_users_get_no_place(void)
 {
     begin_rollout(3);
     for (unsigned i = 0; i < 1000000; i++) {
-        ask(path_of(i), i % VOTES_SLOTS, 200, false);
+        ask(path_of(i), i % VOTES_SLOTS, 200, SIDE_CURRENT);
     }
     for (unsigned i = 0; i < 100; i++) {
-        ask("/secret", i % 2, 200, false);
+        ask("/secret", i % 2, 200, SIDE_CURRENT);
     }
     EXPECT_TEXT(endpoint_table_name(&voter.table, 0), "GET /");
     CU_ASSERT_STRING_EQUAL(endpoint_table_name(&voter.table, 1), "");
-    EXPECT_EQUAL(voter.batches[ENDPOINT_OTHER][false].count, VOTES_REPORTED_MAX);
+    EXPECT_EQUAL(voter.batches[ENDPOINT_OTHER][SIDE_CURRENT].count, VOTES_REPORTED_MAX);
 }
 
 static void a_busy_name_takes_the_place_of_a_rare_one(void)
 {
     begin_rollout(20);
     for (unsigned i = 0; i < 600; i++) {
-        ask(path_of(i / 3), i, 500, false);
+        ask(path_of(i / 3), i, 500, SIDE_CURRENT);
     }
     for (unsigned slot = 0; slot < 20; slot++) {
-        ask("/late", slot, 200, false);
+        ask("/late", slot, 200, SIDE_CURRENT);
     }
     const size_t index = endpoint_table_find(&voter.table, "GET /late");
     EXPECT_COMPARE(index, !=, ENDPOINT_OTHER);
-    EXPECT_EQUAL(voter.batches[index][false].votes[0].kind, VOTE_KIND_GOOD);
+    EXPECT_EQUAL(voter.batches[index][SIDE_CURRENT].votes[0].kind, VOTE_KIND_GOOD);
     EXPECT_EQUAL(endpoint_table_find(&voter.table, "GET /"), 0);
 }
 
@@ -106,7 +102,7 @@ static unsigned count_uses(enum voter_use use, const char *path, int users, unsi
 {
     unsigned count = 0;
     for (int i = 0; i < 100; i++) {
-        count += answer(path, i % users, status, ms, true) == use;
+        count += answer(path, i % users, status, ms, SIDE_TARGET) == use;
         if (i % 5 == 4) {
             pass_second();
         }
@@ -128,8 +124,8 @@ static void requests_without_an_id_always_count(void)
 {
     begin_canary(20);
     for (int i = 0; i < 20; i++) {
-        EXPECT_EQUAL(answer("/", -1, 500, 5, true), VOTER_UNTIMED);
-        EXPECT_EQUAL(answer("/", -1, 200, 2000, true), VOTER_TIMED);
+        EXPECT_EQUAL(answer("/", -1, 500, 5, SIDE_TARGET), VOTER_UNTIMED);
+        EXPECT_EQUAL(answer("/", -1, 200, 2000, SIDE_TARGET), VOTER_TIMED);
     }
 }
 
@@ -151,7 +147,7 @@ static void a_trouble_that_the_current_build_has_too_needs_clearly_more_users_or
 
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         begin_canary(100);
-        serve(500, CASES[i].current_users, 500, false);
+        serve(500, CASES[i].current_users, 500, SIDE_CURRENT);
         EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", CASES[i].target_users, 500, 5), CASES[i].excused);
     }
 }
@@ -159,7 +155,7 @@ static void a_trouble_that_the_current_build_has_too_needs_clearly_more_users_or
 static void users_who_have_left_hide_no_late_fault(void)
 {
     begin_canary(20);
-    serve(500, 2, 500, false);
+    serve(500, 2, 500, SIDE_CURRENT);
     now_s += 100;
     pass_second();
     EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 3, 500, 5), 2);
@@ -168,19 +164,19 @@ static void users_who_have_left_hide_no_late_fault(void)
 static void a_slot_does_not_collect_the_failures_of_its_visitors(void)
 {
     begin_canary(20);
-    EXPECT_EQUAL(answer("/", 0, 500, 5, true), VOTER_UNTIMED);
-    EXPECT_EQUAL(answer("/", VOTES_SLOTS, 500, 5, true), VOTER_EXCUSED);
+    EXPECT_EQUAL(answer("/", 0, 500, 5, SIDE_TARGET), VOTER_UNTIMED);
+    EXPECT_EQUAL(answer("/", VOTES_SLOTS, 500, 5, SIDE_TARGET), VOTER_EXCUSED);
 
     now_s += 15;
     pass_second();
-    EXPECT_EQUAL(answer("/", 2 * VOTES_SLOTS, 500, 5, true), VOTER_UNTIMED);
+    EXPECT_EQUAL(answer("/", 2 * VOTES_SLOTS, 500, 5, SIDE_TARGET), VOTER_UNTIMED);
 }
 
 static void one_user_adds_few_failures_if_everybody_has_some(void)
 {
     begin_canary(20);
     for (int i = 0; i < 20; i++) {
-        serve(0, 20, i == 0 ? 500 : 200, true);
+        serve(0, 20, i == 0 ? 500 : 200, SIDE_TARGET);
     }
     EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 97);
 }
@@ -196,51 +192,51 @@ static void one_of_many_users_cannot_hide_an_outage_with_good_calls(void)
 static void only_endpoints_that_both_builds_serve_are_timed(void)
 {
     begin_canary(50);
-    ask("/new", 1, 404, false);
+    ask("/new", 1, 404, SIDE_CURRENT);
     EXPECT_EQUAL(count_uses(VOTER_TIMED, "/new", 50, 200, 5), 1);
     EXPECT_EQUAL(count_uses(VOTER_TIMED, "/", 50, 200, 5), 100);
 
     begin_rollout(0); /* a proxy that starts at 100 % does not know the current build */
-    serve(0, 50, 200, true);
+    serve(0, 50, 200, SIDE_TARGET);
     EXPECT_EQUAL(count_uses(VOTER_TIMED, "/", 50, 200, 5), 100);
 }
 
 static void a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_after_pins_end(void)
 {
     begin_rollout(3);
-    EXPECT_EQUAL(answer("/", -1, 200, 400, true), VOTER_UNTIMED);
+    EXPECT_EQUAL(answer("/", -1, 200, 400, SIDE_TARGET), VOTER_UNTIMED);
     for (int i = 1; i < 1000; i++) {
-        CU_ASSERT(voter_is_warming(&voter, &processes[true]));
-        EXPECT_EQUAL(answer("/", -1, 200, 5, true), VOTER_TIMED);
+        CU_ASSERT(voter_is_warming(&voter, &processes[SIDE_TARGET]));
+        EXPECT_EQUAL(answer("/", -1, 200, 5, SIDE_TARGET), VOTER_TIMED);
     }
 
-    CU_ASSERT(!voter_is_warming(&voter, &processes[true]));
-    EXPECT_EQUAL(answer("/rare", -1, 200, 400, true), VOTER_UNTIMED);
-    EXPECT_EQUAL(answer("/rare", -1, 200, 400, true), VOTER_TIMED);
+    CU_ASSERT(!voter_is_warming(&voter, &processes[SIDE_TARGET]));
+    EXPECT_EQUAL(answer("/rare", -1, 200, 400, SIDE_TARGET), VOTER_UNTIMED);
+    EXPECT_EQUAL(answer("/rare", -1, 200, 400, SIDE_TARGET), VOTER_TIMED);
 
     voter_update(&voter, 1, 10000, ++now_s);
-    CU_ASSERT(!voter_is_warming(&voter, &processes[true]));
+    CU_ASSERT(!voter_is_warming(&voter, &processes[SIDE_TARGET]));
     voter_count_request(&voter,
                         &(struct voter_request){qvt_slice_text("GET"), qvt_slice_text("/"), .is_of_earlier_user = true,
-                                                .is_target = true, .process = &processes[true]});
+                                                .side = SIDE_TARGET, .process = &processes[SIDE_TARGET]});
     pass_second(); /* a control has half of the users */
-    CU_ASSERT(voter_is_warming(&voter, &processes[true]));
+    CU_ASSERT(voter_is_warming(&voter, &processes[SIDE_TARGET]));
 }
 
 static void failures_of_both_builds_count_and_get_a_name_if_the_endpoint_has_worked(void)
 {
     begin_canary(20);
-    answer("/calendar/1", -1, 500, 5, false);
+    answer("/calendar/1", -1, 500, 5, SIDE_CURRENT);
     for (int i = 1; i <= 10; i++) {
-        EXPECT_EQUAL(answer("/calendar/2", -i, 500, 5, i % 2 == 1), VOTER_EXCUSED);
-        EXPECT_EQUAL(answer("/new", -i, 500, 5, true), VOTER_UNTIMED);
-        EXPECT_EQUAL(answer("/", -i, 500, 5, i % 2 == 1), VOTER_UNTIMED);
+        EXPECT_EQUAL(answer("/calendar/2", -i, 500, 5, i % 2 == 1 ? SIDE_TARGET : SIDE_CURRENT), VOTER_EXCUSED);
+        EXPECT_EQUAL(answer("/new", -i, 500, 5, SIDE_TARGET), VOTER_UNTIMED);
+        EXPECT_EQUAL(answer("/", -i, 500, 5, i % 2 == 1 ? SIDE_TARGET : SIDE_CURRENT), VOTER_UNTIMED);
     }
     EXPECT_TEXT(voter.failing.text, "GET /");
 
     begin_rollout(0); /* a proxy that starts in an outage does not know what has worked */
-    answer("/", -1, 500, 5, false);
-    EXPECT_EQUAL(answer("/", -2, 500, 5, true), VOTER_UNTIMED);
+    answer("/", -1, 500, 5, SIDE_CURRENT);
+    EXPECT_EQUAL(answer("/", -2, 500, 5, SIDE_TARGET), VOTER_UNTIMED);
 }
 
 /* ---- regressions ---- */
@@ -250,10 +246,10 @@ static bool has_regression(int earlier_user, uint32_t earlier_ms, unsigned statu
 {
     begin_canary(20);
     for (int i = 0; i < 3; i++) {
-        answer("/", earlier_user, 200, earlier_ms, false);
+        answer("/", earlier_user, 200, earlier_ms, SIDE_CURRENT);
     }
     count_uses(VOTER_TIMED, "/", 1, status, ms);
-    return voter.batches[0][true].regression.kind != 0;
+    return voter.batches[0][SIDE_TARGET].regression.kind != 0;
 }
 
 static void a_regression_needs_a_user_whom_the_current_build_has_served_well(void)
@@ -270,10 +266,10 @@ static void failures_are_a_regression_for_up_to_four_users(void)
     for (unsigned users = 4; users <= 5; users++) {
         CU_ASSERT(!has_regression(0, 5, 200, 5));
         for (int i = 0; i < 10; i++) {
-            serve(0, users, 500, true);
-            serve(10, 1, 200, true);
+            serve(0, users, 500, SIDE_TARGET);
+            serve(10, 1, 200, SIDE_TARGET);
         }
-        EXPECT_EQUAL(voter.batches[0][true].regression.kind != 0, users == 4);
+        EXPECT_EQUAL(voter.batches[0][SIDE_TARGET].regression.kind != 0, users == 4);
     }
 }
 
@@ -281,9 +277,9 @@ static void a_regression_must_last_while_the_current_build_works(void)
 {
     CU_ASSERT(!has_regression(0, 5, 200, 5));
     for (int second = 0; second < 60; second++) {
-        ask("/", 0, 500, true);
-        serve(500, 1, second < 30 ? 500 : 200, false);
-        EXPECT_EQUAL(voter.batches[0][true].regression.kind != 0, second >= 45);
+        ask("/", 0, 500, SIDE_TARGET);
+        serve(500, 1, second < 30 ? 500 : 200, SIDE_CURRENT);
+        EXPECT_EQUAL(voter.batches[0][SIDE_TARGET].regression.kind != 0, second >= 45);
     }
 }
 
