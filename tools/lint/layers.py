@@ -27,6 +27,7 @@ MAY_INCLUDE = {
     # These read findings from the messages of rollouts.
     "common/rules/guard/finding.h": ["generated/protobuf-c"],
     "common/rules/guard/tally.h": CORE + ["generated/protobuf-c"],
+    "common/rules/guard/vote_kind.c": CORE + ["generated/protobuf-c"],
     "common/rpc/include": ["common/base/include"],
     "common/rpc/wire": ["common/base", "common/rpc/include"],
     "common/rpc/codec": ["common/base", "common/rpc/include", "common/rpc/wire"],

@@ -5,6 +5,7 @@
 
 #include "base/utf8.h"
 #include "rules/guard/finding.h"
+#include "rules/guard/vote_kind.h"
 
 typedef Quark__Version__V1__ComparedEndpoint endpoint_message;
 
@@ -17,19 +18,20 @@ static bool has_votes(const Quark__Version__V1__VoteCounts *counts)
 
 static void add_votes(struct table *table, const rollout_message *rollout, const Quark__Version__V1__VoteCounts *counts)
 {
-    static const char *const names[] = {"failed", "dropped", "refused", "redirected", "empty", "slow", "ms"};
     char text[256] = "";
     if (has_votes(counts)) {
-        const uint32_t numbers[] = {counts->failed, counts->dropped, counts->refused,  counts->redirected,
-                                    counts->empty,  counts->slow,    counts->median_ms};
         const struct finding_words words = finding_words(rollout);
         (void)utf8_format(text, sizeof text, "%" PRIu32 " %s", counts->votes,
                           counts->votes == 1 ? words.actor : words.actors);
 
-        for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
-            if (numbers[i] > 0) {
-                (void)utf8_append(text, sizeof text, ", %" PRIu32 " %s", numbers[i], names[i]);
+        for (unsigned kind = 0; kind < VOTE_KIND_ARRAY_SIZE; kind++) {
+            const uint32_t votes = vote_counts_get(counts, kind);
+            if (votes > 0) {
+                (void)utf8_append(text, sizeof text, ", %" PRIu32 " %s", votes, vote_kind_get(kind)->column.name);
             }
+        }
+        if (counts->median_ms > 0) {
+            (void)utf8_append(text, sizeof text, ", %" PRIu32 " ms", counts->median_ms);
         }
     }
     table_add(table, text);

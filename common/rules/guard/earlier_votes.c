@@ -1,5 +1,6 @@
-/* Copies the votes, and puts those of earlier users in the place of the newcomers' where they say more. tally.c judges
- * that copy. Then the table gets the endpoints that the earlier users keep busy. */
+/* Chooses for each endpoint whether its earlier users or its newcomers are compared. If the earlier users say more,
+ * the tally gets their votes in the place of the newcomers'. Then the table gets the endpoints that the earlier users
+ * keep busy. */
 #include "rules/guard/earlier_votes.h"
 
 #include <math.h>
@@ -7,15 +8,27 @@
 #include "base/minmax.h"
 #include "base/utf8.h"
 
-/* The current build has an outage if this share of the earlier users' votes have failed. With a lower share, one broken
- * page would let every release skip the wait for these users. */
+/* ---- thresholds; their tests are in earlier_users_test.c ---- */
+
+/* The current build has an outage if this many votes of earlier users have failed, and this share of all their votes.
+ * With lower numbers, one broken page would let every release skip the wait for these users.
+ * Test: an_outage_needs_five_failed_votes_and_a_quarter_of_all. */
+enum { OUTAGE_FAILURES_MIN = 5 };
 #define OUTAGE_SHARE 0.25
+
+/* Once the pins have ended, this many earlier users on the target replace any number of newcomers. Fewer users could
+ * make no finding. */
+enum { MOVED_USERS_MIN = COMPARISON_BAD_MIN };
+
+/* Earlier users on the target are compared with those on the current build, if the endpoint has this many. A page such
+ * as the login has fewer, because they logged in before the rollout. */
+enum { CONTROL_USERS_MIN = 5 };
 
 static struct tally_side count_side(const struct votes_side *side)
 {
     struct tally_side counts = {.votes = 0};
     for (const struct votes_slot *slot = side->slots; slot < side->slots + VOTES_SLOTS; slot++) {
-        if (slot->kind != 0) {
+        if (votes_has_vote(*slot)) {
             counts.votes++;
             counts.of_kind[slot->kind]++;
         }
@@ -25,7 +38,7 @@ static struct tally_side count_side(const struct votes_side *side)
 
 static bool is_in_doubt(struct votes_slot slot, enum earlier_phase phase)
 {
-    return slot.kind != VOTE_KIND_FAILED && ((slot.kinds & VOTES_IN_DOUBT) != 0 || phase != EARLIER_SETTLED);
+    return slot.kind != VOTE_KIND_FAILED && (slot.is_in_doubt || phase != EARLIER_SETTLED);
 }
 
 /* ---- the votes to compare ---- */
@@ -35,37 +48,43 @@ static bool compares_earlier_users(const struct votes_endpoint *endpoint, enum e
 {
     const uint32_t moved = count_side(&endpoint->earlier[SIDE_TARGET]).votes;
     return moved > count_side(&endpoint->sides[SIDE_TARGET]).votes ||
-           (phase != EARLIER_PINNED && moved >= COMPARISON_BAD_MIN);
+           (phase != EARLIER_PINNED && moved >= MOVED_USERS_MIN);
 }
 
 /* An answer in doubt only shows that the request has not failed. Without it, a few failures would be all the votes. */
 static struct votes_slot make_target_vote(struct votes_slot slot, enum earlier_phase phase)
 {
-    if (slot.kind == 0) {
+    if (!votes_has_vote(slot)) {
         return slot;
     }
 
-    struct votes_slot vote = {slot.step, VOTE_KIND_GOOD, slot.time, slot.kinds & VOTES_WARMING, {slot.time}};
+    struct votes_slot vote = {.step = slot.step,
+                              .kind = VOTE_KIND_GOOD,
+                              .is_warming = slot.is_warming,
+                              .time = slot.time,
+                              .slowest = slot.time};
     if (!is_in_doubt(slot, phase)) {
         vote.kind = slot.kind;
-        vote.kinds |= (uint8_t)(1u << slot.kind);
+        vote.kinds = vote_kind_bit(slot.kind);
     }
     return vote;
 }
 
-/* Earlier users did not log in during the rollout. For such an endpoint, the newcomers' votes for the current build
- * stay. */
-static void put_earlier_users(struct votes_endpoint *endpoint, enum earlier_phase phase)
+/* The calls stay those of the newcomers. So do the votes for the current build, if too few earlier users have one. */
+static void make_compared_votes(struct votes_side out[SIDE_COUNT], const struct votes_endpoint *endpoint,
+                                enum earlier_phase phase)
 {
-    const bool keeps_newcomers = count_side(&endpoint->earlier[SIDE_CURRENT]).votes < COMPARISON_BAD_MIN;
+    const bool keeps_newcomers = count_side(&endpoint->earlier[SIDE_CURRENT]).votes < CONTROL_USERS_MIN;
+    memcpy(out, endpoint->sides, sizeof endpoint->sides);
+
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
         struct votes_slot current = endpoint->earlier[SIDE_CURRENT].slots[i];
         current.slowest = current.time;
-        if (current.kind != 0 || !keeps_newcomers) {
-            endpoint->sides[SIDE_CURRENT].slots[i] = current;
+        if (votes_has_vote(current) || !keeps_newcomers) {
+            out[SIDE_CURRENT].slots[i] = current;
         }
 
-        endpoint->sides[SIDE_TARGET].slots[i] = make_target_vote(endpoint->earlier[SIDE_TARGET].slots[i], phase);
+        out[SIDE_TARGET].slots[i] = make_target_vote(endpoint->earlier[SIDE_TARGET].slots[i], phase);
     }
 }
 
@@ -78,7 +97,7 @@ static bool is_seen(const struct votes_endpoint *endpoint, const struct tally_si
     uint32_t moved = 0, newcomers = 0;
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
         const struct votes_slot slot = endpoint->earlier[SIDE_TARGET].slots[i];
-        moved += slot.kind == VOTE_KIND_GOOD || (slot.kind != 0 && !is_in_doubt(slot, phase));
+        moved += slot.kind == VOTE_KIND_GOOD || (votes_has_vote(slot) && !is_in_doubt(slot, phase));
 
         const uint8_t kind = endpoint->sides[SIDE_TARGET].slots[i].kind;
         newcomers += kind == VOTE_KIND_GOOD || 2 * current->of_kind[kind] > current->votes;
@@ -110,7 +129,7 @@ static void mark_unseen(struct vote_tally *tally, const struct votes *votes, str
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
         const struct votes_endpoint *endpoint = &votes->endpoints[i];
         const struct tally_side current = count_side(&endpoint->earlier[SIDE_CURRENT]);
-        if (i == ENDPOINT_OTHER || current.votes < COMPARISON_BAD_MIN) {
+        if (i == ENDPOINT_OTHER || current.votes < VOTES_BUSY_USERS_MIN) {
             continue;
         }
 
@@ -121,7 +140,7 @@ static void mark_unseen(struct vote_tally *tally, const struct votes *votes, str
         row->is_tolerated = endpoint_is_listed(tolerated, row->endpoint.text);
 
         /* requireComparison waits for is_unseen, and only newcomers can end that wait. */
-        row->is_unseen &= count_side(&endpoint->sides[SIDE_CURRENT]).votes >= COMPARISON_BAD_MIN;
+        row->is_unseen &= count_side(&endpoint->sides[SIDE_CURRENT]).votes >= VOTES_BUSY_USERS_MIN;
 
         const bool is_busy = (double)endpoint->earlier[SIDE_CURRENT].calls >= VOTES_BUSY_SHARE * all_calls;
         row->is_unseen_for_earlier_users = is_busy && !row->is_tolerated && !is_seen(endpoint, &current, phase);
@@ -138,16 +157,16 @@ static bool has_outage(const struct votes *votes)
         all += current.votes;
         failed += current.of_kind[VOTE_KIND_FAILED];
     }
-    return failed >= COMPARISON_BAD_MIN && failed >= OUTAGE_SHARE * all;
+    return failed >= OUTAGE_FAILURES_MIN && failed >= OUTAGE_SHARE * all;
 }
 
 static bool has_moved(const struct votes *votes, size_t slot)
 {
     bool was_on_current = false, is_on_target = false;
     for (const struct votes_endpoint *each = votes->endpoints; each < votes->endpoints + ENDPOINT_COUNT; each++) {
-        was_on_current |=
-            each->earlier[SIDE_CURRENT].slots[slot].kind != 0 || each->sides[SIDE_CURRENT].slots[slot].kind != 0;
-        is_on_target |= each->earlier[SIDE_TARGET].slots[slot].kind != 0;
+        was_on_current |= votes_has_vote(each->earlier[SIDE_CURRENT].slots[slot]) ||
+                          votes_has_vote(each->sides[SIDE_CURRENT].slots[slot]);
+        is_on_target |= votes_has_vote(each->earlier[SIDE_TARGET].slots[slot]);
     }
     return was_on_current && is_on_target;
 }
@@ -172,13 +191,14 @@ void earlier_votes_tally(struct vote_tally *out, struct earlier_tally *earlier, 
         return;
     }
 
-    earlier->compared = *votes;
+    struct tally_input with_earlier_users = *input;
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
         if (compares_earlier_users(&votes->endpoints[i], phase)) {
-            put_earlier_users(&earlier->compared.endpoints[i], phase);
+            make_compared_votes(earlier->compared[i], &votes->endpoints[i], phase);
+            with_earlier_users.replacements[i] = earlier->compared[i];
         }
     }
-    tally_make(out, &earlier->compared, input);
+    tally_make(out, votes, &with_earlier_users);
 
     mark_unseen(out, votes, input->tolerated, phase);
     earlier->has_outage = has_outage(votes);

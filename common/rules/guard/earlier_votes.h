@@ -14,9 +14,9 @@ enum earlier_phase {
 };
 
 struct earlier_tally {
-    bool has_outage;       /* the current build fails many of these users */
-    uint32_t moved_users;  /* about how many of them have reached the target */
-    struct votes compared; /* private */
+    bool has_outage;                                        /* the current build fails many of these users */
+    uint32_t moved_users;                                   /* about how many of them have reached the target */
+    struct votes_side compared[ENDPOINT_COUNT][SIDE_COUNT]; /* private */
 };
 
 /* As tally_make, but it also counts the earlier users. */

@@ -5,10 +5,6 @@
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "rules/guard/votes.h"
 
-/* The target's share of bad votes must be larger by this much. So a fault that only a few of many users have is no
- * finding. */
-#define TALLY_MORE_MIN 0.25
-
 /* At 100 %, a build needs this many fresh votes to prove anything. So one user neither blames nor excuses the target. */
 enum { TALLY_FRESH_MIN = 3 };
 
@@ -19,6 +15,9 @@ struct tally_input {
     struct endpoint_list tolerated;
     Quark__Version__V1__EndpointFinding *const *accepted; /* the findings that an operator has accepted */
     size_t accepted_count;
+
+    /* For each index of an endpoint, the votes of both sides that count instead of its own. NULL: its own count. */
+    const struct votes_side *replacements[ENDPOINT_COUNT];
 };
 
 /* The contract's VoteCounts. */

@@ -54,7 +54,7 @@ static bool is_round_bad(const struct tally_finding *suspected, const struct vot
     const double excess = rate_of(input->tally->fresh.in_round[SIDE_TARGET]) - usual;
     const double tolerated = suspected->kind == VOTE_KIND_SLOW ? 0 : input->tolerated_failures;
 
-    return excess > tolerated && excess >= fmin((rate_of(suspected->sides[SIDE_TARGET]) - usual) / 2, TALLY_MORE_MIN);
+    return excess > tolerated && excess >= fmin((rate_of(suspected->sides[SIDE_TARGET]) - usual) / 2, VOTE_EXCESS_MIN);
 }
 
 /* Whether the control has votes, and they show the suspected trouble too. */
@@ -67,7 +67,7 @@ static bool is_trouble_shared(const struct tally_finding *suspected, const struc
 
     const double usual = rate_of(suspected->sides[SIDE_CURRENT]), control = rate_of(sides[SIDE_CURRENT]);
     const double target = rate_of(sides[SIDE_TARGET].all > 0 ? sides[SIDE_TARGET] : suspected->sides[SIDE_TARGET]);
-    return target - control < TALLY_MORE_MIN ||
+    return target - control < VOTE_EXCESS_MIN ||
            (suspected->kind == VOTE_KIND_FAILED && target - usual < FAR_WORSE_RATIO * (control - usual));
 }
 

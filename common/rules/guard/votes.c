@@ -1,24 +1,17 @@
+/* Keeps one vote for each slot, endpoint and build.
+ *
+ * A newcomer votes with the first answer in a step, and an earlier user with the newest one. Trackers send each other
+ * their slots, and merge them so that a vote which arrives twice counts once.
+ *
+ * Nothing here fails. A vote of an unknown kind is left out, because a newer program may have sent it. */
 #include "rules/guard/votes.h"
 
 #include "base/minmax.h"
 
-enum proto_vote_kind vote_kind_of(unsigned status, bool is_empty)
-{
-    if (status >= 500) {
-        return VOTE_KIND_FAILED;
-    }
-
-    /* 304 (Not Modified) is a success. With 410 (Gone), a build says that it has removed the endpoint on purpose. */
-    if (status >= 300 && status != 304 && status != 410) {
-        return status >= 400 ? VOTE_KIND_REFUSED : VOTE_KIND_REDIRECTED;
-    }
-    return status == 200 && is_empty ? VOTE_KIND_EMPTY : VOTE_KIND_GOOD;
-}
-
 /* ---- times ---- */
 
 /* Each doubling of the time has 8 classes. */
-static uint8_t class_of(uint32_t ms)
+static uint8_t time_class_of(uint32_t ms)
 {
     unsigned shift = 0;
     while (ms >> shift >= 16) {
@@ -32,35 +25,111 @@ uint64_t votes_least_ms(uint8_t time)
     return time < 16 ? time : (uint64_t)(8 + time % 8) << (time / 8 - 1);
 }
 
-/* ---- votes ---- */
+/* ---- slots ---- */
 
-static bool is_answer(unsigned kind)
+enum { SLOT_KIND_MAX = 63 };
+_Static_assert(VOTE_KIND_ARRAY_SIZE <= SLOT_KIND_MAX,
+               "each VoteKind must fit into votes_slot.kind; give that more bits");
+
+/* A kind that does not fit stays an unknown one. */
+static void set_kind(struct votes_slot *slot, unsigned kind)
 {
-    return kind >= VOTE_KIND_GOOD && kind <= VOTE_KIND_EMPTY;
+    slot->kind = min_u32(kind, SLOT_KIND_MAX) & SLOT_KIND_MAX;
+}
+
+/* The slot that this answer alone would make. */
+static struct votes_slot slot_of_answer(const struct votes_report *report, const struct vote *vote)
+{
+    struct votes_slot slot = {.step = report->step, .is_warming = vote->is_warming, .kinds = vote_kind_bit(vote->kind)};
+    set_kind(&slot, vote->kind);
+    if (!report->is_cold && vote_is_served(vote->kind)) {
+        slot.time = slot.slowest = time_class_of(vote->time_ms);
+    }
+    return slot;
 }
 
 /* A slot keeps its first time, until it gets its first one from a warm process. */
 static void join_time(struct votes_slot *slot, struct votes_slot more)
 {
-    const bool has_warmed_up = (slot->kinds & ~more.kinds & VOTES_WARMING) != 0;
+    const bool has_warmed_up = slot->is_warming && !more.is_warming;
     if (more.time != 0 && (slot->time == 0 || has_warmed_up)) {
         slot->time = more.time;
-        slot->kinds = (uint8_t)((slot->kinds & ~VOTES_WARMING) | (more.kinds & VOTES_WARMING));
+        slot->is_warming = more.is_warming;
     }
 }
 
 static void join_slot(struct votes_slot *slot, struct votes_slot more)
 {
-    if (slot->kind == 0 || more.step > slot->step) {
+    if (!votes_has_vote(*slot) || more.step > slot->step) {
         *slot = more;
     } else if (more.step == slot->step) {
         join_time(slot, more);
-        slot->kinds |= (uint8_t)(more.kinds & ~VOTES_WARMING);
+        slot->kinds |= more.kinds;
         if (more.slowest > slot->slowest) {
             slot->slowest = more.slowest;
         }
     }
 }
+
+static bool are_slots_equal(struct votes_slot a, struct votes_slot b)
+{
+    return a.step == b.step && a.kind == b.kind && a.is_warming == b.is_warming && a.is_in_doubt == b.is_in_doubt &&
+           a.kinds == b.kinds && a.time == b.time && a.slowest == b.slowest;
+}
+
+/* ---- a slot between trackers ---- */
+
+/* Trackers of earlier releases read these bytes, so their layout is fixed.
+ *
+ * The number takes the lower 10 bits of its two bytes. The byte of the kinds has the answers up to EMPTY, and two
+ * flags. Answers that the contract gets after NOT_REDIRECTED take the 6 bits above the number, which all releases
+ * ignore. */
+enum { AT_NUMBER_LOW, AT_NUMBER_HIGH, AT_STEP, AT_KIND, AT_TIME, AT_KINDS, AT_SLOWEST };
+enum { ENCODED_WARMING = 0x01, ENCODED_FIRST_KINDS = 0x7E, ENCODED_IN_DOUBT = 0x80 };
+enum { NUMBER_BITS = 10, LATER_KINDS_MAX = 6, FIRST_LATER_KIND = VOTE_KIND_NOT_REDIRECTED + 1 };
+
+_Static_assert(VOTES_SLOTS == 1 << NUMBER_BITS, "an encoded slot has NUMBER_BITS for its number");
+_Static_assert(VOTE_KIND_ARRAY_SIZE <= FIRST_LATER_KIND + LATER_KINDS_MAX,
+               "an encoded slot has no bit for this VoteKind; send further kinds in a new field of CountedVotes");
+
+void votes_encode_slot(uint8_t out[VOTES_ENCODED_SLOT_BYTES], size_t number, struct votes_slot slot)
+{
+    const size_t later_kinds = (size_t)slot.kinds >> FIRST_LATER_KIND;
+    const size_t number_and_kinds = number | later_kinds << NUMBER_BITS;
+    out[AT_NUMBER_LOW] = (uint8_t)number_and_kinds;
+    out[AT_NUMBER_HIGH] = (uint8_t)(number_and_kinds >> 8);
+
+    out[AT_STEP] = slot.step;
+    out[AT_KIND] = slot.kind;
+    out[AT_TIME] = slot.time;
+    out[AT_SLOWEST] = slot.slowest;
+
+    out[AT_KINDS] = slot.kinds & ENCODED_FIRST_KINDS;
+    if (slot.is_warming) {
+        out[AT_KINDS] |= ENCODED_WARMING;
+    }
+    if (slot.is_in_doubt) {
+        out[AT_KINDS] |= ENCODED_IN_DOUBT;
+    }
+}
+
+size_t votes_decode_slot(struct votes_slot *out, const uint8_t bytes[VOTES_ENCODED_SLOT_BYTES])
+{
+    const unsigned number_and_kinds = bytes[AT_NUMBER_LOW] | (unsigned)bytes[AT_NUMBER_HIGH] << 8;
+    const unsigned later_kinds = number_and_kinds >> NUMBER_BITS;
+    const unsigned kinds = (bytes[AT_KINDS] & ENCODED_FIRST_KINDS) | later_kinds << FIRST_LATER_KIND;
+
+    *out = (struct votes_slot){.step = bytes[AT_STEP],
+                               .is_warming = (bytes[AT_KINDS] & ENCODED_WARMING) != 0,
+                               .is_in_doubt = (bytes[AT_KINDS] & ENCODED_IN_DOUBT) != 0,
+                               .kinds = (vote_kind_set)(kinds & vote_kinds_of_answers()),
+                               .time = bytes[AT_TIME],
+                               .slowest = bytes[AT_SLOWEST]};
+    set_kind(out, bytes[AT_KIND]);
+    return number_and_kinds % VOTES_SLOTS;
+}
+
+/* ---- reports ---- */
 
 static void use_name(struct votes *votes, const char *name, uint16_t slot)
 {
@@ -74,18 +143,19 @@ static void use_name(struct votes *votes, const char *name, uint16_t slot)
 static void add_vote(struct votes_endpoint *endpoint, const struct votes_report *report, const struct vote *vote)
 {
     struct votes_slot *slot = &endpoint->sides[report->side].slots[vote->slot];
-    const uint8_t time = report->is_cold || !vote_is_served(vote->kind) ? 0 : class_of(vote->time_ms);
+    const struct votes_slot before = *slot;
+    struct votes_slot answer = slot_of_answer(report, vote);
+
     /* With pins, a later step gives the target more users who have just arrived. They get other answers than users who
      * have logged in, so only the first answers in the whole rollout are comparable. But the rounds of a suspicion must
      * show who fails now. */
-    const bool has_failure = slot->kind == VOTE_KIND_FAILED || vote->kind == VOTE_KIND_FAILED;
-    const bool keeps_kind = report->has_pins && slot->kind != 0 && !(report->is_further_round && has_failure);
-    const uint8_t kind = keeps_kind ? slot->kind : (uint8_t)vote->kind;
+    const bool has_failure = before.kind == VOTE_KIND_FAILED || vote->kind == VOTE_KIND_FAILED;
+    if (report->has_pins && votes_has_vote(before) && !(report->is_further_round && has_failure)) {
+        answer.kind = before.kind;
+    }
 
-    const unsigned warming = vote->is_warming ? VOTES_WARMING : 0;
-    const struct votes_slot before = *slot;
-    join_slot(slot, (struct votes_slot){report->step, kind, time, (uint8_t)(1u << vote->kind | warming), {time}});
-    if (report->side == SIDE_TARGET && memcmp(slot, &before, sizeof before) != 0) {
+    join_slot(slot, answer);
+    if (report->side == SIDE_TARGET && !are_slots_equal(*slot, before)) {
         endpoint->statuses[vote->kind] = vote->status;
     }
 }
@@ -101,17 +171,13 @@ static void add_earlier_vote(struct votes_endpoint *endpoint, const struct votes
         *slot = (struct votes_slot){.step = report->step};
     }
 
-    slot->kind = (uint8_t)vote->kind;
-    slot->kinds = (uint8_t)((slot->kinds & ~VOTES_IN_DOUBT) | 1u << vote->kind);
-    if (report->side == SIDE_TARGET && (vote->may_lack_login || before.kind == 0)) {
-        slot->kinds |= VOTES_IN_DOUBT;
-    }
-    if (!report->is_cold && vote_is_served(vote->kind)) {
-        join_time(slot,
-                  (struct votes_slot){.time = class_of(vote->time_ms), .kinds = vote->is_warming ? VOTES_WARMING : 0});
-    }
+    const struct votes_slot answer = slot_of_answer(report, vote);
+    slot->kind = answer.kind;
+    slot->kinds |= answer.kinds;
+    slot->is_in_doubt = report->side == SIDE_TARGET && (vote->may_lack_login || !votes_has_vote(before));
+    join_time(slot, answer);
 
-    if (memcmp(slot, &before, sizeof before) != 0 && slot->changes < UINT8_MAX) {
+    if (!are_slots_equal(*slot, before) && slot->changes < UINT8_MAX) {
         slot->changes++;
         if (report->side == SIDE_TARGET) {
             endpoint->statuses[vote->kind] = vote->status;
@@ -123,7 +189,7 @@ static void add_earlier_vote(struct votes_endpoint *endpoint, const struct votes
 static bool has_regression(const struct votes_report *report)
 {
     const enum proto_vote_kind kind = report->regression.kind;
-    return is_answer(kind) && (kind == VOTE_KIND_FAILED || !report->is_cold) && !report->is_further_round;
+    return vote_is_answer(kind) && (kind == VOTE_KIND_FAILED || !report->is_cold) && !report->is_further_round;
 }
 
 void votes_add(struct votes *votes, const struct votes_report *report)
@@ -136,6 +202,7 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     endpoint->type = report->type;
     endpoint->is_method = report->is_method;
     votes->has_earlier_users |= report->is_of_earlier_users;
+
     struct votes_side *sides = report->is_of_earlier_users ? endpoint->earlier : endpoint->sides;
     sides[report->side].calls += min_u64(report->calls, UINT32_MAX);
     if (has_regression(report)) {
@@ -143,7 +210,7 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     }
 
     for (size_t i = 0; i < report->count; i++) {
-        if (report->votes[i].slot >= VOTES_SLOTS || !is_answer(report->votes[i].kind)) {
+        if (report->votes[i].slot >= VOTES_SLOTS || !vote_is_answer(report->votes[i].kind)) {
             continue;
         }
         if (report->is_of_earlier_users) {
@@ -154,12 +221,14 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     }
 }
 
+/* ---- the votes of other trackers ---- */
+
 /* The calls only say how busy an endpoint is beside the others, so the larger number is enough. */
 static void merge_side(struct votes_side *side, const struct votes_side *remote)
 {
     side->calls = max_u64(remote->calls, side->calls);
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        if (is_answer(remote->slots[i].kind)) {
+        if (vote_is_answer(remote->slots[i].kind)) {
             join_slot(&side->slots[i], remote->slots[i]);
         }
     }
@@ -171,7 +240,7 @@ static void merge_earlier_side(struct votes *votes, struct votes_side *side, con
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
         const struct votes_slot own = side->slots[i], other = remote->slots[i];
         const bool is_newer = other.step > own.step || (other.step == own.step && other.changes > own.changes);
-        if (is_answer(other.kind) && is_newer) {
+        if (vote_is_answer(other.kind) && is_newer) {
             side->slots[i] = other;
             votes->has_earlier_users = true;
         }
@@ -180,9 +249,12 @@ static void merge_earlier_side(struct votes *votes, struct votes_side *side, con
 
 static bool has_voted(const struct votes_endpoint *endpoint, size_t slot)
 {
-    return endpoint->sides[SIDE_CURRENT].slots[slot].kind != 0 || endpoint->sides[SIDE_TARGET].slots[slot].kind != 0 ||
-           endpoint->earlier[SIDE_CURRENT].slots[slot].kind != 0 ||
-           endpoint->earlier[SIDE_TARGET].slots[slot].kind != 0;
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
+        if (votes_has_vote(endpoint->sides[side].slots[slot]) || votes_has_vote(endpoint->earlier[side].slots[slot])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static size_t count_voters(const struct votes_endpoint *endpoint)
@@ -233,11 +305,14 @@ void votes_merge(struct votes *votes, const char *name, const struct votes_endpo
     }
 }
 
+/* ---- endpoints of one build ---- */
+
 size_t votes_count_served(const struct votes_side *side)
 {
+    const vote_kind_set served = vote_kinds_served();
     size_t count = 0;
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        count += (side->slots[i].kinds & VOTES_SERVED) != 0;
+        count += (side->slots[i].kinds & served) != 0;
     }
     return count;
 }

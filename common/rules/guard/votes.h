@@ -3,18 +3,22 @@
 #ifndef QVT_RULES_GUARD_VOTES_H
 #define QVT_RULES_GUARD_VOTES_H
 
-#include "rules/guard/comparison.h"
 #include "rules/guard/endpoint.h"
 #include "rules/guard/side.h"
+#include "rules/guard/vote_kind.h"
 
 enum {
     VOTES_SLOTS = 1024,
     VOTES_REPORTED_MAX = 128 /* for one endpoint and build, in one report */
 };
 
-/* An endpoint can be unseen only if it has this share of the current build's calls. So no step waits for the votes of a
- * rare endpoint. */
+/* An endpoint is busy if it has this share of the current build's calls. Only a busy endpoint can be unseen, so no step
+ * waits for the votes of a rare one. Test: an_endpoint_with_less_than_a_hundredth_of_the_calls_is_not_unseen. */
 #define VOTES_BUSY_SHARE 0.01
+
+/* A busy endpoint also has this many users of the current build. So no step waits for an endpoint that only a monitor
+ * polls. Test: an_endpoint_with_fewer_than_five_users_is_not_unseen. */
+enum { VOTES_BUSY_USERS_MIN = 5 };
 
 /* A busy endpoint with fewer votes of the target is unseen, because a fault may need this many to make a finding. */
 enum { VOTES_ENOUGH = 15 };
@@ -33,34 +37,33 @@ struct vote {
     bool may_lack_login;
 };
 
-/* The kind of an HTTP answer that has come whole. */
-enum proto_vote_kind vote_kind_of(unsigned status, bool is_empty);
-
-/* The kinds of answers that show that a build has the endpoint. */
-#define VOTES_SERVED (1u << VOTE_KIND_GOOD | 1u << VOTE_KIND_REDIRECTED | 1u << VOTE_KIND_EMPTY)
-
-static inline bool vote_is_served(enum proto_vote_kind kind)
-{
-    return (VOTES_SERVED >> kind & 1) != 0;
-}
-
-/* This bit of votes_slot.kinds stands for no kind. It says that the slot's time is from a process that warms up. */
-#define VOTES_WARMING (1u << VOTE_KIND_UNSPECIFIED)
-
-/* The answers of one slot. The layout is that of CountedVotes in exchange.proto. All zero: the slot has no vote. */
+/* The answers of one slot. All zero: the slot has no vote. Some members are bit-fields, because a rollout has room for a
+ * quarter of a million slots. */
 struct votes_slot {
-    uint8_t step;  /* each round of a vote_suspicion counts as a further step */
-    uint8_t kind;  /* the vote: the kind of the slot's first answer in that step */
-    uint8_t time;  /* the class of its first time; 0: it has none */
-    uint8_t kinds; /* 1 << kind for each of its answers in that step */
+    uint8_t step;         /* each round of a vote_suspicion counts as a further step */
+    uint8_t kind : 6;     /* the vote: the kind of the slot's first answer in that step */
+    bool is_warming : 1;  /* `time` is from a process that warms up */
+    bool is_in_doubt : 1; /* for earlier users: a lost login may explain the vote */
+    vote_kind_set kinds;  /* the kinds of all its answers in that step */
+    uint8_t time;         /* the class of its first time; 0: it has none */
     union {
         uint8_t slowest; /* the class of its longest time */
         uint8_t changes; /* for earlier users: how often the vote has changed, so that trackers agree on the newest */
     };
 };
 
-/* A further bit of an earlier user's `kinds`: a lost login may explain the vote. */
-#define VOTES_IN_DOUBT (1u << 7)
+static inline bool votes_has_vote(struct votes_slot slot)
+{
+    return slot.kind != VOTE_KIND_UNSPECIFIED;
+}
+
+/* A slot with its number, as trackers exchange it in the CountedVotes of exchange.proto. */
+enum { VOTES_ENCODED_SLOT_BYTES = 7 };
+
+void votes_encode_slot(uint8_t out[VOTES_ENCODED_SLOT_BYTES], size_t number, struct votes_slot slot);
+
+/* The bytes may have any content. Returns the slot's number, which is below VOTES_SLOTS. */
+size_t votes_decode_slot(struct votes_slot *out, const uint8_t bytes[VOTES_ENCODED_SLOT_BYTES]);
 
 /* The shortest time of a class. */
 uint64_t votes_least_ms(uint8_t time);
@@ -115,7 +118,7 @@ void votes_add(struct votes *votes, const struct votes_report *report);
 /* Merges what another tracker knows of an endpoint. Doing so twice changes no vote. `remote` may have any content. */
 void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *remote);
 
-/* How many slots have got an answer of the kinds VOTES_SERVED. */
+/* How many slots have got an answer for which vote_is_served holds. */
 size_t votes_count_served(const struct votes_side *side);
 
 /* After this many calls, an endpoint that the other build has never served counts as one of this build alone. So a new,

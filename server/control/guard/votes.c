@@ -204,8 +204,7 @@ void ballot_add_method_votes(struct ballot *ballot, struct votes_report from, in
 
 /* ---- other trackers ---- */
 
-enum { ENCODED_SLOT_BYTES = 7, PAGE_BYTES = 512 * 1024 };
-_Static_assert(2 + sizeof(struct votes_slot) == ENCODED_SLOT_BYTES, "CountedVotes has this layout");
+enum { PAGE_BYTES = 512 * 1024 };
 
 static void put_uint16(struct encoder *encoder, uint16_t value)
 {
@@ -255,10 +254,10 @@ static void encode_slots(struct encoder *encoder, uint32_t field, const struct v
 {
     const size_t offset = encode_begin(encoder);
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        const struct votes_slot *slot = &side->slots[i];
-        if (slot->kind != 0) {
-            put_uint16(encoder, (uint16_t)i);
-            encode_raw(encoder, qvt_slice_make(slot, sizeof *slot));
+        if (votes_has_vote(side->slots[i])) {
+            uint8_t bytes[VOTES_ENCODED_SLOT_BYTES];
+            votes_encode_slot(bytes, i, side->slots[i]);
+            encode_raw(encoder, qvt_slice_make(bytes, sizeof bytes));
         }
     }
     encode_end(encoder, field, offset);
@@ -314,11 +313,11 @@ static size_t encode_votes_page(void *data, struct encoder *encoder)
 /* Leaves out the votes of a round that this tracker has not reached. It merges all pages again in that round. */
 static void read_slots(struct votes_side *out, const struct ballot *ballot, qvt_slice slots)
 {
-    for (size_t at = 0; at + ENCODED_SLOT_BYTES <= slots.len; at += ENCODED_SLOT_BYTES) {
+    for (size_t at = 0; at + VOTES_ENCODED_SLOT_BYTES <= slots.len; at += VOTES_ENCODED_SLOT_BYTES) {
         struct votes_slot slot;
-        memcpy(&slot, slots.data + at + 2, sizeof slot);
+        const size_t number = votes_decode_slot(&slot, slots.data + at);
         if (slot.step <= round_of(ballot->rollout)) {
-            out->slots[read_uint16(slots.data + at) % VOTES_SLOTS] = slot;
+            out->slots[number] = slot;
         }
     }
 }
@@ -419,21 +418,19 @@ void ballots_init(struct ballots *ballots, struct replica *replica, struct store
 
 /* ---- the table of endpoints ---- */
 
+static void show_side(Quark__Version__V1__VoteCounts *out, const struct tally_side *side)
+{
+    *out = (Quark__Version__V1__VoteCounts){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__vote_counts__descriptor),
+                                            .votes = side->votes, .timed = side->timed, .median_ms = side->median_ms};
+    for (unsigned kind = 0; kind < VOTE_KIND_ARRAY_SIZE; kind++) {
+        vote_counts_set(out, kind, side->of_kind[kind]);
+    }
+}
+
 static endpoint_message *show_row(struct shown_row *room, struct tally_row *row)
 {
-    for (enum side i = 0; i < SIDE_COUNT; i++) {
-        const struct tally_side *side = &row->sides[i];
-        room->sides[i] =
-            (Quark__Version__V1__VoteCounts){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__vote_counts__descriptor),
-                                             .votes = side->votes,
-                                             .failed = side->of_kind[VOTE_KIND_FAILED],
-                                             .dropped = side->of_kind[VOTE_KIND_DROPPED],
-                                             .refused = side->of_kind[VOTE_KIND_REFUSED],
-                                             .redirected = side->of_kind[VOTE_KIND_REDIRECTED],
-                                             .empty = side->of_kind[VOTE_KIND_EMPTY],
-                                             .timed = side->timed,
-                                             .slow = side->of_kind[VOTE_KIND_SLOW],
-                                             .median_ms = side->median_ms};
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
+        show_side(&room->sides[side], &row->sides[side]);
     }
 
     room->message = (endpoint_message){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__compared_endpoint__descriptor),

@@ -136,7 +136,7 @@ static void serve_request(struct release *release, uint32_t basis_points, struct
     const uint32_t ms = (uint32_t)fmin(request.ms, 1e9);
     const bool is_empty = request.bytes == 0 && strcmp(request.method, "HEAD") != 0;
     const struct vote vote = {slot, (uint16_t)request.status, is_timed ? ms + 1 : 0,
-                              .kind = vote_kind_of(request.status, is_empty)};
+                              .kind = vote_kind_of_status(request.status, is_empty)};
     const struct voter_request noted = {
         qvt_slice_text(request.method), qvt_slice_text(request.path),        vote, .has_id = true, .side = side,
         .id_hash = (uint16_t)user,      .process = &release->processes[side]};

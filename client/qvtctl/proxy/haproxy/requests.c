@@ -125,7 +125,7 @@ static struct vote vote_of(const struct attempt *attempt, bool is_failure)
         vote.kind = VOTE_KIND_REFUSED;
     } else {
         vote.status = (uint16_t)attempt->status;
-        vote.kind = vote_kind_of(vote.status, attempt->is_empty);
+        vote.kind = vote_kind_of_status(vote.status, attempt->is_empty);
     }
 
     if (!is_failure && attempt->silo_ms >= 0) {

@@ -19,7 +19,7 @@ static void answer(enum group group, enum side side, uint16_t users, uint16_t st
     for (uint16_t slot = 0; slot < users; slot++) {
         const struct vote vote = {.slot = slot,
                                   .status = status,
-                                  .kind = vote_kind_of(status, false),
+                                  .kind = vote_kind_of_status(status, false),
                                   .may_lack_login = group == WITHOUT_COOKIE};
         votes_add(&votes, &(struct votes_report){.endpoint = "POST /save",
                                                  .side = side,

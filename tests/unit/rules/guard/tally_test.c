@@ -16,7 +16,7 @@ static bool has_pins, is_warming;
 static void answer(const char *endpoint, enum side side, unsigned users, uint16_t status, uint32_t time_ms)
 {
     for (unsigned slot = 0; slot < users; slot++) {
-        const struct vote vote = {(uint16_t)slot, status, time_ms, vote_kind_of(status, false),
+        const struct vote vote = {(uint16_t)slot, status, time_ms, vote_kind_of_status(status, false),
                                   .is_warming = is_warming};
         votes_add(&votes, &(struct votes_report){.endpoint = endpoint,
                                                  .side = side,
@@ -253,7 +253,7 @@ static void trackers_merge_votes_without_counting_twice(void)
     begin();
     answer("POST /pay", SIDE_TARGET, 7, 502, 20);
     told = votes.endpoints[endpoint_table_find(&votes.table, "POST /pay")];
-    told.sides[SIDE_TARGET].slots[100].kind = 200;
+    told.sides[SIDE_TARGET].slots[100].kind = VOTE_KIND_ARRAY_SIZE;
     begin();
     answer("POST /pay", SIDE_TARGET, 3, 502, 20);
     votes_merge(&votes, "POST /pay", &told);

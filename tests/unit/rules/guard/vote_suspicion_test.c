@@ -35,7 +35,7 @@ static unsigned clearings;
 static void answer(const struct site *site, unsigned slot, enum side side, bool is_bad)
 {
     const uint16_t status = is_bad ? site->status : 200;
-    const struct vote vote = {(uint16_t)slot, status, is_bad ? 900 : 20, .kind = vote_kind_of(status, false)};
+    const struct vote vote = {(uint16_t)slot, status, is_bad ? 900 : 20, .kind = vote_kind_of_status(status, false)};
     const bool is_further_round = suspicion.round > 1, is_cold = is_further_round && now_s < 35;
     votes_add(&votes,
               &(struct votes_report){"PUT /save", .is_method = site->is_method, .side = side, .is_cold = is_cold,

@@ -13,7 +13,7 @@ static uint32_t now_s;
 static enum voter_use answer(const char *path, int user, unsigned status, uint32_t ms, enum side side)
 {
     const struct vote vote = {(uint16_t)((unsigned)user % VOTES_SLOTS), (uint16_t)status, ms,
-                              .kind = vote_kind_of(status, false)};
+                              .kind = vote_kind_of_status(status, false)};
     const struct voter_request request = {qvt_slice_text("GET"),      qvt_slice_text(path), vote,
                                           .has_id = user >= 0,        .side = side,         .id_hash = (uint32_t)user,
                                           .process = &processes[side]};

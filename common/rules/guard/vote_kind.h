@@ -1,0 +1,106 @@
+/* The kinds of votes. The table in vote_kind.c has one row for each VoteKind of the contract. Pure.
+ *
+ * Code outside the table names a kind only to produce it, or for a rule about failures or latencies. The sums of calls
+ * count these two as well. */
+#ifndef QVT_RULES_GUARD_VOTE_KIND_H
+#define QVT_RULES_GUARD_VOTE_KIND_H
+
+#include "rules/guard/comparison.h"
+
+/* The target's share of bad votes must be larger than the current build's by this much. So a fault that only a few of
+ * many users have is no finding. Test: a_fault_of_less_than_a_quarter_of_the_users_is_no_finding. */
+#define VOTE_EXCESS_MIN 0.25
+
+/* Where the votes of a kind come from. That also says among which slots their share is taken. */
+enum vote_source {
+    VOTE_FROM_NOWHERE,
+    VOTE_FROM_ANSWER,  /* a proxy or a silo reports the kind. The share is of all slots that have voted */
+    VOTE_FROM_LATENCY, /* the tracker derives it from a slot's time. The share is of the slots that have a time */
+    VOTE_FROM_POSTS    /* the tracker derives it from a slot's answers to a POST. The share is of the slots that have
+                          got a good answer or a redirect */
+};
+
+/* The answers that are milder than a kind. A bad vote of the current build also counts for each of them, so a target
+ * that turns a failure into a refusal is not blamed for the refusal. */
+enum vote_milder { VOTE_MILDER_NONE, VOTE_MILDER_SERVED_ANSWERS, VOTE_MILDER_ALL_ANSWERS };
+
+/* A case in which fewer users than usual make a finding. tally_judge.c has the numbers. */
+enum vote_shortcut {
+    VOTE_SHORTCUT_NONE,
+    VOTE_SHORTCUT_ALL_BAD,   /* all votes of the target are of this kind */
+    VOTE_SHORTCUT_SAME_USERS /* the target serves nobody, and the current build still serves the same users */
+};
+
+/* The field of the contract's VoteCounts that counts a kind. */
+struct vote_column {
+    const char *name; /* NULL: no field counts the kind */
+    size_t offset;
+};
+
+struct vote_kind {
+    enum vote_source source;
+    bool is_served; /* the answer shows that the build has the endpoint. Only such an answer is timed */
+
+    /* The other members are only for bad kinds. */
+    enum comparison_verdict verdict; /* with ANSWERS_DIFFER, a finding in one endpoint is only a question */
+    double excess_min;               /* as VOTE_EXCESS_MIN */
+    enum vote_milder milder;
+    enum vote_shortcut shortcut;
+    bool is_suspected_early; /* at 100 %, a suspicion needs less evidence, and no votes of the current build */
+    const char *text;        /* completes "POST /pay ... for 5 of 5 users" */
+    struct vote_column column;
+};
+
+/* Takes any number, and never returns NULL. A kind of a newer program gets the empty row of UNSPECIFIED. */
+const struct vote_kind *vote_kind_get(unsigned kind);
+
+/* The kind of an HTTP answer that has come whole. */
+enum proto_vote_kind vote_kind_of_status(unsigned status, bool is_empty);
+
+/* With this status, a build says that it has removed the endpoint on purpose. */
+enum { VOTE_STATUS_GONE = 410 };
+
+static inline bool vote_is_answer(unsigned kind)
+{
+    return vote_kind_get(kind)->source == VOTE_FROM_ANSWER;
+}
+
+static inline bool vote_is_served(unsigned kind)
+{
+    return vote_kind_get(kind)->is_served;
+}
+
+/* Whether votes of this kind speak against a build. */
+static inline bool vote_is_bad(unsigned kind)
+{
+    return vote_kind_get(kind)->verdict != COMPARISON_TOO_FEW;
+}
+
+/* ---- sets of kinds ---- */
+
+/* Each kind has the bit with its number. */
+typedef uint16_t vote_kind_set;
+
+static inline vote_kind_set vote_kind_bit(unsigned kind)
+{
+    return (vote_kind_set)(1u << kind);
+}
+
+static inline bool vote_kinds_have(vote_kind_set kinds, unsigned kind)
+{
+    return (kinds & vote_kind_bit(kind)) != 0;
+}
+
+vote_kind_set vote_kinds_of_answers(void);
+vote_kind_set vote_kinds_served(void);
+vote_kind_set vote_kinds_milder_than(unsigned kind);
+
+/* ---- the contract's VoteCounts ---- */
+
+struct Quark__Version__V1__VoteCounts;
+
+/* If no field counts the kind, the first function returns 0, and the second does nothing. */
+uint32_t vote_counts_get(const struct Quark__Version__V1__VoteCounts *counts, unsigned kind);
+void vote_counts_set(struct Quark__Version__V1__VoteCounts *counts, unsigned kind, uint32_t votes);
+
+#endif
