@@ -39,7 +39,7 @@ qvt_library(qvt_guard_rules
         guard/earlier_votes.c rollouts/earlier_wait.c
         rollouts/shares.c guard/regression.c guard/spread.c
         guard/tally.c guard/tally_count.c guard/tally_judge.c guard/tally_wording.c
-        guard/verdict.c guard/vote_kind.c guard/vote_suspicion.c guard/voter.c guard/votes.c
+        guard/verdict.c guard/vote_kind.c guard/vote_stop.c guard/vote_suspicion.c guard/voter.c guard/votes.c
     LINK qvt_rules qvt_messages m)
 
 # Small, because registrations and watches need these, or finds that were not asked before.

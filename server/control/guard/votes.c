@@ -1,7 +1,8 @@
 /* Keeps the votes of open rollouts, and says when they stop one.
  *
  * Proxies and silos send votes with their reports. The trackers merge their votes each second. rules/guard/tally.h
- * counts them. At 100 %, rules/guard/vote_suspicion.h judges them, and the record keeps its state for all trackers.
+ * counts them. Below 100 %, rules/guard/vote_stop.h says when its finding stops the rollout. At 100 %,
+ * rules/guard/vote_suspicion.h does, and the record keeps its state for all trackers.
  *
  * A tracker publishes its votes in pages, and the numbers of calls apart from them. So a page stays the same while
  * users repeat their votes, and the store does not send it again.
@@ -19,16 +20,12 @@
 #include "quark/tracker/v1/exchange.fields.h"
 #include "rules/guard/earlier_votes.h"
 #include "rules/guard/finding.h"
+#include "rules/guard/vote_stop.h"
 #include "rules/guard/vote_suspicion.h"
 
 #define TALLY_EVERY_US INT64_C(250000)
 #define PROXY_REPORT_US INT64_C(1000000) /* the time that a proxy's report covers */
 #define VOTES_TTL_MS 120000              /* the store keeps the votes of a tracker that has ended for this long */
-
-/* The current build counts as failing if an endpoint fails for this many users, and for more than 1/FAILING_USERS_PART
- * (4 %) of its users. A finding then waits, so that a fix is not rolled back to a worse build. With lower numbers, a
- * few broken users would delay every finding. */
-enum { FAILING_USERS_MIN = 3, FAILING_USERS_PART = 25 };
 
 typedef Quark__Version__V1__EndpointCalls endpoint_calls;
 
@@ -555,30 +552,26 @@ static void make_tally(struct ballot_box *box, const rollout_message *rollout)
                         box->phase);
 }
 
-static bool is_current_failing(const struct vote_tally *tally)
+static unsigned flag_of_stop(const struct tally_finding *finding)
 {
-    for (size_t i = 0; i < tally->count; i++) {
-        const struct tally_side *side = &tally->rows[i].sides[SIDE_CURRENT];
-        const uint32_t failed = side->of_kind[VOTE_KIND_FAILED];
-        if (failed >= FAILING_USERS_MIN && FAILING_USERS_PART * failed > side->votes) {
-            return true;
-        }
-    }
-    return false;
+    return finding->is_question ? ROLLOUT_QUESTIONED : ROLLOUT_OUTVOTED;
 }
 
-/* A proxy reports both builds at once, so its finding needs no wait. But silos report at different moments. And if the
- * current build fails too, only the next heartbeats show whether it is the worse one. */
-static unsigned flag_finding(const struct ballot_box *box, const struct ballot_input *input)
+static void judge_partial_step(struct rollout_votes *out, const struct ballot_box *box,
+                               const struct ballot_input *input)
 {
-    const bool is_in_doubt = box->tally.finding.is_method || is_current_failing(&box->tally);
-    if (is_in_doubt && input->now_us - box->found_us < input->settle_us) {
-        return ROLLOUT_SUSPECTED;
+    const struct vote_stop_input stop = {.tally = &box->tally,
+                                         .found_for_us = input->now_us - box->found_us,
+                                         .settle_us = input->settle_us,
+                                         .is_time_over = input->is_time_over,
+                                         .is_fallback_worse = input->is_fallback_worse};
+    const enum verdict_move move = vote_stop_judge(&stop);
+
+    if (move == VERDICT_FINDS) {
+        out->flag = flag_of_stop(&box->tally.finding);
+    } else if (move == VERDICT_SUSPECTS) {
+        out->flag = ROLLOUT_SUSPECTED;
     }
-    if (is_in_doubt && input->is_fallback_worse) {
-        return 0;
-    }
-    return box->tally.finding.is_question ? ROLLOUT_QUESTIONED : ROLLOUT_OUTVOTED;
 }
 
 static void judge_last_step(struct rollout_votes *out, struct ballot_box *box, const rollout_message *rollout,
@@ -596,7 +589,7 @@ static void judge_last_step(struct rollout_votes *out, struct ballot_box *box, c
     /* A cleared suspicion holds the step until the record has lost it. By then, the other endpoints were judged. */
     out->finding = move == VERDICT_CLEARS ? &box->suspicion.finding : &box->judged.finding;
     if (move == VERDICT_FINDS) {
-        out->flag = out->finding->is_question ? ROLLOUT_QUESTIONED : ROLLOUT_OUTVOTED;
+        out->flag = flag_of_stop(out->finding);
     } else if (tally_has_found(out->finding)) {
         out->flag = ROLLOUT_SUSPECTED;
         out->next_suspicion = move == VERDICT_STAYS ? NULL : &box->judged;
@@ -644,8 +637,8 @@ struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_inp
                                   .moved_users = box->earlier.moved_users};
     if (is_in_last_step(rollout)) {
         judge_last_step(&votes, box, rollout, input);
-    } else if (tally_stops(finding, input->is_time_over)) {
-        votes.flag = flag_finding(box, input);
+    } else {
+        judge_partial_step(&votes, box, input);
     }
     return votes;
 }
