@@ -73,7 +73,7 @@ static const char *find_file_ending(qvt_slice path)
 }
 
 /* The text before the first such byte, or all of it. */
-static qvt_slice before(qvt_slice text, char byte)
+static qvt_slice text_before(qvt_slice text, char byte)
 {
     if (text.len == 0) {
         return text;
@@ -84,7 +84,7 @@ static qvt_slice before(qvt_slice text, char byte)
 }
 
 /* Returns the new length. What does not fit is left out. */
-static size_t append(struct endpoint_name *name, size_t len, qvt_slice text)
+static size_t append_to_name(struct endpoint_name *name, size_t len, qvt_slice text)
 {
     const size_t more = min_size(text.len, ENDPOINT_NAME_MAX - len);
     if (more > 0) {
@@ -107,29 +107,31 @@ static bool is_http_method(qvt_slice method)
 void endpoint_fold(struct endpoint_name *out, qvt_slice method, qvt_slice path)
 {
     const qvt_slice star = qvt_slice_text("*"), slash = qvt_slice_text("/");
-    path = before(before(before(path, '?'), '#'), ';');
+    path = text_before(text_before(text_before(path, '?'), '#'), ';');
     const char *ending = find_file_ending(path);
 
-    size_t len = append(out, append(out, 0, is_http_method(method) ? method : star), qvt_slice_text(" "));
+    size_t len = append_to_name(out, 0, is_http_method(method) ? method : star);
+    len = append_to_name(out, len, qvt_slice_text(" "));
     if (!qvt_slice_starts_with(path, slash)) {
-        append(out, len, star);
+        append_to_name(out, len, star);
         return;
     }
 
     for (size_t at = 1; at <= path.len;) {
-        const qvt_slice segment = before(qvt_slice_make(path.data + at, path.len - at), '/');
-        len = append(out, len, slash);
+        const qvt_slice segment = text_before(qvt_slice_make(path.data + at, path.len - at), '/');
+        len = append_to_name(out, len, slash);
         if (ending != NULL && (at > 1 || at + segment.len == path.len)) {
-            append(out, append(out, len, star), qvt_slice_text(ending));
+            len = append_to_name(out, len, star);
+            append_to_name(out, len, qvt_slice_text(ending));
             return;
         }
-        len = append(out, len, is_id(segment) ? star : segment);
+        len = append_to_name(out, len, is_id(segment) ? star : segment);
         at += segment.len + 1;
     }
 }
 
 /* The longest end of the text that has at most `max` bytes and cuts no character. */
-static qvt_slice end_of(qvt_slice text, size_t max)
+static qvt_slice text_end(qvt_slice text, size_t max)
 {
     size_t start = text.len - min_size(text.len, max);
     while (start < text.len && (text.data[start] & 0xC0) == 0x80) {
@@ -140,9 +142,10 @@ static qvt_slice end_of(qvt_slice text, size_t max)
 
 void endpoint_name_method(struct endpoint_name *out, qvt_slice actor_type, qvt_slice method)
 {
-    method = end_of(method, ENDPOINT_NAME_MAX - 1);
-    const size_t len = append(out, 0, end_of(actor_type, ENDPOINT_NAME_MAX - 1 - method.len));
-    append(out, append(out, len, qvt_slice_text(".")), method);
+    method = text_end(method, ENDPOINT_NAME_MAX - 1);
+    size_t len = append_to_name(out, 0, text_end(actor_type, ENDPOINT_NAME_MAX - 1 - method.len));
+    len = append_to_name(out, len, qvt_slice_text("."));
+    append_to_name(out, len, method);
 }
 
 bool endpoint_is_valid(const char *name)
@@ -166,7 +169,7 @@ static bool is_named_by(const char *name, const char *entry)
     }
 
     struct endpoint_name folded;
-    endpoint_fold(&folded, before(qvt_slice_text(path == entry ? name : entry), ' '), qvt_slice_text(path));
+    endpoint_fold(&folded, text_before(qvt_slice_text(path == entry ? name : entry), ' '), qvt_slice_text(path));
     return strcmp(name, folded.text) == 0;
 }
 
@@ -193,7 +196,7 @@ enum { EVICTION_RATIO = 2 };
 enum { USERS_COUNTED_MAX = 3 };
 
 /* Never 0, which marks a free place. */
-static uint64_t hash_of(const char *name)
+static uint64_t hash_of_name(const char *name)
 {
     return text_hash(name, strlen(name)) | UINT64_C(1) << 63;
 }
@@ -215,36 +218,36 @@ static void halve_weights(struct endpoint_table *table)
     for (size_t i = 0; i < ENDPOINT_CANDIDATES; i++) {
         table->candidates[i].weight /= 2;
     }
-    table->gained = 0;
+    table->weight_gained = 0;
 }
 
 static void count_use(struct endpoint_table *table, struct endpoint_use *use, uint16_t slot)
 {
-    if (slot == use->slots[0]) {
+    if (slot == use->last_slot) {
         return;
     }
 
-    if (use->users < USERS_COUNTED_MAX && slot != use->slots[1]) {
+    if (use->users < USERS_COUNTED_MAX && slot != use->previous_slot) {
         use->users++;
     }
-    use->slots[1] = use->slots[0];
-    use->slots[0] = slot;
+    use->previous_slot = use->last_slot;
+    use->last_slot = slot;
     use->weight++;
 
-    if (++table->gained == HALVE_AFTER) {
+    if (++table->weight_gained == HALVE_AFTER) {
         halve_weights(table);
     }
 }
 
-static size_t find_lightest(const struct endpoint_table *table)
+static size_t find_least_used(const struct endpoint_table *table)
 {
-    size_t lightest = 0;
+    size_t least_used = 0;
     for (size_t i = 1; i < ENDPOINT_PLACES; i++) {
-        if (table->uses[i].weight < table->uses[lightest].weight) {
-            lightest = i;
+        if (table->uses[i].weight < table->uses[least_used].weight) {
+            least_used = i;
         }
     }
-    return lightest;
+    return least_used;
 }
 
 size_t endpoint_table_next_place(const struct endpoint_table *table)
@@ -253,13 +256,13 @@ size_t endpoint_table_next_place(const struct endpoint_table *table)
     if (index != ENDPOINT_OTHER) {
         return index;
     }
-    return find_lightest(table);
+    return find_least_used(table);
 }
 
 size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16_t slot, unsigned users_min,
                           bool *is_new)
 {
-    const uint64_t hash = hash_of(name);
+    const uint64_t hash = hash_of_name(name);
     size_t index = find_hash(table, hash);
     struct endpoint_use *use;
     if (index == ENDPOINT_OTHER) {
@@ -270,7 +273,7 @@ size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16
     *is_new = false;
 
     if (use->hash != hash) {
-        *use = (struct endpoint_use){.hash = hash, .weight = 1, .slots = {slot, slot}, .users = 1};
+        *use = (struct endpoint_use){.hash = hash, .weight = 1, .last_slot = slot, .previous_slot = slot, .users = 1};
     }
     count_use(table, use, slot);
     if (index != ENDPOINT_OTHER || use->users < users_min || strcmp(name, ENDPOINT_OTHER_NAME) == 0) {
@@ -282,7 +285,7 @@ size_t endpoint_table_use(struct endpoint_table *table, const char *name, uint16
         return ENDPOINT_OTHER;
     }
 
-    append(&table->names[index], 0, qvt_slice_text(name));
+    append_to_name(&table->names[index], 0, qvt_slice_text(name));
     table->uses[index] = *use;
     use->hash = 0;
     *is_new = true;
@@ -300,13 +303,13 @@ static bool keep_ending(struct endpoint_name *out, const char *name, size_t kept
         return false;
     }
 
-    size_t len = append(out, 0, before(qvt_slice_text(name), '/'));
+    size_t len = append_to_name(out, 0, text_before(qvt_slice_text(name), '/'));
     const char *rest = name + len;
     for (; segments > kept; segments--) {
-        len = append(out, len, qvt_slice_text("/*"));
+        len = append_to_name(out, len, qvt_slice_text("/*"));
         rest += 1 + strcspn(rest + 1, "/");
     }
-    append(out, len, qvt_slice_text(rest));
+    append_to_name(out, len, qvt_slice_text(rest));
     return true;
 }
 
@@ -325,7 +328,7 @@ size_t endpoint_table_use_ending(struct endpoint_table *table, const char *name,
 
 size_t endpoint_table_find(const struct endpoint_table *table, const char *name)
 {
-    return find_hash(table, hash_of(name));
+    return find_hash(table, hash_of_name(name));
 }
 
 const char *endpoint_table_name(const struct endpoint_table *table, size_t index)

@@ -42,9 +42,10 @@ bool endpoint_is_listed(struct endpoint_list list, const char *name);
 /* How much a name is used. Private. */
 struct endpoint_use {
     uint64_t hash;
-    uint16_t weight;   /* how often another slot than the last one has asked for it */
-    uint16_t slots[2]; /* the last two different slots that asked */
-    uint16_t users;    /* how many different slots have asked, up to 3 */
+    uint16_t weight;        /* how often another slot than the last one has asked for it */
+    uint16_t last_slot;     /* the last slot that asked */
+    uint16_t previous_slot; /* the last other one */
+    uint16_t users;         /* how many different slots have asked, up to 3 */
 };
 
 /* The names that are used most. Private; start from all zero. */
@@ -52,7 +53,7 @@ struct endpoint_table {
     struct endpoint_name names[ENDPOINT_PLACES];
     struct endpoint_use uses[ENDPOINT_PLACES];
     struct endpoint_use candidates[ENDPOINT_CANDIDATES];
-    uint32_t gained; /* what all weights have gained since they were last halved */
+    uint32_t weight_gained; /* what all weights have gained since they were last halved */
 };
 
 /* Records that the slot has asked for the name, and returns the name's index. A name gets a free place once `users_min`

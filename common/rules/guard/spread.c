@@ -35,21 +35,27 @@ enum { RECENT_S = 60 };
 
 /* Another id is a new user of its slot if the slot has had no call for this long. So a slot does not collect the
  * troubles of many visitors, and two users who take turns count as one. */
-enum { LEFT_S = 15 };
+enum { SLOT_REUSE_S = 15 };
 
 /* If the target has served nobody for this long, two users with failures may be the first ones of an outage. */
 enum { SERVING_S = 10 };
 
-/* A user stands out with MEAN_FACTOR times the others' share of bad calls, and MEAN_FACTOR times as many bad calls as
- * the others who have any, plus SPARE. So one user who repeats a bad request stops no rollout on a site where everybody
- * has a bad call now and then. */
-enum { MEAN_FACTOR = 3, SPARE = 2 };
+/* From this many recent users on, the target's failures are left to the votes, which can make a finding of them and can
+ * tell an outage of both builds. Test: failures_are_a_regression_for_up_to_four_users. */
+enum { OUTAGE_USERS_MIN = COMPARISON_BAD_MIN };
+
+/* A user is an outlier with OUTLIER_FACTOR times the others' share of bad calls, and OUTLIER_FACTOR times as many bad
+ * calls as the others who have any, plus OUTLIER_SPARE_CALLS. So one user who repeats a bad request stops no rollout on a
+ * site where everybody has a bad call now and then. Tests: a_user_may_add_three_times_the_failures_of_the_others,
+ * a_busy_user_is_an_outlier_only_with_three_times_the_share_of_failures. */
+enum { OUTLIER_FACTOR = 3, OUTLIER_SPARE_CALLS = 2 };
 
 void spread_reset(struct spread *spread)
 {
     memset(spread->sides, 0, sizeof spread->sides);
     memset(spread->is_widespread, 0, sizeof spread->is_widespread);
-    memset(spread->served_slots, 0, sizeof spread->served_slots);
+    spread->first_served_slot = 0;
+    spread->second_served_slot = 0;
 }
 
 /* ---- which troubles are widespread ---- */
@@ -95,7 +101,7 @@ static bool has_many_users(const uint32_t *target, const uint32_t *current, size
 
 static bool may_be_outage(const struct spread *spread, const uint32_t *recent, uint32_t now_s)
 {
-    if (spread->served_slots[0] == 0 || recent[SPREAD_FAILURE] >= COMPARISON_BAD_MIN) {
+    if (spread->first_served_slot == 0 || recent[SPREAD_FAILURE] >= OUTAGE_USERS_MIN) {
         return true;
     }
     return has_half_of_users(recent, SPREAD_FAILURE) ||
@@ -124,16 +130,17 @@ void spread_add_success(struct spread *spread, uint16_t slot, uint32_t now_s)
 {
     spread->serves_until_s = now_s + SERVING_S;
 
-    if (spread->served_slots[0] == 0) {
-        spread->served_slots[0] = slot + 1u;
-    } else if (spread->served_slots[1] == 0 && spread->served_slots[0] != slot + 1u) {
-        spread->served_slots[1] = slot + 1u;
+    if (spread->first_served_slot == 0) {
+        spread->first_served_slot = slot + 1u;
+    } else if (spread->second_served_slot == 0 && spread->first_served_slot != slot + 1u) {
+        spread->second_served_slot = slot + 1u;
     }
 }
 
 static bool has_served_others(const struct spread *spread, uint16_t slot)
 {
-    return spread->served_slots[1] != 0 || (spread->served_slots[0] != 0 && spread->served_slots[0] != slot + 1u);
+    return spread->second_served_slot != 0 ||
+           (spread->first_served_slot != 0 && spread->first_served_slot != slot + 1u);
 }
 
 static void add_trouble(struct spread *spread, struct spread_user *user, size_t trouble, enum side side)
@@ -147,14 +154,14 @@ static void add_trouble(struct spread *spread, struct spread_user *user, size_t 
     }
 }
 
-static bool stands_out(const struct spread_side *side, const struct spread_user *user, size_t trouble)
+static bool is_outlier(const struct spread_side *side, const struct spread_user *user, size_t trouble)
 {
     const double own_bad = user->calls[trouble], own_calls = user->calls[SPREAD_ANY_CALL];
     const double other_bad = (double)side->calls[trouble] - own_bad;
     const double other_calls = (double)side->calls[SPREAD_ANY_CALL] - own_calls;
 
-    const bool has_larger_share = own_bad * other_calls > MEAN_FACTOR * other_bad * own_calls;
-    const bool has_more = (own_bad - SPARE) * side->users[trouble] > MEAN_FACTOR * other_bad;
+    const bool has_larger_share = own_bad * other_calls > OUTLIER_FACTOR * other_bad * own_calls;
+    const bool has_more = (own_bad - OUTLIER_SPARE_CALLS) * side->users[trouble] > OUTLIER_FACTOR * other_bad;
     return has_larger_share && has_more;
 }
 
@@ -162,7 +169,7 @@ bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id
 {
     struct spread_side *build = &spread->sides[side];
     struct spread_user *user = &build->slots[vote->slot];
-    if (user->id_hash != id_hash && now_s - user->seen_s >= LEFT_S) {
+    if (user->id_hash != id_hash && now_s - user->seen_s >= SLOT_REUSE_S) {
         *user = (struct spread_user){.id_hash = 0};
     }
     user->id_hash = id_hash;
@@ -172,7 +179,7 @@ bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id
     if (vote->kind == VOTE_KIND_FAILED) {
         add_trouble(spread, user, SPREAD_FAILURE, side);
         const bool is_first = user->calls[SPREAD_FAILURE] == 1;
-        const bool is_shared = spread->is_widespread[SPREAD_FAILURE] && !stands_out(build, user, SPREAD_FAILURE);
+        const bool is_shared = spread->is_widespread[SPREAD_FAILURE] && !is_outlier(build, user, SPREAD_FAILURE);
         return side == SIDE_CURRENT || is_first || is_shared || !has_served_others(spread, vote->slot);
     }
     if (vote->time_ms == 0) {
@@ -183,5 +190,5 @@ bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id
     for (size_t trouble = SPREAD_ANY_CALL + 1; trouble <= bucket; trouble++) {
         add_trouble(spread, user, trouble, side);
     }
-    return (side == SIDE_CURRENT || spread->is_widespread[bucket]) && !stands_out(build, user, bucket);
+    return (side == SIDE_CURRENT || spread->is_widespread[bucket]) && !is_outlier(build, user, bucket);
 }

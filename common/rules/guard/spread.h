@@ -32,7 +32,10 @@ struct spread {
     bool is_widespread[SPREAD_TROUBLES];
     uint32_t usual_until_s[SPREAD_TROUBLES]; /* until then, the trouble counts as one that the current build has too */
     uint32_t serves_until_s;                 /* until then, the target counts as serving */
-    uint32_t served_slots[2]; /* the first two slots that the target has served, each plus 1; 0: none yet */
+
+    /* The first two slots that the target has served, each plus 1. 0: there is none yet. */
+    uint32_t first_served_slot;
+    uint32_t second_served_slot;
 };
 
 /* Forgets the users, because a rollout begins or ends. */

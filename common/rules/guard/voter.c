@@ -17,16 +17,18 @@ enum { NAME_USERS_MIN = 3 };
 /* A process warms up until it has had this many calls. So a JVM that still interprets its code is not found slower. */
 enum { WARM_CALLS = 1000 };
 
-/* When the last step ends the pins, the target gets nearly all its load at once, and is compared with earlier times. Tomcat needs about this many calls until it passes that on a busy machine. */
+/* When the last step ends the pins, the target gets nearly all its load at once, and is compared with earlier
+ * times. Tomcat needs about this many calls until it passes that on a busy machine. */
 enum { WARM_CALLS_AFTER_MOVE = 10000 };
 
-/* Busy users are limited only if MANY_USERS slots have had a request in the last BUSY_S seconds. Otherwise a small site
- * would have too few calls for a comparison. */
-enum { MANY_USERS = 50, BUSY_S = 600 };
+/* Busy users are limited only if MANY_USERS slots have had a request in the last ACTIVE_S seconds. Otherwise a small
+ * site would have too few calls for a comparison. */
+enum { MANY_USERS = 50, ACTIVE_S = 600 };
 
-/* A slot may add MEAN_FACTOR times the mean of the other slots to the sums, and SPARE calls more. So one client does
- * not decide what is usual for its build. Test: one_of_many_users_cannot_hide_an_outage_with_good_calls. */
-enum { MEAN_FACTOR = 3, SPARE = 20 };
+/* A slot may add QUOTA_FACTOR times the mean of the other slots to the sums, and QUOTA_SPARE_CALLS more. So one client
+ * does not decide what is usual for its build. Tests: a_user_may_add_three_times_the_calls_of_the_others,
+ * one_of_many_users_cannot_hide_an_outage_with_good_calls. */
+enum { QUOTA_FACTOR = 3, QUOTA_SPARE_CALLS = 20 };
 
 /* The endpoint that fails most leads by at most this many failures. So the one of a later outage soon replaces it. */
 enum { FAILING_LEAD_MAX = 50 };
@@ -50,7 +52,7 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
     }
     if (rollout != voter->rollout) {
         memset(voter->has_failed, 0, sizeof voter->has_failed);
-        voter->knows_past = voter->served_paths[SIDE_CURRENT] > 0;
+        voter->has_history = voter->served_paths[SIDE_CURRENT] > 0;
         voter->failing.text[0] = '\0';
         voter->failing_lead = 0;
         voter->has_moved_users = false;
@@ -61,11 +63,11 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
         voter_clear_batches(voter);
     }
 
-    size_t busy = 0;
+    size_t active_slots = 0;
     for (size_t i = 0; i < VOTES_SLOTS; i++) {
-        busy += voter->busy_until_s[i] > now_s;
+        active_slots += voter->active_until_s[i] > now_s;
     }
-    voter->has_many_users = busy >= MANY_USERS;
+    voter->has_many_users = active_slots >= MANY_USERS;
     if (rollout != 0 && now_s != voter->now_s) {
         spread_update(&voter->spread, now_s);
     }
@@ -111,7 +113,7 @@ static void cast_vote(struct voter *voter, const char *name, const struct voter_
     }
 
     if (request->has_id) {
-        voter->busy_until_s[slot] = voter->now_s + BUSY_S;
+        voter->active_until_s[slot] = voter->now_s + ACTIVE_S;
     }
 }
 
@@ -161,7 +163,7 @@ static void record_shared_failure(struct voter *voter, const struct endpoint_nam
 
 static bool has_never_worked(const struct voter *voter, size_t path)
 {
-    return voter->knows_past && voter->served[SIDE_CURRENT][path] == 0 && voter->served[SIDE_TARGET][path] == 0;
+    return voter->has_history && voter->served[SIDE_CURRENT][path] == 0 && voter->served[SIDE_TARGET][path] == 0;
 }
 
 /* ---- processes that warm up ---- */
@@ -194,7 +196,7 @@ static void allow_for_warming(const struct voter *voter, struct voter_request *r
 static bool admit_call(struct voter_calls *calls, uint16_t slot)
 {
     const uint64_t own = calls->counts[slot];
-    if (own > SPARE && (own - SPARE) * calls->slots > MEAN_FACTOR * (calls->sum - own)) {
+    if (own > QUOTA_SPARE_CALLS && (own - QUOTA_SPARE_CALLS) * calls->slots > QUOTA_FACTOR * (calls->sum - own)) {
         return false;
     }
 
@@ -231,26 +233,26 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
         return VOTER_TIMED;
     }
 
-    const bool counts = spread_add_call(&voter->spread, vote, request->id_hash, request->side, voter->now_s);
+    const bool is_counted = spread_add_call(&voter->spread, vote, request->id_hash, request->side, voter->now_s);
 
     /* If many users have the trouble, the sums and the votes decide. They can tell an outage of both builds. */
-    const bool is_of_few_users = vote->kind == VOTE_KIND_FAILED ? !voter->spread.may_be_outage : !counts;
+    const bool is_of_few_users = vote->kind == VOTE_KIND_FAILED ? !voter->spread.may_be_outage : !is_counted;
     if (is_regression && is_of_few_users) {
         batch_of(voter, endpoint_table_find(&voter->table, name), request)->regression = *vote;
     }
 
-    if (!counts && vote->kind == VOTE_KIND_FAILED) {
+    if (!is_counted && vote->kind == VOTE_KIND_FAILED) {
         return VOTER_EXCUSED;
     }
     if (voter->rollout != 0 && voter->has_many_users && !admit_call(&voter->calls[request->side], vote->slot)) {
         return VOTER_EXCUSED;
     }
-    return counts ? VOTER_TIMED : VOTER_UNTIMED;
+    return is_counted ? VOTER_TIMED : VOTER_UNTIMED;
 }
 
 /* ---- requests ---- */
 
-static size_t path_of(const struct endpoint_name *name)
+static size_t hash_of_endpoint(const struct endpoint_name *name)
 {
     return text_hash(name->text, strlen(name->text)) % VOTER_PATHS;
 }
@@ -261,7 +263,7 @@ void voter_cast_vote(struct voter *voter, const struct voter_request *request)
         struct endpoint_name name;
         endpoint_fold(&name, request->method, request->path);
         cast_vote(voter, name.text, request);
-        (void)compare_with_history(voter, request, path_of(&name));
+        (void)compare_with_history(voter, request, hash_of_endpoint(&name));
     }
 }
 
@@ -292,7 +294,7 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
     struct voter_request request = *answered;
     struct endpoint_name name;
     endpoint_fold(&name, request.method, request.path);
-    const size_t path = path_of(&name);
+    const size_t path = hash_of_endpoint(&name);
 
     if (request.is_of_earlier_user && request.side == SIDE_TARGET && voter->basis_points == ROLLOUT_BASIS_POINTS_ALL) {
         voter->has_moved_users = true;

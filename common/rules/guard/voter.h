@@ -39,13 +39,13 @@ struct voter {
     uint8_t served[SIDE_COUNT][VOTER_PATHS];  /* how often the build has served the endpoints with this hash */
     uint32_t served_paths[SIDE_COUNT];        /* how many of these numbers are not 0 */
     bool has_failed[SIDE_COUNT][VOTER_PATHS]; /* the build has failed an endpoint with this hash in the rollout */
-    bool knows_past;                          /* the proxy has seen answers from before the rollout */
+    bool has_history;                         /* the proxy has seen answers from before the rollout */
     uint32_t failing_lead;                    /* by how many failures `failing` leads the other endpoints */
     struct voter_calls calls[SIDE_COUNT];
     struct spread spread;
     struct regressions regressions;
     uint32_t now_s;
-    uint32_t busy_until_s[VOTES_SLOTS];
+    uint32_t active_until_s[VOTES_SLOTS];
     bool has_many_users;
 };
 

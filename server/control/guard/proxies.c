@@ -21,12 +21,15 @@
 #include "server/mirror/rollouts/service.h"
 
 #define SECOND_US INT64_C(1000000)
-#define LISTEN_US (3 * SECOND_US) /* within this time, each proxy has found a new tracker */
-#define HURRY_US INT64_C(50000)   /* the time between two exchanges with other trackers, while a silo waits */
+#define LISTEN_US (3 * SECOND_US)        /* within this time, each proxy has found a new tracker */
+#define GAP_US (3 * SECOND_US)           /* a tracker that has not listened for this long may have missed reports */
+#define QUICK_EXCHANGE_US INT64_C(50000) /* the time between two exchanges with other trackers, while a silo waits */
 
-/* A ledger without reports is kept for this long. So is the lead of one count over the other, which would otherwise
- * hide later calls. */
-#define KEPT_US (60 * SECOND_US)
+/* A ledger without reports is kept for this long. */
+#define LEDGER_KEPT_US (60 * SECOND_US)
+
+/* The lead of one count over the other is kept for this long, because it would otherwise hide later calls. */
+#define LEAD_KEPT_US (60 * SECOND_US)
 
 /* A proxy may report a call this much later than the silo, and a silo this much later than the proxy. The silo's own
  * counts are not compared in these times, so that the calls of testers do not count against a build. */
@@ -46,13 +49,13 @@ static int64_t now_us(const struct proxies *proxies)
 /* ---- ledgers ---- */
 
 /* By how much the silo's own count is ahead of the proxies' count. Negative: it is behind. */
-struct lead {
+struct count_lead {
     int64_t calls;
     int64_t since_us; /* since when the same count has been ahead */
 };
 
-struct leads {
-    struct lead all, failed;
+struct count_leads {
+    struct count_lead all, failed;
 };
 
 /* The calls of one type on one incarnation of a silo. */
@@ -66,19 +69,19 @@ struct ledger {
     uint32_t busy_slots;
     bool is_starting; /* as in the last report */
     bool has_report;  /* a proxy has listed the silo since the last heartbeat */
-    struct leads leads, compared_leads;
+    struct count_leads leads, compared_leads;
     uint64_t heartbeat; /* proxies.heartbeats at the last heartbeat */
     uint64_t number;    /* the number of the report in the last heartbeat */
     int64_t taken_us;   /* when that heartbeat came */
     int64_t listed_us;  /* when a proxy last listed the silo */
 };
 
-static uint64_t key_of(uint64_t incarnation, qvt_slice actor_type)
+static uint64_t ledger_key_of(uint64_t incarnation, qvt_slice actor_type)
 {
     return table_hash(actor_type, incarnation);
 }
 
-static bool has_key(const void *item, const void *key)
+static bool has_ledger_key(const void *item, const void *key)
 {
     return ((const struct ledger *)item)->key == *(const uint64_t *)key;
 }
@@ -88,7 +91,7 @@ static struct ledger *find_ledger(const struct proxies *proxies, uint64_t key)
     if (proxies->ledgers.count == 0) {
         return NULL;
     }
-    return table_find(&proxies->ledgers, key, has_key, &key);
+    return table_find(&proxies->ledgers, key, has_ledger_key, &key);
 }
 
 static void forget_ledgers(struct proxies *proxies, int64_t before_us)
@@ -108,7 +111,7 @@ static void forget_ledgers(struct proxies *proxies, int64_t before_us)
 static struct ledger *open_ledger(struct proxies *proxies, uint64_t incarnation, qvt_slice actor_type)
 {
     const struct mirror *mirror = replica_mirror(proxies->exchange.replica);
-    const uint64_t key = key_of(incarnation, actor_type);
+    const uint64_t key = ledger_key_of(incarnation, actor_type);
     struct ledger *ledger = find_ledger(proxies, key);
     if (ledger != NULL) {
         return ledger;
@@ -205,7 +208,7 @@ static void fill_ledgers(struct proxies *proxies, const proxy_report *report, co
 
 bool proxies_last_saw_starting(const struct proxies *proxies, uint64_t incarnation, qvt_slice actor_type)
 {
-    const struct ledger *ledger = find_ledger(proxies, key_of(incarnation, actor_type));
+    const struct ledger *ledger = find_ledger(proxies, ledger_key_of(incarnation, actor_type));
     return ledger != NULL && ledger->is_starting;
 }
 
@@ -245,7 +248,7 @@ struct endpoint_name proxies_failing_endpoint(const struct proxies *proxies, con
 /* A tracker that was paused, or that cannot hear the other trackers, may have missed reports. */
 static void detect_gap(struct proxies *proxies)
 {
-    const int64_t late_us = now_us(proxies) - LISTEN_US;
+    const int64_t late_us = now_us(proxies) - GAP_US;
     const bool was_paused = proxies->count > 0 && proxies->checked_us < late_us;
     if (was_paused || (store_is_shared(proxies->exchange.store) && proxies->others_heard_us < late_us)) {
         attendance_record_gap(&proxies->attendance, proxies->checked_us);
@@ -257,7 +260,7 @@ static void detect_gap(struct proxies *proxies)
     }
 }
 
-static void forget_silent(struct proxies *proxies)
+static void forget_silent_proxies(struct proxies *proxies)
 {
     detect_gap(proxies);
     for (size_t i = proxies->count; i-- > 0;) {
@@ -267,9 +270,9 @@ static void forget_silent(struct proxies *proxies)
         }
     }
 
-    if (now_us(proxies) - proxies->swept_us >= KEPT_US) {
+    if (now_us(proxies) - proxies->swept_us >= LEDGER_KEPT_US) {
         proxies->swept_us = now_us(proxies);
-        forget_ledgers(proxies, proxies->swept_us - KEPT_US);
+        forget_ledgers(proxies, proxies->swept_us - LEDGER_KEPT_US);
     }
 }
 
@@ -333,7 +336,7 @@ qvt_status proxies_add_report(struct proxies *proxies, const proxy_report *repor
     without_votes.n_endpoints = without_votes.n_earlier_endpoints = 0;
     without_votes.endpoints = without_votes.earlier_endpoints = NULL;
 
-    forget_silent(proxies);
+    forget_silent_proxies(proxies);
     const qvt_status status = keep_report(proxies, &without_votes, now_us(proxies), true);
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL,
@@ -348,15 +351,15 @@ qvt_status proxies_add_report(struct proxies *proxies, const proxy_report *repor
 
 bool proxies_refresh(struct proxies *proxies)
 {
-    forget_silent(proxies);
-    exchange_turn(&proxies->exchange, now_us(proxies), HURRY_US);
+    forget_silent_proxies(proxies);
+    exchange_turn(&proxies->exchange, now_us(proxies), QUICK_EXCHANGE_US);
     return now_us(proxies) - proxies->began_us >= LISTEN_US &&
            (!store_is_shared(proxies->exchange.store) || proxies->others_heard_us >= now_us(proxies) - SECOND_US);
 }
 
 void proxies_turn(struct proxies *proxies)
 {
-    forget_silent(proxies);
+    forget_silent_proxies(proxies);
     exchange_turn(&proxies->exchange, now_us(proxies), proxies->count > 0 ? SECOND_US / 2 : EXCHANGE_EVERY_US);
 }
 
@@ -450,9 +453,9 @@ void proxies_deinit(struct proxies *proxies)
 
 /* Adds to both counts, and returns by how much the higher one has grown. A lead that is too old is dropped, because the
  * other side will never report those calls. */
-static uint64_t join_counts(struct lead *lead, uint64_t own, uint64_t proxied, int64_t at_us)
+static uint64_t join_counts(struct count_lead *lead, uint64_t own, uint64_t proxied, int64_t at_us)
 {
-    const int64_t before = at_us - lead->since_us < KEPT_US ? lead->calls : 0;
+    const int64_t before = at_us - lead->since_us < LEAD_KEPT_US ? lead->calls : 0;
     const int64_t after = before + (int64_t)growth_of(own, 0) - (int64_t)growth_of(proxied, 0);
     if (before == 0 || (before > 0) != (after > 0)) {
         lead->since_us = at_us;
@@ -462,7 +465,7 @@ static uint64_t join_counts(struct lead *lead, uint64_t own, uint64_t proxied, i
 }
 
 /* The result has the latencies of `times`. If these are more than its calls, they are scaled down. */
-static struct comparison_calls join_calls(struct leads *leads, const struct comparison_calls *own,
+static struct comparison_calls join_calls(struct count_leads *leads, const struct comparison_calls *own,
                                           const struct comparison_calls *proxied, const struct comparison_calls *times,
                                           int64_t at_us)
 {
@@ -478,15 +481,15 @@ static struct comparison_calls join_calls(struct leads *leads, const struct comp
     return out;
 }
 
-static bool has_just_taken_lead(const struct lead *lead, int64_t at_us)
+static bool has_just_taken_lead(const struct count_lead *lead, int64_t at_us)
 {
     return lead->calls > 0 && at_us - lead->since_us < PROXY_LAG_US;
 }
 
 /* A silo counts testers and excused calls too. So its own calls are not compared while it has any. If a silo that
  * may have testers reports calls first, they are held until the proxies could report them. */
-static struct comparison_calls join_compared(struct ledger *ledger, const struct comparison_calls *own,
-                                             bool may_have_testers, int64_t at_us)
+static struct comparison_calls join_compared_calls(struct ledger *ledger, const struct comparison_calls *own,
+                                                   bool may_have_testers, int64_t at_us)
 {
     struct comparison_calls released = {.ok = 0};
     const bool is_early =
@@ -538,7 +541,7 @@ static void join_ledger(struct ledger *ledger, bool may_have_testers, int64_t at
     if (has_pins) {
         calls->compared = ledger->totals;
     } else {
-        calls->compared = join_compared(ledger, &calls->compared, may_have_testers, at_us);
+        calls->compared = join_compared_calls(ledger, &calls->compared, may_have_testers, at_us);
     }
     calls->compared.left_out = left_out;
     if (calls->actors == 0) {
@@ -569,7 +572,7 @@ bool proxies_begin_heartbeat(struct proxies *proxies)
 bool proxies_join_calls(struct proxies *proxies, const struct mirror_silo *silo, qvt_slice actor_type, uint64_t number,
                         struct joined_calls *calls)
 {
-    struct ledger *ledger = find_ledger(proxies, key_of(silo->incarnation, actor_type));
+    struct ledger *ledger = find_ledger(proxies, ledger_key_of(silo->incarnation, actor_type));
     if (ledger == NULL || ledger->heartbeat == proxies->heartbeats || (number != 0 && number == ledger->number)) {
         return false;
     }

@@ -35,7 +35,7 @@ struct shown_row {
 };
 
 /* Times: as in ballot_input. */
-struct ballot_box {
+struct ballot_state {
     struct votes votes;
     struct vote_tally tally;
     struct earlier_tally earlier;
@@ -50,17 +50,19 @@ struct ballot_box {
     struct vote_suspicion judged;    /* what the votes have made of it */
     struct vote_suspicion_memory memory;
 };
+_Static_assert(sizeof(struct ballot_state) < (size_t)3 << 20, "docs/reference/guard.md promises less than 3 MiB");
 
-static bool open_box(struct ballot *ballot)
+/* Makes the state if the ballot has none, and marks it as changed. False: memory is out. */
+static bool prepare_change(struct ballot *ballot)
 {
-    if (ballot->box == NULL) {
-        ballot->box = calloc(1, sizeof *ballot->box);
+    if (ballot->state == NULL) {
+        ballot->state = calloc(1, sizeof *ballot->state);
     }
-    if (ballot->box == NULL) {
+    if (ballot->state == NULL) {
         return false;
     }
 
-    ballot->box->has_changed = true;
+    ballot->state->has_changed = true;
     return true;
 }
 
@@ -79,12 +81,12 @@ void ballot_set_rollout(struct ballot *ballot, const rollout_message *rollout)
     }
 
     /* After a loss of data, the round may go back. The votes of later rounds would then keep new votes out. */
-    if (ballot->box != NULL && round_of(rollout) < round_before) {
-        free(ballot->box);
-        ballot->box = NULL;
-    } else if (ballot->box != NULL) {
-        ballot->box->has_changed = true;
-        ballot->box->may_tally_us = 0;
+    if (ballot->state != NULL && round_of(rollout) < round_before) {
+        free(ballot->state);
+        ballot->state = NULL;
+    } else if (ballot->state != NULL) {
+        ballot->state->has_changed = true;
+        ballot->state->may_tally_us = 0;
     }
     ballot->rollout = rollout;
 }
@@ -92,7 +94,7 @@ void ballot_set_rollout(struct ballot *ballot, const rollout_message *rollout)
 void ballot_deinit(struct ballot *ballot)
 {
     list_remove(&ballot->in_ballots);
-    free(ballot->box);
+    free(ballot->state);
 }
 
 /* ---- reports ---- */
@@ -110,7 +112,7 @@ static struct vote read_vote(const Quark__Version__V1__Vote *vote)
 static void add_votes(struct ballot *ballot, struct votes_report report, int64_t began_us, const endpoint_calls *calls)
 {
     struct vote votes[VOTES_REPORTED_MAX];
-    if (!ballot->is_open || !open_box(ballot)) {
+    if (!ballot->is_open || !prepare_change(ballot)) {
         return;
     }
 
@@ -129,7 +131,7 @@ static void add_votes(struct ballot *ballot, struct votes_report report, int64_t
     report.step = round_of(ballot->rollout);
     report.is_further_round = report.step > ballot->rollout->step;
     report.is_cold = began_us < ballot->cold.since_us + ballot->cold.time_us;
-    votes_add(&ballot->box->votes, &report);
+    votes_add(&ballot->state->votes, &report);
 }
 
 static void add_endpoints(struct ballot *ballot, struct votes_report from, int64_t began_us,
@@ -192,7 +194,7 @@ void ballot_add_method_votes(struct ballot *ballot, struct votes_report from, in
                        method->n_latency_buckets);
         if (endpoint_is_listed(rollout_tolerated_endpoints(ballot->rollout), name.text)) {
             *compared = comparison_calls_since(compared, &calls);
-        } else if (ballot->box != NULL && votes_is_one_sided(&ballot->box->votes, name.text, from.side)) {
+        } else if (ballot->state != NULL && votes_is_one_sided(&ballot->state->votes, name.text, from.side)) {
             calls.ok = calls.failed = 0;
             *compared = comparison_calls_since(compared, &calls);
         }
@@ -229,9 +231,9 @@ static void encode_calls(void *data, struct encoder *encoder)
     const struct ballots *ballots = data;
     for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
         const struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
-        for (size_t i = 0; ballot->box != NULL && i < ENDPOINT_COUNT; i++) {
-            const char *name = endpoint_table_name(&ballot->box->votes.table, i);
-            const struct votes_endpoint *endpoint = &ballot->box->votes.endpoints[i];
+        for (size_t i = 0; ballot->state != NULL && i < ENDPOINT_COUNT; i++) {
+            const char *name = endpoint_table_name(&ballot->state->votes.table, i);
+            const struct votes_endpoint *endpoint = &ballot->state->votes.endpoints[i];
             if (name[0] == '\0') {
                 continue;
             }
@@ -270,6 +272,7 @@ static void encode_endpoint(struct encoder *encoder, const rollout_message *roll
     encode_end(encoder, COUNTED_VOTES_FIELD_STATUSES, offset);
     encode_identity(encoder, rollout, name, endpoint);
 
+    /* The field of the target follows that of the current build. */
     for (enum side side = 0; side < SIDE_COUNT; side++) {
         encode_slots(encoder, COUNTED_VOTES_FIELD_CURRENT_SLOTS + side, &endpoint->sides[side]);
         encode_slots(encoder, COUNTED_VOTES_FIELD_EARLIER_CURRENT_SLOTS + side, &endpoint->earlier[side]);
@@ -286,11 +289,11 @@ static size_t encode_votes_page(void *data, struct encoder *encoder)
 
     for (struct list *node = ballots->all.next; node != &ballots->all; node = node->next) {
         const struct ballot *ballot = LIST_ENTRY(node, struct ballot, in_ballots);
-        for (size_t i = 0; ballot->box != NULL && i < ENDPOINT_COUNT; i++) {
-            const char *name = endpoint_table_name(&ballot->box->votes.table, i);
+        for (size_t i = 0; ballot->state != NULL && i < ENDPOINT_COUNT; i++) {
+            const char *name = endpoint_table_name(&ballot->state->votes.table, i);
             if (name[0] != '\0') {
                 if (seen >= ballots->published) {
-                    encode_endpoint(encoder, ballot->rollout, name, &ballot->box->votes.endpoints[i]);
+                    encode_endpoint(encoder, ballot->rollout, name, &ballot->state->votes.endpoints[i]);
                 }
                 seen++;
             }
@@ -334,7 +337,7 @@ static void merge_endpoint(struct ballot *ballot, const struct wire_field *field
     if (!endpoint_is_valid(name.text) || remote.type >= ballot->rollout->n_actor_types) {
         return;
     }
-    if (!open_box(ballot)) {
+    if (!prepare_change(ballot)) {
         return;
     }
 
@@ -349,7 +352,7 @@ static void merge_endpoint(struct ballot *ballot, const struct wire_field *field
         read_slots(&remote.earlier[side], ballot, fields[COUNTED_VOTES_FIELD_EARLIER_CURRENT_SLOTS + side].bytes);
     }
 
-    votes_merge(&ballot->box->votes, name.text, &remote);
+    votes_merge(&ballot->state->votes, name.text, &remote);
 }
 
 /* Returns NULL if the CountedVotes belongs to no open rollout. */
@@ -424,21 +427,21 @@ static void show_side(Quark__Version__V1__VoteCounts *out, const struct tally_si
     }
 }
 
-static endpoint_message *show_row(struct shown_row *room, struct tally_row *row)
+static endpoint_message *show_row(struct shown_row *shown, struct tally_row *row)
 {
     for (enum side side = 0; side < SIDE_COUNT; side++) {
-        show_side(&room->sides[side], &row->sides[side]);
+        show_side(&shown->sides[side], &row->sides[side]);
     }
 
-    room->message = (endpoint_message){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__compared_endpoint__descriptor),
-                                       .endpoint = row->endpoint.text,
-                                       .target = &room->sides[SIDE_TARGET],
-                                       .current = &room->sides[SIDE_CURRENT],
-                                       .slow_above_ms = row->slow_above_ms,
-                                       .unseen = row->is_unseen,
-                                       .unseen_for_earlier_users = row->is_unseen_for_earlier_users,
-                                       .tolerated = row->is_tolerated};
-    return &room->message;
+    shown->message = (endpoint_message){PROTOBUF_C_MESSAGE_INIT(&quark__version__v1__compared_endpoint__descriptor),
+                                        .endpoint = row->endpoint.text,
+                                        .target = &shown->sides[SIDE_TARGET],
+                                        .current = &shown->sides[SIDE_CURRENT],
+                                        .slow_above_ms = row->slow_above_ms,
+                                        .unseen = row->is_unseen,
+                                        .unseen_for_earlier_users = row->is_unseen_for_earlier_users,
+                                        .tolerated = row->is_tolerated};
+    return &shown->message;
 }
 
 static uint32_t count_votes(const endpoint_message *row)
@@ -447,25 +450,25 @@ static uint32_t count_votes(const endpoint_message *row)
 }
 
 /* The record's row stands in if this tracker knows fewer votes, and these are too few to judge the target. */
-static void make_table(struct ballot_box *box, const rollout_message *rollout)
+static void make_table(struct ballot_state *state, const rollout_message *rollout)
 {
-    for (box->count = 0; box->count < box->tally.count; box->count++) {
-        box->table[box->count] = show_row(&box->rows[box->count], &box->tally.rows[box->count]);
+    for (state->count = 0; state->count < state->tally.count; state->count++) {
+        state->table[state->count] = show_row(&state->rows[state->count], &state->tally.rows[state->count]);
     }
 
     for (size_t i = 0; i < rollout->n_endpoints; i++) {
         endpoint_message *recorded = rollout->endpoints[i];
         size_t at = 0;
-        while (at < box->tally.count && strcmp(box->table[at]->endpoint, recorded->endpoint) != 0) {
+        while (at < state->tally.count && strcmp(state->table[at]->endpoint, recorded->endpoint) != 0) {
             at++;
         }
 
-        if (at == box->tally.count && box->count < ENDPOINT_COUNT) {
-            box->table[box->count++] = recorded;
-        } else if (at < box->tally.count && count_votes(recorded) > count_votes(box->table[at]) &&
-                   box->tally.rows[at].sides[SIDE_TARGET].votes < VOTES_ENOUGH &&
-                   strcmp(recorded->endpoint, box->tally.finding.endpoint.text) != 0) {
-            box->table[at] = recorded;
+        if (at == state->tally.count && state->count < ENDPOINT_COUNT) {
+            state->table[state->count++] = recorded;
+        } else if (at < state->tally.count && count_votes(recorded) > count_votes(state->table[at]) &&
+                   state->tally.rows[at].sides[SIDE_TARGET].votes < VOTES_ENOUGH &&
+                   strcmp(recorded->endpoint, state->tally.finding.endpoint.text) != 0) {
+            state->table[at] = recorded;
         }
     }
 }
@@ -523,7 +526,7 @@ static void read_suspicion(struct vote_suspicion *out, const rollout_message *ro
     }
 }
 
-static void make_tally(struct ballot_box *box, const rollout_message *rollout)
+static void make_tally(struct ballot_state *state, const rollout_message *rollout)
 {
     const step_state_message *step = rollout_step_state(rollout);
     const size_t in_step = step == NULL ? 0 : step->n_accepted;
@@ -541,15 +544,15 @@ static void make_tally(struct ballot_box *box, const rollout_message *rollout)
         }
     }
 
-    read_suspicion(&box->suspicion, rollout);
-    earlier_votes_tally(&box->tally, &box->earlier, &box->votes,
+    read_suspicion(&state->suspicion, rollout);
+    earlier_votes_tally(&state->tally, &state->earlier, &state->votes,
                         &(struct tally_input){.step = (uint8_t)rollout->step,
-                                              .suspicion = is_in_last_step(rollout) ? &box->suspicion : NULL,
+                                              .suspicion = is_in_last_step(rollout) ? &state->suspicion : NULL,
                                               .tolerance = rollout_read_tolerance(rollout),
                                               .tolerated = rollout_tolerated_endpoints(rollout),
                                               .accepted = accepted,
                                               .accepted_count = count},
-                        box->phase);
+                        state->phase);
 }
 
 static unsigned flag_of_stop(const struct tally_finding *finding)
@@ -557,88 +560,88 @@ static unsigned flag_of_stop(const struct tally_finding *finding)
     return finding->is_question ? ROLLOUT_QUESTIONED : ROLLOUT_OUTVOTED;
 }
 
-static void judge_partial_step(struct rollout_votes *out, const struct ballot_box *box,
+static void judge_partial_step(struct rollout_votes *out, const struct ballot_state *state,
                                const struct ballot_input *input)
 {
-    const struct vote_stop_input stop = {.tally = &box->tally,
-                                         .found_for_us = input->now_us - box->found_us,
+    const struct vote_stop_input stop = {.tally = &state->tally,
+                                         .found_for_us = input->now_us - state->found_us,
                                          .settle_us = input->settle_us,
                                          .is_time_over = input->is_time_over,
                                          .is_fallback_worse = input->is_fallback_worse};
     const enum verdict_move move = vote_stop_judge(&stop);
 
     if (move == VERDICT_FINDS) {
-        out->flag = flag_of_stop(&box->tally.finding);
+        out->flag = flag_of_stop(&state->tally.finding);
     } else if (move == VERDICT_SUSPECTS) {
         out->flag = ROLLOUT_SUSPECTED;
     }
 }
 
-static void judge_last_step(struct rollout_votes *out, struct ballot_box *box, const rollout_message *rollout,
+static void judge_last_step(struct rollout_votes *out, struct ballot_state *state, const rollout_message *rollout,
                             const struct ballot_input *input)
 {
-    const struct vote_suspicion_input asked = {.tally = &box->tally,
-                                               .now_us = input->now_us,
-                                               .settle_us = input->settle_us,
-                                               .tolerated_failures = rollout_read_tolerance(rollout).failures,
-                                               .is_fallback_worse = input->is_fallback_worse,
-                                               .is_frozen = (int)rollout->state == ROLLOUT_STATE_FROZEN};
-    box->judged = box->suspicion;
-    const enum verdict_move move = vote_suspicion_judge(&box->judged, &box->memory, &asked);
+    const struct vote_suspicion_input suspicion = {.tally = &state->tally,
+                                                   .now_us = input->now_us,
+                                                   .settle_us = input->settle_us,
+                                                   .tolerated_failures = rollout_read_tolerance(rollout).failures,
+                                                   .is_fallback_worse = input->is_fallback_worse,
+                                                   .is_frozen = (int)rollout->state == ROLLOUT_STATE_FROZEN};
+    state->judged = state->suspicion;
+    const enum verdict_move move = vote_suspicion_judge(&state->judged, &state->memory, &suspicion);
 
     /* A cleared suspicion holds the step until the record has lost it. By then, the other endpoints were judged. */
-    out->finding = move == VERDICT_CLEARS ? &box->suspicion.finding : &box->judged.finding;
+    out->finding = move == VERDICT_CLEARS ? &state->suspicion.finding : &state->judged.finding;
     if (move == VERDICT_FINDS) {
         out->flag = flag_of_stop(out->finding);
     } else if (tally_has_found(out->finding)) {
         out->flag = ROLLOUT_SUSPECTED;
-        out->next_suspicion = move == VERDICT_STAYS ? NULL : &box->judged;
+        out->next_suspicion = move == VERDICT_STAYS ? NULL : &state->judged;
     }
 }
 
-static void update_phase(struct ballot_box *box, const rollout_message *rollout, bool is_time_over)
+static void update_phase(struct ballot_state *state, const rollout_message *rollout, bool is_time_over)
 {
     enum earlier_phase phase = EARLIER_PINNED;
     if (rollout_has_moved_users(rollout)) {
         phase = is_time_over ? EARLIER_SETTLED : EARLIER_LOGGING_IN;
     }
 
-    box->has_changed |= phase != box->phase;
-    box->phase = phase;
+    state->has_changed |= phase != state->phase;
+    state->phase = phase;
 }
 
 struct rollout_votes ballot_judge(struct ballot *ballot, const struct ballot_input *input)
 {
     /* After a restart, the record's suspicion must be judged even if nobody votes. */
     const rollout_message *rollout = ballot->rollout;
-    if (ballot->box == NULL && (rollout_vote_suspicion(rollout) == NULL || !open_box(ballot))) {
+    if (ballot->state == NULL && (rollout_vote_suspicion(rollout) == NULL || !prepare_change(ballot))) {
         return (struct rollout_votes){.endpoints = rollout->endpoints, .count = rollout->n_endpoints};
     }
 
-    struct ballot_box *box = ballot->box;
-    struct tally_finding *finding = &box->tally.finding;
-    update_phase(box, rollout, input->is_time_over);
-    if (box->has_changed && (input->needs_newest || input->now_us >= box->may_tally_us)) {
+    struct ballot_state *state = ballot->state;
+    struct tally_finding *finding = &state->tally.finding;
+    update_phase(state, rollout, input->is_time_over);
+    if (state->has_changed && (input->needs_newest || input->now_us >= state->may_tally_us)) {
         const enum comparison_verdict before = finding->verdict;
-        make_tally(box, rollout);
-        make_table(box, rollout);
+        make_tally(state, rollout);
+        make_table(state, rollout);
         if (finding->verdict != before) {
-            box->found_us = input->now_us;
+            state->found_us = input->now_us;
         }
-        box->may_tally_us = input->now_us + TALLY_EVERY_US;
-        box->has_changed = false;
+        state->may_tally_us = input->now_us + TALLY_EVERY_US;
+        state->has_changed = false;
     }
 
-    struct rollout_votes votes = {.tally = &box->tally,
+    struct rollout_votes votes = {.tally = &state->tally,
                                   .finding = finding,
-                                  .endpoints = box->table,
-                                  .count = box->count,
-                                  .fails_earlier_users = box->earlier.has_outage,
-                                  .moved_users = box->earlier.moved_users};
+                                  .endpoints = state->table,
+                                  .count = state->count,
+                                  .fails_earlier_users = state->earlier.has_outage,
+                                  .moved_users = state->earlier.moved_users};
     if (is_in_last_step(rollout)) {
-        judge_last_step(&votes, box, rollout, input);
+        judge_last_step(&votes, state, rollout, input);
     } else {
-        judge_partial_step(&votes, box, input);
+        judge_partial_step(&votes, state, input);
     }
     return votes;
 }

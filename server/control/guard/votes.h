@@ -14,8 +14,8 @@ struct ballot {
     const rollout_message *rollout;
     bool is_open; /* the target has silos and a share, so both builds can vote */
     struct verdict_cold cold;
-    struct ballot_box *box; /* NULL until the first vote */
-    bool has_merged_all;    /* it has merged all pages of the other trackers in this round */
+    struct ballot_state *state; /* NULL until the first vote */
+    bool has_merged_all;        /* it has merged all pages of the other trackers in this round */
 };
 
 struct ballots {
@@ -42,6 +42,7 @@ void ballot_deinit(struct ballot *ballot);
 void ballot_add_method_votes(struct ballot *ballot, struct votes_report from, int64_t began_us,
                              const Quark__Version__V1__CallCount *count, struct comparison_calls *compared);
 
+/* What the tracker knows of the step besides its votes. */
 struct ballot_input {
     int64_t now_us;    /* by a clock that runs while the tracker counts */
     int64_t settle_us; /* within this time, the tracker hears of two reports of each silo */
