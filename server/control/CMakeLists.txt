@@ -13,10 +13,10 @@ qvt_library(qvt_control
         drains/stop_check.c
         drains/type_silos.c
         drains/versions.c
-        guard/attendance.c
         guard/calls.c
         guard/fallback.c
         guard/proxies.c
+        guard/proxy_presence.c
         guard/recordings.c
         guard/series.c
         guard/starting.c

@@ -137,7 +137,7 @@ static void forget_old_history(struct controller *controller, const struct chang
     }
     if (is_deleted || (is_another && !replica_has_lost_history(replica, controller->store_id))) {
         traffic_forget(&controller->calls.traffic);
-        attendance_clear(&controller->proxies.attendance);
+        proxy_presence_clear(&controller->proxies.presence);
     }
 
     memcpy(controller->store_id, store_id, sizeof controller->store_id);

@@ -43,8 +43,8 @@ static void encode_use(struct read *read, const char *actor_type, const struct m
 
 static bool lacks_reports(const struct proxies *proxies, const char *actor_type)
 {
-    const struct attendee *missing[PROXIES_MAX];
-    size_t count = attendance_missing(&proxies->attendance, proxies->checked_us, missing);
+    const struct seen_proxy *missing[PROXIES_MAX];
+    size_t count = proxy_presence_missing(&proxies->presence, proxies->checked_us, missing);
     while (count > 0 && strcmp(missing[count - 1]->actor_type, actor_type) != 0) {
         count--;
     }
@@ -55,7 +55,7 @@ static bool have_proxies_stopped(const struct proxies *proxies, const char *acto
 {
     size_t cursor = 0;
     return proxies_next(proxies, actor_type, &cursor) == NULL &&
-           attendance_have_all_stopped(&proxies->attendance, actor_type, proxies->checked_us);
+           proxy_presence_have_all_stopped(&proxies->presence, actor_type, proxies->checked_us);
 }
 
 static uint32_t highest_check_bytes(const struct proxies *proxies, const char *actor_type)
@@ -126,10 +126,10 @@ static void encode_pinned_users(struct read *read, const char *actor_type, const
  * pins, and would not wait until they end. */
 static bool keeps_pins(const struct read *read, const struct mirror_silo *silo, const char *actor_type)
 {
-    const struct attendance *attendance = &controller_proxies(read->cluster->controller)->attendance;
+    const struct proxy_presence *presence = &controller_proxies(read->cluster->controller)->presence;
     const enum proto_drain_pins pins = mirror_drain_pins(read->mirror, silo);
-    for (size_t i = 0; pins == DRAIN_PINS_KEPT && i < attendance->count; i++) {
-        if (strcmp(attendance->list[i].actor_type, actor_type) == 0) {
+    for (size_t i = 0; pins == DRAIN_PINS_KEPT && i < presence->count; i++) {
+        if (strcmp(presence->list[i].actor_type, actor_type) == 0) {
             return true;
         }
     }

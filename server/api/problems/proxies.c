@@ -6,9 +6,9 @@
 
 static void find_silent_proxies(struct problems *problems, const struct proxies *proxies)
 {
-    const struct attendee *missing[PROXIES_MAX];
+    const struct seen_proxy *missing[PROXIES_MAX];
     const int64_t now_us = store_monotonic_us(problems->cluster->api->options.store);
-    const size_t count = attendance_missing(&proxies->attendance, now_us, missing);
+    const size_t count = proxy_presence_missing(&proxies->presence, now_us, missing);
 
     for (size_t i = 0; i < count; i++) {
         const struct problem problem = {.kind = PROBLEM_KIND_PROXY_SILENT,

@@ -251,7 +251,7 @@ static void detect_gap(struct proxies *proxies)
     const int64_t late_us = now_us(proxies) - GAP_US;
     const bool was_paused = proxies->count > 0 && proxies->checked_us < late_us;
     if (was_paused || (store_is_shared(proxies->exchange.store) && proxies->others_heard_us < late_us)) {
-        attendance_record_gap(&proxies->attendance, proxies->checked_us);
+        proxy_presence_record_gap(&proxies->presence, proxies->checked_us);
     }
 
     proxies->checked_us = now_us(proxies);
@@ -276,7 +276,7 @@ static void forget_silent_proxies(struct proxies *proxies)
     }
 }
 
-static enum proxy_course course_of(const proxy_report *report)
+static enum proxy_lifecycle lifecycle_of(const proxy_report *report)
 {
     if (!report->leaving) {
         return PROXY_RUNS;
@@ -312,7 +312,8 @@ static qvt_status keep_report(struct proxies *proxies, const proxy_report *repor
     }
     (void)message_copy(copy, &report->base);
 
-    attendance_record_report(&proxies->attendance, report->proxy_id, report->actor_type, course_of(report), heard_us);
+    proxy_presence_record_report(&proxies->presence, report->proxy_id, report->actor_type, lifecycle_of(report),
+                                 heard_us);
     fill_ledgers(proxies, report, known != NULL ? known->report : NULL);
 
     if (known != NULL) {
@@ -444,7 +445,7 @@ void proxies_deinit(struct proxies *proxies)
     while (proxies->count > 0) {
         free(proxies->list[--proxies->count].report);
     }
-    attendance_clear(&proxies->attendance);
+    proxy_presence_clear(&proxies->presence);
     forget_ledgers(proxies, INT64_MAX);
     table_deinit(&proxies->ledgers);
 }

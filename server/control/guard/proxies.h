@@ -7,7 +7,7 @@
 #include "rules/guard/endpoint.h"
 #include "server/mirror/mirror.h"
 #include "server/record/table.h"
-#include "server/control/guard/attendance.h"
+#include "server/control/guard/proxy_presence.h"
 #include "server/control/exchange.h"
 
 enum { PROXY_SILOS_MAX = 4096 };
@@ -26,7 +26,7 @@ struct proxies {
     struct table ledgers; /* struct ledger */
     uint64_t heartbeats;  /* how many have begun */
     struct exchange exchange;
-    struct attendance attendance;
+    struct proxy_presence presence;
     int64_t began_us;   /* when the tracker started, or went on after a pause */
     int64_t checked_us; /* when it last looked for silent proxies */
     int64_t others_heard_us;
