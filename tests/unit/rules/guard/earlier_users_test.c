@@ -43,7 +43,7 @@ static const char *finding(enum earlier_phase phase)
     return tally.finding.text;
 }
 
-static void anonymous_newcomers_make_no_finding_and_see_nothing(void)
+static void refused_newcomers_make_no_finding_and_leave_the_endpoint_unseen(void)
 {
     begin(200);
     answer(NEWCOMERS, SIDE_TARGET, 60, 403);
@@ -90,6 +90,23 @@ static void a_stale_form_is_no_finding(void)
     begin(302);
     answer(LOGGED_IN, SIDE_TARGET, 40, 403);
     CU_ASSERT_STRING_EQUAL(finding(EARLIER_SETTLED), "");
+}
+
+static void an_outage_needs_five_failed_votes_and_a_quarter_of_all(void)
+{
+    static const struct {
+        uint16_t failing_users, users;
+        bool has_outage;
+    } ROWS[] = {{4, 4, false}, {5, 5, true}, {9, 40, false}, {10, 40, true}};
+
+    FOR_EACH_ROW(i, ROWS) {
+        memset(&votes, 0, sizeof votes);
+        answer(LOGGED_IN, SIDE_CURRENT, ROWS[i].users, 200);
+        answer(LOGGED_IN, SIDE_CURRENT, ROWS[i].failing_users, 500);
+
+        EXPECT_TEXT(finding(EARLIER_PINNED), "");
+        EXPECT_EQUAL(earlier.has_outage, ROWS[i].has_outage);
+    }
 }
 
 static void trackers_agree_on_the_newest_vote(void)
@@ -152,10 +169,11 @@ static void a_fix_does_not_wait_but_a_later_outage_completes_nothing(void)
     CU_ASSERT_FALSE(earlier_wait_decide(&question).holds_step);
 }
 
-SUITE_MAIN("rules/earlier_users", SUITE_CASE(anonymous_newcomers_make_no_finding_and_see_nothing),
+SUITE_MAIN("rules/earlier_users", SUITE_CASE(refused_newcomers_make_no_finding_and_leave_the_endpoint_unseen),
            SUITE_CASE(newcomers_with_the_same_answers_make_an_endpoint_seen),
            SUITE_CASE(failures_count_at_once_and_among_all_answers),
            SUITE_CASE(refusals_count_after_a_cookie_and_the_time_to_log_in), SUITE_CASE(a_stale_form_is_no_finding),
+           SUITE_CASE(an_outage_needs_five_failed_votes_and_a_quarter_of_all),
            SUITE_CASE(trackers_agree_on_the_newest_vote), SUITE_CASE(pins_end_at_the_limit_if_a_proxy_hears_it),
            SUITE_CASE(the_wait_ends_with_the_old_silos_or_their_users),
            SUITE_CASE(a_fix_does_not_wait_but_a_later_outage_completes_nothing))

@@ -7,7 +7,9 @@
 
 static void requests_fold_without_ids_tokens_and_queries(void)
 {
-    static const char *const CASES[][3] = {
+    static const struct {
+        const char *method, *path, *endpoint;
+    } CASES[] = {
         {"GET", "/", "GET /"},
         {"POST", "/orders/1234/pay?card=abc", "POST /orders/*/pay"},
         {"GET", "/api/v2/users/", "GET /api/v2/users/"},
@@ -23,10 +25,12 @@ static void requests_fold_without_ids_tokens_and_queries(void)
         {"GET", "/a\033[b/\xff/<b>", "GET /*/*/<b>"},
         {"g\n", "", "* *"},
     };
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+
+    FOR_EACH_ROW(i, CASES) {
+        suite_label_row(CASES[i].path);
         struct endpoint_name name;
-        endpoint_fold(&name, qvt_slice_text(CASES[i][0]), qvt_slice_text(CASES[i][1]));
-        EXPECT_TEXT(name.text, CASES[i][2]);
+        endpoint_fold(&name, qvt_slice_text(CASES[i].method), qvt_slice_text(CASES[i].path));
+        EXPECT_TEXT(name.text, CASES[i].endpoint);
     }
 }
 
@@ -37,9 +41,11 @@ static void long_names_are_cut_and_stay_valid(void)
     for (size_t i = 0; i < 600; i++) {
         text[i] = "/ä"[i % 3];
     }
+
     endpoint_fold(&name, qvt_slice_text("GET"), qvt_slice_text(text));
     CU_ASSERT(endpoint_is_valid(name.text));
     EXPECT_EQUAL(strlen(name.text), ENDPOINT_NAME_MAX);
+
     for (size_t len = 1; len <= 3; len++) {
         endpoint_name_method(&name, qvt_slice_text(text), qvt_slice_make("Pay", len));
         CU_ASSERT(endpoint_is_valid(name.text) && strstr(name.text, "ä.P") != NULL);
@@ -50,6 +56,7 @@ static void a_list_names_endpoints_with_or_without_their_method(void)
 {
     char names[][16] = {"GET /old/*", "/orders/17", "Cart.Pay", "/assets/*.js"};
     const struct endpoint_list list = {(char *[]){names[0], names[1], names[2], names[3]}, 4};
+
     CU_ASSERT(endpoint_is_listed(list, "GET /old/*") && !endpoint_is_listed(list, "PUT /old/*"));
     CU_ASSERT(endpoint_is_listed(list, "PUT /orders/*") && !endpoint_is_listed(list, "PUT /my/orders/*"));
     CU_ASSERT(endpoint_is_listed(list, "Shop.Cart.Pay") && !endpoint_is_listed(list, "MyCart.Pay"));

@@ -15,6 +15,7 @@ static struct requests make_traffic(uint64_t seed, double heavy_share)
                                            {.path = "/search", .ms = 150},
                                            {.path = "/app.js", .ms = 12, .is_asset = true},
                                            {.path = "/items/7", .ms = 20}};
+
     struct requests traffic = {NULL, 0};
     for (uint64_t i = 0; i < (uint64_t)10 * (PLAYER_UNTIL_S - PLAYER_FROM_S); i++) {
         const bool is_heavy = site_chance(seed, 4 * i) < heavy_share;
@@ -25,6 +26,7 @@ static struct requests make_traffic(uint64_t seed, double heavy_share)
         if (request.is_asset && i > 0) {
             request.user = traffic.items[i - 1].user; /* an asset follows its page */
         }
+
         request.method = "GET";
         request.status = 200;
         request.bytes = 500;
@@ -42,6 +44,7 @@ static void expect_outcome(const struct played_build *build, double heavy_share,
         player_release(&traffic, build, seed, &sum);
         free(traffic.items);
     }
+
     const unsigned plain = sum.counts[JUDGES_VOTES][expected], waited = sum.counts[JUDGES_VOTES_AND_WAIT][expected];
     printf("\n%s: %u of %u as expected, and %u with the wait", build->name, plain, runs, waited);
     EXPECT_EQUAL(plain, runs);
@@ -53,7 +56,8 @@ static void good_builds_complete_and_bad_ones_stop_and_a_refused_endpoint_asks(v
     for (const struct played_build *build = PLAYER_BUILDS; build < PLAYER_BUILDS + PLAYER_BUILD_COUNT; build++) {
         const bool asks = (build->scope == SCOPE_ENDPOINT || build->scope == SCOPE_ASSETS) &&
                           (build->status == 400 || build->status == 404);
-        expect_outcome(build, 0, 2, asks ? OUTCOME_ASKED : build->is_bad ? OUTCOME_ROLLED_BACK : OUTCOME_COMPLETED);
+        const enum outcome unless_asked = build->is_bad ? OUTCOME_ROLLED_BACK : OUTCOME_COMPLETED;
+        expect_outcome(build, 0, 2, asks ? OUTCOME_ASKED : unless_asked);
     }
 }
 

@@ -91,40 +91,44 @@ static enum ending play_site(struct site site)
 
 static void the_control_confirms_a_fault_of_the_target(void)
 {
-    EXPECT_EQUAL(play_site((struct site){7, .status = 500}), STOPS);
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 500}), STOPS);
     EXPECT_COMPARE(now_s, <, 30);
     EXPECT_TEXT(suspicion.finding.endpoint.text, "PUT /save");
-    EXPECT_EQUAL(play_site((struct site){7, 500, .has_single_step = true}), STOPS);
-    EXPECT_EQUAL(play_site((struct site){7, 500, .restart_s = 8}), STOPS);
-    EXPECT_EQUAL(play_site((struct site){20, .status = 200}), STOPS);
+
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 500, .has_single_step = true}), STOPS);
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 500, .restart_s = 8}), STOPS);
+
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 200}), STOPS);
     EXPECT_COMPARE(now_s, >=, 35);
 }
 
 static void one_user_asks_only_with_a_regression(void)
 {
-    EXPECT_EQUAL(play_site((struct site){1, .status = 500}), COMPLETES);
-    EXPECT_EQUAL(play_site((struct site){1, 500, .has_regression = true}), ASKS);
+    EXPECT_EQUAL(play_site((struct site){.users = 1, .status = 500}), COMPLETES);
+    EXPECT_EQUAL(play_site((struct site){.users = 1, .status = 500, .has_regression = true}), ASKS);
 }
 
 static void without_a_control_the_rollout_asks_after_two_minutes(void)
 {
-    EXPECT_EQUAL(play_site((struct site){7, 500, .control_from_s = NEVER_S}), ASKS);
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 500, .control_from_s = NEVER_S}), ASKS);
     EXPECT_COMPARE(now_s, >, 120);
     EXPECT_COMPARE(now_s, <, 145);
 }
 
 static void a_shared_outage_holds_the_step_until_it_is_over(void)
 {
-    EXPECT_EQUAL(play_site((struct site){7, 503, .is_shared = true}), WAITS);
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 503, .is_shared = true}), WAITS);
 
-    for (int until_s = 6; until_s < 200; until_s += until_s / 2) {
-        for (int kind = 0; kind < 3; kind++) {
-            const struct site site = {
-                10, 503, until_s, .is_shared = true, .has_pins = kind == 1, .has_new_users = kind == 2};
+    static const struct site SITES[] = {{.users = 10, .status = 503, .is_shared = true},
+                                        {.users = 10, .status = 503, .is_shared = true, .has_pins = true},
+                                        {.users = 10, .status = 503, .is_shared = true, .has_new_users = true}};
+    FOR_EACH_ROW(i, SITES) {
+        struct site site = SITES[i];
+        for (site.until_s = 6; site.until_s < 200; site.until_s += site.until_s / 2) {
             EXPECT_EQUAL(play_site(site), COMPLETES);
             EXPECT_EQUAL(clearings, 1);
-            EXPECT_COMPARE(now_s, >, until_s);
-            EXPECT_COMPARE(now_s, <, until_s + 50);
+            EXPECT_COMPARE(now_s, >, site.until_s);
+            EXPECT_COMPARE(now_s, <, site.until_s + 50);
         }
     }
 }
@@ -132,30 +136,36 @@ static void a_shared_outage_holds_the_step_until_it_is_over(void)
 static void a_control_that_comes_after_the_outage_confirms_nothing(void)
 {
     for (int until_s = 6; until_s < 22; until_s++) {
-        EXPECT_EQUAL(play_site((struct site){40, 503, until_s, .control_from_s = until_s}), COMPLETES);
+        EXPECT_EQUAL(
+            play_site((struct site){.users = 40, .status = 503, .until_s = until_s, .control_from_s = until_s}),
+            COMPLETES);
     }
 }
 
 static void a_trouble_that_ends_needs_no_control(void)
 {
-    EXPECT_EQUAL(play_site((struct site){7, 500, .until_s = 30, .control_from_s = NEVER_S, .has_pins = true}),
-                 COMPLETES);
+    EXPECT_EQUAL(
+        play_site((struct site){.users = 7, .status = 500, .until_s = 30, .control_from_s = NEVER_S, .has_pins = true}),
+        COMPLETES);
     EXPECT_EQUAL(tally.rows[0].sides[SIDE_TARGET].of_kind[VOTE_KIND_FAILED], 0);
 }
 
-static void what_both_builds_refuse_or_have_always_failed_is_cleared(void)
+static void a_suspicion_is_cleared_if_both_builds_refuse_or_have_always_failed(void)
 {
-    EXPECT_EQUAL(play_site((struct site){20, 404, .is_shared = true}), COMPLETES);
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 404, .is_shared = true}), COMPLETES);
     EXPECT_EQUAL(clearings, 1);
-    EXPECT_EQUAL(play_site((struct site){20, 500, .is_shared = true, .has_single_step = true}), COMPLETES);
+
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 500, .is_shared = true, .has_single_step = true}),
+                 COMPLETES);
     EXPECT_EQUAL(clearings, 1);
 }
 
 static void a_fix_and_the_votes_of_actors_raise_no_suspicion(void)
 {
-    EXPECT_EQUAL(play_site((struct site){20, 500, .is_fix = true}), COMPLETES);
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 500, .is_fix = true}), COMPLETES);
     EXPECT_EQUAL(now_s, STEP_S);
-    EXPECT_EQUAL(play_site((struct site){20, 500, .is_method = true}), COMPLETES);
+
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 500, .is_method = true}), COMPLETES);
     EXPECT_EQUAL(now_s, STEP_S);
 }
 
@@ -165,5 +175,5 @@ SUITE_MAIN("rules/vote_suspicion", SUITE_CASE(the_control_confirms_a_fault_of_th
            SUITE_CASE(a_shared_outage_holds_the_step_until_it_is_over),
            SUITE_CASE(a_control_that_comes_after_the_outage_confirms_nothing),
            SUITE_CASE(a_trouble_that_ends_needs_no_control),
-           SUITE_CASE(what_both_builds_refuse_or_have_always_failed_is_cleared),
+           SUITE_CASE(a_suspicion_is_cleared_if_both_builds_refuse_or_have_always_failed),
            SUITE_CASE(a_fix_and_the_votes_of_actors_raise_no_suspicion))

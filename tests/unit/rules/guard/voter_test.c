@@ -75,6 +75,7 @@ static void a_million_paths_of_single_users_get_no_place(void)
     for (unsigned i = 0; i < 100; i++) {
         ask("/secret", i % 2, 200, SIDE_CURRENT);
     }
+
     EXPECT_TEXT(endpoint_table_name(&voter.table, 0), "GET /");
     CU_ASSERT_STRING_EQUAL(endpoint_table_name(&voter.table, 1), "");
     EXPECT_EQUAL(voter.batches[ENDPOINT_OTHER][SIDE_CURRENT].count, VOTES_REPORTED_MAX);
@@ -89,6 +90,7 @@ static void a_busy_name_takes_the_place_of_a_rare_one(void)
     for (unsigned slot = 0; slot < 20; slot++) {
         ask("/late", slot, 200, SIDE_CURRENT);
     }
+
     const size_t index = endpoint_table_find(&voter.table, "GET /late");
     EXPECT_COMPARE(index, !=, ENDPOINT_OTHER);
     EXPECT_EQUAL(voter.batches[index][SIDE_CURRENT].votes[0].kind, VOTE_KIND_GOOD);
@@ -114,8 +116,10 @@ static void repeated_failures_need_a_second_user_unless_the_target_serves_nobody
 {
     begin_canary(2);
     EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 99);
+
     begin_canary(20);
     EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 2, 500, 5), 3);
+
     begin_canary(1);
     EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 0);
 }
@@ -133,6 +137,7 @@ static void slow_calls_need_five_users(void)
 {
     begin_canary(20);
     EXPECT_EQUAL(count_uses(VOTER_TIMED, "/", 4, 200, 2000), 0);
+
     begin_canary(20);
     EXPECT_EQUAL(count_uses(VOTER_TIMED, "/", 5, 200, 2000), 95);
 }
@@ -145,7 +150,7 @@ static void a_trouble_that_the_current_build_has_too_needs_clearly_more_users_or
         unsigned excused;
     } CASES[] = {{2, 5, 95}, {2, 20, 0}, {100, 49, 51}, {100, 50, 0}};
 
-    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+    FOR_EACH_ROW(i, CASES) {
         begin_canary(100);
         serve(500, CASES[i].current_users, 500, SIDE_CURRENT);
         EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", CASES[i].target_users, 500, 5), CASES[i].excused);
@@ -181,10 +186,56 @@ static void one_user_adds_few_failures_if_everybody_has_some(void)
     EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 500, 5), 97);
 }
 
+static void a_user_may_add_three_times_the_failures_of_the_others(void)
+{
+    begin_canary(20);
+    for (int call = 0; call < 200; call++) {
+        serve(0, 20, call < 4 ? 500 : 200, SIDE_TARGET);
+    }
+
+    /* The others have 4 failures each, and this user gets up to 13. */
+    EXPECT_EQUAL(count_uses(VOTER_UNTIMED, "/", 1, 500, 5), 9);
+}
+
+/* The others fail one call in ten. */
+static void a_busy_user_is_an_outlier_only_with_three_times_the_share_of_failures(void)
+{
+    static const struct {
+        int calls_per_failure;
+        bool is_outlier;
+    } ROWS[] = {{4, false}, {3, true}};
+
+    FOR_EACH_ROW(i, ROWS) {
+        begin_canary(20);
+        for (int call = 1; call < 10; call++) {
+            serve(0, 20, call == 1 ? 500 : 200, SIDE_TARGET);
+        }
+
+        bool was_excused = false;
+        for (int call = 1; call <= 200; call++) {
+            const unsigned status = call % ROWS[i].calls_per_failure == 0 ? 500 : 200;
+            was_excused |= ask("/", 0, status, SIDE_TARGET) == VOTER_EXCUSED;
+        }
+        EXPECT_EQUAL(was_excused, ROWS[i].is_outlier);
+    }
+}
+
+static void a_user_may_add_three_times_the_calls_of_the_others(void)
+{
+    begin_rollout(50);
+    for (int call = 0; call < 10; call++) {
+        serve(0, 50, 200, SIDE_TARGET);
+    }
+
+    /* The others have 10 calls each, and this user gets up to 3 * 10 + 20. */
+    EXPECT_EQUAL(count_uses(VOTER_TIMED, "/", 1, 200, 5), 40);
+}
+
 static void one_of_many_users_cannot_hide_an_outage_with_good_calls(void)
 {
     begin_rollout(50);
     EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 200, 5), 79);
+
     begin_rollout(49);
     EXPECT_EQUAL(count_uses(VOTER_EXCUSED, "/", 1, 200, 5), 0);
 }
@@ -216,6 +267,7 @@ static void a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_a
 
     voter_update(&voter, 1, 10000, ++now_s);
     CU_ASSERT(!voter_is_warming(&voter, &processes[SIDE_TARGET]));
+
     voter_count_request(&voter,
                         &(struct voter_request){qvt_slice_text("GET"), qvt_slice_text("/"), .is_of_earlier_user = true,
                                                 .side = SIDE_TARGET, .process = &processes[SIDE_TARGET]});
@@ -241,6 +293,11 @@ static void failures_of_both_builds_count_and_get_a_name_if_the_endpoint_has_wor
 
 /* ---- regressions ---- */
 
+static bool has_reported_regression(void)
+{
+    return voter.batches[0][SIDE_TARGET].regression.kind != VOTE_KIND_UNSPECIFIED;
+}
+
 /* User 0 gets this answer from the target for 20 s. The current build has answered `earlier_user` three times. */
 static bool has_regression(int earlier_user, uint32_t earlier_ms, unsigned status, uint32_t ms)
 {
@@ -248,8 +305,9 @@ static bool has_regression(int earlier_user, uint32_t earlier_ms, unsigned statu
     for (int i = 0; i < 3; i++) {
         answer("/", earlier_user, 200, earlier_ms, SIDE_CURRENT);
     }
+
     count_uses(VOTER_TIMED, "/", 1, status, ms);
-    return voter.batches[0][SIDE_TARGET].regression.kind != 0;
+    return has_reported_regression();
 }
 
 static void a_regression_needs_a_user_whom_the_current_build_has_served_well(void)
@@ -269,7 +327,22 @@ static void failures_are_a_regression_for_up_to_four_users(void)
             serve(0, users, 500, SIDE_TARGET);
             serve(10, 1, 200, SIDE_TARGET);
         }
-        EXPECT_EQUAL(voter.batches[0][SIDE_TARGET].regression.kind != 0, users == 4);
+        EXPECT_EQUAL(has_reported_regression(), users == 4);
+    }
+}
+
+static void a_regression_needs_five_bad_answers(void)
+{
+    begin_canary(20);
+    for (int i = 0; i < 3; i++) {
+        ask("/", 0, 200, SIDE_CURRENT);
+    }
+
+    for (int failures = 1; failures <= 5; failures++) {
+        now_s += 10;
+        serve(1, 19, 200, SIDE_TARGET);
+        ask("/", 0, 500, SIDE_TARGET);
+        EXPECT_EQUAL(has_reported_regression(), failures == 5);
     }
 }
 
@@ -279,7 +352,7 @@ static void a_regression_must_last_while_the_current_build_works(void)
     for (int second = 0; second < 60; second++) {
         ask("/", 0, 500, SIDE_TARGET);
         serve(500, 1, second < 30 ? 500 : 200, SIDE_CURRENT);
-        EXPECT_EQUAL(voter.batches[0][SIDE_TARGET].regression.kind != 0, second >= 45);
+        EXPECT_EQUAL(has_reported_regression(), second >= 45);
     }
 }
 
@@ -291,10 +364,13 @@ SUITE_MAIN("rules/voter", SUITE_CASE(a_million_paths_of_single_users_get_no_plac
            SUITE_CASE(users_who_have_left_hide_no_late_fault),
            SUITE_CASE(a_slot_does_not_collect_the_failures_of_its_visitors),
            SUITE_CASE(one_user_adds_few_failures_if_everybody_has_some),
+           SUITE_CASE(a_user_may_add_three_times_the_failures_of_the_others),
+           SUITE_CASE(a_busy_user_is_an_outlier_only_with_three_times_the_share_of_failures),
+           SUITE_CASE(a_user_may_add_three_times_the_calls_of_the_others),
            SUITE_CASE(one_of_many_users_cannot_hide_an_outage_with_good_calls),
            SUITE_CASE(only_endpoints_that_both_builds_serve_are_timed),
            SUITE_CASE(a_process_warms_up_for_each_endpoint_and_for_1000_calls_and_longer_after_pins_end),
            SUITE_CASE(failures_of_both_builds_count_and_get_a_name_if_the_endpoint_has_worked),
            SUITE_CASE(a_regression_needs_a_user_whom_the_current_build_has_served_well),
-           SUITE_CASE(failures_are_a_regression_for_up_to_four_users),
+           SUITE_CASE(failures_are_a_regression_for_up_to_four_users), SUITE_CASE(a_regression_needs_five_bad_answers),
            SUITE_CASE(a_regression_must_last_while_the_current_build_works))

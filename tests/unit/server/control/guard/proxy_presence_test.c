@@ -26,10 +26,13 @@ static void a_silent_proxy_is_missing_for_an_hour_or_until_it_reports(void)
     EXPECT_EQUAL(missing_at(10), 1);
     EXPECT_EQUAL(missing_at(3599), 1);
     EXPECT_EQUAL(missing_at(3600), 0);
+
     report(1, 20);
     EXPECT_EQUAL(missing_at(21), 0);
+
     proxy_presence_record_report(&presence, 1, "shop", PROXY_LEAVES, 22 * SECOND_US);
     EXPECT_EQUAL(missing_at(60), 0);
+
     proxy_presence_clear(&presence);
 }
 
@@ -41,10 +44,13 @@ static void each_new_proxy_replaces_one_of_its_type(void)
     report(3, 20);
     proxy_presence_record_report(&presence, 4, "blog", PROXY_RUNS, 20 * SECOND_US);
     EXPECT_EQUAL(missing_at(20), 2);
+
     report(5, 21);
     EXPECT_EQUAL(missing_at(21), 1);
+
     report(6, 22);
     EXPECT_EQUAL(missing_at(22), 0);
+
     proxy_presence_clear(&presence);
 }
 
@@ -56,6 +62,7 @@ static void a_proxy_that_restarts_again_and_again_is_missing_once(void)
     EXPECT_EQUAL(missing_at(1001), 0);
     EXPECT_EQUAL_FATAL(missing_at(1010), 1);
     EXPECT_EQUAL(missing[0]->proxy_id, 1000);
+
     proxy_presence_clear(&presence);
 }
 
@@ -67,8 +74,10 @@ static void a_gap_hides_only_the_proxies_that_may_have_left_in_it(void)
     proxy_presence_record_gap(&presence, 31 * SECOND_US);
     EXPECT_EQUAL_FATAL(missing_at(60), 1);
     EXPECT_EQUAL(missing[0]->proxy_id, 1);
+
     report(2, 61);
     EXPECT_EQUAL(missing_at(71), 2);
+
     proxy_presence_clear(&presence);
 }
 
@@ -85,16 +94,19 @@ static bool have_stopped_at(int64_t at_s)
 static void all_proxies_have_stopped_only_when_the_last_one_says_so(void)
 {
     CU_ASSERT_FALSE(have_stopped_at(0));
+
     proxy_presence_record_report(&presence, 9, "blog", PROXY_RUNS, 0);
     report(1, 0);
     report(2, 0);
     stop(1, 1);
     CU_ASSERT_FALSE(have_stopped_at(1));
+
     stop(2, 2);
     CU_ASSERT_TRUE(have_stopped_at(2));
 
     proxy_presence_record_report(&presence, 3, "shop", PROXY_LEAVES, 3 * SECOND_US);
     CU_ASSERT_FALSE(have_stopped_at(9000));
+
     proxy_presence_clear(&presence);
 }
 
@@ -112,6 +124,7 @@ static void a_crashed_proxy_needs_a_successor_that_stops(void)
     stop(4, 50);
     stop(5, 50);
     CU_ASSERT_TRUE(have_stopped_at(50));
+
     proxy_presence_clear(&presence);
 }
 
