@@ -239,8 +239,7 @@ static void count_method_votes(struct calls *calls, const struct mirror_silo *si
     const struct calls_of_type *type = find_compared_type(calls, silo, qvt_slice_text(count->actor_type), &side);
     if (type != NULL && type->step->ballot != NULL) {
         struct ballot *ballot = type->step->ballot;
-        const struct votes_report from = {
-            .type = type->index, .is_target = side == SIDE_TARGET, .has_pins = type->own.has_pins};
+        const struct votes_report from = {.type = type->index, .side = side, .has_pins = type->own.has_pins};
         if (side == SIDE_TARGET) {
             ballot->cold.since_us = later_of(ballot->cold.since_us, facts->first_calls_us);
         }
