@@ -164,7 +164,7 @@ static qvt_status name_entry(struct traffic_entry *entry, const struct traffic_n
 
 /* ---- the table ---- */
 
-/* For entries and remote_totals: both begin with their hash. */
+/* For entries and remote totals: both begin with their hash. */
 static bool has_hash(const void *item, const void *hash)
 {
     return *(const uint64_t *)item == *(const uint64_t *)hash;
@@ -614,8 +614,9 @@ static void merge_total(struct traffic *traffic, const char *tracker, const stru
     const struct comparison_calls gained = comparison_calls_since(&remote.calls, &known->calls);
     /* The entry may have been idle. Its new reports ended after the last exchange. */
     int64_t began_us = later_of(known->until_us, remote.until_us - remote.span_us - (now_us - traffic->heard_us));
-    *known =
-        (struct remote_total){key, remote.calls, remote.until_us}; /* first, because making room may free `known` */
+
+    /* This comes first, because making room for the entry may free the total. */
+    *known = (struct remote_total){key, remote.calls, remote.until_us};
 
     struct traffic_entry *entry =
         find_or_add_named_entry(traffic, &names, (uint8_t)fields[TRAFFIC_VERSION_FIELD_TEAM].value);
