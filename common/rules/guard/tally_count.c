@@ -61,10 +61,10 @@ static fact_set speed_facts(const struct vote_group *group, uint8_t time, double
     return facts;
 }
 
-static fact_set speed_facts_as_voted(const struct vote_group *group, struct votes_slot slot, uint8_t time)
+static fact_set speed_facts_as_voted(const struct vote_group *group, const struct votes_slot *slot, uint8_t time)
 {
     const fact_set facts = speed_facts(group, time, 1);
-    if (slot.is_warming && votes_least_ms(time) < group->slow_if_warming_ms) {
+    if (slot->is_warming && votes_least_ms(time) < group->slow_if_warming_ms) {
         return facts & fact_bit(FACT_TIMED);
     }
     return facts;
@@ -72,53 +72,55 @@ static fact_set speed_facts_as_voted(const struct vote_group *group, struct vote
 
 /* A user who mistypes a password gets a page first, and a redirect later. A user who was logged out gets them in the
  * other order. That redirect does not show how the current build answers a POST that works. */
-static fact_set post_facts(struct votes_slot slot, enum side side)
+static fact_set post_facts(const struct votes_slot *slot, enum side side)
 {
     const fact_set redirected = fact_bit(FACT_POSTED);
     const fact_set not_redirected = fact_bit(FACT_POSTED) | fact_bit(VOTE_KIND_NOT_REDIRECTED);
-    const bool has_page = vote_kinds_have(slot.kinds, VOTE_KIND_GOOD);
-    if (!vote_kinds_have(slot.kinds, VOTE_KIND_REDIRECTED)) {
+    const bool has_page = vote_kinds_have(slot->kinds, VOTE_KIND_GOOD);
+    if (!vote_kinds_have(slot->kinds, VOTE_KIND_REDIRECTED)) {
         return has_page ? not_redirected : 0;
     }
 
-    const bool was_logged_out = has_page && slot.kind == VOTE_KIND_REDIRECTED;
+    const bool was_logged_out = has_page && slot->kind == VOTE_KIND_REDIRECTED;
     return was_logged_out && side == SIDE_CURRENT ? not_redirected : redirected;
 }
 
-static fact_set tested_target_facts(const struct vote_group *group, struct votes_slot slot, enum tally_view view)
+static fact_set tested_target_facts(const struct vote_group *group, const struct votes_slot *slot, enum tally_view view)
 {
-    const fact_set speed = speed_facts_as_voted(group, slot, slot.time);
+    const fact_set speed = speed_facts_as_voted(group, slot, slot->time);
 
     /* With pins, a slot keeps its vote from an earlier step, although its answers may have changed. */
-    if (view == VIEW_STEP && !vote_kinds_have(slot.kinds, slot.kind)) {
+    if (view == VIEW_STEP && !vote_kinds_have(slot->kinds, slot->kind)) {
         return speed;
     }
 
     /* A new endpoint may redirect or be empty on purpose. */
-    if (group->is_new && vote_is_served(slot.kind)) {
+    if (group->is_new && vote_is_served(slot->kind)) {
         return speed;
     }
-    return fact_bit(slot.kind) | speed;
+    return fact_bit(slot->kind) | speed;
 }
 
-static fact_set tested_current_facts(const struct vote_group *group, struct votes_slot slot, enum tally_view view)
+static fact_set tested_current_facts(const struct vote_group *group, const struct votes_slot *slot,
+                                     enum tally_view view)
 {
     if (view == VIEW_STEP) {
         /* After a failure, a slot's times may all be from before the trouble. */
-        const uint8_t slowest = vote_kinds_have(slot.kinds, VOTE_KIND_FAILED) ? 0 : slot.slowest;
-        return slot.kinds | speed_facts(group, slowest, CURRENT_TIME_FACTOR);
+        const uint8_t slowest = vote_kinds_have(slot->kinds, VOTE_KIND_FAILED) ? 0 : slot->slowest;
+        return slot->kinds | speed_facts(group, slowest, CURRENT_TIME_FACTOR);
     }
-    return fact_bit(slot.kind) | vote_kinds_milder_than(slot.kind) | speed_facts(group, slot.time, CURRENT_TIME_FACTOR);
+    return fact_bit(slot->kind) | vote_kinds_milder_than(slot->kind) |
+           speed_facts(group, slot->time, CURRENT_TIME_FACTOR);
 }
 
-static fact_set facts_in_view(const struct vote_group *group, struct votes_slot slot, enum side side,
+static fact_set facts_in_view(const struct vote_group *group, const struct votes_slot *slot, enum side side,
                               enum tally_view view)
 {
     if (view == VIEW_SHOWN) {
-        return fact_bit(slot.kind) | speed_facts_as_voted(group, slot, slot.time);
+        return fact_bit(slot->kind) | speed_facts_as_voted(group, slot, slot->time);
     }
     if (view == VIEW_EVER) {
-        return slot.kinds | speed_facts_as_voted(group, slot, slot.slowest);
+        return slot->kinds | speed_facts_as_voted(group, slot, slot->slowest);
     }
     if (side == SIDE_TARGET) {
         return tested_target_facts(group, slot, view);
@@ -127,7 +129,8 @@ static fact_set facts_in_view(const struct vote_group *group, struct votes_slot 
 }
 
 /* Adds a vote for the endpoint `group` to `sum`, which is the same group or that of all endpoints. */
-static void count_slot(struct vote_group *sum, const struct vote_group *group, enum side side, struct votes_slot slot)
+static void count_slot(struct vote_group *sum, const struct vote_group *group, enum side side,
+                       const struct votes_slot *slot)
 {
     fact_set in_each_view = fact_bit(FACT_VOTED);
     if (sum->is_post) {
@@ -135,7 +138,7 @@ static void count_slot(struct vote_group *sum, const struct vote_group *group, e
     }
 
     for (enum tally_view view = 0; view < VIEW_COUNT; view++) {
-        if (view == VIEW_STEP && slot.step < sum->since_step[side]) {
+        if (view == VIEW_STEP && slot->step < sum->since_step[side]) {
             continue;
         }
 
@@ -248,8 +251,8 @@ static void count_slots(struct vote_group *group)
 
     for (enum side side = 0; side < SIDE_COUNT; side++) {
         for (size_t i = 0; i < VOTES_SLOTS; i++) {
-            const struct votes_slot slot = group->sides[side].slots[i];
-            if (votes_has_vote(slot)) {
+            const struct votes_slot *slot = &group->sides[side].slots[i];
+            if (votes_has_vote(*slot)) {
                 count_slot(group, group, side, slot);
             }
         }
@@ -314,15 +317,15 @@ static const struct vote_group *choose_endpoint(const struct vote_groups *groups
 
     for (size_t i = 0; i < groups->count; i++) {
         const struct vote_group *group = &groups->list[i];
-        const struct votes_slot vote = group->sides[side].slots[slot];
-        if (!votes_has_vote(vote) || !group->is_in_all || group == left_out) {
+        const struct votes_slot *vote = &group->sides[side].slots[slot];
+        if (!votes_has_vote(*vote) || !group->is_in_all || group == left_out) {
             continue;
         }
-        if (source == VOTE_FROM_LATENCY && speed_facts(group, vote.time, 1) == 0) {
+        if (source == VOTE_FROM_LATENCY && speed_facts(group, vote->time, 1) == 0) {
             continue;
         }
 
-        const uint64_t rank = (uint64_t)vote.step << 32 | (uint32_t)text_mix(text_mix(slot + 1, i << 16), 0);
+        const uint64_t rank = (uint64_t)vote->step << 32 | (uint32_t)text_mix(text_mix(slot + 1, i << 16), 0);
         if (rank >= highest) {
             chosen = group;
             highest = rank;
@@ -344,7 +347,7 @@ struct vote_group tally_count_all(const struct vote_groups *groups, const struct
         for (size_t slot = 0; slot < VOTES_SLOTS; slot++) {
             const struct vote_group *group = choose_endpoint(groups, left_out, side, slot, source);
             if (group != NULL) {
-                count_slot(&all, group, side, group->sides[side].slots[slot]);
+                count_slot(&all, group, side, &group->sides[side].slots[slot]);
             }
         }
     }
