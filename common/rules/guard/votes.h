@@ -13,7 +13,8 @@ enum {
 };
 
 /* An endpoint is busy if it has this share of the current build's calls. Only a busy endpoint can be unseen, so no step
- * waits for the votes of a rare one. Test: an_endpoint_with_less_than_a_hundredth_of_the_calls_is_not_unseen. */
+ * waits for the votes of a rare one. Tests: an_endpoint_with_less_than_a_hundredth_of_the_calls_is_not_unseen,
+ * a_rare_endpoint_of_earlier_users_is_not_unseen. */
 #define VOTES_BUSY_SHARE 0.01
 
 /* A busy endpoint also has this many users of the current build. So no step waits for an endpoint that only a monitor
@@ -37,8 +38,8 @@ struct vote {
     bool may_lack_login;
 };
 
-/* The answers of one slot. All zero: the slot has no vote. Some members are bit-fields, because a rollout has room for a
- * quarter of a million slots. */
+/* The answers of one slot. All zero: the slot has no vote. Some members are bit-fields, because a rollout has
+ * room for a quarter of a million slots. */
 struct votes_slot {
     uint8_t step;         /* each round of a vote_suspicion counts as a further step */
     uint8_t kind : 6;     /* the vote: the kind of the slot's first answer in that step */

@@ -59,6 +59,25 @@ static void newcomers_with_the_same_answers_make_an_endpoint_seen(void)
     CU_ASSERT_FALSE(tally.rows[0].is_unseen_for_earlier_users);
 }
 
+static void a_rare_endpoint_of_earlier_users_is_not_unseen(void)
+{
+    static const struct {
+        uint64_t other_calls;
+        bool is_unseen;
+    } ROWS[] = {{3900, true}, {4000, false}};
+
+    FOR_EACH_ROW(i, ROWS) {
+        begin(200); /* 40 calls */
+        votes_add(&votes, &(struct votes_report){.endpoint = ENDPOINT_OTHER_NAME,
+                                                 .side = SIDE_CURRENT,
+                                                 .is_of_earlier_users = true,
+                                                 .calls = ROWS[i].other_calls});
+
+        EXPECT_TEXT(finding(EARLIER_PINNED), "");
+        EXPECT_EQUAL(tally.rows[0].is_unseen_for_earlier_users, ROWS[i].is_unseen);
+    }
+}
+
 static void failures_count_at_once_and_among_all_answers(void)
 {
     begin(302);
@@ -171,6 +190,7 @@ static void a_fix_does_not_wait_but_a_later_outage_completes_nothing(void)
 
 SUITE_MAIN("rules/earlier_users", SUITE_CASE(refused_newcomers_make_no_finding_and_leave_the_endpoint_unseen),
            SUITE_CASE(newcomers_with_the_same_answers_make_an_endpoint_seen),
+           SUITE_CASE(a_rare_endpoint_of_earlier_users_is_not_unseen),
            SUITE_CASE(failures_count_at_once_and_among_all_answers),
            SUITE_CASE(refusals_count_after_a_cookie_and_the_time_to_log_in), SUITE_CASE(a_stale_form_is_no_finding),
            SUITE_CASE(an_outage_needs_five_failed_votes_and_a_quarter_of_all),
