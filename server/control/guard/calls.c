@@ -1,14 +1,10 @@
-/* Counts the calls that silos report with their heartbeats.
+/* Counts the calls that silos report with their heartbeats. This is the stage "count" of docs/internals/guard.md.
  *
- * The calls go into the table of traffic.c, and into the step of an open rollout if they are of one of its
- * sides. The trackers exchange the counts of steps each second.
+ * All calls go into the table of traffic.c. If the silo runs the target or the current build of an open rollout, its
+ * calls also go into the counts of the running step. The trackers exchange these counts each second.
  *
- * A silo repeats a report if its heartbeat got no answer, perhaps at another tracker. So the trackers remember and
- * exchange the numbers of the reports that they have counted. If there is no room for that number, the report is
- * counted anyway. */
+ * A repeated report is not counted (reports.h). Neither are calls for a version that the silo does not offer. */
 #include "server/control/guard/calls.h"
-
-#include <stdlib.h>
 
 #include "base/minmax.h"
 #include "base/wire.h"
@@ -18,217 +14,24 @@
 #include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 
-/* ---- the reports of silos ---- */
-
-#define KEPT_US INT64_C(600000000) /* a process without a heartbeat is remembered for this long */
-#define SWEEP_EVERY_US INT64_C(60000000)
-#define PUBLISHED_FOR_US INT64_C(60000000) /* a silo repeats a report sooner than this */
-
-/* A tracker that has just begun to count waits for this many heartbeat intervals. So no step passes before the silos
- * could report their calls. */
-#define AWAITED_HEARTBEATS 2
-
-/* If a process is older than this many intervals at its first heartbeat here, it has run without this tracker. Its
- * first two heartbeats may come at once, and that short interval would let a suspicion be decided too soon. */
-#define CATCHING_UP_HEARTBEATS 2
-
-/* What one heartbeat means for its calls. */
-struct report_facts {
-    bool is_repeated; /* the calls were counted already */
-    int64_t began_us; /* the calls lie between these times */
-    int64_t ended_us;
-    int64_t interval_us;       /* the time between the silo's heartbeats; 0: not known */
-    int64_t first_calls_us;    /* as in verdict_report, if the heartbeat has calls */
-    struct reporter *reporter; /* NULL: there was no room */
-};
-
-/* One process of a silo. */
-struct reporter {
-    uint64_t key;
-    uint64_t number;        /* the number of the last report that some tracker has counted */
-    int64_t known_us;       /* when this or another tracker last heard of it */
-    int64_t heard_us;       /* its last heartbeat to this tracker; INT64_MIN: none */
-    int64_t before_us;      /* the one before that */
-    int64_t first_calls_us; /* INT64_MAX: it has had none */
-    bool is_catching_up;    /* it ran before this tracker heard it, so its first two heartbeats may come at once */
-};
-
-/* Identifies a process of a silo. It keeps its instance id when it registers again. */
-static uint64_t key_of(const struct mirror_silo *silo)
-{
-    return table_hash(silo->id, silo->instance_id.len > 0 ? table_hash(silo->instance_id, 0) : silo->incarnation);
-}
-
-/* Returns the time between two heartbeats, which is a third of the lease. */
-static int64_t due_every_us(const struct mirror_silo *silo)
-{
-    return (int64_t)silo->lease_ttl_ms * 1000 / 3;
-}
-
-static bool has_reporter_key(const void *item, const void *key)
-{
-    return ((const struct reporter *)item)->key == *(const uint64_t *)key;
-}
-
-/* Forgets the processes that no tracker has heard since this time. */
-static void forget_before(struct reports *reports, int64_t before_us)
-{
-    struct reporter *reporter;
-    size_t cursor = 0;
-    while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
-        if (reporter->known_us < before_us) {
-            table_remove_at(&reports->reporters, &cursor);
-            free(reporter);
-        }
-    }
-}
-
-static void reports_deinit(struct reports *reports)
-{
-    forget_before(reports, INT64_MAX);
-    table_deinit(&reports->reporters);
-}
-
-/* Finds the process, or adds it. NULL: there is no room. */
-static struct reporter *find_or_add_reporter(struct reports *reports, const struct mirror *mirror, uint64_t key,
-                                             int64_t now_us)
-{
-    struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
-    if (reporter != NULL) {
-        return reporter;
-    }
-
-    if (now_us - reports->swept_us >= SWEEP_EVERY_US) {
-        reports->swept_us = now_us;
-        forget_before(reports, now_us - KEPT_US);
-    }
-
-    bool has_room = reports->reporters.count < 2 * (size_t)cluster_limits(mirror)->silos + 1000;
-    if (!has_room || table_reserve(&reports->reporters, 1) != QVT_OK) {
-        return NULL;
-    }
-    reporter = malloc(sizeof *reporter);
-    if (reporter == NULL) {
-        return NULL;
-    }
-
-    *reporter = (struct reporter){
-        .key = key, .known_us = now_us, .heard_us = INT64_MIN, .before_us = INT64_MIN, .first_calls_us = INT64_MAX};
-    table_add(&reports->reporters, key, reporter);
-    return reporter;
-}
-
-static int64_t find_age_us(const struct reports *reports, const struct mirror_silo *silo)
-{
-    int64_t age_us = store_wall_us(reports->store) - silo->started_at_us;
-    return longer_of(age_us, 0);
-}
-
-/* Records an answered heartbeat, and returns what it means for its calls. */
-static struct report_facts record_heartbeat(struct reports *reports, const struct mirror *mirror,
-                                            const struct mirror_silo *silo,
-                                            const Quark__Version__V1__HeartbeatRequest *heartbeat)
-{
-    uint64_t number = heartbeat->report;
-    int64_t now_us = store_monotonic_us(reports->store);
-    struct reporter *reporter = find_or_add_reporter(reports, mirror, key_of(silo), now_us);
-
-    /* If this tracker has had no heartbeat from the process, its calls may date from its start. */
-    bool is_first = reporter == NULL || reporter->heard_us == INT64_MIN;
-    int64_t before_us = is_first ? now_us - find_age_us(reports, silo) : reporter->heard_us;
-    struct report_facts facts = {
-        .began_us = before_us, .ended_us = now_us, .first_calls_us = before_us, .reporter = reporter};
-    if (is_first) {
-        facts.began_us = now_us - shorter_of(now_us - before_us, due_every_us(silo));
-    }
-    if (reporter == NULL) {
-        return facts;
-    }
-
-    facts.first_calls_us = earlier_of(reporter->first_calls_us, before_us);
-    /* A lower number is a repeat too, unless the silo has no instance id and may be a new process. */
-    facts.is_repeated =
-        number != 0 && (number == reporter->number || (number < reporter->number && silo->instance_id.len > 0));
-
-    if (is_first) {
-        reporter->is_catching_up = now_us - before_us > CATCHING_UP_HEARTBEATS * due_every_us(silo);
-    } else if (reporter->before_us != INT64_MIN) {
-        /* The shorter of the last two intervals counts, so that one late heartbeat does not stretch it. */
-        int64_t gap_us = now_us - reporter->heard_us;
-        facts.interval_us = reporter->is_catching_up ? 0 : shorter_of(gap_us, reporter->heard_us - reporter->before_us);
-        reporter->is_catching_up = false;
-    }
-
-    reporter->known_us = now_us;
-    if (!facts.is_repeated) {
-        if (number != 0) {
-            reporter->number = number;
-        }
-        reporter->before_us = reporter->heard_us;
-        reporter->heard_us = now_us;
-    }
-    return facts;
-}
-
-bool reports_are_in(const struct reports *reports, const struct mirror_silo *silo, int64_t since_us)
-{
-    uint64_t key = key_of(silo);
-    const struct reporter *reporter = table_find(&reports->reporters, key, has_reporter_key, &key);
-    return (reporter != NULL && reporter->before_us >= since_us) ||
-           store_monotonic_us(reports->store) - since_us >= AWAITED_HEARTBEATS * due_every_us(silo);
-}
-
-/* Appends a field for each process whose numbered report this tracker has just counted. A silo that gets no answer
- * repeats its report at another tracker, which must not count it again. */
-static void encode_reports(const struct reports *reports, uint32_t field, struct encoder *encoder)
-{
-    int64_t since_us = store_monotonic_us(reports->store) - PUBLISHED_FOR_US;
-    const struct reporter *reporter;
-    size_t cursor = 0;
-    while ((reporter = table_next(&reports->reporters, &cursor)) != NULL) {
-        if (reporter->number != 0 && reporter->heard_us >= since_us) {
-            size_t offset = encode_begin(encoder);
-            encode_fixed64(encoder, COUNTED_REPORT_FIELD_KEY, reporter->key);
-            encode_uint(encoder, COUNTED_REPORT_FIELD_NUMBER, reporter->number);
-            encode_end(encoder, field, offset);
-        }
-    }
-}
-
-/* Merges a CountedReport from another tracker. */
-static void merge_report(struct reports *reports, const struct mirror *mirror, qvt_slice message)
-{
-    int64_t now_us = store_monotonic_us(reports->store);
-    struct wire_field fields[COUNTED_REPORT_FIELD_NUMBER + 1];
-    if (!wire_read_fields(message, fields, COUNTED_REPORT_FIELD_NUMBER + 1)) {
-        return;
-    }
-
-    struct reporter *reporter = find_or_add_reporter(reports, mirror, fields[COUNTED_REPORT_FIELD_KEY].value, now_us);
-    if (reporter != NULL && fields[COUNTED_REPORT_FIELD_NUMBER].value > reporter->number) {
-        reporter->number = fields[COUNTED_REPORT_FIELD_NUMBER].value;
-        reporter->known_us = now_us;
-    }
-}
-
 /* ---- the types that are counted ---- */
 
 #define PUBLISH_EVERY_US INT64_C(1000000)
 
-/* The counts of a tracker that has ended are used for so long. */
+/* The counts of a tracker that has ended are used for this long. */
 #define CALLS_TTL_MS 600000
 
 /* Two services may have a type in common, so a type may be in several rollouts. */
-struct counted_name {
+struct counted_type_key {
     uint64_t rollout;
     qvt_slice actor_type;
 };
 
-static bool has_name(const void *item, const void *key)
+static bool has_type_key(const void *item, const void *key)
 {
     const struct calls_of_type *type = item;
-    const struct counted_name *name = key;
-    return type->step->rollout == name->rollout && qvt_slice_equal(type->actor_type, name->actor_type);
+    const struct counted_type_key *wanted = key;
+    return type->step->rollout == wanted->rollout && qvt_slice_equal(type->actor_type, wanted->actor_type);
 }
 
 static struct calls_of_type *find_type(const struct calls *calls, uint64_t rollout, qvt_slice actor_type)
@@ -237,16 +40,16 @@ static struct calls_of_type *find_type(const struct calls *calls, uint64_t rollo
         return NULL;
     }
 
-    const struct counted_name name = {rollout, actor_type};
-    return table_find(&calls->types, table_hash(actor_type, rollout), has_name, &name);
+    const struct counted_type_key key = {rollout, actor_type};
+    return table_find(&calls->types, table_hash(actor_type, rollout), has_type_key, &key);
 }
 
-void calls_add(struct calls *calls, struct calls_of_type *type)
+void calls_add_type(struct calls *calls, struct calls_of_type *type)
 {
     table_add(&calls->types, table_hash(type->actor_type, type->step->rollout), type);
 }
 
-void calls_remove(struct calls *calls, const struct calls_of_type *type)
+void calls_remove_type(struct calls *calls, const struct calls_of_type *type)
 {
     table_remove(&calls->types, table_hash(type->actor_type, type->step->rollout), type);
 }
@@ -260,17 +63,17 @@ static const struct mirror *mirror_of(const struct calls *calls)
 
 enum { TYPE_FIELDS = COUNTED_STEP_FIELD_PINS + 1 };
 
-static uint32_t share_of(const struct calls *calls, const struct calls_of_type *type)
+static uint32_t basis_points_of(const struct calls *calls, const struct calls_of_type *type)
 {
     const struct mirror_type_state *state = mirror_type_state(mirror_of(calls), type->actor_type);
     return state == NULL ? 0 : state->placement.basis_points;
 }
 
-/* Writes the target's calls into `field`, and those of the current version into the next field. */
-static void encode_sides(struct encoder *encoder, uint32_t field, const struct comparison_sides *sides)
+static void encode_sides(struct encoder *encoder, uint32_t target_field, uint32_t current_field,
+                         const struct comparison_sides *sides)
 {
-    exchange_put_calls(encoder, field, &sides->target);
-    exchange_put_calls(encoder, field + 1, &sides->current);
+    exchange_put_calls(encoder, target_field, &sides->target);
+    exchange_put_calls(encoder, current_field, &sides->current);
 }
 
 static void encode_type(const struct calls *calls, const struct calls_of_type *type, struct encoder *encoder)
@@ -278,14 +81,14 @@ static void encode_type(const struct calls *calls, const struct calls_of_type *t
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, COUNTED_STEP_FIELD_ACTOR_TYPE, type->actor_type);
     encode_uint(encoder, COUNTED_STEP_FIELD_ROLLOUT, type->step->rollout);
-    encode_uint(encoder, COUNTED_STEP_FIELD_SHARE, share_of(calls, type));
-    encode_sides(encoder, COUNTED_STEP_FIELD_TARGET, &type->own.step);
+    encode_uint(encoder, COUNTED_STEP_FIELD_SHARE, basis_points_of(calls, type));
+    encode_sides(encoder, COUNTED_STEP_FIELD_TARGET, COUNTED_STEP_FIELD_CURRENT, &type->own.step);
     encode_uint(encoder, COUNTED_STEP_FIELD_STARTED_AT_US, (uint64_t)type->step->started_at_us);
     encode_uint(encoder, COUNTED_STEP_FIELD_STEP, type->step->step);
     encode_uint(encoder, COUNTED_STEP_FIELD_INTERVAL_US, (uint64_t)type->own.interval_us);
     encode_uint(encoder, COUNTED_STEP_FIELD_SUSPICION, type->suspicion);
-    encode_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, &type->own.doubted);
-    encode_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, &type->own.fresh);
+    encode_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, COUNTED_STEP_FIELD_DOUBTED_CURRENT, &type->own.doubted);
+    encode_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, COUNTED_STEP_FIELD_FRESH_CURRENT, &type->own.fresh);
     encode_uint(encoder, COUNTED_STEP_FIELD_PINS, type->own.has_pins);
     encode_end(encoder, CALLS_FIELD_TYPES, offset);
 }
@@ -298,13 +101,13 @@ static void encode_calls(void *data, struct encoder *encoder)
     while ((type = table_next(&calls->types, &cursor)) != NULL) {
         encode_type(calls, type, encoder);
     }
-    encode_reports(&calls->reports, CALLS_FIELD_REPORTS, encoder);
+    reports_encode(&calls->reports, CALLS_FIELD_REPORTS, encoder);
 }
 
-static void merge_sides(struct comparison_sides *sum, const struct wire_field *target_and_current)
+static void merge_sides(struct comparison_sides *sum, qvt_slice target, qvt_slice current)
 {
-    exchange_add_calls(&sum->target, target_and_current[0].bytes);
-    exchange_add_calls(&sum->current, target_and_current[1].bytes);
+    exchange_add_calls(&sum->target, target);
+    exchange_add_calls(&sum->current, current);
 }
 
 /* Whether another tracker's counts belong to this tracker's step. The other tracker may be a step ahead or behind. */
@@ -313,7 +116,7 @@ static bool is_same_step(const struct calls *calls, const struct calls_of_type *
     const struct calls_step *step = type->step;
     if (fields[COUNTED_STEP_FIELD_STARTED_AT_US].value == 0) {
         return fields[COUNTED_STEP_FIELD_ROLLOUT].value == step->rollout &&
-               fields[COUNTED_STEP_FIELD_SHARE].value == share_of(calls, type);
+               fields[COUNTED_STEP_FIELD_SHARE].value == basis_points_of(calls, type);
     }
     return (int64_t)fields[COUNTED_STEP_FIELD_STARTED_AT_US].value == step->started_at_us &&
            fields[COUNTED_STEP_FIELD_STEP].value == step->step;
@@ -332,15 +135,17 @@ static void merge_type(struct calls *calls, qvt_slice message)
         return;
     }
 
-    merge_sides(&type->others.step, &fields[COUNTED_STEP_FIELD_TARGET]);
+    merge_sides(&type->others.step, fields[COUNTED_STEP_FIELD_TARGET].bytes, fields[COUNTED_STEP_FIELD_CURRENT].bytes);
     if ((int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value > type->others.interval_us) {
         type->others.interval_us = (int64_t)fields[COUNTED_STEP_FIELD_INTERVAL_US].value;
     }
     type->others.has_pins |= fields[COUNTED_STEP_FIELD_PINS].value != 0;
 
     if (fields[COUNTED_STEP_FIELD_SUSPICION].value == type->suspicion) {
-        merge_sides(&type->others.doubted, &fields[COUNTED_STEP_FIELD_DOUBTED_TARGET]);
-        merge_sides(&type->others.fresh, &fields[COUNTED_STEP_FIELD_FRESH_TARGET]);
+        merge_sides(&type->others.doubted, fields[COUNTED_STEP_FIELD_DOUBTED_TARGET].bytes,
+                    fields[COUNTED_STEP_FIELD_DOUBTED_CURRENT].bytes);
+        merge_sides(&type->others.fresh, fields[COUNTED_STEP_FIELD_FRESH_TARGET].bytes,
+                    fields[COUNTED_STEP_FIELD_FRESH_CURRENT].bytes);
     }
 }
 
@@ -360,7 +165,7 @@ static void merge_calls(void *data, const struct store_value *values, size_t cou
             if (field.number == CALLS_FIELD_TYPES) {
                 merge_type(calls, field.bytes);
             } else if (field.number == CALLS_FIELD_REPORTS) {
-                merge_report(&calls->reports, mirror_of(calls), field.bytes);
+                reports_merge(&calls->reports, mirror_of(calls), field.bytes);
             }
         }
     }
@@ -410,31 +215,32 @@ int64_t calls_deadline_us(const struct calls *calls)
 
 /* ---- counting ---- */
 
-/* NULL: no open rollout compares the silo's calls of this type. */
-static struct calls_of_type *find_compared(const struct calls *calls, const struct mirror_silo *silo,
-                                           qvt_slice actor_type, bool *is_target)
+/* Returns the counts that the silo's calls of this type belong to, and the silo's side. NULL: no open rollout compares
+ * these calls. */
+static struct calls_of_type *find_compared_type(const struct calls *calls, const struct mirror_silo *silo,
+                                                qvt_slice actor_type, enum side *side)
 {
     struct rollout_place place = {.rollout = NULL};
     if (calls->types.count > 0) {
         place = mirror_rollout_place(mirror_of(calls), silo, actor_type);
     }
 
-    *is_target = place.side == ROLLOUT_SIDE_TARGET;
+    *side = side_from_is_target(place.side == ROLLOUT_SIDE_TARGET);
     if (place.rollout == NULL) {
         return NULL;
     }
     return find_type(calls, place.rollout->number, actor_type);
 }
 
-static void count_methods(struct calls *calls, const struct mirror_silo *silo, const struct report_facts *facts,
-                          const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
+static void count_method_votes(struct calls *calls, const struct mirror_silo *silo, const struct report_facts *facts,
+                               const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
 {
-    bool is_target;
-    const struct calls_of_type *type = find_compared(calls, silo, qvt_slice_text(count->actor_type), &is_target);
+    enum side side;
+    const struct calls_of_type *type = find_compared_type(calls, silo, qvt_slice_text(count->actor_type), &side);
     if (type != NULL && type->step->ballot != NULL) {
         struct ballot *ballot = type->step->ballot;
-        const struct votes_report from = {.type = type->index, .is_target = is_target, .has_pins = type->own.has_pins};
-        if (is_target) {
+        const struct votes_report from = {.type = type->index, .side = side, .has_pins = type->own.has_pins};
+        if (side == SIDE_TARGET) {
             ballot->cold.since_us = later_of(ballot->cold.since_us, facts->first_calls_us);
         }
         ballot_add_method_votes(ballot, from, facts->began_us, count, compared);
@@ -444,7 +250,7 @@ static void count_methods(struct calls *calls, const struct mirror_silo *silo, c
 static void count_for_rollout(struct calls *calls, const struct mirror_silo *silo, qvt_slice actor_type,
                               struct verdict_report *report)
 {
-    struct calls_of_type *type = find_compared(calls, silo, actor_type, &report->is_target);
+    struct calls_of_type *type = find_compared_type(calls, silo, actor_type, &report->side);
     if (type != NULL) {
         verdict_count(&type->own, report, type->step->cold, type->suspected_us);
         calls->has_changed = true;
@@ -483,9 +289,7 @@ static void count_calls(struct calls *calls, const struct mirror_silo *silo, con
 
     if (comparison_count(&report.calls) > 0) {
         traffic_add_report(&calls->traffic, names, team_of(silo), &report, count_actors(joined->actors, activity));
-        if (facts->reporter != NULL) {
-            facts->reporter->first_calls_us = facts->first_calls_us;
-        }
+        reports_record_calls(facts);
     }
 
     report.calls = joined->compared;
@@ -498,7 +302,8 @@ static void count_calls(struct calls *calls, const struct mirror_silo *silo, con
 bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const struct mirror_silo *silo,
                            const Quark__Version__V1__HeartbeatRequest *heartbeat)
 {
-    const struct report_facts facts = record_heartbeat(&calls->reports, mirror_of(calls), silo, heartbeat);
+    const struct report_facts facts =
+        reports_record_heartbeat(&calls->reports, mirror_of(calls), silo, heartbeat->report);
     const struct placement_build *build = mirror_silo_build(mirror_of(calls), silo);
     const bool has_proxies = proxies != NULL && proxies_begin_heartbeat(proxies);
 
@@ -523,7 +328,7 @@ bool calls_count_heartbeat(struct calls *calls, struct proxies *proxies, const s
         comparison_add(&joined.visitors, count->ok, count->failed, count->latency_buckets, count->n_latency_buckets);
         joined.compared = joined.visitors;
         if (count->n_methods > 0 && !facts.is_repeated) {
-            count_methods(calls, silo, &facts, count, &joined.compared);
+            count_method_votes(calls, silo, &facts, count, &joined.compared);
         }
         if (has_proxies) {
             (void)proxies_join_calls(proxies, silo, names.actor_type, heartbeat->report, &joined);

@@ -6,7 +6,7 @@ foreach(path IN ITEMS
         address etag health incarnation limits placement placement_combine placement_match placement_rules
         placement_sort placement_walk position range routes semver watch_names
         drains/drain
-        guard/comparison guard/crashes guard/fallback
+        guard/comparison guard/crashes guard/fallback guard/verdict
         homes/home_load homes/home_pace homes/home_plan
         rollouts/build_key rollouts/builds rollouts/placement_builds rollouts/placement_rollout rollouts/readiness
         rollouts/rollout rollouts/rollout_plan rollouts/shares)
@@ -17,6 +17,8 @@ endforeach()
 qvt_test(rules_builds_stories_test SOURCES rollouts/builds_stories_test.c rollouts/workload.c LINK test_support qvt_guard_rules)
 qvt_test(rules_endpoint_test SOURCES guard/endpoint_test.c LINK test_support qvt_guard_rules)
 qvt_test(rules_voter_test SOURCES guard/voter_test.c LINK test_support qvt_guard_rules)
+qvt_test(rules_vote_kind_test SOURCES guard/vote_kind_test.c LINK test_support qvt_guard_rules qvt_messages)
+qvt_test(rules_vote_stop_test SOURCES guard/vote_stop_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_vote_suspicion_test SOURCES guard/vote_suspicion_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_tally_test SOURCES guard/tally_test.c LINK test_support qvt_guard_rules qvt_messages)
 qvt_test(rules_finding_test SOURCES guard/finding_test.c LINK test_support qvt_guard_rules qvt_messages)
