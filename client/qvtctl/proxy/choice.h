@@ -1,15 +1,15 @@
 /* Chooses the servers of each slot from what the tracker says and what the proxy's checks say. Pure.
  *
  * A slot lists the silos that answer: those of its owner's build, and then the others by the grade of their builds.
- * Then comes the fallback, a target at 0 %, and the silos that fail their checks or are starting. Equally good silos have the order of
- * rules/routes.h. A failed check counts only if another server has a better standing.
+ * Then comes the fallback, a target at 0 %, and the silos that fail their checks or are starting. Equally good silos
+ * have the order of rules/routes.h. A failed check counts only if another server has a better standing.
  *
- * Lost silos come after the heard ones of their grade, unless those would then carry more than maxLoad. Within maxLoad,
- * lost silos also take the slots of a rejected build. A slot of a type with homes lists only its holder. */
+ * Lost silos come after the heard ones of their grade, unless those would then carry more than maxLoad. Within
+ * maxLoad, lost silos also take the slots of a rejected build. A slot of a type with homes lists only its holder. */
 #ifndef QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
 #define QVT_CLIENT_QVTCTL_PROXY_CHOICE_H
 
-#include "client/qvtctl/proxy/known.h"
+#include "client/qvtctl/proxy/known_routes.h"
 #include "client/qvtctl/proxy/plan.h"
 
 struct choice_server {
@@ -23,16 +23,16 @@ struct choice_server {
 };
 
 /* What the checks say of a server, best first. A wrong --check-path or --check-host makes all servers doubtful. */
-enum standing { STANDING_PASSING, STANDING_DOUBTFUL, STANDING_SILENT };
+enum check_standing { STANDING_PASSING, STANDING_DOUBTFUL, STANDING_SILENT };
 
-enum standing choice_standing(const struct choice_server *server);
+enum check_standing choice_standing(const struct choice_server *server);
 
 /* The best standing among the servers that may get slots. */
-enum standing choice_best_standing(const struct choice_server *servers, uint16_t count);
+enum check_standing choice_best_standing(const struct choice_server *servers, uint16_t count);
 
 /* Fills the slots with indexes into `servers`. These are at most PLAN_SERVERS_MAX, in the order of known->silos. The
  * fallback comes last, if there is one. */
-void choice_make(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known *known,
-                 const struct choice_server *servers, uint16_t count);
+void choice_fill_slots(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct known_routes *known,
+                       const struct choice_server *servers, uint16_t count);
 
 #endif

@@ -1,3 +1,8 @@
+/* Sends the roster to the tracker with ReportProxy, about once a second, and sooner if a silo may wait for a change.
+ * The answer says which silos drain, and whose pins have ended. Only one call runs at a time.
+ *
+ * If the tracker denies a report, the proxy calls GetProxies for a while, so it still learns of drains. If no
+ * tracker answers, the roster records since when. */
 #include "client/qvtctl/proxy/reporter.h"
 
 #include <stdio.h>
@@ -23,8 +28,8 @@ enum { HURRY_EVERY_MS = 100, HURRY_FOR_MS = 3000 };
 
 void reporter_init(struct reporter *reporter, const struct invocation *invocation, char *actor_type)
 {
-    *reporter = (struct reporter){.actor_type = actor_type, .keepers.actor_type = actor_type};
-    QVT_ASSERT(qvt_rpc_runtime_new(&reporter->keepers.runtime, NULL) == QVT_OK);
+    *reporter = (struct reporter){.actor_type = actor_type, .poller.actor_type = actor_type};
+    QVT_ASSERT(qvt_rpc_runtime_new(&reporter->poller.runtime, NULL) == QVT_OK);
     async_call_init(&reporter->call, invocation);
     entropy_fill(entropy_system(), &reporter->proxy_id, sizeof reporter->proxy_id);
     reporter->proxy_id |= 1;
@@ -61,7 +66,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct voter *vo
     calls->uncompared = describe_calls(memory, &entry->uncompared);
     calls->excused = describe_calls(memory, &entry->excused);
     calls->placed = entry->placed;
-    calls->warming = entry->side == VOTES_FOR_TARGET && voter_is_warming(voter, &entry->process);
+    calls->warming = entry->votes_for == VOTES_FOR_TARGET && voter_is_warming(voter, &entry->process);
 
     calls->takes_pins = entry->takes_pins;
     calls->connected = entry->takes_pins && entry->is_connected;
@@ -111,12 +116,12 @@ static char *copy_name(struct arena *memory, const char *name)
 }
 
 static endpoint_calls *describe_batch(struct arena *memory, const struct voter_batch *batch, const char *name,
-                                      bool is_target)
+                                      enum side side)
 {
     endpoint_calls *calls = command_alloc(memory, sizeof *calls);
     quark__version__v1__endpoint_calls__init(calls);
     calls->endpoint = copy_name(memory, name);
-    calls->target = is_target;
+    calls->target = side == SIDE_TARGET;
     calls->calls = batch->calls;
 
     calls->votes = command_alloc(memory, (batch->count + 1) * sizeof(Quark__Version__V1__Vote *));
@@ -130,14 +135,14 @@ static endpoint_calls *describe_batch(struct arena *memory, const struct voter_b
 }
 
 static endpoint_calls **describe_batches(struct arena *memory, const struct endpoint_table *table,
-                                         struct voter_batch batches[ENDPOINT_COUNT][2], size_t *count)
+                                         struct voter_batch batches[ENDPOINT_COUNT][SIDE_COUNT], size_t *count)
 {
-    endpoint_calls **list = command_alloc(memory, sizeof(endpoint_calls *) * 2 * ENDPOINT_COUNT);
+    endpoint_calls **list = command_alloc(memory, sizeof(endpoint_calls *) * SIDE_COUNT * ENDPOINT_COUNT);
     for (size_t index = 0; index < ENDPOINT_COUNT; index++) {
-        for (int is_target = 0; is_target <= 1; is_target++) {
-            const struct voter_batch *batch = &batches[index][is_target];
+        for (enum side side = 0; side < SIDE_COUNT; side++) {
+            const struct voter_batch *batch = &batches[index][side];
             if (batch->calls > 0 || batch->regression.kind != 0) {
-                list[(*count)++] = describe_batch(memory, batch, endpoint_table_name(table, index), is_target);
+                list[(*count)++] = describe_batch(memory, batch, endpoint_table_name(table, index), side);
             }
         }
     }
@@ -191,7 +196,7 @@ static void send_report(struct reporter *reporter, struct roster *roster, const 
 }
 
 /* A proxy that may not report still needs to know which slots to hold, and which streams to close. */
-static void send_question(struct reporter *reporter, const struct roster *roster)
+static void send_get_proxies(struct reporter *reporter, const struct roster *roster)
 {
     struct arena *memory = &reporter->call.memory;
     Quark__Version__V1__GetProxiesRequest *request = command_alloc(memory, sizeof *request);
@@ -237,7 +242,7 @@ bool reporter_send_if_due(struct reporter *reporter, struct roster *roster, cons
 {
     const uint64_t digest = digest_of(roster, plan);
     reporter->has_pins = plan->has_pins;
-    keepers_ask(&reporter->keepers, roster, plan, now_ms);
+    wrapper_poller_poll(&reporter->poller, roster, plan, now_ms);
 
     const uint64_t revision = plan->answer.position.revision;
     bool may_drain = false; /* a silo has pins but no slots, and the tracker has not said yet whether it drains */
@@ -271,7 +276,7 @@ bool reporter_send_if_due(struct reporter *reporter, struct roster *roster, cons
     }
 
     if (reporter->denied_ms != 0 && now_ms - reporter->denied_ms < DENIED_PAUSE_MS) {
-        send_question(reporter, roster);
+        send_get_proxies(reporter, roster);
     } else {
         send_report(reporter, roster, plan, now_ms);
     }
@@ -285,7 +290,7 @@ void reporter_deinit(struct reporter *reporter, struct roster *roster)
         send_report(reporter, roster, NULL, session_now_ms());
     }
     async_call_deinit(&reporter->call);
-    keepers_deinit(&reporter->keepers);
+    wrapper_poller_deinit(&reporter->poller);
 }
 
 /* ---- answers ---- */
@@ -337,7 +342,7 @@ static bool update_roster(struct reporter *reporter, struct roster *roster, prox
     roster->unanswered_ms = 0;
 
     for (size_t i = 0; i < count; i++) {
-        keepers_add(&reporter->keepers, silos[i]->incarnation, silos[i]->peer_port, silos[i]->peer_certificate);
+        wrapper_poller_add(&reporter->poller, silos[i]->incarnation, silos[i]->peer_port, silos[i]->peer_certificate);
         for (size_t j = 0; j < roster->count; j++) {
             if (roster->entries[j]->incarnation == silos[i]->incarnation) {
                 is_changed |= update_entry(roster->entries[j], silos[i]);

@@ -5,6 +5,8 @@
  *
  * A release may take hours, and the user may turn kubectl to another cluster meanwhile. So each call names the context
  * and the namespace with which the release began. */
+#include "client/qvtctl/release/kubernetes.h"
+
 #include <ctype.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,48 +15,36 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/needed.h"
-#include "client/qvtctl/release/release.h"
 
 #define HASH_FIELD "metadata.labels['pod-template-hash']"
 #define REVISION "metadata annotations deployment.kubernetes.io/revision"
 
 enum {
-    QUICK_CALL_MS = 30000,    /* a kubectl that hangs must not block the next try */
-    UNDO_PATIENCE_MS = 30000, /* enough for a restart of the API server; a missing right still fails soon */
-    UNDO_TRIES_MIN = 3,       /* one try that hangs uses all that time */
+    QUICK_CALL_MS = 30000,   /* a kubectl that hangs must not block the next try */
+    UNDO_TIMEOUT_MS = 30000, /* enough for a restart of the API server; a missing right still fails soon */
+    UNDO_TRIES_MIN = 3,      /* one try that hangs uses all that time */
     UNDO_PAUSE_S = 2
 };
 
-struct kubernetes {
-    struct release release;
-    char *namespace;
-    char *context;
-    char *name;
-    const char *container; /* the container that runs the silo */
-    const char *revision;  /* the Deployment's revision that has the release's build */
-    const char *uid;       /* tells the Deployment from one of the same name in another cluster */
-    struct tool kubectl;
-};
-
-/* Returns a copy for calls that the release repeats if they fail. Their answers live only until the next look, because
+/* Returns a copy for calls that the release repeats if they fail. Their answers live only until the next poll, because
  * a release may ask for days. */
 static struct kubernetes copy_for_try(const struct kubernetes *self, struct failure *failure)
 {
     struct kubernetes copy = *self;
-    copy.kubectl.memory = &self->release.waiting.session->memory;
+    copy.kubectl.memory = &self->release.session->memory;
     copy.kubectl.failure = failure;
     copy.kubectl.timeout_ms = shorter_of(self->kubectl.timeout_ms, QUICK_CALL_MS);
     copy.kubectl.timeout_name = "the time for one try";
     return copy;
 }
 
-static enum exit_code get_deployment(const struct kubernetes *self, const struct document_node **out)
+static enum outcome get_deployment(const struct kubernetes *self, const struct document_node **out)
 {
     return tool_read(&self->kubectl, WORDS("get", "deployment", self->name, "-o", "json"), out);
 }
 
 /* Each item has an `owner`, a `revision` and a `build`. */
-static enum exit_code list_replica_sets(const struct kubernetes *self, const struct document_node **out)
+static enum outcome list_replica_sets(const struct kubernetes *self, const struct document_node **out)
 {
     static const char format[] = "jsonpath={range .items[*]}- owner: '{.metadata.ownerReferences[0].name}'{'\\n'}"
                                  "  revision: '{.metadata.annotations.deployment\\.kubernetes\\.io/revision}'{'\\n'}"
@@ -84,21 +74,21 @@ static bool is_complete(const struct document_node *deployment)
 }
 
 /* Gets the Deployment when the controller has seen its last change, which may be an autoscaler's. */
-static enum exit_code get_observed(const struct kubernetes *self, const struct document_node **out)
+static enum outcome get_observed(const struct kubernetes *self, const struct document_node **out)
 {
-    for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;; waiting_pause()) {
-        EXIT_TRY(get_deployment(self, out));
+    for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;; rollout_waiter_sleep()) {
+        OUTCOME_TRY(get_deployment(self, out));
         if (has_text(*out, "spec paused", "true")) {
             failure_advise(self->kubectl.failure, "run `kubectl rollout resume deployment/%s`, and then `%s` again",
                            self->name, self->release.command);
-            return failure_add(self->kubectl.failure, EXIT_REFUSED, "deployment %s is paused", self->name);
+            return failure_add(self->kubectl.failure, OUTCOME_FAILED, "deployment %s is paused", self->name);
         }
 
         if (is_observed(*out)) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
         if (session_now_ms() >= end_ms) {
-            return failure_add(self->kubectl.failure, EXIT_REFUSED,
+            return failure_add(self->kubectl.failure, OUTCOME_FAILED,
                                "Kubernetes has made no pod from the template of deployment %s within %s", self->name,
                                self->kubectl.timeout_name);
         }
@@ -116,7 +106,7 @@ static const struct document_node *find_variable(const struct document_node *con
     return variable;
 }
 
-static enum exit_code find_container(struct kubernetes *self, const struct document_node *deployment)
+static enum outcome find_container(struct kubernetes *self, const struct document_node *deployment)
 {
     const struct document_node *container = document_first(deployment, "spec template spec containers");
     for (; container != NULL; container = container->next) {
@@ -124,10 +114,10 @@ static enum exit_code find_container(struct kubernetes *self, const struct docum
             self->container = document_text(container, "name");
             release_name_service(&self->release,
                                  document_text(find_variable(container, "name", "QVT_SERVICE"), "value"), self->name);
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
     }
-    return failure_add(self->kubectl.failure, EXIT_REFUSED,
+    return failure_add(self->kubectl.failure, OUTCOME_FAILED,
                        "no container of deployment %s takes QVT_BUILD from the field " HASH_FIELD, self->name);
 }
 
@@ -142,23 +132,23 @@ static char *build_of_revision(const struct kubernetes *self, const struct docum
     return NULL;
 }
 
-static enum exit_code find_build(struct kubernetes *self, const struct document_node *deployment)
+static enum outcome find_build(struct kubernetes *self, const struct document_node *deployment)
 {
     const struct document_node *sets;
-    EXIT_TRY(list_replica_sets(self, &sets));
+    OUTCOME_TRY(list_replica_sets(self, &sets));
 
     self->uid = document_text(deployment, "metadata uid");
     self->revision = document_text(deployment, REVISION);
     self->release.build = build_of_revision(self, sets, self->revision);
     if (self->release.build == NULL) {
-        return failure_add(self->kubectl.failure, EXIT_REFUSED, "deployment %s has no ReplicaSet of its revision %s",
+        return failure_add(self->kubectl.failure, OUTCOME_FAILED, "deployment %s has no ReplicaSet of its revision %s",
                            self->name, self->revision);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* Sets up kubectl, and gets the Deployment. In a pod, kubectl may have no context, and uses the pod's account. */
-static enum exit_code open_deployment(struct kubernetes *self, const struct document_node **out)
+static enum outcome open_deployment(struct kubernetes *self, const struct document_node **out)
 {
     self->kubectl = release_tool(&self->release, "kubectl");
     tool_add(&self->kubectl, WORDS("kubectl"));
@@ -168,44 +158,45 @@ static enum exit_code open_deployment(struct kubernetes *self, const struct docu
     tool_add_flag(&self->kubectl, "--namespace", self->namespace);
     tool_add_flag(&self->kubectl, "--context", self->context);
 
-    EXIT_TRY(get_observed(self, out));
+    OUTCOME_TRY(get_observed(self, out));
     if (command_or_empty(self->namespace)[0] == '\0' && !has_text(*out, "metadata namespace", "")) {
         self->namespace = document_text(*out, "metadata namespace");
         tool_add_flag(&self->kubectl, "--namespace", self->namespace);
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-static enum exit_code prepare(struct release *release)
+static enum outcome prepare_deployment(struct release *release)
 {
     struct kubernetes *self = (struct kubernetes *)release;
     char *argument = release->invocation->argument, *slash = strchr(argument, '/');
     const bool has_kind = slash != NULL && strncmp(argument, "deploy", strlen("deploy")) == 0;
     self->name = has_kind ? slash + 1 : argument;
     if (!isalnum((unsigned char)self->name[0]) || strchr(self->name, '/') != NULL) {
-        return failure_add(release->failure, EXIT_USAGE, "'%s' is no name of a Deployment", UTF8_SHORT_TEXT(argument));
+        return failure_add(release->failure, OUTCOME_BAD_USAGE, "'%s' is no name of a Deployment",
+                           UTF8_SHORT_TEXT(argument));
     }
 
     const struct document_node *deployment;
-    EXIT_TRY(open_deployment(self, &deployment));
-    EXIT_TRY(find_container(self, deployment));
+    OUTCOME_TRY(open_deployment(self, &deployment));
+    OUTCOME_TRY(find_container(self, deployment));
     return find_build(self, deployment);
 }
 
-static bool is_replaced(struct release *release)
+static bool is_deployment_replaced(struct release *release)
 {
     struct failure failure = {.reason = ""};
     const struct kubernetes self = copy_for_try((struct kubernetes *)release, &failure);
     const struct document_node *deployment;
 
-    if (get_deployment(&self, &deployment) != EXIT_DONE) {
+    if (get_deployment(&self, &deployment) != OUTCOME_OK) {
         report_notice("warning: %s", failure.reason);
         return false;
     }
     return !has_text(deployment, REVISION, self.revision) || !has_text(deployment, "metadata uid", self.uid);
 }
 
-static void show_log(struct release *release)
+static void show_pod_log(struct release *release)
 {
     struct kubernetes *self = (struct kubernetes *)release;
     char set[512];
@@ -221,7 +212,7 @@ static const struct document_node *find_current_set(const struct kubernetes *sel
 {
     for (const struct document_node *set = document_first(sets, ""); set != NULL; set = set->next) {
         if (has_text(set, "owner", self->name) &&
-            release_find(&self->release, document_text(set, "build")).is_current) {
+            release_find_build(&self->release, document_text(set, "build")).is_current) {
             return set;
         }
     }
@@ -230,22 +221,22 @@ static const struct document_node *find_current_set(const struct kubernetes *sel
 
 /* The Deployment has another revision. That is the undo if it has the current build, because an earlier try may have
  * lost only its answer. */
-static enum exit_code judge_new_revision(const struct kubernetes *self, const struct document_node *deployment)
+static enum outcome judge_new_revision(const struct kubernetes *self, const struct document_node *deployment)
 {
     const struct document_node *sets;
-    EXIT_TRY(list_replica_sets(self, &sets));
+    OUTCOME_TRY(list_replica_sets(self, &sets));
 
     const char *build = build_of_revision(self, sets, document_text(deployment, REVISION));
-    if (build != NULL && release_find(&self->release, build).is_current) {
-        return EXIT_DONE;
+    if (build != NULL && release_find_build(&self->release, build).is_current) {
+        return OUTCOME_OK;
     }
     failure_advise(self->kubectl.failure, "follow that change with `%s`", self->release.command);
-    return failure_add(self->kubectl.failure, EXIT_REPLACED,
+    return failure_add(self->kubectl.failure, OUTCOME_REPLACED,
                        "somebody has changed deployment %s again, so it stays as it is", self->name);
 }
 
 /* A plain undo could deploy another rejected build, so this names the revision. */
-static enum exit_code go_back_to(const struct kubernetes *self, const struct document_node *set)
+static enum outcome go_back_to(const struct kubernetes *self, const struct document_node *set)
 {
     const struct document_node *deployment;
     const char *revision = document_text(set, "revision");
@@ -256,23 +247,24 @@ static enum exit_code go_back_to(const struct kubernetes *self, const struct doc
         command_or_empty(self->namespace));
 
     release_print(&self->release, "going back to build %s", document_text(set, "build"));
-    EXIT_TRY(tool_run(&self->kubectl, WORDS("rollout", "undo", "deployment", self->name, "--to-revision", revision)));
+    OUTCOME_TRY(
+        tool_run(&self->kubectl, WORDS("rollout", "undo", "deployment", self->name, "--to-revision", revision)));
 
-    EXIT_TRY(get_observed(self, &deployment));
+    OUTCOME_TRY(get_observed(self, &deployment));
     if (has_text(deployment, REVISION, self->revision)) {
-        return failure_add(self->kubectl.failure, EXIT_REFUSED, "kubectl has not changed the Deployment");
+        return failure_add(self->kubectl.failure, OUTCOME_FAILED, "kubectl has not changed the Deployment");
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
-/* EXIT_REFUSED: another try may succeed. */
-static enum exit_code try_undo(const struct kubernetes *self)
+/* OUTCOME_FAILED: another try may succeed. */
+static enum outcome try_undo(const struct kubernetes *self)
 {
     const struct document_node *deployment, *sets;
-    EXIT_TRY(list_replica_sets(self, &sets));
-    EXIT_TRY(get_observed(self, &deployment));
+    OUTCOME_TRY(list_replica_sets(self, &sets));
+    OUTCOME_TRY(get_observed(self, &deployment));
     if (!has_text(deployment, "metadata uid", self->uid)) {
-        return failure_add(self->kubectl.failure, EXIT_REPLACED,
+        return failure_add(self->kubectl.failure, OUTCOME_REPLACED,
                            "kubectl now shows another Deployment of that name, which stays as it is");
     }
     if (!has_text(deployment, REVISION, self->revision)) {
@@ -283,28 +275,28 @@ static enum exit_code try_undo(const struct kubernetes *self)
     if (set == NULL) {
         failure_advise(self->kubectl.failure, "deploy that build or a fix with `kubectl apply`, and run `%s` again",
                        self->release.command);
-        return failure_add(self->kubectl.failure, EXIT_NOT_FOUND,
+        return failure_add(self->kubectl.failure, OUTCOME_NOT_FOUND,
                            "deployment %s has no revision with the current build", self->name);
     }
     return go_back_to(self, set);
 }
 
-static enum exit_code undo_rollout(const struct kubernetes *self)
+static enum outcome undo_rollout(const struct kubernetes *self)
 {
     const struct release *release = &self->release;
-    const int64_t end_ms = session_now_ms() + command_milliseconds(release->start_timeout, UNDO_PATIENCE_MS);
+    const int64_t end_ms = session_now_ms() + command_milliseconds(release->start_timeout, UNDO_TIMEOUT_MS);
 
     for (unsigned tries = 1;; tries++) {
         struct failure failure = {.reason = ""};
         const struct kubernetes copy = copy_for_try(self, &failure);
-        const enum exit_code code = try_undo(&copy);
-        if (code == EXIT_DONE) {
-            return EXIT_DONE;
+        const enum outcome outcome = try_undo(&copy);
+        if (outcome == OUTCOME_OK) {
+            return OUTCOME_OK;
         }
 
-        if (code != EXIT_REFUSED || (tries >= UNDO_TRIES_MIN && session_now_ms() >= end_ms)) {
+        if (outcome != OUTCOME_FAILED || (tries >= UNDO_TRIES_MIN && session_now_ms() >= end_ms)) {
             failure_advise(release->failure, "%s", failure.advice);
-            return failure_add(release->failure, code, "the undo of deployment %s is not done: %s", self->name,
+            return failure_add(release->failure, outcome, "the undo of deployment %s is not done: %s", self->name,
                                failure.reason);
         }
 
@@ -315,18 +307,18 @@ static enum exit_code undo_rollout(const struct kubernetes *self)
 
 /* ---- the end of the release ---- */
 
-/* Whether the tracker holds a new pod, so that the Deployment keeps one of a needed build. The release has won already,
- * so it does not wait for a tracker here. */
+/* Whether the tracker holds a new pod, so that the Deployment keeps one of a needed build. The release has succeeded
+ * already, so it does not wait for a tracker here. */
 static bool holds_pod(struct release *release, struct needed_wait *wait)
 {
-    const struct sighting *seen = &release->seen;
-    if (release_look_once(release) != QVT_OK || seen->service == NULL) {
+    const struct rollout_observation *observed = &release->observed;
+    if (release_poll_once(release) != QVT_OK || observed->service == NULL) {
         return false;
     }
 
-    for (size_t i = 0; i < seen->service->n_builds; i++) {
-        const need_message *need = build_find_need(seen->service->builds[i], seen->needs, seen->need_count);
-        if (need != NULL && needed_is_lasting(release, build_name(seen->service->builds[i]), need, wait)) {
+    for (size_t i = 0; i < observed->service->n_builds; i++) {
+        const need_message *need = build_find_need(observed->service->builds[i], observed->needs, observed->need_count);
+        if (need != NULL && needed_is_lasting(release, build_name(observed->service->builds[i]), need, wait)) {
             return true;
         }
     }
@@ -334,81 +326,63 @@ static bool holds_pod(struct release *release, struct needed_wait *wait)
 }
 
 /* `kubectl rollout status` would fail after a rollout that took longer than progressDeadlineSeconds. */
-static enum exit_code wait_for_pods(struct kubernetes *self, bool has_won)
+static enum outcome wait_for_pods(struct kubernetes *self, bool is_current)
 {
     struct needed_wait wait = {.since_ms = 0};
     const struct document_node *deployment;
     const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;
     release_print(&self->release, "waiting for the pods of deployment %s", self->name);
 
-    for (const char *revision = self->revision; session_now_ms() < end_ms; waiting_pause()) {
-        EXIT_TRY(get_observed(self, &deployment));
+    for (const char *revision = self->revision; session_now_ms() < end_ms; rollout_waiter_sleep()) {
+        OUTCOME_TRY(get_observed(self, &deployment));
         if (revision == NULL) {
             revision = document_text(deployment, REVISION);
         }
         if (!has_text(deployment, REVISION, revision)) {
-            return failure_add(self->kubectl.failure, EXIT_REPLACED, "a later release has changed deployment %s",
+            return failure_add(self->kubectl.failure, OUTCOME_REPLACED, "a later release has changed deployment %s",
                                self->name);
         }
-        if (is_complete(deployment) || (has_won && holds_pod(&self->release, &wait))) {
-            return EXIT_DONE;
+        if (is_complete(deployment) || (is_current && holds_pod(&self->release, &wait))) {
+            return OUTCOME_OK;
         }
     }
 
     failure_advise(self->kubectl.failure, "find the cause with `kubectl describe deployment %s`", self->name);
-    return failure_add(self->kubectl.failure, EXIT_REFUSED,
+    return failure_add(self->kubectl.failure, OUTCOME_FAILED,
                        "not all pods of deployment %s have become ready within --start-timeout", self->name);
 }
 
 /* An undo would end all pods of the rejected build. So it waits until no caller needs that build. */
-static enum exit_code take_back(struct kubernetes *self)
+static enum outcome undo_when_unneeded(struct kubernetes *self)
 {
     struct release *release = &self->release;
     struct needed_wait wait = {.since_ms = 0};
     const need_message *need;
-    while ((need = release_find(release, release->build).need) != NULL) {
+    while ((need = release_find_build(release, release->build).need) != NULL) {
         if (needed_is_lasting(release, release->build, need, &wait)) {
-            return EXIT_DONE;
+            return OUTCOME_OK;
         }
-        waiting_pause();
-        EXIT_TRY(release_look(release));
+        rollout_waiter_sleep();
+        OUTCOME_TRY(release_poll(release));
     }
 
-    EXIT_TRY(undo_rollout(self));
+    OUTCOME_TRY(undo_rollout(self));
     self->revision = NULL; /* an undo gets a new revision */
     return wait_for_pods(self, false);
 }
 
-static enum exit_code finish(struct release *release, bool has_won)
+static enum outcome finish_deployment(struct release *release, bool is_current)
 {
     struct kubernetes *self = (struct kubernetes *)release;
-    if (has_won) {
+    if (is_current) {
         return wait_for_pods(self, true);
     }
-    return take_back(self);
+    return undo_when_unneeded(self);
 }
 
-static enum exit_code run(const struct invocation *invocation)
-{
-    static const struct platform platform = {
-        .prepare = prepare, .is_replaced = is_replaced, .show_log = show_log, .finish = finish};
-    return release_run(invocation, &platform);
-}
-
-static const struct flag flags[] = {
-    {"--namespace", "NAME", "as for kubectl", OPTION(STRING, struct kubernetes, namespace), .short_name = "-n"},
-    {"--context", "NAME", "as for kubectl", OPTION(STRING, struct kubernetes, context)},
-    RELEASE_SERVICE_FLAG,
-    RELEASE_SHARED_FLAGS,
-    {.name = NULL},
-};
-
-const struct command command_release_kubernetes = {
-    .words = "release kubernetes",
-    .argument = "DEPLOYMENT",
-    .summary = "After `kubectl apply`: follow the rollout, and take a rejected build back",
-    .details = "The pods need their label pod-template-hash in QVT_BUILD.\n",
-    .flags = flags,
-    .options_size = sizeof(struct kubernetes),
-    .run = run,
+const struct platform kubernetes_platform = {
+    .prepare = prepare_deployment,
+    .is_replaced = is_deployment_replaced,
+    .show_log = show_pod_log,
+    .finish = finish_deployment,
 };

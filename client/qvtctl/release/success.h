@@ -1,4 +1,4 @@
-/* Says what the success of a release rests on: the trial, so many users, or nothing. */
+/* Describes the evidence for a successful release: the trial, a number of users, or none. */
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
 #define QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
 
@@ -6,7 +6,7 @@
 
 enum { SUCCESS_TEXT_MAX = 512 };
 
-/* Writes what follows "build NAME" in the last line. The last look must show the build as current. */
+/* Writes what follows "build NAME" in the last line. The last poll must show the build as current. */
 void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX]);
 
 #endif

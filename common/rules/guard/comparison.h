@@ -7,62 +7,31 @@
 #include <stdint.h>
 
 #include "quark/version/v1/upgrade.fields.h"
-
-/* Bucket i counts the calls that took at least 2^(i-1) ms and less than 2^i ms. The last one also counts all longer
- * calls. */
-enum { COMPARISON_BUCKETS = 24 };
+#include "rules/guard/comparison_calls.h"
 
 /* With this many calls of each version, the versions count as compared. So a handful of good calls does not pass for a
  * comparison. A finding may need fewer. Test: a_finding_needs_five_bad_calls_and_a_comparison_200_calls. */
 #define COMPARISON_CALLS_MIN 200u
 
-/* A finding needs this many bad calls or votes, so that a few stray failures stop no rollout.
+/* One set of calls or votes is worse than another only if it has this many bad ones. So a few stray failures stop no
+ * rollout.
  * Test: a_finding_needs_five_bad_calls_and_a_comparison_200_calls. */
 #define COMPARISON_BAD_MIN 5u
 
 /* The log-likelihood ratio from which chance hardly explains a difference. It keeps 15 against 10 failures in 1,000
  * calls from stopping a rollout.
- * Test: a_version_is_worse_if_half_as_many_calls_again_fail_and_chance_does_not_explain_it. */
+ * Test: target_fails_more_at_1_5_times_the_odds_with_enough_evidence. */
 #define COMPARISON_EVIDENCE 9
 
-/* While a process of the target warms up, it is slow only if it also takes this much more. So a program that compiles
- * its code as it runs, as on the JVM, is not found slower. */
-enum { COMPARISON_WARMING_MS = 100 };
-
-/* Behind a proxy, a faster call is never slow. A JVM that has warmed up still pauses for some milliseconds to compile,
- * which no visitor feels. */
+/* Behind a proxy, a call that is faster than this is never slow. A JVM that has warmed up still pauses for some
+ * milliseconds to compile, which no visitor feels. */
 enum { COMPARISON_PROXIED_SLOW_MIN_MS = 16 };
-
-/* The calls of one version. A call of unknown latency is in no bucket. */
-struct comparison_calls {
-    uint64_t ok;
-    uint64_t failed;
-    uint64_t buckets[COMPARISON_BUCKETS];
-    uint64_t pinned;       /* how many of the calls came with a proxy's pin */
-    uint64_t pinned_timed; /* how many of the calls in the buckets came with a pin */
-    uint64_t left_out;     /* further calls that are not compared: those of earlier users and testers */
-};
-
-static inline size_t comparison_bucket_of(uint64_t ms)
-{
-    size_t bucket = 0;
-    while (bucket + 1 < COMPARISON_BUCKETS && ms >> bucket > 0) {
-        bucket++;
-    }
-    return bucket;
-}
-
-/* The calls of both versions in the same time. */
-struct comparison_sides {
-    struct comparison_calls target;
-    struct comparison_calls current;
-};
 
 /* The calls before those that are compared. */
 struct comparison_past {
-    struct comparison_calls baseline; /* the current version's calls before the rollout */
-    struct comparison_sides steps;    /* the calls in the earlier steps */
-    struct comparison_calls lately;   /* the current version's calls earlier in this step */
+    struct comparison_calls baseline;        /* the current version's calls before the rollout */
+    struct comparison_sides steps;           /* the calls in the earlier steps */
+    struct comparison_calls earlier_in_step; /* the current version's calls earlier in this step */
 };
 
 /* The contract's Verdict. Its UNSPECIFIED has a meaning here, which the name says. */
@@ -89,16 +58,16 @@ struct comparison {
     uint64_t slow_above_ms; /* a call is slow from this latency on; 0: no latency is known */
 };
 
-/* What is not worth a stop: the contract's Tolerance. All zero: nothing is tolerated. */
+/* The differences that stop no rollout: the contract's Tolerance. All zero: nothing is tolerated. */
 struct comparison_tolerance {
     double failures;     /* the target's share of failed calls may be larger by this much */
-    uint64_t latency_ms; /* a faster call is never slow */
+    uint64_t latency_ms; /* a call that is faster than this is never slow */
 };
 
-/* How calls are compared. */
+/* The parameters of one statistical test. */
 struct comparison_test {
     enum comparison_verdict kind; /* FAILS_MORE or SLOWER. It says which calls are bad */
-    double needed;                /* the log-likelihood ratio that rules out chance */
+    double evidence_min;          /* the log-likelihood ratio that rules out chance */
     struct comparison_tolerance tolerance;
     bool takes_any_control; /* the current version's calls are the control, however few they are */
     bool adds_past;         /* without takes_any_control, the past calls are always added to the control */
@@ -120,56 +89,25 @@ bool comparison_is_worse(const struct comparison_sides *sides, const struct comp
 bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
                             const struct comparison_test *test);
 
-/* Whether the calls fail so much more often than the usual ones that users feel it. */
+/* Whether the calls fail so much more often than the usual calls that users feel it. */
 bool comparison_is_harmed(const struct comparison_calls *calls, const struct comparison_calls *usual,
                           const struct comparison_test *test);
 
-/* Whether the odds of a failure are clearly larger than in the other calls. needed: as in comparison_test. */
-bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other, double needed);
+/* Whether the odds of a failure are clearly larger than in the other calls. evidence_min: as in comparison_test. */
+bool comparison_fails_more(const struct comparison_calls *calls, const struct comparison_calls *other,
+                           double evidence_min);
 
-/* From 0 to 1; 0 without calls. */
+/* The share of the calls that failed, from 0 to 1; 0 without calls. */
 double comparison_share_failed(const struct comparison_calls *calls);
 
-/* Returns the calls with at most as many latencies as calls have succeeded. Reports do not say which latencies belong
- * to failed calls. So the target loses its slowest ones and the current version its quickest, and failed calls never
- * make the target look slower. */
-struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, bool is_target);
-
-/* Returns the calls with latencies that are COMPARISON_WARMING_MS shorter. */
-struct comparison_calls comparison_allow_warming(const struct comparison_calls *calls);
-
-/* The log-likelihood ratio of "bad of all" against the other share. It is 0 unless the first share is the larger
- * one. */
+/* The log-likelihood ratio for the claim that the share bad / all is larger than the share other_bad / other_all. It is
+ * 0 if the first share is not larger. */
 double comparison_evidence(double bad, double all, double other_bad, double other_all);
 
-/* One term of a log-likelihood ratio: for something that was seen so often, and expected so often. */
-double comparison_surprise(double seen, double expected);
+/* One term of a log-likelihood ratio: for an event with this observed count and this expected count. */
+double comparison_evidence_term(double observed, double expected);
 
-static inline uint64_t comparison_count(const struct comparison_calls *calls)
-{
-    return calls->ok + calls->failed;
-}
-
-/* How many of the calls came without a pin, so that the shares chose their version. */
-uint64_t comparison_count_placed(const struct comparison_calls *calls);
-
-/* How many of the calls have a latency. */
-uint64_t comparison_count_timed(const struct comparison_calls *calls);
-
-void comparison_join(struct comparison_calls *restrict sum, const struct comparison_calls *restrict calls);
-void comparison_join_sides(struct comparison_sides *sum, const struct comparison_sides *sides);
-
-/* What a sum has gained since it was `before`. No number falls below 0. */
-struct comparison_calls comparison_calls_since(const struct comparison_calls *sum,
-                                               const struct comparison_calls *before);
-struct comparison_sides comparison_since(const struct comparison_sides *sum, const struct comparison_sides *before);
-
-/* Adds calls that a silo reported by the contract's CallCount. Each call is in one bucket, or in its bucket and all
- * later ones. Numbers above 2^40 count as 2^40, so that sums do not wrap around. */
-void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed, const uint64_t *buckets,
-                    size_t bucket_count);
-
-/* The sum of the parts of a baseline, without those of an outage that is over. The newest part is the last one. */
-struct comparison_calls comparison_sum_usual(const struct comparison_calls *const *parts, size_t count);
+/* Adds up the parts of a baseline, the oldest part first. The parts of an outage that is over are left out. */
+struct comparison_calls comparison_sum_baseline(const struct comparison_calls *const *parts, size_t count);
 
 #endif

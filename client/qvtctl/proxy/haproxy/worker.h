@@ -3,9 +3,9 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 #define QVT_CLIENT_QVTCTL_PROXY_HAPROXY_WORKER_H
 
-#include "client/qvtctl/proxy/haproxy/closing.h"
-#include "client/qvtctl/proxy/haproxy/drops.h"
-#include "client/qvtctl/proxy/haproxy/requests.h"
+#include "client/qvtctl/proxy/haproxy/stream_closer.h"
+#include "client/qvtctl/proxy/haproxy/drop_detector.h"
+#include "client/qvtctl/proxy/haproxy/request_log.h"
 
 /* The release that has printed a configuration. */
 enum printed_by {
@@ -18,9 +18,9 @@ struct worker {
     struct worker *older;
     const struct haproxy_config *config;
     struct haproxy_socket socket;
-    struct requests requests;
-    struct drops drops;
-    struct closing closing;
+    struct request_log log;
+    struct drop_detector drop_detector;
+    struct stream_closer closer;
 
     /* worker_refresh sets these. */
     long pid;

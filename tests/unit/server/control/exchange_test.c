@@ -161,7 +161,7 @@ static void calls_decode_by_the_schema(void)
     calls_init(&calls, world.replica, world.store, "one");
     report_calls(&calls);
     EXPECT_EQUAL_FATAL(table_reserve(&calls.types, 1), QVT_OK);
-    calls_add(&calls, &type);
+    calls_add_type(&calls, &type);
 
     expect_told(&calls.exchange, "Calls",
                 "types { actor_type: \"Cart\" rollout: 4 target { ok: 1 bucket_0: 11 bucket_23: 12 } current { ok: 2 } "

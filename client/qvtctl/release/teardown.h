@@ -1,0 +1,23 @@
+/* Drains and stops the builds that a release has made needless. */
+#ifndef QVT_CLIENT_QVTCTL_RELEASE_TEARDOWN_H
+#define QVT_CLIENT_QVTCTL_RELEASE_TEARDOWN_H
+
+#include "client/qvtctl/release/release.h"
+
+struct teardown;
+
+/* Both lists live in the release's memory. The other builds are those that had silos at the last poll. */
+struct teardown *teardown_new_for_own_build(struct release *release);
+struct teardown *teardown_new_for_other_builds(struct release *release);
+
+/* Stops each build when it has no share and has drained. The platform must have `stop`.
+ *
+ * A build that callers need keeps running, which is no failure. A build that cannot drain or stop keeps running too.
+ * The outcome is then OUTCOME_FAILED, but the other builds still stop. If the release's own build stops being current
+ * meanwhile, the outcome is OUTCOME_ROLLED_BACK or OUTCOME_REPLACED. */
+enum outcome teardown_run(struct teardown *teardown);
+
+/* Waits some seconds for the silos of the stopped builds to end, and warns of each build that still runs. */
+void teardown_warn_of_running_silos(const struct teardown *teardown);
+
+#endif
