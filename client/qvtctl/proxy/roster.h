@@ -4,12 +4,13 @@
 
 #include "client/qvtctl/proxy/moved_users.h"
 #include "client/qvtctl/proxy/plan.h"
+#include "rules/guard/side.h"
 #include "rules/guard/voter.h"
 
 struct roster_entry {
     uint64_t incarnation; /* 0 for the fallback, or if the silo has another server now */
-    enum voted_build side;
-    enum health health;
+    enum voted_build votes_for;
+    enum server_health health;
     bool is_silent;                 /* as in choice_server */
     uint16_t check_status;          /* the HTTP status of the answer to the last check, or 0 */
     bool is_planned;                /* the last plan has the server */
@@ -45,7 +46,7 @@ struct roster_entry {
         int64_t until_ms;             /* when the answer becomes too old, or 0 without an answer */
         bool is_promise;              /* the proxy was cut off from the trackers when it asked */
         uint8_t kept[QVT_ROUTES_SLOTS];
-    } word;
+    } keep_answer;
     char server[]; /* the server's name */
 };
 
@@ -62,8 +63,8 @@ struct roster {
     bool is_cut_off;     /* no tracker has answered for some seconds */
     struct moved_users moved;
     struct voter voter;
-    uint32_t now_s;                          /* the time of the last roster_apply_plan */
-    uint32_t dropped_s[2][QVT_ROUTES_SLOTS]; /* by is_target: when each slot last had a dropped stream; 0: never */
+    uint32_t now_s;                                   /* the time of the last roster_apply_plan */
+    uint32_t dropped_s[SIDE_COUNT][QVT_ROUTES_SLOTS]; /* when each slot last had a dropped stream; 0: never */
 };
 
 void roster_deinit(struct roster *roster);

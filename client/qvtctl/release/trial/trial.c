@@ -1,8 +1,8 @@
-/* The release calls trial_advance after each look. When the build's silos have started, the trial visits the pages. It
+/* The release calls trial_advance after each poll. When the build's silos have started, the trial visits the pages. It
  * visits those that do not pass again, for 30 s. Then it runs the user's test.
  *
- * The verdict goes to the tracker after a further look, with that look's etag. So it never hits another step or another
- * build. If the answer is lost, or somebody else was faster, the next look shows what is left to do.
+ * The verdict goes to the tracker after a further poll, with that poll's etag. So it never hits another step or another
+ * build. If the answer is lost, or somebody else was faster, the next poll shows what is left to do.
  *
  * The tracker has no record of a trial. If the command dies, the build stays at 0 %, and the next run begins anew. */
 #include "client/qvtctl/release/trial/trial.h"
@@ -18,7 +18,8 @@
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/steps.h"
-#include "client/qvtctl/release/trial/own_test.h"
+#include "client/qvtctl/release/checks.h"
+#include "client/qvtctl/release/trial/user_test.h"
 #include "client/qvtctl/release/trial/visit.h"
 #include "rules/rollouts/rollout_settings.h"
 
@@ -43,7 +44,7 @@ struct trial {
     struct tried_url *urls; /* one for each of release->urls */
 
     /* The rest belongs to one rollout. */
-    char token[2 * TOKEN_BYTES + 1]; /* "": no look has shown one */
+    char token[2 * TOKEN_BYTES + 1]; /* "": no poll has shown one */
     uint64_t rollout;
     unsigned tries;
     int64_t next_try_ms;
@@ -52,10 +53,10 @@ struct trial {
     bool is_final; /* no further try will change the verdict */
 };
 
-/* NULL: the last look shows no open rollout of the release's build. */
+/* NULL: the last poll shows no open rollout of the release's build. */
 static const rollout_message *find_open_rollout(const struct release *release)
 {
-    const rollout_answer *answer = release->seen.answer;
+    const rollout_answer *answer = release->observed.answer;
     return answer != NULL && rollout_is_open(answer->rollout) ? answer->rollout : NULL;
 }
 
@@ -73,7 +74,7 @@ static bool awaits_testers(const rollout_message *rollout)
 
 static control_request *new_control_request(struct release *release, Quark__Version__V1__RolloutAction action)
 {
-    control_request *request = ask_new_request(release->waiting.session, &rpc_control_rollout);
+    control_request *request = ask_new_request(release->session, &rpc_control_rollout);
     request->actor_type = release->service;
     request->version = release->build;
     request->action = action;
@@ -82,13 +83,13 @@ static control_request *new_control_request(struct release *release, Quark__Vers
 
 /* ---- before the start ---- */
 
-enum exit_code trial_prepare(struct release *release)
+enum outcome trial_prepare(struct release *release)
 {
     if (release->urls.count == 0 && release->test == NULL) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (release->test != NULL && release->test[strspn(release->test, " \t\n")] == '\0') {
-        return failure_add(release->failure, EXIT_USAGE, "--test: the command is empty");
+        return failure_add(release->failure, OUTCOME_BAD_USAGE, "--test: the command is empty");
     }
 
     struct trial *trial = command_alloc(release->memory, sizeof *trial);
@@ -97,19 +98,19 @@ enum exit_code trial_prepare(struct release *release)
         /* The error does not quote the URL, which may have a password. */
         const char *fault = address_resolve(&trial->urls[i].address, NULL, release->urls.items[i]);
         if (fault != NULL) {
-            return failure_add(release->failure, EXIT_USAGE, "--try: URL number %zu %s", i + 1, fault);
+            return failure_add(release->failure, OUTCOME_BAD_USAGE, "--try: URL number %zu %s", i + 1, fault);
         }
     }
 
     /* If qvtctl's parent ignores this signal, the exit codes of children would be lost. */
     (void)signal(SIGCHLD, SIG_DFL);
     release->trial = trial;
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 static bool is_skip_ordered(const struct release *release)
 {
-    const Quark__Version__V1__Skip *skip = release->seen.service->skip;
+    const Quark__Version__V1__Skip *skip = release->observed.service->skip;
     return skip != NULL && (skip->build[0] == '\0' || strcmp(skip->build, release->build) == 0) &&
            skip->ends_at != NULL && skip->ends_at->seconds > clock_wall_us(clock_system()) / 1000000;
 }
@@ -122,12 +123,12 @@ static bool is_trial_ahead(const struct release *release)
         return !rollout->skipped && (awaits_testers(rollout) || !begins_at_zero(rollout->steps, rollout->n_steps));
     }
 
-    const struct sighting *seen = &release->seen;
-    if (seen->service == NULL || service_current(seen->service) == NULL || seen->is_rejected) {
+    const struct rollout_observation *observed = &release->observed;
+    if (observed->service == NULL || service_current(observed->service) == NULL || observed->is_rejected) {
         return false;
     }
 
-    const build_message *own = release_find(release, release->build).record;
+    const build_message *own = release_find_build(release, release->build).record;
     return (own == NULL || own->standing != STANDING(PROVEN)) && !is_skip_ordered(release);
 }
 
@@ -143,10 +144,10 @@ static const char *describe_start(const struct release *release)
     return has_begun(release) ? "the rollout has begun already" : "nothing was started";
 }
 
-static enum exit_code check_steps(struct release *release, Quark__Version__V1__RolloutStep *const *steps, size_t count)
+static enum outcome check_steps(struct release *release, Quark__Version__V1__RolloutStep *const *steps, size_t count)
 {
     if (begins_at_zero(steps, count)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     const char *service = UTF8_WORD(qvt_slice_text(release->service));
@@ -162,21 +163,23 @@ static enum exit_code check_steps(struct release *release, Quark__Version__V1__R
             "run `qvtctl policy set %s --steps 0%%:approval,%s` with the policy's other settings, and then `%s` again",
             service, shown, release->command);
     }
-    return failure_add(release->failure, EXIT_REFUSED, "a trial needs steps that begin with 0%%:approval; %s",
+    return failure_add(release->failure, OUTCOME_FAILED, "a trial needs steps that begin with 0%%:approval; %s",
                        describe_start(release));
 }
 
-static enum exit_code check_policy(struct release *release)
+static enum outcome check_policy(struct release *release)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->session;
     Quark__Version__V1__GetPolicyRequest *request = ask_new_request(session, &rpc_get_policy);
     request->actor_type = release->service;
     request->linearizable = true;
 
     const Quark__Version__V1__GetPolicyResponse *answer;
     while ((answer = ask_tracker(session, &rpc_get_policy, &request->base)) == NULL) {
-        EXIT_TRY(release_handle_failed_call(release));
-        waiting_pause();
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
+        rollout_waiter_sleep();
     }
 
     struct rollout_settings settings;
@@ -184,48 +187,48 @@ static enum exit_code check_policy(struct release *release)
     return check_steps(release, settings.values.steps, settings.values.n_steps);
 }
 
-static enum exit_code check_curl(struct release *release)
+static enum outcome check_curl(struct release *release)
 {
     const struct tool tool = release_tool(release, "curl");
     if (release->urls.count == 0 || tool_succeeds(&tool, WORDS("curl", "-q", "--version"))) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     failure_advise(release->failure, "install curl, and run `%s` again", release->command);
-    return failure_add(release->failure, EXIT_REFUSED, "--try needs curl in $PATH; %s", describe_start(release));
+    return failure_add(release->failure, OUTCOME_FAILED, "--try needs curl in $PATH; %s", describe_start(release));
 }
 
 /* A preview changes nothing, and the tracker checks the caller's rights before it looks for the rollout. */
-static enum exit_code check_role(struct release *release)
+static enum outcome check_role(struct release *release)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->session;
     control_request *request = new_control_request(release, ACTION(PREVIEW_ADVANCE));
     (void)ask_tracker(session, &rpc_control_rollout, &request->base);
     if (session->error.status != QVT_PERMISSION_DENIED) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     failure_advise(release->failure, "run `%s` with another token", release->command);
-    return failure_add(release->failure, EXIT_REFUSED,
+    return failure_add(release->failure, OUTCOME_FAILED,
                        "a trial needs the role deployer for %s, and the tracker answers PERMISSION_DENIED: %s; %s",
                        release->service, session->error.message, describe_start(release));
 }
 
-enum exit_code trial_check_setup(struct release *release)
+enum outcome trial_check_setup(struct release *release)
 {
     if (release->trial == NULL || !is_trial_ahead(release)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     /* An open rollout keeps the steps that it began with. */
     const rollout_message *rollout = find_open_rollout(release);
     if (rollout != NULL) {
-        EXIT_TRY(check_steps(release, rollout->steps, rollout->n_steps));
+        OUTCOME_TRY(check_steps(release, rollout->steps, rollout->n_steps));
     } else {
-        EXIT_TRY(check_policy(release));
+        OUTCOME_TRY(check_policy(release));
     }
 
-    EXIT_TRY(check_curl(release));
+    OUTCOME_TRY(check_curl(release));
     return check_role(release);
 }
 
@@ -235,7 +238,7 @@ enum exit_code trial_check_setup(struct release *release)
 void trial_take_token(struct release *release)
 {
     struct trial *trial = release->trial;
-    const rollout_answer *answer = release->seen.answer;
+    const rollout_answer *answer = release->observed.answer;
     if (trial == NULL || answer == NULL) {
         return;
     }
@@ -258,7 +261,7 @@ void trial_take_token(struct release *release)
 static struct trial_verdict visit_pages(struct release *release, bool has_old_build)
 {
     struct trial *trial = release->trial;
-    const struct fetch_tester tester = {.token = trial->token, .end_ms = release->waiting.end_ms};
+    const struct fetch_tester tester = {.token = trial->token, .end_ms = release->waiter.end_ms};
     struct trial_verdict worst = {.result = TRIAL_PASSED};
 
     for (struct tried_url *url = trial->urls; url < trial->urls + release->urls.count; url++) {
@@ -267,7 +270,7 @@ static struct trial_verdict visit_pages(struct release *release, bool has_old_bu
         }
 
         visit_url(url, &tester, has_old_build);
-        if (waiting_is_over(&release->waiting)) {
+        if (rollout_waiter_is_time_over(&release->waiter)) {
             return (struct trial_verdict){.result = TRIAL_UNDECIDED}; /* --for may have cut a request short */
         }
 
@@ -299,57 +302,60 @@ static bool plan_next_try(struct release *release, int64_t began_ms)
     return true;
 }
 
-/* The test takes further looks, and one of them may begin the trial of another rollout. */
-static enum exit_code run_own_test(struct release *release)
+/* The test takes further polls, and one of them may begin the trial of another rollout. */
+static enum outcome run_user_test(struct release *release)
 {
     struct trial *trial = release->trial;
     struct trial_verdict verdict = {.result = TRIAL_UNDECIDED};
     char token[sizeof trial->token];
     memcpy(token, trial->token, sizeof token);
 
-    EXIT_TRY(own_test_run(release, token, &verdict));
+    OUTCOME_TRY(user_test_run(release, token, &verdict));
     if (strcmp(token, trial->token) == 0) {
         trial->verdict = verdict;
     }
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 static qvt_status ask_if_old_build_serves(struct release *release, bool *serves)
 {
-    const build_message *current = service_current(release->seen.service);
+    const build_message *current = service_current(release->observed.service);
     *serves = false;
     if (current == NULL) {
         return QVT_OK;
     }
 
     QVT_TRY(release_list_silos(release));
-    return release_ask_if_serving(release, current, serves);
+    return checks_ask_if_serving(release, current, serves);
 }
 
-static enum exit_code try_build(struct release *release)
+static enum outcome try_build(struct release *release)
 {
     struct trial *trial = release->trial;
     const int64_t began_ms = session_now_ms();
     bool has_old_build;
     if (ask_if_old_build_serves(release, &has_old_build) != QVT_OK) {
-        return release_handle_failed_call(release);
+        if (!release_may_retry(release)) {
+            return release_fail_by_call(release);
+        }
+        return OUTCOME_OK;
     }
 
     trial->verdict = visit_pages(release, has_old_build);
     if (trial->verdict.result > TRIAL_PASSED && plan_next_try(release, began_ms)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     if (trial->verdict.result == TRIAL_PASSED && release->test != NULL) {
-        EXIT_TRY(run_own_test(release));
+        OUTCOME_TRY(run_user_test(release));
     }
 
     trial->is_final = trial->verdict.result != TRIAL_UNDECIDED;
-    return EXIT_DONE;
+    return OUTCOME_OK;
 }
 
 /* ---- acting on the verdict ---- */
 
-static const char *describe_own_pass(const struct release *release)
+static const char *describe_current_pass(const struct release *release)
 {
     size_t pages = 0;
     for (size_t i = 0; i < release->urls.count; i++) {
@@ -373,9 +379,9 @@ static const char *describe_own_pass(const struct release *release)
     return text;
 }
 
-static enum exit_code send_verdict(struct release *release, const rollout_message *rollout)
+static enum outcome send_verdict(struct release *release, const rollout_message *rollout)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->session;
     const struct trial_verdict *verdict = &release->trial->verdict;
     const bool has_passed = verdict->result == TRIAL_PASSED;
 
@@ -383,38 +389,40 @@ static enum exit_code send_verdict(struct release *release, const rollout_messag
     request->if_match = rollout->etag;
     request->why = command_alloc(&session->memory, WHY_MAX);
     if (has_passed) {
-        (void)utf8_format(request->why, WHY_MAX, HAS_PASSED "%s", describe_own_pass(release));
+        (void)utf8_format(request->why, WHY_MAX, HAS_PASSED "%s", describe_current_pass(release));
     } else {
         (void)utf8_format(request->why, WHY_MAX, "in the trial, %s", verdict->text);
     }
 
-    /* ABORTED: the rollout has changed since the look. */
+    /* ABORTED: the rollout has changed since the poll. */
     if (ask_tracker(session, &rpc_control_rollout, &request->base) != NULL || session->error.status == QVT_ABORTED) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
-    const enum exit_code code = release_handle_failed_call(release);
-    if (code != EXIT_DONE) {
-        return failure_add(release->failure, code, "%s", request->why);
+    /* After an outage, the next poll shows whether the verdict must be sent again. */
+    if (release_may_retry(release)) {
+        return OUTCOME_OK;
     }
-    return EXIT_DONE;
+
+    const enum outcome outcome = release_fail_by_call(release);
+    return failure_add(release->failure, outcome, "%s", request->why);
 }
 
-static enum exit_code leave_to_operator(struct release *release, const char *why)
+static enum outcome leave_to_operator(struct release *release, const char *why)
 {
     const char *service = UTF8_WORD(qvt_slice_text(release->service));
-    waiting_show_rollout(&release->waiting, &release->seen);
+    rollout_waiter_show_rollout(&release->waiter, &release->observed);
 
     failure_advise(release->failure,
                    "fix the cause, or decide with `qvtctl rollout approve %s --version %s` or "
                    "`qvtctl rollout rollback %s`; then run `%s` again",
                    service, UTF8_WORD(qvt_slice_text(release->build)), service, release->command);
-    return failure_add(release->failure, EXIT_FROZEN,
+    return failure_add(release->failure, OUTCOME_FROZEN,
                        "the trial cannot tell whether build %s works, so it stays at 0 %%: %s", release->build, why);
 }
 
 /* A failed trial rejects the build even if somebody has approved it meanwhile. Only a skip overrules that. */
-static bool has_say(const struct trial *trial, const rollout_message *rollout)
+static bool may_decide_rollout(const struct trial *trial, const rollout_message *rollout)
 {
     const bool has_failed = trial->is_final && trial->verdict.result == TRIAL_FAILED;
     return rollout->number == trial->rollout && !rollout->skipped && (has_failed || awaits_testers(rollout));
@@ -435,28 +443,27 @@ void trial_warn_if_overruled(struct release *release)
  * crashed them, the tries go on, so that the build is rejected. */
 static bool can_try_build(const struct release *release)
 {
-    const struct sighting *seen = &release->seen;
-    if (sighting_waits_for(seen, WAIT(SILOS))) {
+    if (release_rollout_waits_for(release, WAIT(SILOS))) {
         return release->trial->verdict.result == TRIAL_FAILED;
     }
-    return sighting_waits_for(seen, WAIT(TIME)) || sighting_waits_for(seen, WAIT(APPROVAL));
+    return release_rollout_waits_for(release, WAIT(TIME)) || release_rollout_waits_for(release, WAIT(APPROVAL));
 }
 
-enum exit_code trial_advance(struct release *release)
+enum outcome trial_advance(struct release *release)
 {
     const struct trial *trial = release->trial;
     const rollout_message *rollout = find_open_rollout(release);
-    if (trial == NULL || rollout == NULL || release->seen.service == NULL) {
-        return EXIT_DONE;
+    if (trial == NULL || rollout == NULL || release->observed.service == NULL) {
+        return OUTCOME_OK;
     }
 
     /* Somebody may have changed the policy since trial_check_setup. */
     if (is_trial_ahead(release)) {
-        EXIT_TRY(check_steps(release, rollout->steps, rollout->n_steps));
+        OUTCOME_TRY(check_steps(release, rollout->steps, rollout->n_steps));
     }
-    if (!has_say(trial, rollout)) {
+    if (!may_decide_rollout(trial, rollout)) {
         trial_warn_if_overruled(release);
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
     if (trial->is_final && trial->verdict.result == TRIAL_CANNOT_TELL) {
@@ -467,15 +474,15 @@ enum exit_code trial_advance(struct release *release)
     }
 
     if (!can_try_build(release)) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
 
-    const char *why_no_testers = release->seen.answer->progress->no_testers_reason;
+    const char *why_no_testers = release->observed.answer->progress->no_testers_reason;
     if (why_no_testers[0] != '\0') {
         return leave_to_operator(release, why_no_testers);
     }
     if (session_now_ms() < trial->next_try_ms) {
-        return EXIT_DONE;
+        return OUTCOME_OK;
     }
     return try_build(release);
 }
@@ -486,7 +493,7 @@ void trial_hint_at_flags(struct release *release)
 {
     const rollout_message *rollout = find_open_rollout(release);
     if (release->trial != NULL || release->has_hinted_at_trial || rollout == NULL || !awaits_testers(rollout) ||
-        !sighting_waits_for(&release->seen, WAIT(APPROVAL))) {
+        !release_rollout_waits_for(release, WAIT(APPROVAL))) {
         return;
     }
 
@@ -499,7 +506,7 @@ void trial_hint_at_flags(struct release *release)
 /* An earlier run of the command may have approved the step. */
 static const char *find_earlier_pass(struct release *release, uint64_t rollout)
 {
-    struct session *session = release->waiting.session;
+    struct session *session = release->session;
     Quark__Version__V1__GetRolloutRequest *request = ask_new_request(session, &rpc_get_rollout);
     request->number = rollout;
     request->timeline = true;
@@ -517,13 +524,13 @@ static const char *find_earlier_pass(struct release *release, uint64_t rollout)
 const char *trial_describe_pass(struct release *release)
 {
     const struct trial *trial = release->trial;
-    const rollout_message *rollout = release->seen.answer != NULL ? release->seen.answer->rollout : NULL;
+    const rollout_message *rollout = release->observed.answer != NULL ? release->observed.answer->rollout : NULL;
     if (rollout == NULL || !begins_at_zero(rollout->steps, rollout->n_steps)) {
         return NULL;
     }
 
     if (trial != NULL && trial->rollout == rollout->number && trial->verdict.result == TRIAL_PASSED) {
-        return describe_own_pass(release);
+        return describe_current_pass(release);
     }
     return find_earlier_pass(release, rollout->number);
 }

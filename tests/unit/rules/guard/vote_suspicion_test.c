@@ -32,16 +32,16 @@ static struct vote_suspicion suspicion;
 static int now_s;
 static unsigned clearings;
 
-static void answer(const struct site *site, unsigned slot, bool is_target, bool is_bad)
+static void answer(const struct site *site, unsigned slot, enum side side, bool is_bad)
 {
     const uint16_t status = is_bad ? site->status : 200;
-    const struct vote vote = {(uint16_t)slot, status, is_bad ? 900 : 20, .kind = vote_kind_of(status, false)};
+    const struct vote vote = {(uint16_t)slot, status, is_bad ? 900 : 20, .kind = vote_kind_of_status(status, false)};
     const bool is_further_round = suspicion.round > 1, is_cold = is_further_round && now_s < 35;
-    votes_add(&votes, &(struct votes_report){
-                          "PUT /save", .is_method = site->is_method, .is_target = is_target, .is_cold = is_cold,
-                          .has_pins = site->has_pins, .is_further_round = is_further_round,
-                          .regression = site->has_regression && is_bad ? vote : (struct vote){.slot = 0},
-                          .step = suspicion.round, .calls = 1, .votes = &vote, .count = 1});
+    votes_add(&votes,
+              &(struct votes_report){"PUT /save", .is_method = site->is_method, .side = side, .is_cold = is_cold,
+                                     .has_pins = site->has_pins, .is_further_round = is_further_round,
+                                     .regression = site->has_regression && is_bad ? vote : (struct vote){.slot = 0},
+                                     .step = suspicion.round, .calls = 1, .votes = &vote, .count = 1});
 }
 
 static void serve_second(const struct site *site)
@@ -51,8 +51,8 @@ static void serve_second(const struct site *site)
     const unsigned first_slot = site->has_new_users ? (unsigned)now_s / 5 * site->users : 0;
 
     for (unsigned user = (unsigned)now_s % 5; user < site->users; user += 5) {
-        const bool is_target = !has_control || user % 2 == 0;
-        answer(site, first_slot + user, is_target, has_trouble && (is_target || site->is_shared));
+        const enum side side = has_control && user % 2 == 1 ? SIDE_CURRENT : SIDE_TARGET;
+        answer(site, first_slot + user, side, has_trouble && (side == SIDE_TARGET || site->is_shared));
     }
 }
 
@@ -63,7 +63,7 @@ static enum ending play_site(struct site site)
     suspicion = (struct vote_suspicion){.round = 0};
     clearings = 0;
     for (unsigned user = 0; !site.has_single_step && user < site.users; user++) {
-        answer(&site, user, false, false);
+        answer(&site, user, SIDE_CURRENT, false);
     }
 
     suspicion.round = 1;
@@ -74,9 +74,9 @@ static enum ending play_site(struct site site)
         }
         serve_second(&site);
 
-        tally_make(&tally, &votes, &(struct tally_question){.step = 1, .suspicion = &suspicion});
-        const struct vote_suspicion_question question = {&tally, now_s * SECOND_US, .is_fallback_worse = site.is_fix};
-        const enum verdict_move move = vote_suspicion_judge(&suspicion, &memory, &question);
+        tally_make(&tally, &votes, &(struct tally_input){.step = 1, .suspicion = &suspicion});
+        const struct vote_suspicion_input input = {&tally, now_s * SECOND_US, .is_fallback_worse = site.is_fix};
+        const enum verdict_move move = vote_suspicion_judge(&suspicion, &memory, &input);
         clearings += move == VERDICT_CLEARS;
 
         if (move == VERDICT_FINDS) {
@@ -91,40 +91,44 @@ static enum ending play_site(struct site site)
 
 static void the_control_confirms_a_fault_of_the_target(void)
 {
-    EXPECT_EQUAL(play_site((struct site){7, .status = 500}), STOPS);
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 500}), STOPS);
     EXPECT_COMPARE(now_s, <, 30);
     EXPECT_TEXT(suspicion.finding.endpoint.text, "PUT /save");
-    EXPECT_EQUAL(play_site((struct site){7, 500, .has_single_step = true}), STOPS);
-    EXPECT_EQUAL(play_site((struct site){7, 500, .restart_s = 8}), STOPS);
-    EXPECT_EQUAL(play_site((struct site){20, .status = 200}), STOPS);
+
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 500, .has_single_step = true}), STOPS);
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 500, .restart_s = 8}), STOPS);
+
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 200}), STOPS);
     EXPECT_COMPARE(now_s, >=, 35);
 }
 
 static void one_user_asks_only_with_a_regression(void)
 {
-    EXPECT_EQUAL(play_site((struct site){1, .status = 500}), COMPLETES);
-    EXPECT_EQUAL(play_site((struct site){1, 500, .has_regression = true}), ASKS);
+    EXPECT_EQUAL(play_site((struct site){.users = 1, .status = 500}), COMPLETES);
+    EXPECT_EQUAL(play_site((struct site){.users = 1, .status = 500, .has_regression = true}), ASKS);
 }
 
 static void without_a_control_the_rollout_asks_after_two_minutes(void)
 {
-    EXPECT_EQUAL(play_site((struct site){7, 500, .control_from_s = NEVER_S}), ASKS);
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 500, .control_from_s = NEVER_S}), ASKS);
     EXPECT_COMPARE(now_s, >, 120);
     EXPECT_COMPARE(now_s, <, 145);
 }
 
 static void a_shared_outage_holds_the_step_until_it_is_over(void)
 {
-    EXPECT_EQUAL(play_site((struct site){7, 503, .is_shared = true}), WAITS);
+    EXPECT_EQUAL(play_site((struct site){.users = 7, .status = 503, .is_shared = true}), WAITS);
 
-    for (int until_s = 6; until_s < 200; until_s += until_s / 2) {
-        for (int kind = 0; kind < 3; kind++) {
-            const struct site site = {
-                10, 503, until_s, .is_shared = true, .has_pins = kind == 1, .has_new_users = kind == 2};
+    static const struct site SITES[] = {{.users = 10, .status = 503, .is_shared = true},
+                                        {.users = 10, .status = 503, .is_shared = true, .has_pins = true},
+                                        {.users = 10, .status = 503, .is_shared = true, .has_new_users = true}};
+    FOR_EACH_ROW(i, SITES) {
+        struct site site = SITES[i];
+        for (site.until_s = 6; site.until_s < 200; site.until_s += site.until_s / 2) {
             EXPECT_EQUAL(play_site(site), COMPLETES);
             EXPECT_EQUAL(clearings, 1);
-            EXPECT_COMPARE(now_s, >, until_s);
-            EXPECT_COMPARE(now_s, <, until_s + 50);
+            EXPECT_COMPARE(now_s, >, site.until_s);
+            EXPECT_COMPARE(now_s, <, site.until_s + 50);
         }
     }
 }
@@ -132,30 +136,36 @@ static void a_shared_outage_holds_the_step_until_it_is_over(void)
 static void a_control_that_comes_after_the_outage_confirms_nothing(void)
 {
     for (int until_s = 6; until_s < 22; until_s++) {
-        EXPECT_EQUAL(play_site((struct site){40, 503, until_s, .control_from_s = until_s}), COMPLETES);
+        EXPECT_EQUAL(
+            play_site((struct site){.users = 40, .status = 503, .until_s = until_s, .control_from_s = until_s}),
+            COMPLETES);
     }
 }
 
 static void a_trouble_that_ends_needs_no_control(void)
 {
-    EXPECT_EQUAL(play_site((struct site){7, 500, .until_s = 30, .control_from_s = NEVER_S, .has_pins = true}),
-                 COMPLETES);
-    EXPECT_EQUAL(tally.rows[0].sides[true].of_kind[VOTE_KIND_FAILED], 0);
+    EXPECT_EQUAL(
+        play_site((struct site){.users = 7, .status = 500, .until_s = 30, .control_from_s = NEVER_S, .has_pins = true}),
+        COMPLETES);
+    EXPECT_EQUAL(tally.rows[0].sides[SIDE_TARGET].of_kind[VOTE_KIND_FAILED], 0);
 }
 
-static void what_both_builds_refuse_or_have_always_failed_is_cleared(void)
+static void a_suspicion_is_cleared_if_both_builds_refuse_or_have_always_failed(void)
 {
-    EXPECT_EQUAL(play_site((struct site){20, 404, .is_shared = true}), COMPLETES);
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 404, .is_shared = true}), COMPLETES);
     EXPECT_EQUAL(clearings, 1);
-    EXPECT_EQUAL(play_site((struct site){20, 500, .is_shared = true, .has_single_step = true}), COMPLETES);
+
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 500, .is_shared = true, .has_single_step = true}),
+                 COMPLETES);
     EXPECT_EQUAL(clearings, 1);
 }
 
 static void a_fix_and_the_votes_of_actors_raise_no_suspicion(void)
 {
-    EXPECT_EQUAL(play_site((struct site){20, 500, .is_fix = true}), COMPLETES);
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 500, .is_fix = true}), COMPLETES);
     EXPECT_EQUAL(now_s, STEP_S);
-    EXPECT_EQUAL(play_site((struct site){20, 500, .is_method = true}), COMPLETES);
+
+    EXPECT_EQUAL(play_site((struct site){.users = 20, .status = 500, .is_method = true}), COMPLETES);
     EXPECT_EQUAL(now_s, STEP_S);
 }
 
@@ -165,5 +175,5 @@ SUITE_MAIN("rules/vote_suspicion", SUITE_CASE(the_control_confirms_a_fault_of_th
            SUITE_CASE(a_shared_outage_holds_the_step_until_it_is_over),
            SUITE_CASE(a_control_that_comes_after_the_outage_confirms_nothing),
            SUITE_CASE(a_trouble_that_ends_needs_no_control),
-           SUITE_CASE(what_both_builds_refuse_or_have_always_failed_is_cleared),
+           SUITE_CASE(a_suspicion_is_cleared_if_both_builds_refuse_or_have_always_failed),
            SUITE_CASE(a_fix_and_the_votes_of_actors_raise_no_suspicion))
