@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quark.Version.V1;
@@ -22,7 +23,7 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
 
     private readonly List<IGrainFactory> entrances = [];
     private readonly PollPage page = new();
-    private readonly LogLines log = new();
+    private readonly ConcurrentQueue<string> log = new();
     private bool hasReleased;
 
     protected Load Load { get; } = new();
@@ -38,8 +39,9 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
         Load.Dispose();
         try
         {
-            output.WriteLine($"{Load}\n{string.Join('\n', log.TakeLast(20))}");
-            output.WriteLine(hasReleased ? await Status() : "nothing was released");
+            output.WriteLine($"{Load}\n{string.Join('\n', log)}");
+            output.WriteLine(hasReleased ? await Qvtctl($"rollout status {Service}") : "nothing was released");
+            output.WriteLine(await Qvtctl("audit"));
         }
         finally
         {
@@ -56,7 +58,7 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     {
         await Qvtctl($"policy set --steps {steps}");
         await Wait.Until(() => Load.Answers >= EnoughCalls);
-        await EachOldSiloReports();
+        await EachSiloReports();
         Assert.Equal(0, Load.Failures);
 
         await StartSilos(build);
@@ -94,8 +96,6 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
 
     // ---- verdicts
 
-    protected Task<string> Status() => Qvtctl($"rollout status {Service}");
-
     protected async Task LastStepBegins() =>
         Assert.Equal(RolloutState.Running, (await RolloutWhen(rollout => rollout.Step == rollout.Steps.Count - 1 || HasEnded(rollout))).State);
 
@@ -132,22 +132,28 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
         return rollout;
     }
 
-    private Task EachOldSiloReports() => Task.WhenAll(Enumerable.Range(1, entrances.Count).Select(number =>
-        Wait.Until(async () => await RecordOf($"old-{number}") is { Activity.Actors: > 0 })));
+    private Task EachSiloReports()
+    {
+        DateTime now = DateTime.UtcNow;
+        return Wait.Until(async () =>
+            (await Client.CallAsync((tracker, call) => tracker.ListSilosAsync(new(), call))).Silos.All(silo => silo.LastHeartbeat?.ToDateTime() > now));
+    }
 
     private async Task<List<TestSilo>> StartSilos(Build build)
     {
         List<TestSilo> silos = [];
         for (int number = 1; number <= build.Silos; number++)
         {
-            silos.Add(await StartHost($"{build.Name}-{number}", silo => SetUp(silo, build)));
+            string name = $"{build.Name}-{number}";
+            silos.Add(await StartHost(name, silo => SetUp(silo, name, build)));
         }
         return silos;
     }
 
-    private void SetUp(ISiloBuilder silo, Build build)
+    private void SetUp(ISiloBuilder silo, string name, Build build)
     {
-        silo.Services.AddSingleton(build).AddSingleton(Database).AddSingleton<ILoggerProvider>(log);
+        silo.Services.AddSingleton(build).AddSingleton(Database);
+        silo.ConfigureLogging(logging => logging.AddProvider(new SceneLog(name, log)).SetMinimumLevel(LogLevel.Warning).AddFilter("Quark", LogLevel.Information));
         silo.UseTransactions();
 #pragma warning disable ORLEANSEXP003 // The default directory may activate a grain twice when a silo joins, and that would lose a game.
         silo.AddDistributedGrainDirectory();
