@@ -280,8 +280,10 @@ static struct rollout_type_metrics make_type(const struct cluster *cluster, cons
         .is_suspected = rollout_suspicion_of(rollout, type) != NULL,
         .is_stalled = status != NULL && status->is_stalled,
         .waits_for_approval = status != NULL && status->view.plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL,
-        .sides = {make_side(rollout->target_build, rollout_target(rollout, type), &calls.target, rollout->crashes),
-                  make_side(rollout->from_build, type->from_version, &calls.current, rollout->current_crashes)},
+        .sides[SIDE_TARGET] =
+            make_side(rollout->target_build, rollout_target(rollout, type), &calls.target, rollout->crashes),
+        .sides[SIDE_CURRENT] =
+            make_side(rollout->from_build, type->from_version, &calls.current, rollout->current_crashes),
     };
 }
 

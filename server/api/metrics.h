@@ -6,6 +6,7 @@
 #include "quark/version/v1/version_tracker.methods.h"
 #include "qvt/status.h"
 #include "rules/guard/comparison.h"
+#include "rules/guard/side.h"
 #include "rules/rollouts/rollout_plan.h"
 #include "server/control/drains/versions.h"
 #include "server/control/guard/traffic.h"
@@ -64,8 +65,6 @@ const struct traffic *traffic_metrics_read(const struct api *api, size_t index, 
 
 /* ---- rollouts and current versions ---- */
 
-enum rollout_side { ROLLOUT_SIDE_TARGET, ROLLOUT_SIDE_CURRENT, ROLLOUT_SIDES };
-
 struct rollout_side_metrics {
     const char *build; /* NULL: the rollout has no service */
     const char *version;
@@ -89,7 +88,7 @@ struct rollout_type_metrics {
     bool is_suspected;
     bool is_stalled;
     bool waits_for_approval;
-    struct rollout_side_metrics sides[ROLLOUT_SIDES];
+    struct rollout_side_metrics sides[SIDE_COUNT];
 };
 
 /* The current version of one actor type. */

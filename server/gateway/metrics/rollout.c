@@ -11,7 +11,7 @@
     {                                                                                                                  \
         "version", (type)->sides[side].version                                                                         \
     }
-#define ROLLOUT_LABELS(type) SIDE_LABELS(type, ROLLOUT_SIDE_TARGET)
+#define ROLLOUT_LABELS(type) SIDE_LABELS(type, SIDE_TARGET)
 
 static void write_state(struct prometheus *prometheus, const void *row)
 {
@@ -83,26 +83,25 @@ static void write_sides(struct prometheus *prometheus, const struct rollout_type
                         uint64_t current)
 {
     prometheus_uint(prometheus, PROMETHEUS_LABELS(ROLLOUT_LABELS(type), {"side", "target"}), target);
-    prometheus_uint(prometheus, PROMETHEUS_LABELS(SIDE_LABELS(type, ROLLOUT_SIDE_CURRENT), {"side", "current"}),
-                    current);
+    prometheus_uint(prometheus, PROMETHEUS_LABELS(SIDE_LABELS(type, SIDE_CURRENT), {"side", "current"}), current);
 }
 
 static void write_calls(struct prometheus *prometheus, const void *row)
 {
     const struct rollout_type_metrics *type = row;
-    write_sides(prometheus, type, type->sides[ROLLOUT_SIDE_TARGET].calls, type->sides[ROLLOUT_SIDE_CURRENT].calls);
+    write_sides(prometheus, type, type->sides[SIDE_TARGET].calls, type->sides[SIDE_CURRENT].calls);
 }
 
 static void write_failed_calls(struct prometheus *prometheus, const void *row)
 {
     const struct rollout_type_metrics *type = row;
-    write_sides(prometheus, type, type->sides[ROLLOUT_SIDE_TARGET].failed, type->sides[ROLLOUT_SIDE_CURRENT].failed);
+    write_sides(prometheus, type, type->sides[SIDE_TARGET].failed, type->sides[SIDE_CURRENT].failed);
 }
 
 static void write_crashes(struct prometheus *prometheus, const void *row)
 {
     const struct rollout_type_metrics *type = row;
-    write_sides(prometheus, type, type->sides[ROLLOUT_SIDE_TARGET].crashes, type->sides[ROLLOUT_SIDE_CURRENT].crashes);
+    write_sides(prometheus, type, type->sides[SIDE_TARGET].crashes, type->sides[SIDE_CURRENT].crashes);
 }
 
 static const struct metrics_family FAMILIES[] = {
@@ -136,7 +135,7 @@ static void copy_rollouts(struct metrics_page *page, const struct rollout_metric
         row->service = metrics_page_copy(page, row->service);
         row->actor_type = metrics_page_copy(page, row->actor_type);
         row->finding = metrics_page_copy(page, row->finding);
-        for (struct rollout_side_metrics *side = row->sides; side < row->sides + ROLLOUT_SIDES; side++) {
+        for (struct rollout_side_metrics *side = row->sides; side < row->sides + SIDE_COUNT; side++) {
             side->build = metrics_page_copy(page, side->build);
             side->version = metrics_page_copy(page, side->version);
         }
