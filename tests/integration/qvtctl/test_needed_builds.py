@@ -295,6 +295,20 @@ class SavedStates(Case):
         self.assertEqual({"1.0": ["billing"]}, self.needs())
 
 
+class RemovedTypes(Case):
+    def test_a_rollout_waits_while_its_target_lacks_a_type_that_callers_use(self):
+        self.run_ok("policy", "set", "orders", "--steps", "100%:1s")
+        self.run_ok("silo", "register", "old", "--address", "old:1", "--service", "orders", "--build", "1.0",
+                    "--type", "Order=1.0", "--type", "Coupon=1.0")
+        self.find("1.0", actor_type="Coupon")
+
+        self.deploy("orders-1.1-a")
+        until(lambda: self.rollout()["progress"].get("wait") == "ROLLOUT_WAIT_CALLERS")
+        self.assertIn('lacks "Coupon"', self.rollout()["progress"]["waitsFor"])
+
+        self.complete()
+
+
 class Homes(Case):
     def setUp(self):
         super().setUp()
