@@ -45,8 +45,8 @@ enum { SERVING_S = 10 };
 enum { OUTAGE_USERS_MIN = COMPARISON_BAD_MIN };
 
 /* A user is an outlier with OUTLIER_FACTOR times the others' share of bad calls, and OUTLIER_FACTOR times as many bad
- * calls as the others who have any, plus OUTLIER_SPARE_CALLS. So one user who repeats a bad request stops no rollout on a
- * site where everybody has a bad call now and then. Tests: a_user_may_add_three_times_the_failures_of_the_others,
+ * calls as the others who have any, plus OUTLIER_SPARE_CALLS. So one user who repeats a bad request stops no rollout on
+ * a site where everybody has a bad call now and then. Tests: a_user_may_add_three_times_the_failures_of_the_others,
  * a_busy_user_is_an_outlier_only_with_three_times_the_share_of_failures. */
 enum { OUTLIER_FACTOR = 3, OUTLIER_SPARE_CALLS = 2 };
 

@@ -98,8 +98,9 @@ static bool is_in_scope(const struct release *release, const struct request *req
     return matches[build->scope];
 }
 
-static void change_answer(struct release *release, struct request *request, bool is_hit, bool is_target)
+static void change_answer(struct release *release, struct request *request, bool is_hit, enum side side)
 {
+    const bool is_target = side == SIDE_TARGET;
     const struct played_build *build = release->build;
     if (site_chance(text_mix(release->seed, 2), release->next) < build->background) {
         request->status = 500;
@@ -129,7 +130,7 @@ static void serve_request(struct release *release, uint32_t basis_points, struct
     const uint64_t user = is_hit && release->build->scope == SCOPE_ONE_USER ? release->seed : request.user;
     const uint16_t slot = (uint16_t)(site_chance(user, 2) * VOTES_SLOTS);
     const enum side side = slot < rollout_share(basis_points) ? SIDE_TARGET : SIDE_CURRENT;
-    change_answer(release, &request, is_hit, side == SIDE_TARGET);
+    change_answer(release, &request, is_hit, side);
     release->is_busy[slot] = true;
 
     const bool is_timed = request.bytes <= LARGE_BYTES;
