@@ -24,6 +24,74 @@ public sealed class MethodTests : TrackerTest
     }
 
     [Fact]
+    public async Task AFirstAnswerHasATimeOfItsOwnAndNoBucket()
+    {
+        await using var lease = new SiloLease(Client, OfShop()) { FastEnough = TimeSpan.FromMinutes(1) };
+        lease.Calls("Order").Begin(7, "Pay").End(failed: false, CallTiming.FirstAnswer);
+        CallCount report = Assert.Single(lease.TakeReport());
+
+        Assert.True(report is { Ok: 1, Methods: [{ Calls: 1, LatencyBuckets: [], Votes: [{ TimeMs: 0, FirstTimeMs: 60_000 }] }] });
+        Assert.All(report.LatencyBuckets, calls => Assert.Equal(0ul, calls));
+    }
+
+    [Fact]
+    public async Task ALaterAnswerGivesATimeToAVoteThatHasNone()
+    {
+        await using var lease = new SiloLease(Client, OfShop()) { FastEnough = TimeSpan.FromMinutes(1) };
+        lease.Calls("Order").Begin(7, "Pay").End(failed: false, CallTiming.None);
+        lease.Calls("Order").Begin(7, "Pay").End(failed: false);
+        CallCount report = Assert.Single(lease.TakeReport());
+
+        Assert.True(report is { Ok: 2, Methods: [{ Calls: 2, Votes: [{ TimeMs: 60_000, FirstTimeMs: 0 }] }] });
+        Assert.Equal(1, report.LatencyBuckets.Sum(calls => (long)calls));
+    }
+
+    [Fact]
+    public async Task AFirstAnswerThatCannotVoteIsTimedAsUsual()
+    {
+        await using var lease = new SiloLease(Client, OfShop());
+        lease.Calls("Order").Begin(7).End(failed: false, CallTiming.FirstAnswer);
+        Assert.Equal(1, Assert.Single(lease.TakeReport()).LatencyBuckets.Sum(calls => (long)calls));
+    }
+
+    [Fact]
+    public async Task AnOlderTrackerGetsFirstAnswersAsMethodsWithinTheLimit()
+    {
+        await using var lease = new SiloLease(Client, OfShop()) { FastEnough = TimeSpan.FromMinutes(1) };
+        for (int i = 0; i < 40; i++)
+        {
+            lease.Calls("Order").Begin(7, $"m{i}").End(failed: false, CallTiming.FirstAnswer);
+        }
+        CallCount[] reports = lease.TakeReport();
+        MethodVotes.AddFirstAnswersAsMethods(reports);
+
+        Assert.Equal(64, reports[0].Methods.Count);
+        Assert.True(reports[0].Methods[40] is { Endpoint: "m0 (first)", Calls: 0, Votes: [{ Kind: VoteKind.Good, TimeMs: 60_000 }] });
+    }
+
+    [Fact]
+    public async Task ADiscardedCallDoesNotCount()
+    {
+        await using var lease = new SiloLease(Client, OfShop());
+        using (RunningCall call = lease.Calls("Order").Begin(7, "Pay"))
+        {
+            call.Discard();
+        }
+        Assert.Empty(lease.TakeReport());
+    }
+
+    [Fact]
+    public async Task ActorsThatDoNotFollowTheShareCountAsOne()
+    {
+        await using var lease = new SiloLease(Client, OfShop());
+        for (int i = 0; i < 100; i++)
+        {
+            lease.Calls("Order").Begin(i, "Pay", followsShare: false).End(failed: false);
+        }
+        Assert.True(lease.TakeReport() is [{ Ok: 100, Actors: 1 }]);
+    }
+
+    [Fact]
     public async Task ACallThatHangsVotesOnceAsFailed()
     {
         await using var lease = new SiloLease(Client, OfShop()) { HangTime = TimeSpan.FromMilliseconds(1) };

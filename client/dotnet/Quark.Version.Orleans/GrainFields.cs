@@ -11,7 +11,7 @@ internal static class GrainFields
     public static bool AreItsOnlyState(Type grain)
     {
         Type[] ownClasses = [.. OwnClasses(grain)];
-        ParameterInfo[] injected = [.. grain.GetConstructors().SelectMany(constructor => constructor.GetParameters())];
+        ParameterInfo[] injected = [.. ownClasses.SelectMany(type => type.GetConstructors(Declared)).SelectMany(constructor => constructor.GetParameters())];
 
         // Orleans' other base classes have a state, such as Grain<T>. Persistent and transactional states are injected as facets.
         Type? baseClass = ownClasses[^1].BaseType;
