@@ -7,10 +7,10 @@ public enum Fault
 {
     None,
 
-    /// <summary>Each use of a grain throws. Stateless workers only pass the exception on.</summary>
+    /// <summary><c>Open</c> and <c>Use</c> throw. Their callers only pass the exception on.</summary>
     GrainsThrow,
 
-    /// <summary>Each use of a grain takes <see cref="Build.SlowTime"/> longer.</summary>
+    /// <summary><c>Open</c> and <c>Use</c> take <see cref="Build.SlowTime"/> longer.</summary>
     GrainsAreSlow,
 
     WorkersThrow,
@@ -39,6 +39,9 @@ public sealed record Build(string Name, Fault Fault = Fault.None)
     public int Silos { get; init; } = 1;
 
     public RolloutMoves Moves { get; init; }
+
+    /// <summary>Orleans' default directory may activate a grain twice when a silo joins. That would lose a game, also without a rollout.</summary>
+    public bool HasDefaultDirectory { get; init; }
 
     /// <summary>Calls <c>UseQuarkVersions</c>.</summary>
     public Action<ISiloBuilder> AddPackage { get; init; } = silo => silo.UseQuarkVersions();

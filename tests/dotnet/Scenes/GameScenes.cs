@@ -1,5 +1,4 @@
 using Quark.Version.Orleans;
-using Quark.Version.V1;
 
 namespace Tests.Scenes;
 
@@ -19,7 +18,7 @@ public sealed class GameScenes(ITestOutputHelper output) : Scene(output)
     public async Task BrokenGamesAreRolledBackAlthoughNoNewGameBegins()
     {
         await StartOld();
-        await AddUsers<IGame>(200);
+        await AddUsers<IGame>(200, game => game.Open());
         await Release(Build.With(Fault.GrainsThrow));
         await IsRolledBack(inStep: 2);
     }
@@ -28,7 +27,7 @@ public sealed class GameScenes(ITestOutputHelper output) : Scene(output)
     public async Task BrokenGamesAreRolledBackAlthoughEachGetsAtMostOneCallInAStep()
     {
         await StartOld();
-        await AddUsers<IGame>(300, perSecond: 15);
+        await AddUsers<IGame>(300, game => game.Open(), perSecond: 15);
         await Release(Build.With(Fault.GrainsThrow));
         await IsRolledBack(inStep: 2);
     }
@@ -39,7 +38,7 @@ public sealed class GameScenes(ITestOutputHelper output) : Scene(output)
         await StartOld();
         await AddUsers<IPrinter>(6);
         await Release(Build.Unchanged);
-        await NoGrainMoves();
+        await CompletesWithoutTheNewBuild();
     }
 
     [Fact, Trait("Length", "soak")]
@@ -48,13 +47,6 @@ public sealed class GameScenes(ITestOutputHelper output) : Scene(output)
         await StartOld(Build.Old with { Moves = RolloutMoves.None });
         await AddUsers<IGame>(6);
         await Release(Build.Unchanged with { Moves = RolloutMoves.None });
-        await NoGrainMoves();
-    }
-
-    // The step does not wait for the calls of so few grains.
-    private async Task NoGrainMoves()
-    {
-        Assert.Equal(RolloutState.Completed, (await End()).State);
-        Assert.Equal((0, 0), (Load.AnswersOfNewBuild, Load.Failures));
+        await CompletesWithoutTheNewBuild();
     }
 }

@@ -15,6 +15,8 @@ public interface IUsable : IGrainWithStringKey
 /// <summary>Has a stored state, so a move costs it nothing.</summary>
 public interface ICart : IUsable
 {
+    Task<string> Use(IUsable other);
+
     /// <summary>The first call of an activation is slow, because it fills a cache.</summary>
     Task<string> ShowPrices();
 
@@ -23,6 +25,9 @@ public interface ICart : IUsable
 
     /// <summary>Throws in every build.</summary>
     Task<string> ExceedLimit();
+
+    /// <summary>Calls a stateless worker, and throws if that runs on another build.</summary>
+    Task<string> GreetClerk();
 }
 
 /// <summary>Lives in a field. After a move, each use fails.</summary>
@@ -48,6 +53,8 @@ public interface IPrinter : IUsable;
 /// <summary>Is a stateless worker.</summary>
 public interface IClerk : IGrainWithIntegerKey
 {
+    Task<string> Greet();
+
     Task<string> Use(IUsable grain);
 }
 
@@ -64,9 +71,11 @@ public abstract class SceneGrain : Grain
 
 public abstract class UsableGrain : SceneGrain, IUsable
 {
-    public virtual Task<string> Open() => Task.FromResult(Build.Name);
+    public virtual Task<string> Open() => Serve();
 
-    public virtual async Task<string> Use()
+    public virtual Task<string> Use() => Serve();
+
+    private async Task<string> Serve()
     {
         Build.ThrowIf(Fault.GrainsThrow);
         if (ServiceProvider.GetRequiredService<Database>().IsDown)
@@ -85,6 +94,8 @@ public sealed class CartGrain([PersistentState("items")] IPersistentState<int> i
 {
     private Task? prices;
 
+    public Task<string> Use(IUsable other) => other.Use();
+
     public async Task<string> ShowPrices()
     {
         await (prices ??= Task.Delay(Build.SlowTime));
@@ -98,6 +109,9 @@ public sealed class CartGrain([PersistentState("items")] IPersistentState<int> i
     }
 
     public Task<string> ExceedLimit() => throw new InvalidOperationException("too many requests");
+
+    public async Task<string> GreetClerk() =>
+        await GrainFactory.GetGrain<IClerk>(0).Greet() == Build.Name ? Build.Name : throw new InvalidOperationException("the clerk is on another build");
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
@@ -163,6 +177,12 @@ public sealed class PrinterGrain : UsableGrain, IPrinter;
 [StatelessWorker]
 public sealed class ClerkGrain : SceneGrain, IClerk
 {
+    public Task<string> Greet()
+    {
+        Build.ThrowIf(Fault.WorkersThrow);
+        return Task.FromResult(Build.Name);
+    }
+
     public Task<string> Use(IUsable grain)
     {
         Build.ThrowIf(Fault.WorkersThrow);

@@ -25,11 +25,20 @@ public sealed class PollScenes(ITestOutputHelper output) : Scene(output)
     }
 
     [Fact, Trait("Length", "soak")]
-    public async Task AFewBrokenPollsAreRolledBackBesideGrainsThatWork()
+    public async Task UnchangedPollsCompleteIfTheirFirstCallBroughtNoObserver()
     {
         await StartOld();
-        await AddVoters(6);
-        await AddUsers<ICart>(200, cart => cart.Open());
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(user => Grain<IPoll>(user).Open()));
+        await AddVoters(100);
+        await Release(Build.Unchanged, "25%:25s,100%:10s");
+        await Completes();
+    }
+
+    [Fact, Trait("Length", "soak")]
+    public async Task AFewBrokenPollsAreRolledBackAlthoughOnlyGrainsCallThem()
+    {
+        await StartOld();
+        await AddVoters(6, poll => Grain<ICart>(Random.Shared.Next(200)).Use(poll));
         await Release(Build.With(Fault.GrainsThrow));
         await IsRolledBack(inStep: 2);
     }

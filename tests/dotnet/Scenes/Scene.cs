@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
 using Quark.Version.V1;
 
 namespace Tests.Scenes;
@@ -24,6 +26,8 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     private readonly List<IGrainFactory> entrances = [];
     private readonly PollPage page = new();
     private readonly ConcurrentQueue<string> log = new();
+    private readonly int gatewayPort = Places.FreePort();
+    private IHost? client;
     private bool hasReleased;
 
     protected Load Load { get; } = new();
@@ -45,6 +49,8 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
         }
         finally
         {
+            await (client?.StopAsync() ?? Task.CompletedTask);
+            client?.Dispose();
             await base.DisposeAsync();
         }
     }
@@ -67,6 +73,17 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     }
 
     // ---- grains and users
+
+    /// <summary>Starts a client of Orleans. Only the first old silo has a gateway.</summary>
+    protected async Task<IGrainFactory> StartClient()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<IHostLifetime, NoSignals>();
+        builder.UseOrleansClient(orleans => orleans.UseLocalhostClustering(gatewayPort));
+        client = builder.Build();
+        await client.StartAsync();
+        return client.Services.GetRequiredService<IGrainFactory>();
+    }
 
     protected T Grain<T>(int user) where T : IUsable => Grains.GetGrain<T>($"user-{user}");
 
@@ -99,22 +116,26 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     protected async Task LastStepBegins() =>
         Assert.Equal(RolloutState.Running, (await RolloutWhen(rollout => rollout.Step == rollout.Steps.Count - 1 || HasEnded(rollout))).State);
 
-    /// <summary>Waits until the rollout has completed or stopped.</summary>
-    protected Task<Rollout> End() => RolloutWhen(HasEnded);
-
     /// <summary>Expects that the rollout completes, and that the new build has served users.</summary>
     protected async Task Completes(int mostFailures = 0)
     {
-        Assert.Equal(RolloutState.Completed, (await End()).State);
+        Assert.Equal(RolloutState.Completed, (await RolloutWhen(HasEnded)).State);
         await Load.Finish();
         Assert.InRange(Load.Failures, 0, mostFailures);
         Assert.NotEqual(0, Load.AnswersOfNewBuild);
     }
 
+    /// <summary>Expects that all calls stay on the old build. A step does not wait for a worker, or for fewer than eight grains.</summary>
+    protected async Task CompletesWithoutTheNewBuild()
+    {
+        Assert.Equal(RolloutState.Completed, (await RolloutWhen(HasEnded)).State);
+        Assert.Equal((0, 0), (Load.AnswersOfNewBuild, Load.Failures));
+    }
+
     /// <summary>Expects a rollback. Steps count from 1.</summary>
     protected async Task IsRolledBack(int inStep, Verdict verdict = Verdict.FailsMore)
     {
-        Rollout rollout = await End();
+        Rollout rollout = await RolloutWhen(HasEnded);
         Assert.Equal((RolloutState.RolledBack, verdict, inStep), (rollout.State, rollout.Decision?.Verdict, (int)rollout.Step + 1));
     }
 
@@ -153,11 +174,16 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     private void SetUp(ISiloBuilder silo, string name, Build build)
     {
         silo.Services.AddSingleton(build).AddSingleton(Database);
-        silo.ConfigureLogging(logging => logging.AddProvider(new SceneLog(name, log)).SetMinimumLevel(LogLevel.Warning).AddFilter("Quark", LogLevel.Information));
+        silo.ConfigureLogging(logging => logging.AddProvider(new SceneLog(name, log)).SetMinimumLevel(LogLevel.Warning)
+            .AddFilter("Quark", LogLevel.Information));
         silo.UseTransactions();
-#pragma warning disable ORLEANSEXP003 // The default directory may activate a grain twice when a silo joins, and that would lose a game.
-        silo.AddDistributedGrainDirectory();
+        silo.Configure<EndpointOptions>(endpoints => endpoints.GatewayPort = name == "old-1" ? gatewayPort : 0);
+        if (!build.HasDefaultDirectory)
+        {
+#pragma warning disable ORLEANSEXP003 // Orleans calls this directory experimental.
+            silo.AddDistributedGrainDirectory();
 #pragma warning restore ORLEANSEXP003
+        }
         silo.AddIncomingGrainCallFilter(call =>
         {
             if (call.Grain is SceneGrain)

@@ -1,6 +1,6 @@
 namespace Tests.Scenes;
 
-/// <summary>Two new silos replace three old ones. Each silo applies the rules by itself, and sees only its own grains.</summary>
+/// <summary>Two new silos replace two old ones. Each silo applies the rules by itself, and sees only its own grains.</summary>
 [Trait("Length", "soak")]
 public sealed class SeveralSilosScenes(ITestOutputHelper output) : Scene(output)
 {
@@ -34,7 +34,7 @@ public sealed class SeveralSilosScenes(ITestOutputHelper output) : Scene(output)
     [Fact]
     public async Task BrokenGamesAreRolledBackInTheLastStep()
     {
-        await AddUsers<IGame>(200);
+        await AddUsers<IGame>(200, game => game.Open());
         await ReleaseTwoSilos(Fault.GrainsThrow);
         await IsRolledBack(inStep: 2);
     }
@@ -50,7 +50,7 @@ public sealed class SeveralSilosScenes(ITestOutputHelper output) : Scene(output)
     public override async Task InitializeAsync()
     {
         await base.InitializeAsync();
-        await StartOld(Build.Old with { Silos = 3 });
+        await StartOld(Build.Old with { Silos = 2 });
     }
 
     private Task ReleaseTwoSilos(Fault fault) => Release(Build.With(fault) with { Silos = 2 }, Steps);

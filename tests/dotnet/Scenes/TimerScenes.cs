@@ -35,7 +35,7 @@ public sealed class TimerScenes(ITestOutputHelper output) : Scene(output)
     public async Task BrokenLongAuctionsAreRolledBackInTheLastStep()
     {
         await StartOld();
-        await AddUsers<IAuction>(100, OpenAndUse);
+        await AddUsers<IAuction>(100, auction => auction.Open());
         await Release(Build.With(Fault.GrainsThrow));
         await IsRolledBack(inStep: 2);
     }
@@ -47,11 +47,5 @@ public sealed class TimerScenes(ITestOutputHelper output) : Scene(output)
         AddPlayers<IAuction>(40, moves: 4);
         await Release(Build.With(Fault.TimersThrow), "25%:20s,100%:10s");
         await IsRolledBack(inStep: 1);
-    }
-
-    private static async Task<string> OpenAndUse(IAuction auction)
-    {
-        await auction.Open();
-        return await auction.Use();
     }
 }
