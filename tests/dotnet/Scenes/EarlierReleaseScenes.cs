@@ -13,9 +13,9 @@ public sealed class EarlierReleaseScenes(EarlierRelease earlier, ITestOutputHelp
     {
         await StartEarlierTracker();
         await StartOld();
-        AddPlayers<IGame>(60, moves: Endless, tries: 4);
+        AddLongGames<IGame>(tries: 4);
         await Release(Build.Unchanged);
-        await Completes(mostFailures: 60 * 4);
+        await Completes(mostFailures: Players * 4);
     }
 
     [Fact]

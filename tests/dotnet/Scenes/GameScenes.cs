@@ -9,7 +9,7 @@ public sealed class GameScenes(ITestOutputHelper output) : Scene(output)
     public async Task UnchangedShortGamesCompleteAndHardlyOneIsLost()
     {
         await StartOld();
-        AddPlayers<IGame>(60, moves: 4);
+        AddShortGames<IGame>();
         await Release(Build.Unchanged, "25%:7s,50%:7s,100%:7s");
         await Completes(mostFailures: 3);
     }

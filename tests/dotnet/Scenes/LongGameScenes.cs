@@ -7,14 +7,13 @@ namespace Tests.Scenes;
 [Trait("Length", "soak")]
 public sealed class LongGameScenes(ITestOutputHelper output) : Scene(output)
 {
-    private const int Players = 60;
     private const int Tries = 4;
 
     [Fact]
     public async Task LostGamesAreNoFinding()
     {
         await StartOld();
-        AddPlayers<IGame>(Players, moves: Endless);
+        AddLongGames<IGame>();
         await Release(Build.Unchanged);
         await Completes(mostFailures: Players);
     }
@@ -23,7 +22,7 @@ public sealed class LongGameScenes(ITestOutputHelper output) : Scene(output)
     public async Task LostGamesAreNoFindingAgainstTheWorkerThatCallsThem()
     {
         await StartOld();
-        AddPlayers<IGame>(Players, moves: Endless, move: game => Clerk.Use(game));
+        AddLongGames<IGame>(move: game => Clerk.Use(game));
         await Release(Build.Unchanged);
         await Completes(mostFailures: Players);
     }
@@ -32,7 +31,7 @@ public sealed class LongGameScenes(ITestOutputHelper output) : Scene(output)
     public async Task LostGamesAreNoFindingIfPlayersTryAgain()
     {
         await StartOld();
-        AddPlayers<IGame>(Players, moves: Endless, Tries);
+        AddLongGames<IGame>(Tries);
         await Release(Build.Unchanged);
         await Completes(mostFailures: Players * Tries);
     }
@@ -41,7 +40,7 @@ public sealed class LongGameScenes(ITestOutputHelper output) : Scene(output)
     public async Task LostGamesAreNoFindingIfNoOldSiloIsLeftForAControl()
     {
         await StartOld();
-        AddPlayers<IGame>(Players, moves: Endless, Tries);
+        AddLongGames<IGame>(Tries);
         await Release(Build.Unchanged);
         await LastStepBegins();
         await Qvtctl("silo drain old-1");

@@ -18,6 +18,7 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     /// <summary>Each step has three reports of each silo.</summary>
     protected const string ShortSteps = "25%:10s,100%:10s";
 
+    protected const int Players = 90;
     protected const int Endless = int.MaxValue;
 
     // The guard compares nothing with fewer calls.
@@ -104,12 +105,12 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
         await AddUsers(polls, call);
     }
 
-    /// <summary>Each <see cref="Player"/> makes a move about once a second.</summary>
-    protected void AddPlayers<T>(int players, int moves, int tries = 1, Func<IUsable, Task<string>>? move = null) where T : IUsable
-    {
-        Player[] all = [.. Enumerable.Range(0, players).Select(_ => new Player(() => NewGrain<T>(), move ?? (game => game.Use()), moves, tries))];
-        Load.Add(players, perSecond: players, user => all[user].Play());
-    }
+    /// <summary>Adds players whose games last about 4 s, so they end within a step.</summary>
+    protected void AddShortGames<T>() where T : IUsable => AddPlayers(perSecond: Players, () => new(() => NewGrain<T>(), Use, moves: 4, tries: 1));
+
+    /// <summary>Adds players whose games never end. They move about every 6 s, so the failures of lost games fill several reports.</summary>
+    protected void AddLongGames<T>(int tries = 1, Func<IUsable, Task<string>>? move = null) where T : IUsable =>
+        AddPlayers(perSecond: Players / 6, () => new(() => NewGrain<T>(), move ?? Use, moves: Endless, tries));
 
     // ---- verdicts
 
@@ -137,6 +138,14 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     {
         Rollout rollout = await RolloutWhen(HasEnded);
         Assert.Equal((RolloutState.RolledBack, verdict, inStep), (rollout.State, rollout.Decision?.Verdict, (int)rollout.Step + 1));
+    }
+
+    private static Task<string> Use(IUsable grain) => grain.Use();
+
+    private void AddPlayers(double perSecond, Func<Player> newPlayer)
+    {
+        Player[] players = [.. Enumerable.Range(0, Players).Select(_ => newPlayer())];
+        Load.Add(Players, perSecond, user => players[user].Play());
     }
 
     private static bool HasEnded(Rollout rollout) => rollout.State != RolloutState.Running;

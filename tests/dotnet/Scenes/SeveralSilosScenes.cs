@@ -10,7 +10,7 @@ public sealed class SeveralSilosScenes(ITestOutputHelper output) : Scene(output)
     public async Task UnchangedWorkersGamesAndPollsComplete()
     {
         await AddVoters(60, poll => Clerk.Use(poll));
-        AddPlayers<IGame>(40, moves: 4);
+        AddShortGames<IGame>();
         await ReleaseTwoSilos(Fault.None);
         await Completes(mostFailures: 3);
     }
@@ -18,9 +18,9 @@ public sealed class SeveralSilosScenes(ITestOutputHelper output) : Scene(output)
     [Fact]
     public async Task LostGamesAreNoFinding()
     {
-        AddPlayers<IGame>(60, moves: Endless, tries: 4, move: game => Clerk.Use(game));
+        AddLongGames<IGame>(tries: 4, move: game => Clerk.Use(game));
         await ReleaseTwoSilos(Fault.None);
-        await Completes(mostFailures: 60 * 4);
+        await Completes(mostFailures: Players * 4);
     }
 
     [Fact]

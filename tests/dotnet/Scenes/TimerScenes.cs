@@ -8,7 +8,7 @@ public sealed class TimerScenes(ITestOutputHelper output) : Scene(output)
     public async Task UnchangedShortAuctionsCompleteAndHardlyATimerIsLost()
     {
         await StartOld();
-        AddPlayers<IAuction>(40, moves: 4);
+        AddShortGames<IAuction>();
         await Release(Build.Unchanged, "25%:15s,100%:10s");
         await Completes(mostFailures: 3);
     }
@@ -26,9 +26,9 @@ public sealed class TimerScenes(ITestOutputHelper output) : Scene(output)
     public async Task CallsThatFailBecauseTheLastStepLostTheirTimerAreNoFinding()
     {
         await StartOld();
-        AddPlayers<IAuction>(60, moves: Endless);
+        AddLongGames<IAuction>();
         await Release(Build.Unchanged);
-        await Completes(mostFailures: 60);
+        await Completes(mostFailures: Players);
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class TimerScenes(ITestOutputHelper output) : Scene(output)
     public async Task ABrokenTimerIsRolledBack()
     {
         await StartOld();
-        AddPlayers<IAuction>(40, moves: 4);
+        AddShortGames<IAuction>();
         await Release(Build.With(Fault.TimersThrow), "25%:20s,100%:10s");
         await IsRolledBack(inStep: 1);
     }
