@@ -1,7 +1,7 @@
 /* The kinds of votes. The table in vote_kind.c has one row for each VoteKind of the contract. Pure.
  *
- * Code outside the table names a kind only to produce it, or for a rule about failures or latencies. The sums of calls
- * count these two as well. */
+ * Code outside the table names a kind only to produce it, or for a rule about failed or slow answers. These have rules
+ * of their own, because the guard also judges them in the totals of all calls (comparison.h). */
 #ifndef QVT_RULES_GUARD_VOTE_KIND_H
 #define QVT_RULES_GUARD_VOTE_KIND_H
 
@@ -20,8 +20,8 @@ enum vote_source {
                           got a good answer or a redirect */
 };
 
-/* The answers that are milder than a kind. A bad vote of the current build also counts for each of them, so a target
- * that turns a failure into a refusal is not blamed for the refusal. */
+/* The answers that are milder than a kind. If the current build gives a user this kind, the user also counts as bad for
+ * each milder kind. So a target that turns a failure into a refusal is not blamed for the refusal. */
 enum vote_milder { VOTE_MILDER_NONE, VOTE_MILDER_SERVED_ANSWERS, VOTE_MILDER_ALL_ANSWERS };
 
 /* A case in which fewer users than usual make a finding. tally_judge.c has the numbers. */
@@ -39,15 +39,19 @@ struct vote_column {
 
 struct vote_kind {
     enum vote_source source;
-    bool is_served; /* the answer shows that the build has the endpoint. Only such an answer is timed */
+    bool is_served; /* the endpoint has done its work. Only such an answer is timed, because a refusal is quick */
 
     /* The other members are only for bad kinds. */
-    enum comparison_verdict verdict; /* with ANSWERS_DIFFER, a finding in one endpoint is only a question */
-    double excess_min;               /* as VOTE_EXCESS_MIN */
+    /* With ANSWERS_DIFFER, a finding in one endpoint freezes the rollout and asks the operator. Any other finding follows
+     * the policy's onBadVersion. */
+    enum comparison_verdict verdict;
+    double excess_min; /* as VOTE_EXCESS_MIN */
     enum vote_milder milder;
     enum vote_shortcut shortcut;
-    bool is_suspected_early; /* at 100 %, a suspicion needs less evidence, and no votes of the current build */
-    const char *text;        /* completes "POST /pay ... for 5 of 5 users" */
+    /* In a rollout's last step, fewer votes make the step wait, even if the current build has none (vote_suspicion.h). */
+    bool is_suspected_early;
+    /* Completes "POST /pay ... for 5 of 5 users". If the votes have a status, the finding names that instead. */
+    const char *text;
     struct vote_column column;
 };
 
