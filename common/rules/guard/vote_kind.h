@@ -42,13 +42,13 @@ struct vote_kind {
     bool is_served; /* the endpoint has done its work. Only such an answer is timed, because a refusal is quick */
 
     /* The other members are only for bad kinds. */
-    /* With ANSWERS_DIFFER, a finding in one endpoint freezes the rollout and asks the operator. Any other finding follows
-     * the policy's onBadVersion. */
+    /* With ANSWERS_DIFFER, a finding in one endpoint freezes the rollout and asks the operator. Any other finding
+     * follows the policy's onBadVersion. */
     enum comparison_verdict verdict;
     double excess_min; /* as VOTE_EXCESS_MIN */
     enum vote_milder milder;
     enum vote_shortcut shortcut;
-    /* In a rollout's last step, fewer votes make the step wait, even if the current build has none (vote_suspicion.h). */
+    /* In a rollout's last step, fewer votes make the step wait, even if the current build has none. */
     bool is_suspected_early;
     /* Completes "POST /pay ... for 5 of 5 users". If the votes have a status, the finding names that instead. */
     const char *text;
