@@ -8,8 +8,8 @@ namespace Quark.Version.Orleans;
 /// its fields (<see cref="FragileGrains"/>), and those of a single grain (<see cref="WorstGrain"/>).
 /// </summary>
 internal sealed class CallFilter(
-    GrainClasses classes, Activations activations, TrackerLink link, CallOutcomes outcomes, HungCalls hung, WorkFilter work, FragileGrains fragile,
-    SiloNotes notes) : IIncomingGrainCallFilter
+    GrainClasses classes, Activations activations, TrackerLink link, CallOutcomes outcomes, HungCalls hung, FragileGrains fragile, SiloNotes notes)
+    : IIncomingGrainCallFilter
 {
     // Among many failing grains, the worst one leads only for a moment. That needs no warning.
     private const int LeftOutBeforeWarning = 10;
@@ -22,10 +22,6 @@ internal sealed class CallFilter(
 
     private async Task CountAsync(IIncomingGrainCallContext context, GrainClass grainClass, Activation? grain)
     {
-        if (grain is not null)
-        {
-            work.NoteObservers(context, grain.Work);
-        }
         ulong rollout = link.RolloutOf(grainClass);
         bool isFirstAnswer = rollout != 0 && grain?.CameIn == rollout && !grain.HasAnswered(context.MethodName);
         bool isWork = CallOutcomes.IsWork(context);
@@ -67,8 +63,7 @@ internal sealed class CallFilter(
         {
             return link.Lease.Calls(grainClass.ActorType).Begin(default(IdSpan), method);
         }
-        bool waits = fragile.LossOf(grain) is not null && fragile.WaitForLastStep(grainClass);
-        return grain.Counter.Begin(grain.Id.Key, method, followsShare: !waits);
+        return grain.Counter.Begin(grain.Id.Key, method, fragile.FollowShare(grainClass));
     }
 
     private void End(RunningCall call, Activation? grain, ulong rollout, bool isFirstAnswer, bool failed)

@@ -26,6 +26,13 @@ internal sealed class FragileGrains(TrackerLink link, SiloCode code, SiloNotes n
     public bool WaitForLastStep(GrainClass grainClass) =>
         HasService && !grainClass.IsImmovable && options.Value.RolloutMovesOf(grainClass.ActorType) == RolloutMoves.Safe;
 
+    /// <summary>
+    /// Whether the new build can expect calls of this class in the early steps. The answer is for the whole class, because a grain may
+    /// become fragile long after its first call, and the tracker remembers for ten minutes how many grains were called.
+    /// </summary>
+    public bool FollowShare(GrainClass grainClass) =>
+        !((grainClass.LivesInFields || grainClass.TakesObservers || grainClass.StartsTimers) && WaitForLastStep(grainClass));
+
     /// <summary>What the grain would lose in a move, such as "observers". Null if it is not fragile.</summary>
     public string? LossOf(Activation grain) => grain switch
     {

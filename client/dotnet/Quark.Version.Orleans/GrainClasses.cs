@@ -21,17 +21,26 @@ internal sealed record GrainClass(
     public bool HasPlacementFilter { get; } = Type.IsDefined(typeof(PlacementFilterAttribute), inherit: true);
 
     /// <summary>One of its methods returns an <see cref="IAsyncEnumerable{T}"/>.</summary>
-    public bool Enumerates { get; } = Type.GetInterfaces().SelectMany(each => each.GetMethods())
-        .Any(method => method.ReturnType.IsGenericType && method.ReturnType.GetGenericTypeDefinition() == typeof(IAsyncEnumerable<>));
+    public bool Enumerates { get; } =
+        MethodsOf(Type).Any(method => method.ReturnType.IsGenericType && method.ReturnType.GetGenericTypeDefinition() == typeof(IAsyncEnumerable<>));
+
+    public bool TakesObservers { get; } = MethodsOf(Type).Any(TakesObserver);
+
+    /// <summary>A call has started a timer in one of its grains on this silo.</summary>
+    public bool StartsTimers { get; set; }
 
     /// <summary>The class keeps data in its fields, and nothing shows that this data comes back after a move.</summary>
     public bool LivesInFields { get; } = GrainFields.AreItsOnlyState(Type);
 
     public WorstGrain WorstGrain { get; } = new();
 
+    public static bool TakesObserver(MethodInfo method) => method.GetParameters().Any(parameter => parameter.ParameterType.IsAssignableTo(typeof(IGrainObserver)));
+
     public void NoteCall() => Interlocked.Increment(ref calls);
 
     public ulong TakeCalls() => Interlocked.Exchange(ref calls, 0);
+
+    private static IEnumerable<MethodInfo> MethodsOf(Type grain) => grain.GetInterfaces().SelectMany(each => each.GetMethods());
 }
 
 /// <summary>The grain classes in this silo's manifest, without those of Orleans itself.</summary>

@@ -101,6 +101,7 @@ internal sealed class WatchedTimers(ITimerRegistry inner, Activations activation
         private void CountIn(Activation? grain)
         {
             grain?.Work.AddTimer();
+            grain?.Class.StartsTimers = true;
             Activation? before = Interlocked.Exchange(ref countedIn, grain);
             before?.Work.RemoveTimer();
             if (before is not null && grain is null)

@@ -35,7 +35,8 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         {
             return context.Invoke();
         }
-        Step step = MethodOf(context).Step;
+        var (step, takesObserver) = methods.GetOrAdd(context.Request.GetType(), static (_, request) => (StepOf(request), TakesObserver(request)), context.Request);
+        work.HasObservers |= takesObserver;
         work.UsesSessions |= step != Step.None;
         return step switch
         {
@@ -58,12 +59,6 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         return context.Invoke();
     }
 
-    /// <summary><see cref="CallFilter"/> calls this first, because a grain with observers counts in another way.</summary>
-    public void NoteObservers(IIncomingGrainCallContext context, RunningWork work) => work.HasObservers |= MethodOf(context).TakesObserver;
-
-    private (Step Step, bool TakesObserver) MethodOf(IIncomingGrainCallContext context) =>
-        methods.GetOrAdd(context.Request.GetType(), static (_, request) => (StepOf(request), TakesObserver(request)), context.Request);
-
     private static Step StepOf(IInvokable request) => (request.GetInterfaceType().FullName, request.GetMethodName()) switch
     {
         (Resource, "CommitReadOnly" or "Confirm" or "Cancel" or "Abort") or (Manager, "PrepareAndCommit") => Step.EndTransaction,
@@ -72,8 +67,7 @@ internal sealed class WorkFilter(Activations activations, IOptions<SiloMessaging
         _ => Step.None,
     };
 
-    private static bool TakesObserver(IInvokable request) =>
-        request.GetMethod()?.GetParameters().Any(parameter => parameter.ParameterType.IsAssignableTo(typeof(IGrainObserver))) == true;
+    private static bool TakesObserver(IInvokable request) => request.GetMethod() is { } method && GrainClass.TakesObserver(method);
 
     private static object? Read(object? owner, string name) =>
         owner?.GetType().GetProperty(name)?.GetValue(owner) ?? owner?.GetType().GetField(name)?.GetValue(owner);
