@@ -19,7 +19,7 @@ debian12    the README's first commands in a bare Debian 12; needs root
 releases    programs and data of the four oldest releases beside today's
 redis       the tests of Redis, on Valkey and Redis 8
 haproxy     the tests of the proxy, on the HAProxy of Debian 13 and of Debian experimental
-dotnet      long upgrades of Orleans, and the oldest Orleans that qvt supports
+dotnet      long upgrades and scenes of Orleans, and the oldest Orleans that qvt supports
 kubernetes  long releases with the controllers of Kubernetes
 compose     long releases with Docker Compose
 systemd     releases, reboots and power cuts on an emulated host; needs root
@@ -150,6 +150,9 @@ soak_haproxy() {
 
 soak_dotnet() {
     require build-tracker build release qvtd qvtctl
+    # The scenes would build this tracker by themselves, but a test waits only three minutes for a program.
+    require build-earlier-tracker "$root/tests/integration/before/build.sh" e2b8fc9 qvtd
+
     dotnet_suite dotnet-soak soak
     dotnet_suite dotnet-oldest-orleans test-oldest
 }
