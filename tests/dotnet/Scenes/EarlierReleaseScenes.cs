@@ -34,7 +34,7 @@ public sealed class EarlierReleaseScenes(EarlierRelease earlier, ITestOutputHelp
         await StartEarlierTracker();
         await StartOld();
         Load.Add(users: 100, perSecond: 25, _ => NewGrain<ICart>().Use());
-        await Release(Build.With(Fault.GrainsAreSlow), "25%:32s,100%:20s");
+        await Release(Build.With(Fault.GrainsAreSlow), StepsForSpeed);
         await IsRolledBack(inStep: 1, Verdict.Slower);
     }
 
@@ -58,6 +58,25 @@ public sealed class EarlierReleaseScenes(EarlierRelease earlier, ITestOutputHelp
         await AddUsers<ICart>(100, cart => Clerk.Use(cart));
         await Release(WithEarlierPackageIf(earlierBuild, Build.With(Fault.GrainsThrow)));
         await IsRolledBack(inStep: 1);
+    }
+
+    [Fact]
+    public async Task SlowerFirstAnswersAreRolledBackIfTheOldBuildHasTheEarlierPackage()
+    {
+        await StartOld(Build.Old with { AddPackage = earlier.AddPackage });
+        Load.Add(users: 100, perSecond: 25, _ => NewGrain<ICart>().Use());
+        await Release(Build.With(Fault.GrainsAreSlow), StepsForSpeed);
+        await IsRolledBack(inStep: 1, Verdict.Slower);
+    }
+
+    [Fact]
+    public async Task ColdNewGrainsAreNoFindingIfTheNewBuildHasTheEarlierPackage()
+    {
+        await StartOld();
+        Load.Add(users: 100, perSecond: 40, _ => NewGrain<ICart>().ShowPrices());
+        await AddUsers<ICart>(20, cart => cart.ShowPrices(), perSecond: 20);
+        await Release(Build.Unchanged with { AddPackage = earlier.AddPackage }, StepsForSpeed);
+        await Completes();
     }
 
     public override async Task DisposeAsync()

@@ -18,6 +18,9 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
     /// <summary>Each step has three reports of each silo.</summary>
     protected const string ShortSteps = "25%:10s,100%:10s";
 
+    /// <summary>The guard does not judge speed in the first quarter of a step.</summary>
+    protected const string StepsForSpeed = "25%:32s,100%:20s";
+
     protected const int Players = 90;
     protected const int Endless = int.MaxValue;
 

@@ -6,9 +6,6 @@ namespace Tests.Scenes;
 [Trait("Length", "soak")]
 public sealed class SpeedScenes(ITestOutputHelper output) : Scene(output)
 {
-    // The guard does not judge speed in the first quarter of a step.
-    private const string Steps = "25%:32s,100%:20s";
-
     [Fact]
     public async Task CachesThatMovesHaveEmptiedAreNoFinding()
     {
@@ -18,7 +15,7 @@ public sealed class SpeedScenes(ITestOutputHelper output) : Scene(output)
         await Task.WhenAll(Enumerable.Range(0, Carts).Select(user => Grain<ICart>(user).ShowPrices()));
         await AddUsers<ICart>(Carts, cart => cart.ShowPrices(), perSecond: 25);
         Load.Add(users: 5, perSecond: 5, _ => NewGrain<ICart>().ShowPrices());
-        await Release(Build.Unchanged, Steps);
+        await Release(Build.Unchanged, StepsForSpeed);
         await Completes();
     }
 
@@ -27,7 +24,7 @@ public sealed class SpeedScenes(ITestOutputHelper output) : Scene(output)
     {
         await StartOld();
         await AddUsers<ICart>(200);
-        await Release(Build.With(Fault.GrainsAreSlow), Steps);
+        await Release(Build.With(Fault.GrainsAreSlow), StepsForSpeed);
         await IsRolledBack(inStep: 1, Verdict.Slower);
     }
 
@@ -36,7 +33,7 @@ public sealed class SpeedScenes(ITestOutputHelper output) : Scene(output)
     {
         await StartOld();
         Load.Add(users: 100, perSecond: 25, _ => NewGrain<ICart>().Use());
-        await Release(Build.With(Fault.GrainsAreSlow), Steps);
+        await Release(Build.With(Fault.GrainsAreSlow), StepsForSpeed);
         await IsRolledBack(inStep: 1, Verdict.Slower);
     }
 }
