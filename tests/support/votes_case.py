@@ -65,6 +65,11 @@ class VotesCase(redis_harness.TestCase, DrainCase):
     def progress(self):
         return self.ask("GET", f"{TYPE}/rollout")["progress"]
 
+    def stage(self):
+        """The stage of the service as a silo must read it. None: it is not known."""
+        [service] = self.ask("GET", "/v1/services")["services"]
+        return service["stage"].removeprefix("ROLLOUT_STAGE_") if service.get("stageEtag") == service["etag"] else None
+
     def until_row(self, endpoint):
         return until(lambda: [row for row in self.progress()["endpoints"] if row["endpoint"] == endpoint])[0]
 

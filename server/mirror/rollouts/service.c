@@ -141,6 +141,14 @@ enum proto_standing service_lasting_standing(const struct mirror *mirror, const 
     return is_frozen && build != service->builds[0] ? STANDING_REJECTED : (enum proto_standing)build->standing;
 }
 
+enum proto_rollout_stage service_stage(const service_message *service)
+{
+    if (strcmp(service->stage_etag, service->etag) != 0) {
+        return ROLLOUT_STAGE_UNSPECIFIED;
+    }
+    return (enum proto_rollout_stage)service->stage;
+}
+
 const char *build_name(const build_message *build)
 {
     if (build->unnamed) {

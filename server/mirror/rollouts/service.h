@@ -47,6 +47,10 @@ const build_message *service_find_build(const service_message *service, uint64_t
 enum proto_standing service_lasting_standing(const struct mirror *mirror, const service_message *service,
                                              const build_message *build);
 
+/* The stage that the record publishes. UNSPECIFIED: no rollout is open, or an older tracker has written the record
+ * since. */
+enum proto_rollout_stage service_stage(const service_message *service);
+
 /* What people call the build: its id, or else its version. */
 const char *build_name(const build_message *build);
 

@@ -205,6 +205,26 @@ qvt_status draft_record_schemas(struct draft *draft, const struct mirror_silo *s
     return QVT_OK;
 }
 
+/* Only the step counts. The target's slots would mislead, because a control takes some of them away, and an overflow
+ * can give it all. `open` may be NULL. */
+static enum proto_rollout_stage stage_of(const rollout_message *open)
+{
+    if (open == NULL) {
+        return ROLLOUT_STAGE_UNSPECIFIED;
+    }
+    const bool gives_all = open->steps[open->step]->basis_points == ROLLOUT_BASIS_POINTS_ALL;
+    return gives_all ? ROLLOUT_STAGE_LAST_STEP : ROLLOUT_STAGE_CANARY;
+}
+
+qvt_status draft_put_service(struct draft *draft, service_message *service, const rollout_message *open)
+{
+    static char no_etag[1];
+    service->stage = (Quark__Version__V1__RolloutStage)stage_of(open);
+    service->stage_etag = open == NULL ? no_etag : draft->etag;
+    return draft_replace_message(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service->name),
+                                 &service->base);
+}
+
 /* Writes what the shares depend on. `size` is that of the service. */
 static void record_silos(build_message *message, const struct lineup *lineup, const struct build *build, uint32_t size)
 {
@@ -275,15 +295,15 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
     service.size = size;
     service.settling = lineup->is_settling;
     service.skip = service_skip(&service, edit->draft->now_us);
-    if (when != LINEUP_PUT_ALWAYS && !has_changed(&service, &edit->service, when == LINEUP_PUT_CHANGES)) {
+    if (when != LINEUP_PUT_ALWAYS && stage_of(edit->open) == service_stage(&edit->service) &&
+        !has_changed(&service, &edit->service, when == LINEUP_PUT_CHANGES)) {
         return QVT_OK;
     }
 
     const struct build *target = lineup_target(lineup);
     const bool saves = target != NULL && target->sample != NULL && !lineup->rollout.is_one_way &&
                        (target->basis_points > 0 || (lineup->rollout.is_for_testers && !target->is_barred));
-    QVT_TRY(draft_replace_message(edit->draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service.name),
-                                  &service.base));
+    QVT_TRY(draft_put_service(edit->draft, &service, edit->open));
     if (saves) {
         return draft_record_schemas(edit->draft, target->sample, false);
     }

@@ -55,6 +55,9 @@ enum lineup_put {
 /* Gives out the shares and puts the record, in place of one that the draft has put before. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status lineup_edit_put(struct lineup_edit *edit, enum lineup_put when);
 
+/* Sets the service's stage, and puts its record. `open` is its open rollout, or NULL. */
+QVT_MUST_CHECK qvt_status draft_put_service(struct draft *draft, service_message *service, const rollout_message *open);
+
 /* The same for a type, with fewer kinds of shares than the store's format allows. */
 QVT_MUST_CHECK qvt_status lineup_edit_put_type(struct lineup_edit *edit, enum lineup_put when, enum type_reach reach);
 

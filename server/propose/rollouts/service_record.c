@@ -113,10 +113,11 @@ static qvt_status service_put_back(struct draft *draft, const struct lost_rollou
         service_message service = *(const service_message *)image_message(known);
         struct build_list list;
         keep_rejected_builds(&service, stored, &list);
-        if (service.rollout != 0) {
-            service.rollout = rollout->number;
+        if (service.rollout == 0) {
+            return draft_put_service(draft, &service, NULL);
         }
-        return draft_replace_message(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, name, &service.base);
+        service.rollout = rollout->number;
+        return draft_put_service(draft, &service, rollout);
     }
 
     const bool has_ended =

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import since_59506a1
 from every_release import Data, Libraries, Trackers
-from releases import TODAY, Case, build_release, harness, qvtctl, scheduling, until
+from releases import TODAY, Case, RedisServer, build_release, harness, qvtctl, scheduling, until
+from votes_case import step
 
 BEFORE = build_release("e2b8fc9")
 
@@ -53,6 +54,25 @@ class NeededBuilds(Case):
 
 class SharedVotes(Case, since_59506a1.Votes):
     before = BEFORE
+
+    def test_a_stage_that_the_old_tracker_carries_along_is_not_valid(self):
+        redis = self.use(RedisServer())
+        self.server = self.run_tracker(TODAY, redis.url)
+        self.open_rollout([step(50), step(100)])
+        self.control("ADVANCE")
+        self.assertEqual("LAST_STEP", self.stage())
+        self.assertEqual(0, self.server.stop())
+
+        # The old tracker starts the next rollout. Its JSON lacks the stage, so the test reads the record as gRPC sends it.
+        self.server = self.run_tracker(BEFORE, redis.url)
+        self.register(self.server, "next", service="Order", buildId="next")
+        [service] = qvtctl(TODAY, self.server, "services")["services"]
+        self.assertEqual(("2", "ROLLOUT_STAGE_LAST_STEP"), (service["rollout"], service["stage"]))
+        self.assertNotEqual(service["etag"], service["stageEtag"])
+
+        self.server = self.run_tracker(TODAY, redis.url)
+        self.control("PAUSE")
+        self.assertEqual("CANARY", self.stage())
 
 
 if __name__ == "__main__":

@@ -75,6 +75,7 @@ class TestVotes(VotesCase):
         self.report([control, target])
         until(lambda: self.step_state().get("controlBasisPoints") == 5000)
         self.assertEqual("fresh requests: so far, " + PAY_FAILS, self.progress()["waitsFor"])
+        self.assertEqual("LAST_STEP", self.stage())
 
         first, second = self.server, self.start(harness.LONG_LEASES, store=redis.url)
 
@@ -86,6 +87,7 @@ class TestVotes(VotesCase):
 
         until(lambda: vote() or "controlRound" in self.step_state())
         self.assertEqual(PAY_FAILS, self.until_state("FROZEN", vote)["decision"]["votes"]["text"])
+        self.assertEqual("LAST_STEP", self.stage())
 
         self.control("RESUME")
         until(lambda: "controlBasisPoints" not in self.step_state())

@@ -433,6 +433,26 @@ static void a_lost_rejection_is_restored_beside_later_builds_of_its_service(void
     lose_rejection_twice(false);
 }
 
+static void a_restored_pause_brings_the_stage_of_its_step(void)
+{
+    struct scene tracker, store;
+    scene_init(&tracker);
+    deploy(&tracker, "a");
+    deploy(&tracker, "b");
+    copy(&store, &tracker);
+
+    for (int step = 0; step < 3; step++) {
+        control(&tracker, ACTION(ADVANCE));
+    }
+    control(&tracker, ACTION(PAUSE));
+    meet(&tracker, &store, false);
+
+    const rollout_message *open = image_message(mirror_rollout(store.mirror, orders_in(&store)->rollout));
+    EXPECT_EQUAL(open->step, 3);
+    EXPECT_EQUAL(service_stage(orders_in(&store)), ROLLOUT_STAGE_LAST_STEP);
+    scene_deinit(&store);
+}
+
 static void start_build(struct scene *scene, const char *target)
 {
     struct start request;
@@ -828,6 +848,7 @@ SUITE_MAIN("server/mirror/decisions", SUITE_CASE(a_lost_stop_is_restored_althoug
            SUITE_CASE(a_rollout_whose_number_was_reused_gets_the_next_number),
            SUITE_CASE(a_later_start_goes_on_from_the_version_before_a_lost_rollback),
            SUITE_CASE(a_lost_rejection_is_restored_beside_later_builds_of_its_service),
+           SUITE_CASE(a_restored_pause_brings_the_stage_of_its_step),
            SUITE_CASE(a_lost_replacement_is_restored_with_the_target_of_each_type),
            SUITE_CASE(a_type_that_joined_after_the_loss_is_rolled_back_too),
            SUITE_CASE(the_lost_end_of_a_rollout_is_restored_with_the_next_rollout),

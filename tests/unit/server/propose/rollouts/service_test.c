@@ -555,6 +555,58 @@ static void a_build_is_its_id_together_with_its_versions(void)
     scene_deinit(&scene);
 }
 
+static void the_stage_follows_the_step_of_the_open_rollout(void)
+{
+    begin();
+    EXPECT_EQUAL(service_stage(orders()), ROLLOUT_STAGE_UNSPECIFIED);
+
+    add("b", 1, 10);
+    control(ACTION(ADVANCE), 2);
+    EXPECT_EQUAL(service_stage(orders()), ROLLOUT_STAGE_CANARY);
+
+    const uint64_t revision = scene_revision(&scene);
+    control(ACTION(ADVANCE), 1);
+    EXPECT_EQUAL(scene_revision(&scene), revision + 1);
+    EXPECT_EQUAL(service_stage(orders()), ROLLOUT_STAGE_LAST_STEP);
+
+    control(ACTION(PAUSE), 1);
+    EXPECT_EQUAL(service_stage(orders()), ROLLOUT_STAGE_LAST_STEP);
+
+    control(ACTION(RESUME), 1);
+    end("b", 1, 9);
+    EXPECT_EQUAL(service_stage(orders()), ROLLOUT_STAGE_LAST_STEP);
+
+    control(ACTION(ADVANCE), 1);
+    EXPECT_EQUAL((int)orders()->stage, ROLLOUT_STAGE_UNSPECIFIED);
+    scene_deinit(&scene);
+}
+
+static void a_replacement_and_a_rollback_end_the_last_step(void)
+{
+    begin();
+    add("b", 1, 10);
+    control(ACTION(ADVANCE), 3);
+
+    add("c", 1, 10);
+    EXPECT_EQUAL(service_stage(orders()), ROLLOUT_STAGE_CANARY);
+
+    control(ACTION(ADVANCE), 3);
+    control(ACTION(ROLL_BACK), 1);
+    EXPECT_EQUAL((int)orders()->stage, ROLLOUT_STAGE_UNSPECIFIED);
+    scene_deinit(&scene);
+}
+
+static void an_overflow_of_all_slots_is_no_last_step(void)
+{
+    begin();
+    add("b", 1, 10);
+
+    end("a", 1, 10);
+    expect_builds("proven a: 0 slots, untried target b: 1024 slots");
+    EXPECT_EQUAL(service_stage(orders()), ROLLOUT_STAGE_CANARY);
+    scene_deinit(&scene);
+}
+
 SUITE_MAIN("server/propose/service", SUITE_CASE(a_new_build_gets_its_rollout_in_the_change_of_its_first_silo),
            SUITE_CASE(a_finding_keeps_the_load_limit_and_a_manual_rollback_does_not),
            SUITE_CASE(a_target_that_had_more_silos_for_a_moment_does_not_need_them_later),
@@ -575,4 +627,7 @@ SUITE_MAIN("server/propose/service", SUITE_CASE(a_new_build_gets_its_rollout_in_
            SUITE_CASE(after_a_loss_of_data_the_build_with_the_most_silos_is_current),
            SUITE_CASE(a_lost_service_also_settles_if_its_record_is_made_later),
            SUITE_CASE(the_changes_of_one_batch_see_each_others_silos),
-           SUITE_CASE(a_build_is_its_id_together_with_its_versions))
+           SUITE_CASE(a_build_is_its_id_together_with_its_versions),
+           SUITE_CASE(the_stage_follows_the_step_of_the_open_rollout),
+           SUITE_CASE(a_replacement_and_a_rollback_end_the_last_step),
+           SUITE_CASE(an_overflow_of_all_slots_is_no_last_step))
