@@ -1,4 +1,8 @@
-/* Says what an open rollout waits for, in words and as the contract's RolloutWait. */
+/* Says what an open rollout waits for, in words and as the contract's RolloutWait.
+ *
+ * The words name the cause first, and then the commands that end the wait. A cause that the tracker can only guess is
+ * called possible. Texts of users and silos are shown in one line, and cut if they are long. If memory is out, the
+ * encoder records that. */
 #include "server/api/methods/rollout_wait.h"
 
 #include <inttypes.h>
@@ -11,6 +15,8 @@
 #include "rules/guard/tally.h"
 #include "server/api/advice.h"
 #include "server/mirror/mirror.h"
+
+enum { ROLLOUT_WAIT_TEXT_MAX = 1024 }; /* without the commands */
 
 /* Returns the first type that has the flag, or NULL. */
 static const rollout_type_message *find_flagged_type(const rollout_message *rollout, const struct rollout_view *view,
@@ -184,15 +190,35 @@ static void describe_earlier_users(char out[ROLLOUT_WAIT_TEXT_MAX], const rollou
     }
 }
 
-static const char *explain_silence(const rollout_message *rollout, const struct rollout_view *view)
+/* A proxy reports for one type. A service with further types has actors behind its web front end. */
+static const char *list_causes_of_silence(const rollout_message *rollout, const struct rollout_view *view)
 {
+    if (rollout->proxied && rollout->n_actor_types == 1) {
+        return "its requests hang, or no user reaches this build";
+    }
     if (view->evidence->types[view->plan.type].lacks_actor_id && !rollout->proxied) {
-        return "Callers give no actor id, so their finds list the current build first. Let them give one, or pick";
+        return "its calls hang, its actors stay on the old silos, or its silos do not report their calls. Some callers "
+               "give no actor id, so their finds list the current build first. Let them give one, or pick";
     }
-    if (rollout->proxied) {
-        return "Its requests hang, or no user reaches this build";
+    return "its calls hang, its actors stay on the old silos, no caller gets this version, or its silos do not report "
+           "their calls";
+}
+
+static void describe_silence(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target, const rollout_message *rollout,
+                             const struct rollout_view *view)
+{
+    const rollout_type_message *type = rollout->actor_types[view->plan.type];
+    utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "answers: \"%s\" is silent at %s", UTF8_SHORT_TEXT(type->actor_type),
+                target);
+
+    if (view->staying.silo_id.len > 0) {
+        (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, ", because its actors stay on the old %s. Silo \"%s\" says: %s",
+                          rollout_words(rollout, type).noun, UTF8_SHORT(view->staying.silo_id),
+                          UTF8_SHORT(view->staying.text));
+    } else {
+        (void)utf8_append(out, ROLLOUT_WAIT_TEXT_MAX, ", although %s were to be expected. Possible causes: %s",
+                          finding_words(rollout).calls, list_causes_of_silence(rollout, view));
     }
-    return "Its calls hang, or no caller gets this version, or its silos do not report their calls";
 }
 
 static void describe_callers(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target, const struct rollout_view *view)
@@ -207,10 +233,10 @@ static void describe_callers(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target
     }
 }
 
-void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
-                           const struct rollout_view *view)
+static void describe_wait(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
+                          const struct rollout_view *view)
 {
-    const char *actor_type = rollout->actor_types[view->plan.type]->actor_type, *calls = finding_words(rollout).calls;
+    const char *calls = finding_words(rollout).calls;
     const struct rollout_words words = rollout_words(rollout, rollout->actor_types[view->plan.type]);
     char target[ROLLOUT_WAIT_TEXT_MAX / 2];
     utf8_format(target, sizeof target, "%s %s", words.noun, words.target);
@@ -252,18 +278,15 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
         break;
     case ROLLOUT_WAITS_FOR_FRESH_CALLS: describe_suspicion(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_RECOVERY: describe_harm(out, rollout, view); break;
-    case ROLLOUT_WAITS_FOR_ANSWERS:
-        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "answers: \"%s\" is silent at %s, although %s were to be expected. %s",
-                    UTF8_SHORT_TEXT(actor_type), target, calls, explain_silence(rollout, view));
-        break;
+    case ROLLOUT_WAITS_FOR_ANSWERS: describe_silence(out, target, rollout, view); break;
     case ROLLOUT_WAITS_FOR_CALLERS: describe_callers(out, target, view); break;
     case ROLLOUT_WAITS_FOR_VERSION:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "a version: the silos of %s ask for %s, which no silo can serve",
                     target, view->evidence->callers.missing);
         break;
     case ROLLOUT_WAITS_FOR_COMPARISON:
-        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "%s: the rollout has too few of them in this step for a comparison",
-                    calls);
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
+                    "%s: the rollout requires a comparison, and has too few of them in this step", calls);
         break;
     case ROLLOUT_WAITS_FOR_VOTES: describe_unseen_endpoints(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_EARLIER_USERS: describe_earlier_users(out, rollout, view); break;
@@ -282,34 +305,78 @@ void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
     }
 }
 
-/* Appends the commands that end the wait. `rollout resume` is refused while a rollback would strand actors, and it
- * loses calls while callers would be cut off. */
-static void append_commands(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
-                            const struct rollout_view *view)
+/* `rollout resume` is refused while a rollback would strand actors, and it loses calls while callers would be cut
+ * off. */
+static void append_ways_out_of_freeze(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+                                      const struct rollout_view *view)
 {
     const struct rollout_words words = find_frozen_words(rollout, view);
     const qvt_slice owner = qvt_slice_text(words.owner);
+    const struct advice rollback = {"rollout rollback", .arguments = {owner}};
+    const struct advice resume = {"rollout resume", .arguments = {owner}};
+    const struct advice start = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)}};
+    const struct advice one_way = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)},
+                                   .flag = "--one-way"};
 
-    if (view->plan.waits_for == ROLLOUT_WAITS_FOR_CALLERS || view->plan.waits_for == ROLLOUT_WAITS_FOR_EARLIER_USERS) {
-        const struct advice advance = {"rollout advance", .arguments = {owner}};
-        advice_append_within(encoder, "; ", &advance, cluster, " completes it all the same");
-    } else if (view->plan.waits_for == ROLLOUT_WAITS_FOR_APPROVAL && view->question.basis_points == 0) {
-        const struct advice status = {"rollout status", .arguments = {owner}};
-        advice_append_within(encoder, "; for testers, see ", &status, cluster, "");
-    } else if (view->plan.waits_for == ROLLOUT_WAITS_FOR_OPERATOR && view->plan.next == ROLLOUT_STAYS) {
-        const struct advice rollback = {"rollout rollback", .arguments = {owner}};
-        const struct advice resume = {"rollout resume", .arguments = {owner}};
-        const struct advice one_way = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)},
-                                       .flag = "--one-way"};
-        advice_append_within(encoder, "; run ", &rollback, cluster, " to undo it");
-        if (rollout_cuts_off_callers(rollout)) {
-            const struct advice start = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)}};
-            advice_append_within(encoder, ", or ", &start, cluster, " when the cause is gone");
-        } else if (find_flagged_type(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
-            advice_append_within(encoder, ", or ", find_unreadable(rollout, view) != NULL ? &one_way : &resume, cluster,
-                                 view->question.is_asking ? " if the change is meant" : " to go on");
-        }
+    advice_append_within(encoder, "; run ", &rollback, cluster, " to undo it");
+    if (rollout_cuts_off_callers(rollout)) {
+        advice_append_within(encoder, ", or ", &start, cluster, " when the cause is gone");
+    } else if (find_flagged_type(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
+        advice_append_within(encoder, ", or ", find_unreadable(rollout, view) != NULL ? &one_way : &resume, cluster,
+                             view->question.is_asking ? " if the change is meant" : " to go on");
     }
+}
+
+/* Appends the commands that end the wait. The other waits end by themselves, or their text says what to do. */
+static void append_commands(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+                            const struct rollout_view *view)
+{
+    const qvt_slice owner = qvt_slice_text(find_frozen_words(rollout, view).owner);
+    const struct advice advance = {"rollout advance", .arguments = {owner}};
+    const struct advice status = {"rollout status", .arguments = {owner}};
+    const struct advice drain = {"silo drain", .arguments = {view->staying.silo_id}};
+    const struct advice resume_expiry = {.words = "expiry resume"};
+
+    switch (view->plan.waits_for) {
+    case ROLLOUT_WAITS_FOR_CALLERS:
+    case ROLLOUT_WAITS_FOR_EARLIER_USERS:
+        advice_append_within(encoder, "; ", &advance, cluster, " completes it all the same");
+        break;
+    case ROLLOUT_WAITS_FOR_ANSWERS:
+        if (view->staying.silo_id.len > 0) {
+            advice_append_within(encoder, "; ", &drain, cluster, " moves them");
+        }
+        advice_append_within(encoder, "; ", &advance, cluster, " ends the step without these answers");
+        break;
+    case ROLLOUT_WAITS_FOR_HOLDER:
+    case ROLLOUT_WAITS_FOR_RECOVERY:
+    case ROLLOUT_WAITS_FOR_COMPARISON:
+        advice_append_within(encoder, "; ", &advance, cluster, " ends the step all the same");
+        break;
+    case ROLLOUT_WAITS_FOR_EXPIRY:
+        advice_append_within(encoder, "; if they are gone, run ", &resume_expiry, cluster, "");
+        break;
+    case ROLLOUT_WAITS_FOR_APPROVAL:
+        if (view->question.basis_points == 0) {
+            advice_append_within(encoder, "; for testers, see ", &status, cluster, "");
+        }
+        break;
+    case ROLLOUT_WAITS_FOR_OPERATOR:
+        if (view->plan.next == ROLLOUT_STAYS) {
+            append_ways_out_of_freeze(encoder, cluster, rollout, view);
+        }
+        break;
+    default: break;
+    }
+}
+
+void rollout_wait_append(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+                         const struct rollout_view *view)
+{
+    char text[ROLLOUT_WAIT_TEXT_MAX];
+    describe_wait(text, rollout, view);
+    encode_record_status(encoder, buf_append_text(encoder->out, text));
+    append_commands(encoder, cluster, rollout, view);
 }
 
 /* A switch without a default lets the compiler find a wait that the contract lacks. */
@@ -342,11 +409,8 @@ static enum proto_rollout_wait find_kind(enum rollout_wait wait)
 void rollout_wait_encode(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
                          const struct rollout_view *view)
 {
-    char text[ROLLOUT_WAIT_TEXT_MAX];
     size_t offset = encode_begin(encoder);
-    rollout_wait_describe(text, rollout, view);
-    encode_record_status(encoder, buf_append_text(encoder->out, text));
-    append_commands(encoder, cluster, rollout, view);
+    rollout_wait_append(encoder, cluster, rollout, view);
     encode_end(encoder, ROLLOUT_PROGRESS_FIELD_WAITS_FOR, offset);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_WAIT, find_kind(view->plan.waits_for));
 }

@@ -5,13 +5,11 @@
 #include "server/mirror/rollouts/rollout.h"
 #include "server/api/encode.h"
 
-enum { ROLLOUT_WAIT_TEXT_MAX = 1024 };
+/* Appends plain text that may follow "it waits for": the cause, and the commands that end the wait. */
+void rollout_wait_append(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
+                         const struct rollout_view *view);
 
-/* Describes the wait in words that may follow "it waits for". The text has no command in it. */
-void rollout_wait_describe(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
-                           const struct rollout_view *view);
-
-/* Appends the fields `waits_for` and `wait` of RolloutProgress. The text also has the commands that end the wait. */
+/* Appends the fields `waits_for` and `wait` of RolloutProgress. */
 void rollout_wait_encode(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
                          const struct rollout_view *view);
 

@@ -190,12 +190,9 @@ static void report_paused_rollout(const struct examined_rollout *subject)
     problems_add(subject->problems, &problem, "%s is paused until you resume it", subject->title);
 }
 
-static void add_wait(const struct examined_rollout *subject, const struct rollout_status *status)
+static void report_wait(const struct examined_rollout *subject, const struct rollout_status *status, const char *wait)
 {
     const struct rollout_plan *plan = &status->view.plan;
-    char wait[ROLLOUT_WAIT_TEXT_MAX];
-    rollout_wait_describe(wait, subject->rollout, &status->view);
-
     if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS &&
         mirror_service_awaits_pins(subject->problems->mirror, qvt_slice_text(subject->rollout->service))) {
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_LACKS_SILOS, SEVERITY_NOTICE);
@@ -219,9 +216,23 @@ static void add_wait(const struct examined_rollout *subject, const struct rollou
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_SUSPECTED, SEVERITY_WARNING);
         problems_add(subject->problems, &problem, "%s waits for %s", subject->title, wait);
     }
+}
+
+static void add_wait(const struct examined_rollout *subject, const struct rollout_status *status)
+{
+    struct buf text = {0};
+    struct encoder wait = {.out = &text};
+    rollout_wait_append(&wait, subject->problems->cluster->name, subject->rollout, &status->view);
+    encode_raw(&wait, qvt_slice_make("", 1));
+
+    if (wait.status == QVT_OK) {
+        report_wait(subject, status, (const char *)text.data);
+    }
+    encode_record_status(subject->problems->encoder, wait.status);
+    buf_deinit(&text);
 
     /* If both sides fail, the numbers of the suspicion would blame the target alone. */
-    if (plan->waits_for != ROLLOUT_WAITS_FOR_RECOVERY) {
+    if (status->view.plan.waits_for != ROLLOUT_WAITS_FOR_RECOVERY) {
         find_suspicion(subject);
     }
 }

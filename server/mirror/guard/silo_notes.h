@@ -11,6 +11,10 @@
 /* The status of the silo's rollouts shows the value of this label. */
 #define SILO_NOTE_WARNING "qvt.warning"
 
+/* A silo of the old build lists in this label the types whose actors belong to the target, but stay. Each entry is
+ * "TYPE: REASON", and "; " stands between them. */
+#define SILO_NOTE_STAYING "qvt.staying"
+
 /* Borrowed until the next apply. */
 struct silo_note {
     qvt_slice silo_id; /* empty: there is no note */
@@ -21,5 +25,10 @@ struct silo_note {
  * the cluster. */
 struct silo_note rollout_find_note(const struct mirror *mirror, const Quark__Version__V1__Rollout *rollout,
                                    const char *label);
+
+/* The first silo on the current side of the type that lists it in SILO_NOTE_STAYING. The text is that entry's reason.
+ * It looks at all silos of the cluster. */
+struct silo_note rollout_find_staying(const struct mirror *mirror, const Quark__Version__V1__Rollout *rollout,
+                                      qvt_slice actor_type);
 
 #endif

@@ -566,6 +566,10 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct mirror *mir
     view->at_shared_address = rollout_find_shared_address(mirror, rollout);
     view->question.shares_address = view->at_shared_address.other != NULL;
     view->plan = rollout_plan_make(&view->question);
+    if (view->plan.waits_for == ROLLOUT_WAITS_FOR_ANSWERS) {
+        const char *silent_type = rollout->actor_types[view->plan.type]->actor_type;
+        view->staying = rollout_find_staying(mirror, rollout, qvt_slice_text(silent_type));
+    }
 
     if (evidence != NULL) {
         if (stays_suspected(rollout, evidence)) {

@@ -260,6 +260,7 @@ struct rollout_view {
     struct rollout_plan_type *types; /* the array that question.types points to */
     const struct rollout_evidence *evidence;
     struct silo_note hold;
+    struct silo_note staying; /* while the step waits for answers: why the actors of the silent type do not move */
     struct rollout_neighbours at_shared_address;
     uint32_t control_basis_points; /* what the record should have as the share of the control */
     bool needs_update;             /* the evidence has something that the record should keep */
