@@ -27,6 +27,7 @@ qvt_library(qvt_client
         codec/silo_copy.c
         codec/silo_messages.c
         codec/watch_message.c
+        core/actor_calls.c
         core/actor_census.c
         core/call.c
         core/call_counts.c

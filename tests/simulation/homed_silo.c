@@ -83,11 +83,9 @@ static void report_reached(void *data, const char *actor_type, uint64_t target)
     homed_silo_wake(data);
 }
 
-static void note_call(void *data, const char *actor_type, uint64_t latency_us, bool failed)
+static void note_call(void *data, struct host_outcome *outcome)
 {
-    (void)actor_type;
-    (void)latency_us;
-    ((struct homed_silo *)data)->world->homes.calls += !failed;
+    ((struct homed_silo *)data)->world->homes.calls += !outcome->call.failed;
 }
 
 /* Only the watch tells the result. Now and then the watch breaks just now, so that the silo misses what happens next. */

@@ -175,6 +175,7 @@ qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_heartbeat_answer 
         .drain_left_ms = decode_duration_ms(&response.drain_left),
         .is_aged = response.has_age,
         .wants_votes = response.wants_votes,
+        .reads_first_times = response.reads_first_times,
     };
     memcpy(out->store_id, store_id, sizeof store_id);
     return QVT_OK;

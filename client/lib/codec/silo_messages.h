@@ -80,6 +80,7 @@ struct silo_heartbeat_answer {
     uint32_t drain_left_ms;
     bool is_aged; /* the tracker cannot reach its store */
     bool wants_votes;
+    bool reads_first_times;
     char store_id[QVT_STORE_ID_MAX + 1];
 };
 QVT_MUST_CHECK qvt_status silo_decode_heartbeat(qvt_slice answer, struct silo_heartbeat_answer *out);

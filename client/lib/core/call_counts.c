@@ -3,9 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minmax.h"
 #include "base/text_hash.h"
 #include "client/lib/core/loop.h"
 #include "rules/guard/comparison.h"
+#include "rules/rollouts/rollout.h"
 
 _Static_assert((int)CALL_BUCKETS == (int)COMPARISON_BUCKETS, "the tracker keeps as many buckets");
 
@@ -122,6 +124,31 @@ struct call_type *call_counts_next(struct call_counts *counts, const struct call
     return next;
 }
 
+/* ---- rollouts ---- */
+
+static void forget_outcomes(struct call_type *type)
+{
+    atomic_store(&type->outcomes.served, 0);
+    atomic_store(&type->outcomes.left_out, 0);
+    for (size_t i = 0; i < CALL_FAILURE_CELLS; i++) {
+        atomic_store_explicit(&type->outcomes.failures[i], 0, memory_order_relaxed);
+    }
+    type->left_out = 0;
+    type->was_logged = false;
+}
+
+void call_counts_set_rollout(struct call_counts *counts, uint32_t rollout, bool reports_first_times)
+{
+    if (rollout != 0 && rollout != call_counts_rollout(counts)) {
+        for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
+            forget_outcomes(type);
+        }
+    }
+
+    atomic_store(&counts->reports_first_times, reports_first_times);
+    atomic_store(&counts->rollout, rollout);
+}
+
 /* ---- counting ---- */
 
 void call_type_add(struct call_type *type, uint64_t latency_us, bool failed)
@@ -137,6 +164,13 @@ void call_type_add(struct call_type *type, uint64_t latency_us, bool failed)
     } else {
         atomic_fetch_add_explicit(&lists[call_bucket(latency_us)], 1, memory_order_relaxed);
     }
+}
+
+void call_type_add_first_time(struct call_type *type, uint32_t slot, uint32_t time_ms)
+{
+    const uint32_t first_time = min_u32(time_ms, UINT32_MAX / ROLLOUT_SLOTS) * ROLLOUT_SLOTS + slot;
+    uint32_t none = 0;
+    atomic_compare_exchange_strong(&type->first_times[slot % CALL_FIRST_TIMES], &none, first_time);
 }
 
 void call_counts_add(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed)
@@ -210,5 +244,12 @@ void call_type_take(struct call_type *type, struct call_sums *sums)
             sums->buckets[i] += ok + failed;
         }
         sums->overdue += take_counter(&stripe->overdue);
+    }
+
+    sums->left_out += take_counter(&type->outcomes.left_out);
+    for (size_t i = 0; i < CALL_FIRST_TIMES; i++) {
+        if (sums->first_times[i] == 0 && atomic_load_explicit(&type->first_times[i], memory_order_relaxed) != 0) {
+            sums->first_times[i] = atomic_exchange(&type->first_times[i], 0);
+        }
     }
 }

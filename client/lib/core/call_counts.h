@@ -27,12 +27,27 @@ struct call_stripe {
     _Atomic(uint64_t) overdue; /* calls that ended after the hang time; they are in no list */
 };
 
+/* A report has this many first times of calls without a method, for each type. */
+enum { CALL_FIRST_TIMES = 128 };
+
+/* Actors whose ids have the same hash share a cell, and count as one. */
+enum { CALL_FAILURE_CELLS = 256 };
+
+/* How the actors of a type have fared in the open rollout. actor_calls.c judges their failures by it. */
+struct actor_outcomes {
+    _Atomic(uint64_t) served;                       /* a bit for each hash of an actor that had a good call */
+    _Atomic(uint64_t) left_out;                     /* the failures that were left out, and not yet taken */
+    _Atomic(uint32_t) failures[CALL_FAILURE_CELLS]; /* the failures that have counted */
+};
+
 /* What was taken for the next report. */
 struct call_sums {
     uint64_t ok;
     uint64_t failed;
     uint64_t buckets[CALL_LISTS];
     uint64_t overdue;
+    uint64_t left_out;
+    uint32_t first_times[CALL_FIRST_TIMES];
 };
 
 /* The counts of one actor type. Lives as long as the struct call_counts. */
@@ -42,11 +57,15 @@ struct call_type {
     uint64_t hash;
     const struct call_counts *owner;
     struct census_sketch sketch;
+    struct actor_outcomes outcomes;
+    _Atomic(uint32_t) first_times[CALL_FIRST_TIMES]; /* each is time_ms * ROLLOUT_SLOTS + slot; 0: none */
     /* For call_report.c, and only in the counts of a client: */
     struct call_sums sums;
     struct census census;
     uint64_t hanging;       /* calls of the activity that hang now */
     uint64_t hung_reported; /* calls of the activity that were reported as failed, and have not ended */
+    uint64_t left_out;      /* the failures that the reports of the open rollout have left out */
+    bool was_logged;        /* the log has told of them */
     char name[];
 };
 
@@ -64,6 +83,8 @@ struct call_counts {
     _Atomic(struct call_type *) chains[CALL_TYPE_CHAINS];
     _Atomic(uint32_t) type_count;
     _Atomic(uint64_t) hang_ms;              /* 0: the default */
+    _Atomic(uint32_t) rollout;              /* this process numbers its service's rollouts from 1; 0: none is open */
+    atomic_bool reports_first_times;        /* the tracker reads them */
     _Atomic(struct method_hooks *) methods; /* NULL: no method was counted yet */
     atomic_bool skips_methods;              /* the tracker has said that it wants no votes */
 };
@@ -74,6 +95,15 @@ static inline uint64_t call_counts_hang_ms(const struct call_counts *counts)
     const uint64_t hang_ms = atomic_load_explicit(&counts->hang_ms, memory_order_relaxed);
     return hang_ms == 0 ? CALL_HANG_DEFAULT_MS : hang_ms;
 }
+
+static inline uint32_t call_counts_rollout(const struct call_counts *counts)
+{
+    return atomic_load_explicit(&counts->rollout, memory_order_relaxed);
+}
+
+/* Sets the members of these names. Another rollout begins with no outcomes of actors. One thread at a time, and not at
+ * the same time as a report. */
+void call_counts_set_rollout(struct call_counts *counts, uint32_t rollout, bool reports_first_times);
 
 /* No function below may run during or after this call. */
 void call_counts_deinit(struct call_counts *counts);
@@ -105,8 +135,18 @@ static inline bool call_is_overdue(const struct call_counts *counts, uint64_t la
     return latency_us != CALL_LATENCY_UNKNOWN && latency_us / 1000 >= call_counts_hang_ms(counts);
 }
 
+/* The latency as a vote has it: rounded up, and 0 if it is not known. */
+static inline uint32_t call_vote_time_ms(uint64_t latency_us)
+{
+    const uint64_t time_ms = latency_us == 0 ? 1 : (latency_us - 1) / 1000 + 1;
+    return time_ms > UINT32_MAX ? 0 : (uint32_t)time_ms;
+}
+
 /* Counts one call. */
 void call_type_add(struct call_type *type, uint64_t latency_us, bool failed);
+
+/* Keeps the time of a first answer without a method, unless another one has its place. time_ms is not 0. */
+void call_type_add_first_time(struct call_type *type, uint32_t slot, uint32_t time_ms);
 
 /* As call_type_add, by the name of the type. The call is lost if memory is out. */
 void call_counts_add(struct call_counts *counts, const char *actor_type, uint64_t latency_us, bool failed);

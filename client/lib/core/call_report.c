@@ -3,6 +3,10 @@
 #include "base/check.h"
 #include "client/lib/codec/pack.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
+#include "rules/rollouts/rollout.h"
+
+/* The first answers of calls without a name vote for this method. */
+#define ANY_METHOD "*"
 
 /* ---- gathering ---- */
 
@@ -71,6 +75,46 @@ pb_callback_t call_report_pack_buckets(const uint64_t buckets[CALL_LISTS])
     return pack_with(write_buckets, buckets);
 }
 
+/* These votes have no kind, because they only bring a time. */
+static bool write_first_times(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
+{
+    const uint32_t *first_times = *arg;
+    for (size_t i = 0; i < CALL_FIRST_TIMES; i++) {
+        const quark_version_v1_Vote vote = {.slot = first_times[i] % ROLLOUT_SLOTS,
+                                            .first_time_ms = first_times[i] / ROLLOUT_SLOTS};
+        if (first_times[i] != 0 && (!pb_encode_tag_for_field(stream, field) ||
+                                    !pb_encode_submessage(stream, quark_version_v1_Vote_fields, &vote))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool has_first_times(const struct call_sums *sums)
+{
+    for (size_t i = 0; i < CALL_FIRST_TIMES; i++) {
+        if (sums->first_times[i] != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool write_methods(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
+{
+    const struct call_type *type = *arg;
+    const quark_version_v1_EndpointCalls unnamed = {.endpoint = pack_text(ANY_METHOD),
+                                                    .votes = pack_with(write_first_times, type->sums.first_times)};
+    if (has_first_times(&type->sums) &&
+        (!pb_encode_tag_for_field(stream, field) ||
+         !pb_encode_submessage(stream, quark_version_v1_EndpointCalls_fields, &unnamed))) {
+        return false;
+    }
+
+    const struct method_hooks *named = atomic_load(&type->owner->methods);
+    return named == NULL || named->write(stream, field, arg);
+}
+
 static qvt_status encode_type(struct call_report *report, struct call_type *type, const char *version)
 {
     char room[SEMVER_TEXT_MAX + 1];
@@ -87,8 +131,7 @@ static qvt_status encode_type(struct call_report *report, struct call_type *type
     count.actor_type = pack_text(type->name);
     count.version = pack_text(pack_plain_version(version, room));
     count.latency_buckets = call_report_pack_buckets(type->sums.buckets);
-    const struct method_hooks *methods = atomic_load(&type->owner->methods);
-    count.methods = pack_with(methods == NULL ? NULL : methods->write, type);
+    count.methods = pack_with(write_methods, type);
 
     return pack_field(&report->calls, quark_version_v1_HeartbeatRequest_calls_tag, quark_version_v1_CallCount_fields,
                       &count);
@@ -110,12 +153,27 @@ qvt_status call_report_open(struct call_report *report, struct call_counts *coun
     }
 
     for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
+        type->left_out += type->sums.left_out;
         type->sums = (struct call_sums){.ok = 0};
     }
 
     report->number++;
     report->is_open = true;
     return QVT_OK;
+}
+
+/* A user who fails a few times is not worth a line in the log. */
+enum { LEFT_OUT_LOGGED_MIN = 10 };
+
+const char *call_report_next_excused_type(struct call_counts *counts)
+{
+    for (struct call_type *type = NULL; (type = call_counts_next(counts, type)) != NULL;) {
+        if (type->left_out >= LEFT_OUT_LOGGED_MIN && !type->was_logged) {
+            type->was_logged = true;
+            return type->name;
+        }
+    }
+    return NULL;
 }
 
 void call_report_answered(struct call_report *report, uint64_t number)

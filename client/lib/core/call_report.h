@@ -34,6 +34,10 @@ void call_report_add_hanging(struct call_counts *counts, const char *actor_type,
 /* A field `latency_buckets`. It borrows the buckets. */
 pb_callback_t call_report_pack_buckets(const uint64_t buckets[CALL_LISTS]);
 
+/* Returns the name of a type for which the reports have left out many failures of one actor, or NULL. It returns each
+ * type once in a rollout. */
+const char *call_report_next_excused_type(struct call_counts *counts);
+
 /* A tracker has answered a heartbeat with the report of this number. */
 void call_report_answered(struct call_report *report, uint64_t number);
 

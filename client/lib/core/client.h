@@ -110,6 +110,9 @@ void log_local_tracker(qvt_client *client);
 void log_registered(qvt_client *client, const char *silo_id);
 void log_lease_lost(qvt_client *client, const char *silo_id);
 
+/* Says that the open rollout does not hear of the failures of one actor of the type. */
+void log_excused_actor(qvt_client *client, const char *actor_type);
+
 /* Logs that another process took the silo id, and what to do about it. taken_by may be "". Loop thread. */
 void log_silo_taken(qvt_client *client, const char *silo_id, const char *address, const char *taken_by);
 

@@ -102,10 +102,13 @@ bool facts_read_health(struct facts *facts, qvt_health *out)
 }
 
 /* The caller holds activity_lock. */
-static void share_hang_time(struct facts *facts)
+static void share_settings(struct facts *facts)
 {
+    const struct call_counts *own = &facts->counts;
     if (facts->activity != NULL) {
-        atomic_store(&facts->activity->counts->hang_ms, atomic_load(&facts->counts.hang_ms));
+        atomic_store(&facts->activity->counts->hang_ms, atomic_load(&own->hang_ms));
+        call_counts_set_rollout(facts->activity->counts, call_counts_rollout(own),
+                                atomic_load(&own->reports_first_times));
     }
 }
 
@@ -113,8 +116,34 @@ void facts_set_hang_time(struct facts *facts, uint64_t hang_ms)
 {
     uv_mutex_lock(&facts->activity_lock);
     atomic_store(&facts->counts.hang_ms, hang_ms);
-    share_hang_time(facts);
+    share_settings(facts);
     uv_mutex_unlock(&facts->activity_lock);
+}
+
+void facts_set_rollout(struct facts *facts, bool is_open, bool reads_first_times)
+{
+    uv_mutex_lock(&facts->activity_lock);
+    if (is_open && call_counts_rollout(&facts->counts) == 0) {
+        facts->rollouts++;
+    }
+
+    call_counts_set_rollout(&facts->counts, is_open ? facts->rollouts : 0, reads_first_times);
+    atomic_store(&facts->counts.skips_methods, !is_open);
+    share_settings(facts);
+    uv_mutex_unlock(&facts->activity_lock);
+}
+
+/* This avoids activity_lock, because a report holds that while it walks all actors. */
+bool facts_add_answer(struct facts *facts, const struct actor_call *call)
+{
+    if (call_counts_rollout(&facts->counts) == 0) {
+        return false;
+    }
+
+    uv_mutex_lock(&facts->lock);
+    const bool is_first = facts->activity != NULL && facts->activity->add_answer(facts->activity, call);
+    uv_mutex_unlock(&facts->lock);
+    return is_first;
 }
 
 void facts_set_activity(struct facts *facts, struct hooks *activity)
@@ -123,8 +152,12 @@ void facts_set_activity(struct facts *facts, struct hooks *activity)
     if (facts->activity != NULL) {
         call_report_collect(&facts->counts, facts->activity->counts, coarse_now_ms());
     }
+
+    uv_mutex_lock(&facts->lock);
     facts->activity = activity;
-    share_hang_time(facts);
+    uv_mutex_unlock(&facts->lock);
+
+    share_settings(facts);
     uv_mutex_unlock(&facts->activity_lock);
 }
 

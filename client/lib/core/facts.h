@@ -35,7 +35,8 @@ struct silo_names {
 struct facts {
     struct call_counts counts; /* the calls from qvt_client_note_call; needs no lock */
     uv_mutex_t activity_lock;  /* guards activity; held while its hooks run or a report is made */
-    struct hooks *activity;    /* the activity that heartbeats report; NULL: none */
+    struct hooks *activity;    /* the activity that heartbeats report; NULL: none. It changes only under both locks */
+    uint32_t rollouts;         /* how many rollouts the silo has seen; under activity_lock */
     uv_mutex_t lock;           /* guards what follows; held for a few instructions */
     qvt_registration registration;
     const struct version_set *versions;    /* the registered silo's versions; NULL: no silo is registered */
@@ -88,6 +89,12 @@ bool facts_add_activity(struct facts *facts, struct silo_load *load);
 
 /* The silo's hang time; 0: the default. */
 void facts_set_hang_time(struct facts *facts, uint64_t hang_ms);
+
+/* Tells the counts what a tracker has answered to a heartbeat. is_open: the silo's service has an open rollout. */
+void facts_set_rollout(struct facts *facts, bool is_open, bool reads_first_times);
+
+/* As actor_answers_add, for the call's actor in the activity. False if there is no such actor. */
+bool facts_add_answer(struct facts *facts, const struct actor_call *call);
 
 /* A save counts once as a failed call if it fails or hangs. */
 void facts_begin_save(struct facts *facts, struct running_save *save, const char *actor_type);

@@ -5,7 +5,7 @@
 
 #include "qvt/activity.h"
 #include "client/lib/codec/silo_messages.h"
-#include "client/lib/core/call_counts.h"
+#include "client/lib/core/actor_calls.h"
 
 /* The actors of a silo, as a heartbeat reports them. */
 struct silo_load {
@@ -20,9 +20,11 @@ struct hooks {
     void (*add_to_report)(struct hooks *hooks, struct call_counts *counts, int64_t now_ms);
     void (*add_to_heartbeat)(struct hooks *hooks, struct silo_load *load);
 
-    /* Only the activity counts calls by itself. The core sets the hang time in these counts, and takes what is left in
-     * them when the activity is replaced. */
+    /* Only the activity counts calls by itself. The core sets the hang time and the rollout in these counts, and takes
+     * what is left in them when the activity is replaced. */
     struct call_counts *counts;
+    /* Only the activity sets this too. As facts_add_answer. Any thread. */
+    bool (*add_answer)(struct hooks *hooks, const struct actor_call *call);
 
     /* Only the homes set the rest. This one may refuse versions before they are sent: INVALID_ARGUMENT. */
     qvt_status (*check_versions)(struct hooks *hooks, const struct version_set *versions, qvt_error *error);

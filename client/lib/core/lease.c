@@ -294,6 +294,16 @@ static void plan_next_heartbeat(struct lease *lease, const struct silo_heartbeat
     }
 }
 
+static void follow_rollout(qvt_client *client, const struct silo_heartbeat_answer *answer)
+{
+    facts_set_rollout(&client->facts, answer->wants_votes, answer->reads_first_times);
+
+    const char *actor_type;
+    while (answer->wants_votes && (actor_type = call_report_next_excused_type(&client->facts.counts)) != NULL) {
+        log_excused_actor(client, actor_type);
+    }
+}
+
 static void on_answer(struct stream *stream, qvt_slice wire)
 {
     struct lease *lease = LIST_ENTRY(stream, struct lease, stream);
@@ -316,7 +326,7 @@ static void on_answer(struct stream *stream, qvt_slice wire)
 
     lease->is_asking = false;
     call_report_answered(&registration->report, lease->report);
-    atomic_store(&client_of(lease)->facts.counts.skips_methods, !answer.wants_votes);
+    follow_rollout(client_of(lease), &answer);
 
     if (homes != NULL && homes->renewed(homes, &answer, lease->sent_us, &error) != QVT_OK) {
         registration_refused(registration, &error);

@@ -145,6 +145,13 @@ void log_lease_lost(qvt_client *client, const char *silo_id)
               log_text("message", "no tracker confirms that this silo lives, so others may take it for dead"));
 }
 
+void log_excused_actor(qvt_client *client, const char *actor_type)
+{
+    const struct log log = log_of(client);
+    log_write(&log, LOG_WARN, "one actor keeps failing", log_text("actor_type", actor_type),
+              log_text("message", "other actors of the type work, so the open rollout does not count these failures"));
+}
+
 void log_silo_taken(qvt_client *client, const char *silo_id, const char *address, const char *taken_by)
 {
     const struct log log = log_of(client);

@@ -23,6 +23,7 @@ _Static_assert((int)METHOD_NAME_MAX == (int)ENDPOINT_NAME_MAX && (int)METHOD_PLA
 
 struct answer {
     uint32_t time_ms;
+    uint32_t first_time_ms;
     uint16_t slot;
     bool failed;
 };
@@ -31,8 +32,8 @@ struct method {
     struct call_type *type;
     uint64_t weight; /* each call raises it, and calls of methods without a place lower it */
     char name[METHOD_NAME_MAX + 1];
-    bool has_voted[ROLLOUT_SLOTS];
-    uint64_t calls[CALL_LISTS]; /* by bucket */
+    uint8_t vote_of_slot[ROLLOUT_SLOTS]; /* the index in `votes` plus 1; 0: the slot has not voted */
+    uint64_t calls[CALL_LISTS];          /* by bucket */
     uint64_t failed[CALL_LISTS];
     size_t vote_count;
     struct answer votes[METHOD_VOTES_MAX];
@@ -91,7 +92,8 @@ static bool write_votes(pb_ostream_t *stream, const pb_field_t *field, void *con
 {
     const struct method *method = *arg;
     for (const struct answer *answer = method->votes; answer < method->votes + method->vote_count; answer++) {
-        quark_version_v1_Vote vote = {.slot = answer->slot, .time_ms = answer->time_ms};
+        quark_version_v1_Vote vote = {
+            .slot = answer->slot, .time_ms = answer->time_ms, .first_time_ms = answer->first_time_ms};
         vote.kind = (quark_version_v1_VoteKind)(answer->failed ? VOTE_KIND_FAILED : VOTE_KIND_GOOD);
         if (!pb_encode_tag_for_field(stream, field) ||
             !pb_encode_submessage(stream, quark_version_v1_Vote_fields, &vote)) {
@@ -210,45 +212,55 @@ static struct method *find_method(struct method_counts *all, struct call_type *t
     return method;
 }
 
-static void add_vote(struct method *method, const char *actor_id, uint64_t latency_us, bool failed)
+/* The slot's first call gives the vote its kind. Later calls fill in the times that it lacks. */
+static void add_vote(struct method *method, const struct actor_call *call, struct counted_call counted, bool failed)
 {
-    if (method->vote_count == METHOD_VOTES_MAX) {
-        return;
+    const uint32_t slot = rollout_slot(qvt_slice_text(call->actor_type), qvt_slice_text(call->actor_id));
+    if (method->vote_of_slot[slot] == 0) {
+        if (method->vote_count == METHOD_VOTES_MAX) {
+            return;
+        }
+        method->votes[method->vote_count++] = (struct answer){.slot = (uint16_t)slot, .failed = failed};
+        method->vote_of_slot[slot] = (uint8_t)method->vote_count;
     }
 
-    const uint32_t slot = rollout_slot(qvt_slice_text(method->type->name), qvt_slice_text(actor_id));
-    if (!method->has_voted[slot]) {
-        const uint64_t time_ms = latency_us == 0 ? 1 : (latency_us - 1) / 1000 + 1;
-        method->has_voted[slot] = true;
-        method->votes[method->vote_count++] =
-            (struct answer){time_ms > UINT32_MAX ? 0 : (uint32_t)time_ms, (uint16_t)slot, failed};
+    struct answer *vote = &method->votes[method->vote_of_slot[slot] - 1];
+    if (vote->time_ms == 0 && vote->failed == failed) {
+        vote->time_ms = call_vote_time_ms(counted.latency_us);
+    }
+    if (vote->first_time_ms == 0) {
+        vote->first_time_ms = counted.first_time_ms;
     }
 }
 
 /* An overdue call votes, but only its type counts it. An earlier report may have counted it while it hung. */
-void method_counts_add(struct call_counts *counts, const char *actor_type, const char *actor_id, const char *name,
-                       uint64_t latency_us, bool failed)
+void method_counts_add(struct call_counts *counts, const struct actor_call *call)
 {
-    struct call_type *type = call_counts_own_type(counts, actor_type);
+    struct call_type *type = call_counts_own_type(counts, call->actor_type);
     struct method_counts *all = methods_of(counts);
     if (type == NULL || all == NULL) {
-        call_counts_add(counts, actor_type, latency_us, failed);
+        call_counts_add(counts, call->actor_type, call->latency_us, call->failed);
         return;
     }
 
-    const bool is_overdue = call_is_overdue(counts, latency_us);
+    const struct counted_call counted = actor_call_judge(type, call);
+    if (counted.is_left_out) {
+        return;
+    }
+
+    const bool is_overdue = call_is_overdue(counts, call->latency_us);
     pthread_mutex_lock(&all->lock);
-    struct method *method = find_method(all, type, name);
+    struct method *method = find_method(all, type, call->method);
     if (method != NULL) {
         method->weight++;
-        add_vote(method, actor_id, latency_us, failed || is_overdue);
+        add_vote(method, call, counted, call->failed || is_overdue);
     }
 
     if (method == NULL || is_overdue) {
-        call_type_add(type, latency_us, failed);
+        actor_call_count(type, call, counted);
     } else {
-        method->calls[call_bucket(latency_us)]++;
-        method->failed[call_bucket(latency_us)] += failed;
+        method->calls[call_bucket(counted.latency_us)]++;
+        method->failed[call_bucket(counted.latency_us)] += call->failed;
     }
     pthread_mutex_unlock(&all->lock);
 }

@@ -5,7 +5,7 @@
 #ifndef QVT_CLIENT_LIB_CORE_METHOD_COUNTS_H
 #define QVT_CLIENT_LIB_CORE_METHOD_COUNTS_H
 
-#include "client/lib/core/call_counts.h"
+#include "client/lib/core/actor_calls.h"
 
 enum {
     METHOD_NAME_MAX = 120, /* bytes */
@@ -13,9 +13,8 @@ enum {
     METHOD_VOTES_MAX = 128 /* for one method, in one report */
 };
 
-/* As call_counts_add. The call counts without its method if the name is not valid, if all places have busier methods,
+/* As actor_call_add. The call counts without its method if the name is not valid, if all places have busier methods,
  * or if memory is out. No text may be NULL. Any thread. */
-void method_counts_add(struct call_counts *counts, const char *actor_type, const char *actor_id, const char *name,
-                       uint64_t latency_us, bool failed);
+void method_counts_add(struct call_counts *counts, const struct actor_call *call);
 
 #endif

@@ -203,7 +203,13 @@ void qvt_client_note_method(qvt_client *client, const char *actor_type, const ch
     if (atomic_load_explicit(&counts->skips_methods, memory_order_relaxed) || actor_id == NULL || method == NULL) {
         qvt_client_note_call(client, actor_type, latency_us, failed);
     } else if (actor_type != NULL && !client_is_foreign(client)) {
-        method_counts_add(counts, actor_type, actor_id, method, latency_us, failed);
+        struct actor_call call = {.actor_type = actor_type,
+                                  .actor_id = actor_id,
+                                  .method = method,
+                                  .latency_us = latency_us,
+                                  .failed = failed};
+        call.is_first_answer = !failed && facts_add_answer(&client->facts, &call);
+        method_counts_add(counts, &call);
     }
 }
 

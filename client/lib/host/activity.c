@@ -359,12 +359,15 @@ static void add_to_heartbeat(struct hooks *hooks, struct silo_load *load)
     (void)visit_actors(LIST_ENTRY(hooks, qvt_activity, hooks), add_to_totals, &load->totals);
 }
 
+static bool add_answer(struct hooks *hooks, const struct actor_call *call);
+
 static void init_hooks(qvt_activity *activity)
 {
     activity->hooks = (struct hooks){
         .add_to_report = add_to_report,
         .add_to_heartbeat = add_to_heartbeat,
         .counts = &activity->counts,
+        .add_answer = add_answer,
     };
 }
 
@@ -443,6 +446,14 @@ struct actor_key {
     qvt_activity *activity;
 };
 
+static inline struct actor_key make_key(qvt_activity *activity, const char *type, const char *id)
+{
+    struct actor_key key = {type, id, strlen(type) + 1, strlen(id) + 1, 0, NULL, activity};
+    key.hash = text_hash(type, key.type_size) * 31 + text_hash(id, key.id_size);
+    key.hash ^= key.hash >> 29;
+    return key;
+}
+
 /* Searches a chain from `actor` up to `end`, and takes a handle of the actor with this key. */
 static qvt_actor *find_between(qvt_actor *actor, const qvt_actor *end, const struct actor_key *key)
 {
@@ -511,14 +522,12 @@ qvt_status qvt_activity_actor(qvt_actor **out, qvt_activity *activity, const cha
         return QVT_INVALID_ARGUMENT;
     }
 
-    struct actor_key key = {actor_type, actor_id, strlen(actor_type) + 1, strlen(actor_id) + 1, 0, NULL, activity};
     struct reader *reader = reader_of_thread();
     if (reader == NULL) {
         return QVT_NO_MEMORY;
     }
 
-    key.hash = text_hash(actor_type, key.type_size) * 31 + text_hash(actor_id, key.id_size);
-    key.hash ^= key.hash >> 29;
+    struct actor_key key = make_key(activity, actor_type, actor_id);
     _Atomic(qvt_actor *) *head = &activity->buckets[key.hash & (activity->bucket_count - 1)];
 
     qvt_status status = QVT_OK;
@@ -531,6 +540,25 @@ qvt_status qvt_activity_actor(qvt_actor **out, qvt_activity *activity, const cha
     }
     reader_leave(reader);
     return status;
+}
+
+static bool add_answer(struct hooks *hooks, const struct actor_call *call)
+{
+    qvt_activity *activity = LIST_ENTRY(hooks, qvt_activity, hooks);
+    const struct actor_key key = make_key(activity, call->actor_type, call->actor_id);
+    struct reader *reader = reader_of_thread();
+    if (reader == NULL) {
+        return false;
+    }
+
+    reader_enter(reader);
+    qvt_actor *actor =
+        find_between(atomic_load(&activity->buckets[key.hash & (activity->bucket_count - 1)]), NULL, &key);
+    reader_leave(reader);
+
+    const bool is_first = actor != NULL && actor_answers_add(&actor->answers, &activity->counts, call->method);
+    qvt_actor_release(actor);
+    return is_first;
 }
 
 void qvt_actor_release(qvt_actor *actor)
@@ -605,6 +633,10 @@ void qvt_actor_call_began(qvt_actor *actor)
         return;
     }
 
+    if (atomic_load_explicit(&actor->called_ms, memory_order_relaxed) == 0) {
+        actor_answers_begin(&actor->answers, actor->counts->owner);
+    }
+
     const uint32_t now_ms = (uint32_t)touch(actor);
     atomic_store_explicit(&actor->called_ms, now_ms, memory_order_relaxed);
     if (atomic_load_explicit(&actor->calls, memory_order_relaxed) == 0) {
@@ -638,6 +670,24 @@ int64_t activity_call_began(qvt_actor *actor)
     return call_clock_begin(atomic_load_explicit(&actor->active_ms, memory_order_relaxed));
 }
 
+static void count_call_in_rollout(qvt_actor *actor, uint64_t latency_us, bool failed)
+{
+    struct actor_call call = {
+        .actor_type = actor->type, .actor_id = actor_id(actor), .latency_us = latency_us, .failed = failed};
+    call.is_first_answer = !failed && actor_answers_add(&actor->answers, actor->counts->owner, NULL);
+    actor_call_add(actor->counts, &call);
+}
+
+/* Outside a rollout, this reads only the actor's first cache line. */
+static inline void count_call(qvt_actor *actor, uint64_t latency_us, bool failed)
+{
+    if (call_counts_rollout(actor->counts->owner) == 0) {
+        call_type_add(actor->counts, latency_us, failed);
+    } else {
+        count_call_in_rollout(actor, latency_us, failed);
+    }
+}
+
 void activity_call_over(qvt_actor *actor, int64_t began_us, bool failed)
 {
     if (actor == NULL) {
@@ -647,12 +697,11 @@ void activity_call_over(qvt_actor *actor, int64_t began_us, bool failed)
     /* The coarse clock shows that a call hung, even if its latency is not measured. */
     const uint64_t took_ms = since_ms(&actor->called_ms, end_call(actor));
     const bool has_hung = took_ms >= call_counts_hang_ms(actor->counts->owner);
-    struct call_type *counts = actor->counts;
 
     if (has_hung) {
-        call_type_add(counts, took_ms * 1000, failed);
+        count_call(actor, took_ms * 1000, failed);
     } else {
-        call_type_add(counts, call_clock_latency_us(began_us), failed);
+        count_call(actor, call_clock_latency_us(began_us), failed);
     }
 }
 
@@ -660,6 +709,6 @@ void qvt_actor_note_call(qvt_actor *actor, uint64_t latency_us, bool failed)
 {
     if (actor != NULL) {
         census_add(&actor->counts->sketch, actor->hash);
-        call_type_add(actor->counts, latency_us, failed);
+        count_call(actor, latency_us, failed);
     }
 }

@@ -26,12 +26,13 @@ struct qvt_actor {
     uint32_t type_size;         /* with its NUL */
     _Atomic(int64_t) active_ms; /* the last event, by the coarse clock */
     /* The low bits of that clock: */
-    _Atomic(uint32_t) called_ms;  /* the last call began */
+    _Atomic(uint32_t) called_ms;  /* the last call began; 0: there was none */
     _Atomic(uint32_t) waiting_ms; /* the oldest call that runs began then or earlier, and no call has ended since */
     struct call_type *counts;     /* the counts of the actor's type */
     uint64_t hash;
     _Atomic(struct qvt_actor *) next;
     _Atomic(void *) data; /* the application's */
+    struct actor_answers answers;
     union {
         struct qvt_activity *activity; /* while somebody may have a handle */
         struct retired_object retired; /* afterwards */

@@ -447,10 +447,21 @@ static void count_call(struct host *host, struct actor *actor, const struct host
     if (atomic_exchange_explicit(&actor->is_counted, true, memory_order_relaxed)) {
         return;
     }
+
+    struct host_outcome outcome = {
+        .call = {.actor_type = actor->shown.actor_type,
+                 .actor_id = actor->id,
+                 .latency_us = latency_us,
+                 .failed = failed,
+                 .has_moved = actor->has_moved},
+        .answers = &actor->answers,
+        .is_first_call = call != NULL && !actor->was_called,
+    };
     if (call != NULL && call->note_method != NULL) {
-        call->note_method(host->driver.data, &actor->shown, call->method, latency_us, failed);
+        outcome.call.method = call->method;
+        call->note_method(host->driver.data, &outcome);
     } else {
-        host->driver.note_call(host->driver.data, actor->shown.actor_type, latency_us, failed);
+        host->driver.note_call(host->driver.data, &outcome);
     }
 }
 
@@ -489,7 +500,9 @@ static void turn_restore(struct host *host, struct actor *actor, const qvt_homed
 {
     qvt_homed_state *state = actor->state;
     actor->state = NULL;
+    actor->has_moved = actor->has_arrived;
     actor->has_arrived = false;
+    actor->was_called = false;
     actor->must_retire = false;
 
     pthread_mutex_unlock(&host->lock);
@@ -532,6 +545,7 @@ static void turn_handle(struct host *host, struct actor *actor, const qvt_homed_
     pthread_mutex_lock(&host->lock);
 
     add_to_load(actor, took_us);
+    actor->was_called = true;
     actor->letter = NULL;
     if (list_is_empty(&letter->in_timers)) {
         free(letter);

@@ -469,16 +469,38 @@ static void wake(void *data)
     uv_async_send(&homes->wake);
 }
 
-static void note_call(void *data, const char *actor_type, uint64_t latency_us, bool failed)
+static void record_answer(const struct call_counts *counts, struct host_outcome *outcome)
 {
-    const struct homes *homes = data;
-    qvt_client_note_call(homes->client, actor_type, latency_us, failed);
+    struct actor_call *call = &outcome->call;
+    if (outcome->is_first_call) {
+        actor_answers_begin(outcome->answers, counts);
+    }
+    call->is_first_answer = !call->failed && actor_answers_add(outcome->answers, counts, call->method);
 }
 
-static void note_method(void *data, const qvt_homed_actor *actor, const char *method, uint64_t latency_us, bool failed)
+static void note_call(void *data, struct host_outcome *outcome)
 {
     const struct homes *homes = data;
-    qvt_client_note_method(homes->client, actor->actor_type, actor->actor_id, method, latency_us, failed);
+    struct call_counts *counts = &homes->client->facts.counts;
+    struct call_type *type = call_counts_type(counts, outcome->call.actor_type);
+
+    record_answer(counts, outcome);
+    if (type != NULL) {
+        actor_call_add(type, &outcome->call);
+    }
+}
+
+static void note_method(void *data, struct host_outcome *outcome)
+{
+    const struct homes *homes = data;
+    struct call_counts *counts = &homes->client->facts.counts;
+    if (atomic_load_explicit(&counts->skips_methods, memory_order_relaxed)) {
+        note_call(data, outcome);
+        return;
+    }
+
+    record_answer(counts, outcome);
+    method_counts_add(counts, &outcome->call);
 }
 
 void qvt_homed_name_method(const qvt_homed_message *message, const char *method)

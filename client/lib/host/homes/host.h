@@ -33,11 +33,18 @@ struct chunk {
     qvt_slice data;
 };
 
+/* How a call of handle has ended, or a restore or a save that has failed. */
+struct host_outcome {
+    struct actor_call call;        /* is_first_answer is not set yet */
+    struct actor_answers *answers; /* the driver keeps them up to date */
+    bool is_first_call;            /* handle ran for the first time since restore */
+};
+
 /* A call of handle. */
 struct host_call {
     qvt_homed_message message;
     /* If handle sets this, the host calls it in place of the driver's note_call, with the driver's data. */
-    void (*note_method)(void *data, const qvt_homed_actor *actor, const char *method, uint64_t latency_us, bool failed);
+    void (*note_method)(void *data, struct host_outcome *outcome);
     char *method; /* has room for METHOD_NAME_MAX bytes and a NUL */
 };
 
@@ -58,7 +65,7 @@ struct host_driver {
     /* Returns a message to the application. holder is the incarnation that has the actor, or 0. Any thread. */
     void (*give_back)(void *data, const qvt_returned_message *message, uint64_t holder);
     /* An actor has handled a message, or its restore or save has failed. Any thread. */
-    void (*note_call)(void *data, const char *actor_type, uint64_t latency_us, bool failed);
+    void (*note_call)(void *data, struct host_outcome *outcome);
     void *data;
 };
 

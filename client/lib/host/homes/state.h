@@ -133,11 +133,14 @@ struct actor {
     uint32_t returning;       /* its letters in host.returns */
     qvt_homed_state *state;   /* the state that it came with or was saved with; one block of memory */
     bool has_arrived;         /* it came in a packet, and has not started since */
+    bool has_moved;           /* it had arrived when it last started */
+    bool was_called;          /* it has handled something since then */
     bool is_running;          /* between restore and end */
     bool is_saved;            /* it was saved, and has handled nothing since */
     bool must_end;            /* its object is out of date. Mailbox, timers and state are for the next object */
     int64_t busy_us;          /* the time of its calls since busy_since_us */
     int64_t busy_since_us;
+    struct actor_answers answers;
     /* The members below describe the turn under way. */
     bool is_busy;
     int64_t began_us;

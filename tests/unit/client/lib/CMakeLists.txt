@@ -62,6 +62,7 @@ qvt_script_test(client_activity_storm LABELS slow
 qvt_test(client_activity_end_test SOURCES activity_end_test.c LINK test_support qvt_client)
 qvt_test(client_call_counts_test SOURCES call_counts_test.c LINK test_support qvt_client)
 qvt_test(client_method_counts_test SOURCES method_counts_test.c LINK test_support qvt_client qvt_messages)
+qvt_test(client_actor_calls_test SOURCES actor_calls_test.c LINK test_support qvt_client qvt_messages)
 qvt_test(client_mailbox_test SOURCES mailbox_test.c LINK test_support qvt_client)
 target_compile_definitions(client_life_test PRIVATE QVT_ASSEMBLY_VERSION="7.1.0" QVT_ASSEMBLY_NAME="test")
 

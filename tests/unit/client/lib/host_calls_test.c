@@ -57,6 +57,34 @@ static void activation_that_falls_back_to_storage_has_not_failed(void)
     end();
 }
 
+static void first_call_after_each_start_is_marked_and_so_is_a_move(void)
+{
+    const struct home_slot records[] = {{.holder = S, .term = 1, .target = T, .target_term = 2},
+                                        {.holder = T, .term = 2}};
+    begin();
+    post(S, "a");
+    post(S, "b");
+    run();
+    EXPECT_EQUAL(scene.first_calls, 1);
+    EXPECT_EQUAL(scene.calls_after_move, 0);
+
+    FOR_EACH_ROW(i, records) {
+        see(S, records[i]);
+        see(T, records[i]);
+        run();
+    }
+    post(T, "retire");
+    run();
+    EXPECT_EQUAL(scene.first_calls, 2);
+    EXPECT_EQUAL(scene.calls_after_move, 1);
+
+    post(T, "c");
+    RUNS("T:load T:c");
+    EXPECT_EQUAL(scene.first_calls, 3);
+    EXPECT_EQUAL(scene.calls_after_move, 1);
+    end();
+}
+
 static void failed_save_is_a_failed_call(void)
 {
     begin();
@@ -101,5 +129,6 @@ static void restore_handle_and_save_that_hang_fail_once_each(void)
 }
 
 SUITE_MAIN("client/host_calls", SUITE_CASE(failed_activation_is_a_failed_call_of_a_called_actor),
-           SUITE_CASE(activation_that_falls_back_to_storage_has_not_failed), SUITE_CASE(failed_save_is_a_failed_call),
+           SUITE_CASE(activation_that_falls_back_to_storage_has_not_failed),
+           SUITE_CASE(first_call_after_each_start_is_marked_and_so_is_a_move), SUITE_CASE(failed_save_is_a_failed_call),
            SUITE_CASE(restore_handle_and_save_that_hang_fail_once_each))

@@ -120,11 +120,13 @@ static void give_back(void *data, const qvt_returned_message *message, uint64_t 
          (const char *)message->bytes.data);
 }
 
-static void note_call(void *data, const char *actor_type, uint64_t latency_us, bool failed)
+static void note_call(void *data, struct host_outcome *outcome)
 {
-    (void)data, (void)actor_type, (void)latency_us;
-    scene.ok += !failed;
-    scene.failed += failed;
+    (void)data;
+    scene.ok += !outcome->call.failed;
+    scene.failed += outcome->call.failed;
+    scene.first_calls += outcome->is_first_call;
+    scene.calls_after_move += outcome->call.has_moved;
 }
 
 void scene_begin(qvt_without_lease without_lease, const qvt_homes_options *given)

@@ -21,7 +21,8 @@ extern struct scene {
     qvt_status save_status;
     qvt_status unpack_status;
     qvt_status load_status;
-    unsigned ok, failed; /* calls that the hosts have noted */
+    unsigned ok, failed;                    /* calls that the hosts have noted */
+    unsigned first_calls, calls_after_move; /* those of them with is_first_call, and with has_moved */
     size_t state_bytes;
     void (*during_call)(void);       /* runs inside the next restore, handle or save */
     enum proto_move_failure failure; /* of the last end of a move */

@@ -80,9 +80,9 @@ static void end_move(void *is_released, const struct move_name *move, enum proto
     *(bool *)is_released = failure == MOVE_FAILURE_UNSPECIFIED;
 }
 
-static void note_call(void *data, const char *actor_type, uint64_t latency_us, bool failed)
+static void note_call(void *data, struct host_outcome *outcome)
 {
-    (void)data, (void)actor_type, (void)latency_us, (void)failed;
+    (void)data, (void)outcome;
 }
 
 static void *serve(void *host)

@@ -69,7 +69,10 @@ static void note(const char *actor_type, unsigned actor, const char *method, uin
 {
     char id[16];
     snprintf(id, sizeof id, "%u", actor);
-    method_counts_add(&counts, actor_type, id, method, latency_us, failed);
+    method_counts_add(
+        &counts,
+        &(struct actor_call){
+            .actor_type = actor_type, .actor_id = id, .method = method, .latency_us = latency_us, .failed = failed});
 }
 
 static bool has_vote(method_calls method, size_t index, const char *order_id, uint32_t time_ms, bool failed)
