@@ -3,7 +3,7 @@
  * On a terminal or with --follow, `status` asks each second until the rollouts that it began with have ended. If the
  * tracker becomes unreachable meanwhile, it tries again for a minute.
  *
- * `wait` prints the progress and the result of the wait in rollout/wait.c. */
+ * `wait` prints the progress and the result of the wait in rollout/waiter.c. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
-#include "client/qvtctl/rollout/wait.h"
+#include "client/qvtctl/rollout/waiter.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__GetRolloutRequest get_request;
@@ -49,7 +49,7 @@ static void add_left_behind(struct table *table, struct session *session, const 
 
     uint32_t slots = 0, unsaved = 0;
     for (size_t i = 0; i < homes->n_silos; i++) {
-        if (!homes->silos[i]->ended && rollout_is_version(homes->silos[i]->version, &target)) {
+        if (!homes->silos[i]->ended && rollout_version_equals(homes->silos[i]->version, &target)) {
             slots += homes->silos[i]->slots;
             unsaved += homes->silos[i]->unsaved;
         }
@@ -176,7 +176,7 @@ static enum exit_code show_followed(struct session *session, const struct follow
         view->has_open = view->has_open || rollout_is_open(answer->rollout);
         view->has_failed = view->has_failed || (was_open && rollout_has_failed(answer->rollout));
 
-        code = rollout_print(session, answer, request->actor_type);
+        code = rollout_show_answer(session, answer, request->actor_type);
         if (answer->rollout->state == STATE(ROLLED_BACK) && !session->settings->json && !table_has_names_only()) {
             print_left_behind(session, answer->rollout);
         }
@@ -260,42 +260,62 @@ struct wait_options {
     Google__Protobuf__Duration *time;
 };
 
-static enum exit_code show_wait_result(const struct waiting *waiting, const struct sighting *sighting)
+/* The wait ends with a pending result only if its time is over. */
+static enum exit_code exit_code_of_result(enum rollout_result result)
 {
-    const get_request *request = waiting->request;
-    const enum exit_code result = waiting_judge(sighting);
-    if (result == EXIT_USAGE) {
-        return report(result, "'%s' is no version: %s; and %s is an actor type, not a service",
-                      UTF8_SHORT_TEXT(request->version), waiting->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
+    switch (result) {
+    case RESULT_CURRENT: return EXIT_DONE;
+    case RESULT_PENDING: return EXIT_TIME_OVER;
+    case RESULT_FROZEN: return EXIT_FROZEN;
+    case RESULT_ROLLED_BACK:
+    case RESULT_REPLACED: return EXIT_ROLLED_BACK;
+    case RESULT_MISNAMED: return EXIT_USAGE;
+    }
+    return EXIT_REFUSED;
+}
+
+static void show_wait_result(const struct rollout_waiter *waiter, const struct rollout_observation *observed,
+                             enum rollout_result result)
+{
+    const get_request *request = waiter->request;
+    if (result == RESULT_MISNAMED) {
+        report_notice("'%s' is no version: %s; and %s is an actor type, not a service",
+                      UTF8_SHORT_TEXT(request->version), waiter->why_no_version, UTF8_SHORT_TEXT(request->actor_type));
+        return;
     }
 
-    waiting_show_rollout(waiting, sighting);
-    if (result == EXIT_DONE) {
-        return EXIT_DONE;
+    rollout_waiter_show_rollout(waiter, observed);
+    if (result != RESULT_CURRENT) {
+        char failure[ROLLOUT_FAILURE_TEXT_MAX];
+        rollout_waiter_describe_failure(waiter, observed, failure);
+        report_notice("%s", failure);
     }
-
-    char failure[WAITING_TEXT_MAX];
-    waiting_describe_failure(waiting, sighting, failure);
-    return report(result, "%s", failure);
 }
 
 static enum exit_code wait_for_rollout(struct session *session, const struct invocation *invocation)
 {
+    const struct wait_options *options = invocation->options;
     get_request *request = (get_request *)invocation->request;
-    struct waiting waiting;
-    struct sighting sighting;
     request->version = invocation->arguments[1];
-    waiting_init(&waiting, session, invocation->memory, request,
-                 ((const struct wait_options *)invocation->options)->time);
 
-    for (;; waiting_pause()) {
-        if (waiting_look(&waiting, &sighting) != QVT_OK) {
-            EXIT_TRY(waiting_handle_failure(&waiting));
-        } else if (waiting_is_over(&waiting) || waiting_judge(&sighting) != EXIT_TIME_OVER) {
-            return show_wait_result(&waiting, &sighting);
-        } else {
-            waiting_show_progress(&waiting, &sighting);
+    struct rollout_waiter waiter;
+    rollout_waiter_init(&waiter, session, invocation->memory, request, options->time);
+
+    for (;; rollout_waiter_sleep()) {
+        struct rollout_observation observed;
+        if (rollout_waiter_poll(&waiter, &observed) != QVT_OK) {
+            if (!rollout_waiter_may_retry(&waiter)) {
+                return rollout_waiter_report_failed_call(&waiter);
+            }
+            continue;
         }
+
+        const enum rollout_result result = rollout_judge(&observed);
+        if (result != RESULT_PENDING || rollout_waiter_is_time_over(&waiter)) {
+            show_wait_result(&waiter, &observed, result);
+            return exit_code_of_result(result);
+        }
+        rollout_waiter_show_progress(&waiter, &observed);
     }
 }
 

@@ -3,11 +3,11 @@
 #define QVT_CLIENT_QVTCTL_PROXY_REPORTER_H
 
 #include "client/qvtctl/cli/async_call.h"
-#include "client/qvtctl/proxy/keepers.h"
+#include "client/qvtctl/proxy/wrapper_poller.h"
 
 struct reporter {
     struct async_call call;
-    struct keepers keepers;
+    struct wrapper_poller poller;
     char *actor_type;
     bool has_pins;        /* as in the last plan */
     bool has_stopped;     /* as ReportProxyRequest.stopped; the router sets it */

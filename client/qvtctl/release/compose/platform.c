@@ -1,0 +1,341 @@
+/* qvtctl release compose: runs the containers of two builds in one Compose service.
+ *
+ * The release checks the file, names the build, runs the migrations, and adds the new containers. After the rollout, it
+ * removes the containers that are no longer needed, and updates the workers. The functions below stand in that
+ * order. */
+#include <string.h>
+
+#include "base/minmax.h"
+#include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/release/compose/compose.h"
+
+enum { WRAPPER_GRACE_MS = 30000 };
+
+/* ---- before anything starts ---- */
+
+static enum outcome name_service(struct compose *self)
+{
+    struct release *release = &self->release;
+    char *name = release->invocation->argument;
+    if (self->agent == NULL) {
+        release_name_service(release, document_text(self->service, "environment QVT_SERVICE"), name);
+        return OUTCOME_OK;
+    }
+
+    if (release->service != NULL && strcmp(release->service, name) != 0) {
+        return failure_add(release->failure, OUTCOME_BAD_USAGE,
+                           "the agent registers the service as %s, so leave out --service", name);
+    }
+    release->service = name;
+    return OUTCOME_OK;
+}
+
+static enum outcome prepare_service(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    for (size_t i = 0; i < self->empty_volumes.count; i++) {
+        if (self->empty_volumes.items[i][0] != '/') {
+            return failure_add(release->failure, OUTCOME_BAD_USAGE,
+                               "--empty-volume needs a path in the container, such as /app/cache");
+        }
+    }
+
+    OUTCOME_TRY(file_open(self));
+    OUTCOME_TRY(name_service(self));
+    if (self->agent != NULL) {
+        OUTCOME_TRY(agent_check_running(self));
+    }
+
+    OUTCOME_TRY(containers_list(self, self->service, &self->before));
+    release->build = self->build;
+    return build_identify(self);
+}
+
+static enum outcome settle_service(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    if (self->agent != NULL) {
+        OUTCOME_TRY(agent_settle(self));
+    }
+
+    const build_message *record = release_find_build(release, self->build).record;
+    self->is_untried = record == NULL || record->standing == STANDING(UNTRIED);
+    return OUTCOME_OK;
+}
+
+/* Returns a container of the release's build, or NULL. */
+static const struct container *find_own_container(const struct compose *self, const struct containers *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (container_has_build(&all->items[i], self->build)) {
+            return &all->items[i];
+        }
+    }
+    return NULL;
+}
+
+static enum outcome prepare_dependencies(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    const struct container *own = find_own_container(self, &self->before);
+    if (own != NULL && own->runs && release->observed.is_current) {
+        contents_warn_of_changes(self, own);
+    }
+
+    if (dependencies_meet(self, self->service) != OUTCOME_OK) {
+        (void)failure_add(release->failure, OUTCOME_FAILED, "no container of %s was started", self->service->key);
+        if (own == NULL && containers_count_running(&self->before, NULL) > 0) {
+            (void)failure_add(release->failure, OUTCOME_FAILED,
+                              "do not run `docker compose up` now, because it would stop the old build first");
+        }
+        return OUTCOME_FAILED;
+    }
+    if (self->agent != NULL) {
+        return workers_prepare(self);
+    }
+    return OUTCOME_OK;
+}
+
+/* ---- starting ---- */
+
+/* If the file has no scale, the service keeps as many containers as it has. */
+static size_t find_scale(const struct compose *self)
+{
+    size_t most = max_size(containers_count(&self->before, self->build), 1);
+    for (size_t i = 0; i < self->before.count; i++) {
+        most = max_size(most, containers_count_running(&self->before, self->before.items[i].build));
+    }
+    return file_read_scale(self->service, most);
+}
+
+/* Starts all containers that the build has, and adds more until it has `wanted`. */
+static enum outcome start_containers(const struct compose *self, size_t wanted)
+{
+    struct containers all;
+    OUTCOME_TRY(containers_list(self, self->service, &all));
+    wanted = max_size(wanted, containers_count(&all, self->build));
+    const size_t missing = wanted - containers_count_running(&all, self->build);
+    if (missing == 0) {
+        return OUTCOME_OK;
+    }
+
+    /* `up` would also start the stopped containers of other builds. */
+    for (size_t i = 0; i < all.count; i++) {
+        all.items[i].is_marked = !all.items[i].runs && !container_has_build(&all.items[i], self->build);
+    }
+    OUTCOME_TRY(containers_remove_marked(self, &all, 0));
+
+    const struct tool up = containers_up_tool(self, self->service, containers_count_running(&all, NULL) + missing);
+    return tool_run(&up, WORDS("--detach", "--no-recreate", "--no-build", self->service->key));
+}
+
+static enum outcome restart_stopped_containers(struct release *release)
+{
+    return start_containers((struct compose *)release, 0);
+}
+
+/* How long a program may take to end after its drain. 0: its stop_grace_period. With the wrapper, that period also
+ * covers a drain, and a program that hangs would use it all. */
+static unsigned grace_after_drain_s(const struct compose *self)
+{
+    if (self->agent != NULL) {
+        return 0;
+    }
+    return 1 + (command_milliseconds(self->release.drain_time, WRAPPER_GRACE_MS) - 1) / 1000;
+}
+
+/* A container runs on if Compose has failed at its secrets or its post_start hook. The next run would release it. */
+static enum outcome remove_half_started(const struct compose *self)
+{
+    struct containers all;
+    OUTCOME_TRY(containers_list(self, self->service, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        struct container *container = &all.items[i];
+        container->is_marked =
+            container_has_build(container, self->build) && !containers_have_id(&self->before, container->id);
+        if (container->is_marked) {
+            container_show_log(self, container);
+        }
+    }
+
+    OUTCOME_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
+    failure_advise(self->release.failure, "fix the cause, and run `%s` again", self->release.command);
+    return failure_add(self->release.failure, OUTCOME_FAILED, "no new container of %s is left", self->service->key);
+}
+
+static enum outcome start_service(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+
+    /* A migration may have taken minutes. */
+    if (self->migrated[0] != '\0') {
+        OUTCOME_TRY(build_check_unchanged(self));
+    }
+
+    /* The last step of a rollout needs the service's whole size, so a smaller scale applies only afterwards. */
+    const service_message *service = release->observed.is_current ? NULL : release->observed.service;
+    const int64_t late_ms = session_now_ms() + release_start_timeout_ms(release);
+    const enum outcome outcome =
+        start_containers(self, max_size(find_scale(self), service != NULL ? service->size : 0));
+
+    struct containers all;
+    OUTCOME_TRY(containers_list(self, self->service, &all));
+    const struct container *own = find_own_container(self, &all);
+    if (own != NULL) {
+        volumes_warn_of_left(self, own);
+    }
+
+    /* start_build in phases.c handles a start that has timed out. */
+    if (outcome != OUTCOME_OK && self->is_untried && session_now_ms() < late_ms) {
+        return remove_half_started(self);
+    }
+    return outcome;
+}
+
+static enum outcome watch_agent(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    if (self->agent == NULL) {
+        return OUTCOME_OK;
+    }
+    return agent_watch(self);
+}
+
+static void show_container_logs(struct release *release)
+{
+    struct compose *self = (struct compose *)release;
+    struct containers all;
+    (void)containers_list(self, self->service, &all);
+    for (size_t i = 0; i < all.count; i++) {
+        if (container_has_build(&all.items[i], self->build)) {
+            container_show_log(self, &all.items[i]);
+        }
+    }
+}
+
+/* ---- after the rollout ---- */
+
+static enum outcome remove_build_containers(struct release *release, const char *build)
+{
+    struct compose *self = (struct compose *)release;
+    struct containers all;
+    OUTCOME_TRY(containers_list(self, self->service, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        all.items[i].is_marked = container_has_build(&all.items[i], build);
+    }
+    return containers_remove_marked(self, &all, grace_after_drain_s(self));
+}
+
+/* Whether the container belongs to an earlier build that has no silo. */
+static bool is_left_over(const struct compose *self, const struct container *container)
+{
+    if (container_has_build(container, self->build) || containers_count(&self->before, container->build) == 0) {
+        return false;
+    }
+
+    /* If the container has no QVT_BUILD, its silo has drained with the old builds. */
+    if (container->build[0] == '\0') {
+        return !self->release.keep;
+    }
+    return release_find_build(&self->release, container->build).silo_count == 0;
+}
+
+/* The rollout may have needed more containers than the scale asks for. */
+static enum outcome remove_surplus(struct compose *self, struct containers *all)
+{
+    size_t own = 0;
+    for (size_t i = 0; i < all->count; i++) {
+        const bool is_own = container_has_build(&all->items[i], self->build);
+        if (is_own) {
+            own++;
+        }
+        all->items[i].is_marked = is_own && own > find_scale(self);
+    }
+
+    /* The wrapper drains when it gets the signal. */
+    if (self->agent != NULL) {
+        OUTCOME_TRY(agent_drain_marked(self, all));
+    }
+    return containers_remove_marked(self, all, 0);
+}
+
+static bool has_calls(const Quark__Version__V1__CallSum *calls)
+{
+    return calls != NULL && calls->ok + calls->failed + calls->left_out > 0;
+}
+
+static bool has_seen_requests(const rollout_message *rollout)
+{
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        for (size_t step = 0; step < rollout->actor_types[i]->n_steps; step++) {
+            const Quark__Version__V1__StepCalls *calls = rollout->actor_types[i]->steps[step];
+            if (has_calls(calls->target) || has_calls(calls->current)) {
+                return true;
+            }
+        }
+    }
+    return rollout->n_endpoints > 0;
+}
+
+/* Traefik's labels and the service's name lead to all its containers, also to those of an untried build. */
+static void warn_of_bypass(const struct compose *self)
+{
+    const rollout_answer *answer = self->release.observed.answer;
+    if (self->is_untried && answer != NULL && !has_seen_requests(answer->rollout)) {
+        report_notice(
+            "warning: the proxy has reported no visitor's request during the rollout, so traffic may bypass it; "
+            "if the site had visitors, let Traefik, nginx and other callers use the proxy in place of %s",
+            self->service->key);
+    }
+}
+
+static enum outcome finish_service(struct release *release, bool is_current)
+{
+    struct compose *self = (struct compose *)release;
+    if (!is_current) {
+        return OUTCOME_OK;
+    }
+
+    struct containers all;
+    OUTCOME_TRY(containers_list(self, self->service, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        all.items[i].is_marked = is_left_over(self, &all.items[i]);
+    }
+    OUTCOME_TRY(containers_remove_marked(self, &all, grace_after_drain_s(self)));
+
+    OUTCOME_TRY(remove_surplus(self, &all));
+    OUTCOME_TRY(workers_update(self));
+    warn_of_bypass(self);
+    return OUTCOME_OK;
+}
+
+/* Says what a failed release has not undone. */
+static void explain_leftovers(struct release *release, enum outcome outcome)
+{
+    const struct compose *self = (struct compose *)release;
+    if (self->migrated[0] != '\0' && (outcome == OUTCOME_ROLLED_BACK || outcome == OUTCOME_FAILED)) {
+        (void)failure_add(release->failure, outcome, "the migration stays (%s)", self->migrated);
+    }
+    if (outcome == OUTCOME_ROLLED_BACK) {
+        const bool is_built = document_find(self->service, "build") != NULL;
+        (void)failure_add(release->failure, outcome,
+                          "the Compose file still names the bad image or settings, so %s before `docker compose up`",
+                          is_built ? "undo your change and run `docker compose build`" : "change it");
+    }
+}
+
+/* ---- the platform ---- */
+
+const struct platform compose_platform = {
+    .prepare = prepare_service,
+    .settle = settle_service,
+    .before_start = prepare_dependencies,
+    .start = start_service,
+    .restart_stopped = restart_stopped_containers,
+    .watch = watch_agent,
+    .show_log = show_container_logs,
+    .stop = remove_build_containers,
+    .stop_name = "docker stop",
+    .finish = finish_service,
+    .explain = explain_leftovers,
+};
