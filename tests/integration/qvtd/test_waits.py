@@ -65,7 +65,7 @@ class Waits(VotesCase):
     def test_a_stalled_rollout_names_staying_actors_and_commands_that_work(self):
         def stalled():
             self.until_wait("ANSWERS")
-            problems = self.ask("GET", "/v1/problems").get("problems", [])
+            problems = self.ask("GET", "/v1/status").get("problems", [])
             return [problem["text"] for problem in problems if problem["kind"] == "PROBLEM_KIND_ROLLOUT_STALLED"]
 
         self.label("old", {"qvt.staying": "Order: they have observers"})
