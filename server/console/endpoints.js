@@ -12,16 +12,16 @@ export function endpointsOf(rollout) {
   return live?.length ? live : rollout.endpoints;
 }
 
-/** @param {Rollout} rollout @param {Message<'VoteCounts'>} counts */
-const votesCell = (rollout, counts = {}) => [count(counts.votes, worded(rollout, 'actor')),
+/** @param {Rollout} rollout @param {Message<'ComparedEndpoint'>} row @param {Message<'VoteCounts'>} counts */
+const votesCell = (rollout, row, counts = {}) => [count(counts.votes, worded(rollout, 'actor')),
   BAD_VOTES.map(kind => counts[kind] && [', ', h('strong', {}, `${number(counts[kind])} ${kind}`)]),
-  counts.medianMs && [', ', h('span.muted', {}, `${number(counts.medianMs)} ms`)]];
+  counts.medianMs && [', ', h('span.muted', {}, `${number(counts.medianMs)} ms${row.firstAnswers ? ' for the first answer' : ''}`)]];
 
 /** @param {Rollout} rollout @param {number} atFirst so many rows */
 export const endpointsTable = (rollout, atFirst) => endpointsOf(rollout).length > 0 && [
   h('div.endpoints', {}, table('Endpoints', ['Endpoint', 'Old build', 'New build'], endpointsOf(rollout).map(one => [
     [h('code', {}, one.endpoint), ' ', one.tolerated ? badge('tolerated') : one.unseen && badge('few votes')],
-    votesCell(rollout, one.current), votesCell(rollout, one.target)]), '', atFirst)),
+    votesCell(rollout, one, one.current), votesCell(rollout, one, one.target)]), '', atFirst)),
   note(worded(rollout, 'The worst come first. Each actor has one vote for each endpoint. The times are medians.'))];
 
 /** Names the busy types and endpoints that the guard could not judge. @param {Rollout} rollout */

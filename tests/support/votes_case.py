@@ -20,6 +20,11 @@ def both(endpoint, status=200, users=7):
     return [votes(endpoint, 60), votes(endpoint, users, status, first=500, target=True)]
 
 
+def first_answers(method, actors, time_ms):
+    cast = [{"slot": slot, "kind": "VOTE_KIND_GOOD", "firstTimeMs": time_ms} for slot in range(actors)]
+    return {"endpoint": method, "calls": actors, "votes": cast}
+
+
 def step(percent, time="3600s", **more):
     return {"basisPoints": 100 * percent, "time": time, **more}
 
@@ -58,6 +63,11 @@ class VotesCase(redis_harness.TestCase, DrainCase):
     def beat_both(self, failed=0):
         self.beat("old", 300)
         self.beat("new", 300, failed)
+
+    def beat_first_answers(self, silo_id, actors, time_ms):
+        """The first heartbeat may have calls from before the step, so its times would not count."""
+        self.beat(silo_id, 1)
+        return self.beat(silo_id, actors, methods=[first_answers("Get", actors, time_ms)])
 
     def control(self, action):
         return self.ask("POST", f"{TYPE}/rollout", {"action": "ROLLOUT_ACTION_" + action})["rollout"]

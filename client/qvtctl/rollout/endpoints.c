@@ -16,7 +16,8 @@ static bool has_votes(const Quark__Version__V1__VoteCounts *counts)
     return counts != NULL && counts->votes > 0;
 }
 
-static void add_votes(struct table *table, const rollout_message *rollout, const Quark__Version__V1__VoteCounts *counts)
+static void add_votes(struct table *table, const rollout_message *rollout, const endpoint_message *row,
+                      const Quark__Version__V1__VoteCounts *counts)
 {
     char text[256] = "";
     if (has_votes(counts)) {
@@ -31,7 +32,8 @@ static void add_votes(struct table *table, const rollout_message *rollout, const
             }
         }
         if (counts->median_ms > 0) {
-            (void)utf8_append(text, sizeof text, ", %" PRIu32 " ms", counts->median_ms);
+            (void)utf8_append(text, sizeof text, ", %" PRIu32 " ms%s", counts->median_ms,
+                              row->first_answers ? " for the first answer" : "");
         }
     }
     table_add(table, text);
@@ -52,8 +54,8 @@ void rollout_print_endpoints(const rollout_answer *answer)
     table_add_header(&table, header);
     for (size_t i = 0; i < shown; i++) {
         table_add(&table, rows[i]->endpoint);
-        add_votes(&table, answer->rollout, rows[i]->current);
-        add_votes(&table, answer->rollout, rows[i]->target);
+        add_votes(&table, answer->rollout, rows[i], rows[i]->current);
+        add_votes(&table, answer->rollout, rows[i], rows[i]->target);
         if (rows[i]->tolerated) {
             table_add(&table, "tolerated");
         } else {

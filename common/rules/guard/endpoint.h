@@ -17,6 +17,9 @@ enum {
 
 #define ENDPOINT_OTHER_NAME "other"
 
+/* Silos report the first times of calls without a name for this method. */
+#define ENDPOINT_ANY_METHOD "*"
+
 struct endpoint_name {
     char text[ENDPOINT_NAME_MAX + 1];
 };

@@ -4,6 +4,7 @@
  * three read the kinds of votes from the table in vote_kind.c. */
 #include "rules/guard/tally.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #include "base/utf8.h"
@@ -36,7 +37,7 @@ static bool is_busy(const struct vote_group *group, struct current_calls all)
     const double all_calls = group->endpoint->is_method ? all.of_methods : all.of_requests;
     return (double)group->sides[SIDE_CURRENT].calls >= VOTES_BUSY_SHARE * all_calls &&
            group->counts[VIEW_SHOWN][SIDE_CURRENT][FACT_VOTED] >= VOTES_BUSY_USERS_MIN &&
-           strcmp(group->name, ENDPOINT_OTHER_NAME) != 0;
+           strcmp(group->name, ENDPOINT_OTHER_NAME) != 0 && !group->is_first_answers;
 }
 
 static struct tally_side make_side(const struct vote_group *group, enum side side)
@@ -53,6 +54,7 @@ static struct tally_row make_row(const struct vote_group *group, struct endpoint
 {
     struct tally_row row = {.slow_above_ms = (uint32_t)group->slow_ms,
                             .is_tolerated = endpoint_is_listed(tolerated, group->name),
+                            .shows_first_answers = group->is_first_answers,
                             .evidence = tally_strongest_evidence(group)};
     utf8_format(row.endpoint.text, sizeof row.endpoint.text, "%s", group->name);
     for (enum side side = 0; side < SIDE_COUNT; side++) {
@@ -61,6 +63,24 @@ static struct tally_row make_row(const struct vote_group *group, struct endpoint
 
     row.is_unseen = is_busy(group, all) && !row.is_tolerated && row.sides[SIDE_TARGET].votes < VOTES_ENOUGH;
     return row;
+}
+
+/* A method has one row. It shows the times of the first answers if these say more than the later ones. */
+static void join_first_answers(struct tally_row *row, const struct tally_row *first)
+{
+    const bool has_times = row->sides[SIDE_CURRENT].median_ms > 0 || row->sides[SIDE_TARGET].median_ms > 0;
+    if (has_times && first->evidence <= row->evidence) {
+        return;
+    }
+
+    row->shows_first_answers = true;
+    row->slow_above_ms = first->slow_above_ms;
+    row->evidence = fmax(row->evidence, first->evidence);
+    for (enum side side = 0; side < SIDE_COUNT; side++) {
+        row->sides[side].timed = first->sides[side].timed;
+        row->sides[side].of_kind[VOTE_KIND_SLOW] = first->sides[side].of_kind[VOTE_KIND_SLOW];
+        row->sides[side].median_ms = first->sides[side].median_ms;
+    }
 }
 
 static int compare_rows(const void *left, const void *right)
@@ -79,10 +99,14 @@ static void make_rows(struct vote_tally *out, const struct vote_groups *groups, 
 {
     const struct current_calls all = sum_current_calls(votes);
 
-    out->count = groups->count;
     for (size_t i = 0; i < groups->count; i++) {
-        out->rows[i] = make_row(&groups->list[i], groups->input->tolerated, all);
-        out->unseen += out->rows[i].is_unseen;
+        const struct tally_row row = make_row(&groups->list[i], groups->input->tolerated, all);
+        if (i > 0 && groups->list[i].endpoint == groups->list[i - 1].endpoint) {
+            join_first_answers(&out->rows[out->count - 1], &row);
+        } else {
+            out->rows[out->count++] = row;
+            out->unseen += row.is_unseen;
+        }
     }
     qsort(out->rows, out->count, sizeof out->rows[0], compare_rows);
 }

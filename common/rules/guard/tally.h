@@ -36,6 +36,7 @@ struct tally_row {
     bool is_unseen;
     bool is_unseen_for_earlier_users;
     bool is_tolerated;
+    bool shows_first_answers;
     double evidence; /* against the target */
 };
 

@@ -259,16 +259,12 @@ static void count_slots(struct vote_group *group)
     }
 }
 
-static void count_endpoint(struct vote_group *group, const struct votes *votes, const struct tally_input *input,
-                           size_t index)
+/* Fills in the group, which has only its name, its endpoint and its votes so far. */
+static void count_group(struct vote_group *group, const struct tally_input *input)
 {
-    const char *name = endpoint_table_name(&votes->table, index);
-    const struct votes_endpoint *endpoint = &votes->endpoints[index];
-    *group =
-        (struct vote_group){.name = name,
-                            .endpoint = endpoint,
-                            .sides = input->replacements[index] != NULL ? input->replacements[index] : endpoint->sides,
-                            .since_step = {input->step, input->step}};
+    const char *name = group->name;
+    const struct votes_endpoint *endpoint = group->endpoint;
+    group->since_step[SIDE_CURRENT] = group->since_step[SIDE_TARGET] = input->step;
 
     group->is_new = votes_count_served(&group->sides[SIDE_CURRENT]) == 0;
     group->is_post =
@@ -277,7 +273,7 @@ static void count_endpoint(struct vote_group *group, const struct votes *votes, 
     group->is_in_all =
         !group->is_only_shown && !endpoint_is_listed(input->tolerated, name) && find_accepted_kinds(input, name) == 0;
 
-    if (index != ENDPOINT_OTHER) {
+    if (strcmp(name, ENDPOINT_OTHER_NAME) != 0) {
         set_slow_marks(group, input->tolerance.latency_ms);
     }
     if (tally_is_last_step(input)) {
@@ -286,21 +282,32 @@ static void count_endpoint(struct vote_group *group, const struct votes *votes, 
     count_slots(group);
 }
 
+static void add_group_if_voted(struct vote_groups *groups, struct vote_group group)
+{
+    count_group(&group, groups->input);
+    if (group.counts[VIEW_SHOWN][SIDE_CURRENT][FACT_VOTED] + group.counts[VIEW_SHOWN][SIDE_TARGET][FACT_VOTED] > 0) {
+        groups->list[groups->count++] = group;
+    }
+}
+
 void tally_count_endpoints(struct vote_groups *out, const struct votes *votes, const struct tally_input *input)
 {
     out->input = input;
     out->count = 0;
 
     for (size_t i = 0; i < ENDPOINT_COUNT; i++) {
-        if (endpoint_table_name(&votes->table, i)[0] == '\0') {
+        const char *name = endpoint_table_name(&votes->table, i);
+        const struct votes_endpoint *endpoint = &votes->endpoints[i];
+        if (name[0] == '\0') {
             continue;
         }
 
-        struct vote_group *group = &out->list[out->count];
-        count_endpoint(group, votes, input, i);
-        if (group->counts[VIEW_SHOWN][SIDE_CURRENT][FACT_VOTED] + group->counts[VIEW_SHOWN][SIDE_TARGET][FACT_VOTED] >
-            0) {
-            out->count++;
+        const struct votes_side *sides = input->replacements[i] != NULL ? input->replacements[i] : endpoint->sides;
+        add_group_if_voted(out, (struct vote_group){.name = name, .endpoint = endpoint, .sides = sides});
+        if (endpoint->is_method && i != ENDPOINT_OTHER) {
+            add_group_if_voted(
+                out, (struct vote_group){
+                         .name = name, .endpoint = endpoint, .sides = endpoint->first, .is_first_answers = true});
         }
     }
 }
@@ -322,6 +329,9 @@ static const struct vote_group *choose_endpoint(const struct vote_groups *groups
             continue;
         }
         if (source == VOTE_FROM_LATENCY && speed_facts(group, vote->time, 1) == 0) {
+            continue;
+        }
+        if (source != VOTE_FROM_LATENCY && group->is_first_answers) {
             continue;
         }
 

@@ -39,7 +39,7 @@ enum tally_view {
     VIEW_COUNT
 };
 
-/* The counted votes of one endpoint, or of all endpoints together. */
+/* The counted votes of one endpoint, of its first answers, or of all endpoints together. */
 struct vote_group {
     const char *name;                      /* empty for all endpoints together */
     const struct votes_endpoint *endpoint; /* NULL for all endpoints together */
@@ -47,6 +47,7 @@ struct vote_group {
     uint64_t slow_ms;                      /* a vote is slow from this time on; 0: speed is not judged */
     uint64_t very_slow_ms;
     uint64_t slow_if_warming_ms;     /* a process that warms up must take this long too */
+    bool is_first_answers;           /* it has only the times of the actors' first answers */
     bool is_new;                     /* the current build does not serve it */
     bool is_in_all;                  /* its votes may count for all endpoints together */
     bool is_only_shown;              /* it makes no finding */
@@ -55,10 +56,10 @@ struct vote_group {
     uint32_t counts[VIEW_COUNT][SIDE_COUNT][FACT_COUNT];
 };
 
-/* A group for each endpoint that has votes. */
+/* A group for each endpoint that has votes. If the endpoint has first answers, their group follows. */
 struct vote_groups {
     const struct tally_input *input;
-    struct vote_group list[ENDPOINT_COUNT];
+    struct vote_group list[2 * ENDPOINT_COUNT];
     size_t count;
 };
 

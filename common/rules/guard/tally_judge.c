@@ -90,6 +90,11 @@ static const struct vote_group *find_worst_endpoint(const struct vote_groups *gr
 {
     const struct vote_group *worst = NULL;
     for (const struct vote_group *group = groups->list; group < groups->list + groups->count; group++) {
+        /* This view explains the sums of calls, and these have no times of first answers. */
+        if (view == VIEW_EVER && group->is_first_answers) {
+            continue;
+        }
+
         const double evidence = evidence_of(group, view, fact);
         if (evidence > least && !tally_is_excused(groups->input, group->name, fact_kind(fact))) {
             worst = group;

@@ -66,11 +66,13 @@ void tally_describe_finding(struct tally_finding *out, const struct vote_group *
         out->slow_above_ms = (uint32_t)(out->is_very_slow ? group->very_slow_ms : group->slow_ms);
     }
 
-    utf8_format(out->text, sizeof out->text, "%s", subject_of(group));
+    utf8_format(out->text, sizeof out->text, "%s%s", group->is_first_answers ? "First answers of " : "",
+                subject_of(group));
     append_fault(out, worst_endpoint->endpoint->statuses[out->kind]);
     append_shares(out);
     if (group != worst_endpoint && !is_other(worst_endpoint)) {
-        utf8_append(out->text, sizeof out->text, ", most clearly at %s", worst_endpoint->name);
+        utf8_append(out->text, sizeof out->text, ", most clearly at %s%s",
+                    worst_endpoint->is_first_answers ? "first answers of " : "", worst_endpoint->name);
     }
 }
 

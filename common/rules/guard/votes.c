@@ -3,6 +3,9 @@
  * A newcomer votes with the first answer in a step, and an earlier user with the newest one. Trackers send each other
  * their slots, and merge them so that a vote which arrives twice counts once.
  *
+ * The times of the actors' first answers have slots of their own. So they are never compared with later answers, and a
+ * later answer in the next step does not replace them.
+ *
  * Nothing here fails. A vote of an unknown kind is left out, because a newer program may have sent it. */
 #include "rules/guard/votes.h"
 
@@ -185,6 +188,14 @@ static void add_earlier_vote(struct votes_endpoint *endpoint, const struct votes
     }
 }
 
+static void add_first_time(struct votes_endpoint *endpoint, const struct votes_report *report, const struct vote *vote)
+{
+    if (vote->first_time_ms > 0 && report->is_method && !report->is_cold) {
+        const struct vote first = {.kind = VOTE_KIND_GOOD, .time_ms = vote->first_time_ms};
+        join_slot(&endpoint->first[report->side].slots[vote->slot], slot_of_answer(report, &first));
+    }
+}
+
 /* After a suspicion, the trouble may be that of both builds, and the control decides. */
 static bool has_regression(const struct votes_report *report)
 {
@@ -210,13 +221,16 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     }
 
     for (size_t i = 0; i < report->count; i++) {
-        if (report->votes[i].slot >= VOTES_SLOTS || !vote_is_answer(report->votes[i].kind)) {
+        const struct vote *vote = &report->votes[i];
+        if (vote->slot >= VOTES_SLOTS) {
             continue;
         }
-        if (report->is_of_earlier_users) {
-            add_earlier_vote(endpoint, report, &report->votes[i]);
-        } else {
-            add_vote(endpoint, report, &report->votes[i]);
+
+        add_first_time(endpoint, report, vote);
+        if (vote_is_answer(vote->kind) && report->is_of_earlier_users) {
+            add_earlier_vote(endpoint, report, vote);
+        } else if (vote_is_answer(vote->kind)) {
+            add_vote(endpoint, report, vote);
         }
     }
 }
@@ -250,7 +264,8 @@ static void merge_earlier_side(struct votes *votes, struct votes_side *side, con
 static bool has_voted(const struct votes_endpoint *endpoint, size_t slot)
 {
     for (enum side side = 0; side < SIDE_COUNT; side++) {
-        if (votes_has_vote(endpoint->sides[side].slots[slot]) || votes_has_vote(endpoint->earlier[side].slots[slot])) {
+        if (votes_has_vote(endpoint->sides[side].slots[slot]) || votes_has_vote(endpoint->earlier[side].slots[slot]) ||
+            votes_has_vote(endpoint->first[side].slots[slot])) {
             return true;
         }
     }
@@ -301,6 +316,7 @@ void votes_merge(struct votes *votes, const char *name, const struct votes_endpo
 
     for (enum side side = 0; side < SIDE_COUNT; side++) {
         merge_side(&endpoint->sides[side], &remote->sides[side]);
+        merge_side(&endpoint->first[side], &remote->first[side]);
         merge_earlier_side(votes, &endpoint->earlier[side], &remote->earlier[side]);
     }
 }

@@ -33,6 +33,7 @@ struct vote {
     uint16_t slot;
     uint16_t status;
     uint32_t time_ms;
+    uint32_t first_time_ms;
     enum proto_vote_kind kind;
     bool is_warming;
     bool may_lack_login;
@@ -86,6 +87,7 @@ struct votes_endpoint {
     uint16_t statuses[VOTE_KIND_ARRAY_SIZE];
     struct votes_side sides[SIDE_COUNT];
     struct votes_side earlier[SIDE_COUNT]; /* the same for the users of earlier_votes.h */
+    struct votes_side first[SIDE_COUNT];   /* the times of the actors' first answers; each vote is GOOD */
     struct vote regression; /* the last one that a proxy has reported to this tracker; the kind 0: none */
 };
 
@@ -108,7 +110,7 @@ struct votes_report {
     bool is_of_earlier_users;
     uint8_t step;
     uint64_t calls;
-    const struct vote *votes; /* one with an unknown slot or kind is left out */
+    const struct vote *votes; /* one with an unknown slot is left out; of an unknown kind, only the first time counts */
     size_t count;
     struct vote regression; /* as in the contract's EndpointCalls; the kind 0: none */
 };

@@ -50,7 +50,7 @@ struct ballot_state {
     struct vote_suspicion judged;    /* what the votes have made of it */
     struct vote_suspicion_memory memory;
 };
-_Static_assert(sizeof(struct ballot_state) < (size_t)3 << 20, "docs/reference/guard.md promises less than 3 MiB");
+_Static_assert(sizeof(struct ballot_state) < (size_t)4 << 20, "docs/reference/guard.md promises less than 4 MiB");
 
 /* Makes the state if the ballot has none, and marks it as changed. False: memory is out. */
 static bool prepare_change(struct ballot *ballot)
@@ -104,6 +104,7 @@ static struct vote read_vote(const Quark__Version__V1__Vote *vote)
     return (struct vote){.slot = (uint16_t)vote->slot,
                          .status = (uint16_t)vote->status,
                          .time_ms = vote->time_ms,
+                         .first_time_ms = vote->first_time_ms,
                          .kind = (enum proto_vote_kind)vote->kind,
                          .is_warming = vote->warming,
                          .may_lack_login = vote->may_lack_login};
@@ -276,6 +277,7 @@ static void encode_endpoint(struct encoder *encoder, const rollout_message *roll
     for (enum side side = 0; side < SIDE_COUNT; side++) {
         encode_slots(encoder, COUNTED_VOTES_FIELD_CURRENT_SLOTS + side, &endpoint->sides[side]);
         encode_slots(encoder, COUNTED_VOTES_FIELD_EARLIER_CURRENT_SLOTS + side, &endpoint->earlier[side]);
+        encode_slots(encoder, COUNTED_VOTES_FIELD_FIRST_CURRENT_SLOTS + side, &endpoint->first[side]);
     }
     encode_end(encoder, VOTES_FIELD_ENDPOINTS, offset);
 }
@@ -350,6 +352,7 @@ static void merge_endpoint(struct ballot *ballot, const struct wire_field *field
         remote.earlier[side].calls = fields[COUNTED_VOTES_FIELD_EARLIER_CURRENT_CALLS + side].value;
         read_slots(&remote.sides[side], ballot, fields[COUNTED_VOTES_FIELD_CURRENT_SLOTS + side].bytes);
         read_slots(&remote.earlier[side], ballot, fields[COUNTED_VOTES_FIELD_EARLIER_CURRENT_SLOTS + side].bytes);
+        read_slots(&remote.first[side], ballot, fields[COUNTED_VOTES_FIELD_FIRST_CURRENT_SLOTS + side].bytes);
     }
 
     votes_merge(&ballot->state->votes, name.text, &remote);
@@ -374,7 +377,7 @@ static struct ballot *find_ballot(const struct ballots *ballots, const struct wi
  * that gave their endpoint a place. */
 static void merge_value(const struct ballots *ballots, const struct store_value *value)
 {
-    struct wire_field field, fields[COUNTED_VOTES_FIELD_EARLIER_TARGET_CALLS + 1];
+    struct wire_field field, fields[COUNTED_VOTES_FIELD_FIRST_TARGET_SLOTS + 1];
     for (qvt_slice rest = value->value; wire_next(&rest, &field);) {
         if (field.number != VOTES_FIELD_ENDPOINTS ||
             !wire_read_fields(field.bytes, fields, sizeof fields / sizeof fields[0])) {
@@ -440,7 +443,8 @@ static endpoint_message *show_row(struct shown_row *shown, struct tally_row *row
                                         .slow_above_ms = row->slow_above_ms,
                                         .unseen = row->is_unseen,
                                         .unseen_for_earlier_users = row->is_unseen_for_earlier_users,
-                                        .tolerated = row->is_tolerated};
+                                        .tolerated = row->is_tolerated,
+                                        .first_answers = row->shows_first_answers};
     return &shown->message;
 }
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import since_59506a1
 from every_release import Data, Libraries, Trackers
 from releases import TODAY, Case, RedisServer, build_release, harness, qvtctl, scheduling, until
-from votes_case import step
+from votes_case import step, votes
 
 BEFORE = build_release("e2b8fc9")
 
@@ -55,6 +55,23 @@ class NeededBuilds(Case):
 class SharedVotes(Case, since_59506a1.Votes):
     before = BEFORE
 
+    def test_the_old_tracker_does_not_compare_first_times_with_later_ones(self):
+        redis = self.use(RedisServer())
+        self.server = self.run_tracker(TODAY, redis.url)
+        self.open_rollout([step(50, "0s"), step(100)], requireComparison=True)
+        warm = votes("Get", 60)
+        for vote in warm["votes"]:
+            vote["timeMs"] = 2
+        self.beat("old", 1)
+        self.beat("old", 60, latencyBuckets=[0, 60], methods=[warm])
+        self.beat_first_answers("new", 20, 300)
+
+        self.server = self.run_tracker(BEFORE, redis.url)
+        self.until_votes(self.server, 80)
+        [row] = self.progress()["endpoints"]
+        self.assertEqual(({"votes": 20}, 2), (row["target"], row["current"]["medianMs"]))
+        self.assertNotIn("readsFirstTimes", self.beat("new", 1))
+
     def test_a_stage_that_the_old_tracker_carries_along_is_not_valid(self):
         redis = self.use(RedisServer())
         self.server = self.run_tracker(TODAY, redis.url)
@@ -66,8 +83,9 @@ class SharedVotes(Case, since_59506a1.Votes):
         # The old tracker starts the next rollout. Its JSON lacks the stage, so the test reads the record as gRPC sends it.
         self.server = self.run_tracker(BEFORE, redis.url)
         self.register(self.server, "next", service="Order", buildId="next")
+        until(lambda: self.ask("GET", "/v1/services")["services"][0]["rollout"] == "2")
         [service] = qvtctl(TODAY, self.server, "services")["services"]
-        self.assertEqual(("2", "ROLLOUT_STAGE_LAST_STEP"), (service["rollout"], service["stage"]))
+        self.assertEqual("ROLLOUT_STAGE_LAST_STEP", service["stage"])
         self.assertNotEqual(service["etag"], service["stageEtag"])
 
         self.server = self.run_tracker(TODAY, redis.url)

@@ -178,6 +178,19 @@ class TestVotes(VotesCase):
         self.assertIn("7 of 7 actors, against 0 of 60", rollout["decision"]["votes"]["text"])
         self.assertNotIn("proxied", rollout)
 
+    def test_two_trackers_join_the_first_times_in_the_row_of_the_method(self):
+        redis = self.use(RedisServer())
+        self.begin([step(50, "0s"), step(100)], redis.url, requireComparison=True)
+        self.assertTrue(self.beat_first_answers("old", 60, 320)["readsFirstTimes"])
+
+        self.server = self.start(harness.LONG_LEASES, store=redis.url)
+        self.until_row("Order.Get")
+        rollout = self.until_state("ROLLED_BACK", lambda: self.beat("old") and self.beat_first_answers("new", 20, 640))
+        self.assertEqual("First answers of Order.Get took 640 ms or more for 20 of 20 actors, against 0 of 60",
+                         rollout["decision"]["votes"]["text"])
+        [row] = rollout["endpoints"]
+        self.assertEqual((True, 20, 320), (row["firstAnswers"], row["target"]["slow"], row["current"]["medianMs"]))
+
 
 if __name__ == "__main__":
     harness.main()

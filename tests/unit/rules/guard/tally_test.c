@@ -519,6 +519,110 @@ static void a_remote_endpoint_replaces_only_one_with_fewer_voters(void)
     EXPECT_COMPARE(endpoint_table_find(&votes.table, "GET /more"), !=, ENDPOINT_OTHER);
 }
 
+/* ---- first answers ---- */
+
+/* The first `actors` slots cast a good vote for the method. A time of 0 is missing. */
+static void answer_actors(const char *method, enum side side, unsigned actors, uint32_t time_ms, uint32_t first_time_ms)
+{
+    add_votes((struct votes_report){.endpoint = method, .side = side, .is_method = true}, actors,
+              (struct vote){.kind = VOTE_KIND_GOOD, .time_ms = time_ms, .first_time_ms = first_time_ms});
+}
+
+static void first_answers_are_timed_only_against_first_answers(void)
+{
+    static const struct {
+        uint32_t current_first_ms, target_first_ms;
+        const char *finding;
+        bool shows_first_answers;
+    } ROWS[] = {
+        {0, 320, "", false},
+        {320, 320, "", false},
+        {320, 640, "First answers of Room.List took 640 ms or more for 20 of 20 actors, against 0 of 60", true}};
+
+    FOR_EACH_ROW(i, ROWS) {
+        begin_without_votes();
+        answer_actors("Room.List", SIDE_CURRENT, 60, 2, ROWS[i].current_first_ms);
+        answer_actors("Room.List", SIDE_TARGET, 20, 0, ROWS[i].target_first_ms);
+
+        EXPECT_TEXT(finding(), ROWS[i].finding);
+        EXPECT_TEXT(tally.most_slowed.text, "");
+        EXPECT_EQUAL(tally.count, 1);
+        EXPECT_EQUAL(tally.rows[0].shows_first_answers, ROWS[i].shows_first_answers);
+        EXPECT_EQUAL(tally.rows[0].sides[SIDE_CURRENT].median_ms, ROWS[i].shows_first_answers ? 320 : 2);
+    }
+}
+
+static void a_slot_gets_its_usual_time_from_a_later_vote_of_the_step(void)
+{
+    begin_without_votes();
+    answer_actors("Room.List", SIDE_CURRENT, 60, 2, 320);
+    answer_actors("Room.List", SIDE_TARGET, 20, 0, 320);
+
+    answer_actors("Room.List", SIDE_TARGET, 20, 100, 0);
+    EXPECT_TEXT(finding(), "Room.List took 48 ms or more for 20 of 20 actors, against 0 of 60");
+}
+
+static void first_times_outlast_the_later_answers_of_the_next_step(void)
+{
+    begin_without_votes();
+    answer_actors("Room.List", SIDE_CURRENT, 60, 0, 2);
+    answer_actors("Room.List", SIDE_TARGET, 20, 0, 2);
+
+    input.step = 1;
+    answer_actors("Room.List", SIDE_CURRENT, 60, 2, 0);
+    answer_actors("Room.List", SIDE_CURRENT, 4, 0, 2);
+    answer_actors("Room.List", SIDE_TARGET, 20, 0, 20);
+    EXPECT_TEXT(finding(), "First answers of Room.List took 12 ms or more for 20 of 20 actors, against 0 of 60");
+}
+
+static void slow_first_answers_stop_nothing_if_they_are_tolerated_or_cold(void)
+{
+    static char list[] = "List";
+    static char *names[] = {list};
+    begin_without_votes();
+    answer_actors("Room.List", SIDE_CURRENT, 60, 0, 2);
+    add_votes((struct votes_report){.endpoint = "Room.List", .side = SIDE_TARGET, .is_method = true, .is_cold = true},
+              20, (struct vote){.kind = VOTE_KIND_GOOD, .first_time_ms = 100});
+    EXPECT_TEXT(finding(), "");
+
+    answer_actors("Room.List", SIDE_TARGET, 20, 0, 100);
+    EXPECT_COMPARE(strlen(finding()), >, 0);
+
+    input.tolerated = (struct endpoint_list){names, 1};
+    EXPECT_TEXT(finding(), "");
+}
+
+static void votes_without_a_kind_bring_only_first_times_and_are_never_unseen(void)
+{
+    struct votes_report report = {.endpoint = "Room.*", .side = SIDE_CURRENT, .is_method = true};
+    begin_without_votes();
+    add_votes(report, 60, (struct vote){.first_time_ms = 2});
+    report.side = SIDE_TARGET;
+    add_votes(report, 10, (struct vote){.first_time_ms = 20});
+
+    EXPECT_TEXT(finding(), "First answers of Room.* took 12 ms or more for 10 of 10 actors, against 0 of 60");
+    EXPECT_EQUAL(tally.count, 1);
+    EXPECT_EQUAL(tally.unseen, 0);
+}
+
+static void a_few_slow_first_answers_of_each_method_add_up(void)
+{
+    static const char *const METHODS[] = {"Room.A", "Room.B", "Room.C", "Room.D"};
+    begin_without_votes();
+
+    FOR_EACH_ROW(i, METHODS) {
+        answer_actors(METHODS[i], SIDE_CURRENT, 60, 0, 2);
+        for (size_t actor = 0; actor < 3; actor++) {
+            const struct vote vote = {.slot = (uint16_t)(3 * i + actor), .kind = VOTE_KIND_GOOD, .first_time_ms = 20};
+            votes_add(&votes,
+                      &(struct votes_report){
+                          .endpoint = METHODS[i], .side = SIDE_TARGET, .is_method = true, .votes = &vote, .count = 1});
+        }
+    }
+    EXPECT_TEXT(finding(), "The service took at least twice the usual time for 12 of 12 actors, against 0 of 60, most "
+                           "clearly at first answers of Room.A");
+}
+
 SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_four_ask),
            SUITE_CASE(a_fault_of_less_than_a_quarter_of_the_users_is_no_finding),
            SUITE_CASE(the_running_step_alone_needs_half_of_the_evidence),
@@ -545,4 +649,10 @@ SUITE_MAIN("rules/tally", SUITE_CASE(five_users_make_a_finding_however_often_fou
            SUITE_CASE(an_endpoint_with_less_than_a_hundredth_of_the_calls_is_not_unseen),
            SUITE_CASE(an_endpoint_with_fewer_than_five_users_is_not_unseen),
            SUITE_CASE(trackers_merge_votes_without_counting_twice),
-           SUITE_CASE(a_remote_endpoint_replaces_only_one_with_fewer_voters))
+           SUITE_CASE(a_remote_endpoint_replaces_only_one_with_fewer_voters),
+           SUITE_CASE(first_answers_are_timed_only_against_first_answers),
+           SUITE_CASE(a_slot_gets_its_usual_time_from_a_later_vote_of_the_step),
+           SUITE_CASE(first_times_outlast_the_later_answers_of_the_next_step),
+           SUITE_CASE(slow_first_answers_stop_nothing_if_they_are_tolerated_or_cold),
+           SUITE_CASE(votes_without_a_kind_bring_only_first_times_and_are_never_unseen),
+           SUITE_CASE(a_few_slow_first_answers_of_each_method_add_up))

@@ -306,6 +306,9 @@ typedef struct _quark_version_v1_ComparedEndpoint {
     bool tolerated;
     /* Users who were pinned before the rollout keep it busy, and the target has given too few users the same answers. */
     bool unseen_for_earlier_users;
+    /* `slow_above_ms`, and `timed`, `slow` and `median_ms` of both builds, are those of the actors' first answers. That is so if these speak
+ more against the target than the later answers, or if no later answer has a time. */
+    bool first_answers;
 } quark_version_v1_ComparedEndpoint;
 
 /* Votes that speak against the target. */
@@ -724,7 +727,7 @@ extern "C" {
 #define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}, 0}
 #define quark_version_v1_Tolerance_init_default  {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_default {0, 0, 0, 0, 0, 0, 0, 0, 0}
-#define quark_version_v1_ComparedEndpoint_init_default {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_default, false, quark_version_v1_VoteCounts_init_default, 0, 0, 0, 0}
+#define quark_version_v1_ComparedEndpoint_init_default {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_default, false, quark_version_v1_VoteCounts_init_default, 0, 0, 0, 0, 0}
 #define quark_version_v1_EndpointFinding_init_default {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ComparedCalls_init_default {0, 0, 0}
 #define quark_version_v1_Comparison_init_default {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_default, false, quark_version_v1_ComparedCalls_init_default, 0, 0}
@@ -744,7 +747,7 @@ extern "C" {
 #define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}, 0}
 #define quark_version_v1_Tolerance_init_zero     {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_zero    {0, 0, 0, 0, 0, 0, 0, 0, 0}
-#define quark_version_v1_ComparedEndpoint_init_zero {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_zero, false, quark_version_v1_VoteCounts_init_zero, 0, 0, 0, 0}
+#define quark_version_v1_ComparedEndpoint_init_zero {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_zero, false, quark_version_v1_VoteCounts_init_zero, 0, 0, 0, 0, 0}
 #define quark_version_v1_EndpointFinding_init_zero {{{NULL}, NULL}, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ComparedCalls_init_zero {0, 0, 0}
 #define quark_version_v1_Comparison_init_zero    {{{NULL}, NULL}, _quark_version_v1_Verdict_MIN, false, quark_version_v1_ComparedCalls_init_zero, false, quark_version_v1_ComparedCalls_init_zero, 0, 0}
@@ -823,6 +826,7 @@ extern "C" {
 #define quark_version_v1_ComparedEndpoint_unseen_tag 5
 #define quark_version_v1_ComparedEndpoint_tolerated_tag 6
 #define quark_version_v1_ComparedEndpoint_unseen_for_earlier_users_tag 7
+#define quark_version_v1_ComparedEndpoint_first_answers_tag 8
 #define quark_version_v1_EndpointFinding_endpoint_tag 1
 #define quark_version_v1_EndpointFinding_kind_tag 2
 #define quark_version_v1_EndpointFinding_target_bad_tag 3
@@ -1111,7 +1115,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  current,           3) \
 X(a, STATIC,   SINGULAR, UINT32,   slow_above_ms,     4) \
 X(a, STATIC,   SINGULAR, BOOL,     unseen,            5) \
 X(a, STATIC,   SINGULAR, BOOL,     tolerated,         6) \
-X(a, STATIC,   SINGULAR, BOOL,     unseen_for_earlier_users,   7)
+X(a, STATIC,   SINGULAR, BOOL,     unseen_for_earlier_users,   7) \
+X(a, STATIC,   SINGULAR, BOOL,     first_answers,     8)
 #define quark_version_v1_ComparedEndpoint_CALLBACK pb_default_field_callback
 #define quark_version_v1_ComparedEndpoint_DEFAULT NULL
 #define quark_version_v1_ComparedEndpoint_target_MSGTYPE quark_version_v1_VoteCounts

@@ -493,7 +493,8 @@ typedef struct _quark_version_v1_CallCount {
     /* Calls that failed. An activation or a save that fails counts as one. So does, once, a call that runs for too long. */
     uint64_t failed;
     /* The calls by latency: bucket i counts the calls that took less than 2^i ms. A call may be counted in its first bucket
- only, or in all later ones too. */
+ only, or in all later ones too. A report may leave calls out, but must then count the others in their first bucket only. If it
+ leaves good calls out, it should leave all failed calls out too. */
     pb_callback_t latency_buckets;
     /* About how many different actors of the type were called in the last minute. Left out: `actors` of `activity` counts. */
     uint32_t actors;
@@ -515,13 +516,14 @@ typedef struct _quark_version_v1_Vote {
     bool may_lack_login;
     /* Only from silos: the time of an actor's first answer for this method, rounded up. 0: not known. An actor may have to fill a cache
  for that answer, so the tracker compares this time only with others of its kind. The answer is in no latency bucket, and not in
- `time_ms`. */
+ `time_ms`. It counts whatever `kind` says, so a vote without a kind brings only this time. */
     uint32_t first_time_ms;
 } quark_version_v1_Vote;
 
 /* The calls of one endpoint since the last report. */
 typedef struct _quark_version_v1_EndpointCalls {
-    /* From a silo: the method, without the type. At most 120 bytes of UTF-8, without control characters. */
+    /* From a silo: the method, without the type. At most 120 bytes of UTF-8, without control characters. "*" has only the first times of
+ calls without a name. */
     pb_callback_t endpoint;
     /* The first answers of at most 128 slots. The tracker keeps a slot's first vote in each step, so a repeat does no harm. */
     pb_callback_t votes;

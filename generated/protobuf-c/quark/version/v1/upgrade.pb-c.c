@@ -2276,7 +2276,7 @@ const ProtobufCMessageDescriptor quark__version__v1__vote_counts__descriptor =
   (ProtobufCMessageInit) quark__version__v1__vote_counts__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__compared_endpoint__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__compared_endpoint__field_descriptors[8] =
 {
   {
     "endpoint",
@@ -2362,10 +2362,23 @@ static const ProtobufCFieldDescriptor quark__version__v1__compared_endpoint__fie
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "first_answers",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ComparedEndpoint, first_answers),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__compared_endpoint__field_indices_by_name[] = {
   2,   /* field[2] = current */
   0,   /* field[0] = endpoint */
+  7,   /* field[7] = first_answers */
   3,   /* field[3] = slow_above_ms */
   1,   /* field[1] = target */
   5,   /* field[5] = tolerated */
@@ -2375,7 +2388,7 @@ static const unsigned quark__version__v1__compared_endpoint__field_indices_by_na
 static const ProtobufCIntRange quark__version__v1__compared_endpoint__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__compared_endpoint__descriptor =
 {
@@ -2385,7 +2398,7 @@ const ProtobufCMessageDescriptor quark__version__v1__compared_endpoint__descript
   "Quark__Version__V1__ComparedEndpoint",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ComparedEndpoint),
-  7,
+  8,
   quark__version__v1__compared_endpoint__field_descriptors,
   quark__version__v1__compared_endpoint__field_indices_by_name,
   1,  quark__version__v1__compared_endpoint__number_ranges,

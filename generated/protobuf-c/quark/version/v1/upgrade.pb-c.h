@@ -705,10 +705,15 @@ struct  Quark__Version__V1__ComparedEndpoint
    * Users who were pinned before the rollout keep it busy, and the target has given too few users the same answers.
    */
   protobuf_c_boolean unseen_for_earlier_users;
+  /*
+   * `slow_above_ms`, and `timed`, `slow` and `median_ms` of both builds, are those of the actors' first answers. That is so if these speak
+   * more against the target than the later answers, or if no later answer has a time.
+   */
+  protobuf_c_boolean first_answers;
 };
 #define QUARK__VERSION__V1__COMPARED_ENDPOINT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__compared_endpoint__descriptor) \
-    , (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, NULL, NULL, 0, 0, 0, 0, 0 }
 
 
 /*

@@ -989,7 +989,8 @@ struct  Quark__Version__V1__CallCount
   uint64_t failed;
   /*
    * The calls by latency: bucket i counts the calls that took less than 2^i ms. A call may be counted in its first bucket
-   * only, or in all later ones too.
+   * only, or in all later ones too. A report may leave calls out, but must then count the others in their first bucket only. If it
+   * leaves good calls out, it should leave all failed calls out too.
    */
   size_t n_latency_buckets;
   uint64_t *latency_buckets;
@@ -1015,7 +1016,8 @@ struct  Quark__Version__V1__EndpointCalls
 {
   ProtobufCMessage base;
   /*
-   * From a silo: the method, without the type. At most 120 bytes of UTF-8, without control characters.
+   * From a silo: the method, without the type. At most 120 bytes of UTF-8, without control characters. "*" has only the first times of
+   * calls without a name.
    */
   char *endpoint;
   /*
@@ -1072,7 +1074,7 @@ struct  Quark__Version__V1__Vote
   /*
    * Only from silos: the time of an actor's first answer for this method, rounded up. 0: not known. An actor may have to fill a cache
    * for that answer, so the tracker compares this time only with others of its kind. The answer is in no latency bucket, and not in
-   * `time_ms`.
+   * `time_ms`. It counts whatever `kind` says, so a vote without a kind brings only this time.
    */
   uint32_t first_time_ms;
 };

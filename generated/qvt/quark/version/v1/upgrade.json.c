@@ -150,6 +150,7 @@ static const struct json_field quark_version_v1_compared_endpoint_fields[] = {
     {"unseen", ",\"unseen\":", NULL, NULL},
     {"tolerated", ",\"tolerated\":", NULL, NULL},
     {"unseenForEarlierUsers", ",\"unseenForEarlierUsers\":", NULL, NULL},
+    {"firstAnswers", ",\"firstAnswers\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_compared_endpoint_json_type = {
     &quark__version__v1__compared_endpoint__descriptor, quark_version_v1_compared_endpoint_fields, false, NULL, NULL};
