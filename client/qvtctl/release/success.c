@@ -1,10 +1,21 @@
 #include "client/qvtctl/release/success.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/release/trial/trial.h"
+#include "rules/guard/endpoint.h"
+
+enum { UNSEEN_NAMED_MAX = 3 };
+
+/* Such a row counts only the actors that were new to their silo. */
+static bool is_of_unnamed_calls(const Quark__Version__V1__ComparedEndpoint *row)
+{
+    const char *method = strrchr(row->endpoint, '.');
+    return row->first_answers && method != NULL && strcmp(method + 1, ENDPOINT_ANY_METHOD) == 0;
+}
 
 /* A user has one vote at each endpoint, so a sum would count users twice. This takes the busiest endpoint. */
 static uint32_t count_served_users(const rollout_message *rollout)
@@ -12,7 +23,7 @@ static uint32_t count_served_users(const rollout_message *rollout)
     uint32_t users = 0;
     for (size_t i = 0; i < rollout->n_endpoints; i++) {
         const Quark__Version__V1__VoteCounts *votes = rollout->endpoints[i]->target;
-        if (votes != NULL && votes->votes > votes->failed) {
+        if (votes != NULL && votes->votes > votes->failed && !is_of_unnamed_calls(rollout->endpoints[i])) {
             users = max_u32(users, votes->votes - votes->failed);
         }
     }
@@ -47,7 +58,7 @@ static void describe_served(const rollout_message *rollout, char *out, size_t si
     }
 }
 
-void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
+static void describe_evidence(struct release *release, char out[SUCCESS_TEXT_MAX])
 {
     /* Without a rollout, as for a first build, the tracker has counted nothing. */
     char served[64] = "";
@@ -71,5 +82,31 @@ void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has served no request that the guard could judge, but is current; %s",
                           release->trial != NULL ? "--try and --test check only a build that waits at 0 %"
                                                  : "--try URL checks a web site without visitors");
+    }
+}
+
+static void append_unseen_types(const rollout_message *rollout, char out[SUCCESS_TEXT_MAX])
+{
+    const size_t count = rollout->n_unseen_types, named = min_size(count, UNSEEN_NAMED_MAX);
+    if (count == 0) {
+        return;
+    }
+
+    for (size_t i = 0; i < named; i++) {
+        (void)utf8_append(out, SUCCESS_TEXT_MAX, "%s \"%s\"", i == 0 ? "; not seen:" : ",",
+                          UTF8_SHORT_TEXT(rollout->unseen_types[i]));
+    }
+    if (count > named) {
+        (void)utf8_append(out, SUCCESS_TEXT_MAX, " and %zu more", count - named);
+    }
+    (void)utf8_append(out, SUCCESS_TEXT_MAX, " %s busy on the old build, but had no calls on this one",
+                      count == 1 ? "was" : "were");
+}
+
+void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
+{
+    describe_evidence(release, out);
+    if (release->observed.answer != NULL) {
+        append_unseen_types(release->observed.answer->rollout, out);
     }
 }

@@ -1,10 +1,11 @@
-/* Describes the evidence for a successful release: the trial, a number of users, or none. */
+/* Describes the evidence for a successful release: the trial, a number of users, or none. It also names the busy
+ * types for which there is no evidence. */
 #ifndef QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
 #define QVT_CLIENT_QVTCTL_RELEASE_SUCCESS_H
 
 #include "client/qvtctl/release/release.h"
 
-enum { SUCCESS_TEXT_MAX = 512 };
+enum { SUCCESS_TEXT_MAX = 1280 };
 
 /* Writes what follows "build NAME" in the last line. The last poll must show the build as current. */
 void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX]);

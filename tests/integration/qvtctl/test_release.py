@@ -121,6 +121,20 @@ class Results(Case):
         self.release(0, "a")
         self.assertEqual(["start a", "stop b EMPTY"], self.calls())
 
+    def test_the_last_line_names_a_busy_type_whose_actors_all_stayed(self):
+        def report(silo_id, actor_type, version):
+            calls = [{"actorType": actor_type, "version": version, "ok": 500, "actors": 1}]
+            self.succeed(f"curl -fsS localhost:7080/v1/silos/{silo_id}/heartbeat -d '{json.dumps({'calls': calls})}'")
+
+        report("a-1", "A", "2")
+        report("a-1", "B", "v1.0")
+        self.begin("b")
+        report("b-1", "B", "v1.0")
+        self.succeed("qvtctl rollout approve shop")
+
+        self.assertIn('has passed with 500 calls, and is current; not seen: "A" was busy on the old build, but had no calls on this one;',
+                      last_line(self.end(0, "b")))
+
     def test_a_rejected_build_stops_with_its_log_and_does_not_start_again(self):
         self.begin("b")
         self.succeed("qvtctl rollout rollback shop --why 'wrong prices'")
