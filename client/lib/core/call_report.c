@@ -3,12 +3,18 @@
 #include "base/check.h"
 #include "client/lib/codec/pack.h"
 #include "nanopb/quark/version/v1/version_tracker.pb.h"
+#include "rules/guard/endpoint.h"
 #include "rules/rollouts/rollout.h"
 
-/* The first answers of calls without a name vote for this method. */
-#define ANY_METHOD "*"
-
 /* ---- gathering ---- */
+
+/* A program may count some calls of a type at the activity, and its named ones at the client. */
+static void share_served_actors(struct actor_outcomes *a, struct actor_outcomes *b)
+{
+    const uint64_t served = atomic_load(&a->served) | atomic_load(&b->served);
+    atomic_fetch_or(&a->served, served);
+    atomic_fetch_or(&b->served, served);
+}
 
 void call_report_collect(struct call_counts *counts, struct call_counts *from, int64_t now_ms)
 {
@@ -16,6 +22,7 @@ void call_report_collect(struct call_counts *counts, struct call_counts *from, i
         struct call_type *own = call_counts_own_type(counts, type->name);
         if (own != NULL) {
             call_type_take(type, &own->sums);
+            share_served_actors(&own->outcomes, &type->outcomes);
             census_advance(&own->census, now_ms);
             census_take(&own->census, &type->sketch);
         }
@@ -103,7 +110,7 @@ static bool has_first_times(const struct call_sums *sums)
 static bool write_methods(pb_ostream_t *stream, const pb_field_t *field, void *const *arg)
 {
     const struct call_type *type = *arg;
-    const quark_version_v1_EndpointCalls unnamed = {.endpoint = pack_text(ANY_METHOD),
+    const quark_version_v1_EndpointCalls unnamed = {.endpoint = pack_text(ENDPOINT_ANY_METHOD),
                                                     .votes = pack_with(write_first_times, type->sums.first_times)};
     if (has_first_times(&type->sums) &&
         (!pb_encode_tag_for_field(stream, field) ||

@@ -223,6 +223,7 @@ static void worst_actor_counts_one_failure_more_than_the_second_worst(void)
     FOR_EACH_ROW(i, METHODS) {
         begin_in_rollout();
         serve_well("abcdefgh");
+        (void)report();
 
         fail_often("greedy", METHODS[i], 50);
         EXPECT_EQUAL(report()->failed, 1);
