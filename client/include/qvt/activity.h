@@ -67,7 +67,10 @@ QVT_API void qvt_actor_stream_closed(qvt_actor *actor);
 
 /* Counts a call that has ended, as qvt_client_note_call does. Call it after qvt_actor_call_ended. If the call was
  * counted while it hung, it is not counted again. Heartbeats also report about how many different actors were called.
- * qvt_mailbox counts the messages that it hands out by itself. Takes no lock and makes no system call. */
+ * qvt_mailbox counts the messages that it hands out by itself. Takes no lock and makes no system call.
+ *
+ * In the rollout of a service, an actor's first answer is timed only against other first answers. If one actor keeps
+ * failing while others work, its repeated failures do not count. */
 QVT_API void qvt_actor_note_call(qvt_actor *actor, uint64_t latency_us, bool failed);
 
 /* One actor at one moment. Made by the library; later versions may append members. */

@@ -144,7 +144,8 @@ QVT_API void qvt_client_note_call(qvt_client *client, const char *actor_type, ui
 
 /* Counts a call in place of qvt_client_note_call or qvt_actor_note_call, and names its method. The rollout of a service
  * then judges each method by itself. With a mailbox, call qvt_actor_call_ended and then this function, in place of
- * qvt_mailbox_done or qvt_mailbox_failed.
+ * qvt_mailbox_done or qvt_mailbox_failed. The rules of qvt_actor_note_call apply, but first answers are known only for
+ * actors in the client's activity.
  *
  * method is 1 to 120 bytes of printable UTF-8, such as "Checkout". With any other method, or if method or actor_id is
  * NULL, the call counts without a name. Until the first heartbeat is answered, and while the service has an open
