@@ -132,8 +132,8 @@ class Results(Case):
         report("b-1", "B", "v1.0")
         self.succeed("qvtctl rollout approve shop")
 
-        self.assertIn('has passed with 500 calls, and is current; not seen: "A" was busy on the old build, but had no calls on this one;',
-                      last_line(self.end(0, "b")))
+        self.assertIn('has passed with 500 calls, and is current; not seen: "A" was busy on the old build, '
+                      "but had no calls on this one;", last_line(self.end(0, "b")))
 
     def test_a_rejected_build_stops_with_its_log_and_does_not_start_again(self):
         self.begin("b")
