@@ -1,8 +1,8 @@
 /* The snapshot cache answers finds on any thread, without the network.
  *
  * The loop thread watches the actor types that finds have asked for. Such a watch is called a feed (feed.c). The feed
- * fills a cached cluster (cached_cluster.c), and the cache publishes snapshots of the cached cluster (cache.c). Finds read the newest snapshot
- * (lookup.h).
+ * fills a cached cluster (cached_cluster.c), and the cache publishes snapshots of the cached cluster (cache.c). Finds
+ * read the newest snapshot (lookup.h).
  *
  * The first find of a type goes to the tracker. The cache then starts a new feed for all types beside the one that it
  * shows. When the new feed has all records, it replaces the old one. The last snapshot stays while the tracker is
@@ -147,8 +147,8 @@ struct cached_silo *cache_silo(struct cache *cache, const char *silo_id, qvt_ans
 /* Publishes a new snapshot soon. Call it when the cached cluster or its age has changed. */
 void cache_publish(struct cache *cache);
 
-/* Takes over this cached cluster, and makes snapshots of it from now on. Frees the previous one; its tables stay while a
- * snapshot shows them. */
+/* Takes over this cached cluster, and makes snapshots of it from now on. Frees the previous one; its tables stay while
+ * a snapshot shows them. */
 void cache_show(struct cache *cache, struct cached_cluster *cached);
 
 /* Tells the tracker that no older snapshot than the one at this position is in use. */

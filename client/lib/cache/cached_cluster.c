@@ -4,8 +4,8 @@
  * policy, a state or a block of homes is stored with its type. A service affects the types of its silos. Each of
  * these changes sets the affected types dirty. cached_cluster_refresh then makes a new table for a dirty type.
  *
- * The only failure is NO_MEMORY. After a failed put, the cached cluster may lack a record, so its owner must fill a new one.
- * After a failed refresh, the type stays dirty. */
+ * The only failure is NO_MEMORY. After a failed put, the cached cluster may lack a record, so its owner must fill a new
+ * one. After a failed refresh, the type stays dirty. */
 #include "client/lib/cache/cached_cluster.h"
 
 #include <stdlib.h>

@@ -48,8 +48,8 @@ struct cached_type *cached_cluster_type(const struct cached_cluster *cached, con
 /* The table_name_of for cached_cluster.types. */
 const char *cached_type_name(const void *item);
 
-/* Copies a record into the cached cluster. Ignores kinds that finds do not need. NO_MEMORY: the cached cluster may have lost the
- * record, and must be filled again. */
+/* Copies a record into the cached cluster. Ignores kinds that finds do not need. NO_MEMORY: the cached cluster may have
+ * lost the record, and must be filled again. */
 QVT_MUST_CHECK qvt_status cached_cluster_put(struct cached_cluster *cached, const qvt_record *record);
 void cached_cluster_remove(struct cached_cluster *cached, const qvt_record_key *key);
 
@@ -57,9 +57,9 @@ void cached_cluster_remove(struct cached_cluster *cached, const qvt_record_key *
  * NO_MEMORY, as above. */
 QVT_MUST_CHECK qvt_status cached_cluster_put_state(struct cached_cluster *cached, const struct watched_state *watched);
 
-/* Moves the silos of `earlier` that the cached cluster lacks into it. If there are any, it also moves the policies, services,
- * states and homes that it lacks, because finds must judge these silos as before. Later changes replace them as usual.
- * A record is left out if memory runs out. Afterwards `earlier` may only be freed. */
+/* Moves the silos of `earlier` that the cached cluster lacks into it. If there are any, it also moves the policies,
+ * services, states and homes that it lacks, because finds must judge these silos as before. Later changes replace them
+ * as usual. A record is left out if memory runs out. Afterwards `earlier` may only be freed. */
 void cached_cluster_take_lost(struct cached_cluster *cached, struct cached_cluster *earlier);
 
 /* Makes a new table for a dirty type. The caller gets the old one in *old, with its reference. NO_MEMORY: the type

@@ -19,8 +19,8 @@ struct version_list {
     bool *is_parsed;         /* false: the version cannot be parsed, and finds do not offer it */
 };
 
-/* All lists of one cached cluster. The pool holds a reference to each. It trims itself when it has twice as many as after the
- * last trim. Starts zeroed; one thread. */
+/* All lists of one cached cluster. The pool holds a reference to each. It trims itself when it has twice as many as
+ * after the last trim. Starts zeroed; one thread. */
 struct version_pool {
     struct version_list *buckets[256];
     size_t count;

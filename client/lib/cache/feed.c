@@ -1,8 +1,8 @@
 /* A feed is a watch that fills a cached cluster for the cache. Everything here runs on the loop thread.
  *
- * cache_start opens a feed for all wanted types. The feed puts the records of its walk into a new cached cluster. At the end of
- * the walk, the cache shows this cached cluster and closes the previous feed. From then on each change updates the cached cluster, and
- * the cache publishes it.
+ * cache_start opens a feed for all wanted types. The feed puts the records of its walk into a new cached cluster. At
+ * the end of the walk, the cache shows this cached cluster and closes the previous feed. From then on each change
+ * updates the cached cluster, and the cache publishes it.
  *
  * If the tracker is silent or cannot reach its store, the snapshot stays, and a timer renews its age. If the tracker
  * has a new store, the cache shows it at once, and adds the silos that it lacks. After one lease time, another walk
@@ -75,8 +75,8 @@ static uint32_t ttl_ms(const struct cache *cache)
     return ttl > 0 ? ttl : TTL_DEFAULT_MS;
 }
 
-/* The feed's cached cluster is about to replace the cache's. After a loss of data it takes over the silos that it lacks,
- * because they need up to a lease time to register again. */
+/* The feed's cached cluster is about to replace the cache's. After a loss of data it takes over the silos that it
+ * lacks, because they need up to a lease time to register again. */
 static void keep_lost_silos(struct feed *feed)
 {
     struct cache *cache = feed->cache;

@@ -1,7 +1,7 @@
 /* The methods of the local tracker that only read: find, and the capabilities of silos. They run with the lock held.
  *
- * A find puts the silos of its actor type into a temporary cached cluster. So it is answered by the same code as a find in the
- * snapshot cache. */
+ * A find puts the silos of its actor type into a temporary cached cluster. So it is answered by the same code as a find
+ * in the snapshot cache. */
 #include <inttypes.h>
 
 #include "base/check.h"

@@ -121,7 +121,8 @@ static void set_timeouts(struct template_values *values, const struct haproxy_co
     set_timeout(values, "SERVER_TIMEOUT", config->server_timeout, idle_s);
 }
 
-/* The piece [slot_from_id] explains the filler. HAProxy counts the empty text before a path's first slash as field 1. */
+/* The piece [slot_from_id] explains the filler. HAProxy counts the empty text before the first slash of a path as
+ * field 1. */
 static void set_id_hashing(struct template_values *values, const struct haproxy_config *config)
 {
     const size_t filler_bytes = 2 - strlen(config->actor_type) % 3;
@@ -141,7 +142,8 @@ static void set_id_hashing(struct template_values *values, const struct haproxy_
 
 static void set_cookies(struct template_values *values, const struct haproxy_config *config)
 {
-    /* Browsers send a cookie to all ports of a host, so the names of the proxy's cookies end with a hash of the type. */
+    /* Browsers send a cookie to all ports of a host, so the names of the proxy's cookies end with a hash of the
+     * type. */
     const unsigned suffix = (unsigned)(haproxy_hash("cookie", config->actor_type) & 0xFFFFFF);
     template_set_format(values, "COOKIE_SUFFIX", "%06x", suffix);
 

@@ -1,5 +1,5 @@
-/* What reads of many silos rely on: groups and the order of all silos hold the same silos as the mirror, whatever happens,
- * and a read view keeps them as they were. */
+/* What reads of many silos rely on: groups and the order of all silos hold the same silos as the mirror, whatever
+ * happens, and a read view keeps them as they were. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -155,8 +155,8 @@ static void register_without_memory(void)
     proposal_deinit(&proposal);
 }
 
-/* If there is no memory for the order of the silos, the change is made without it. The mirror orders them again when there are
- * more silos. */
+/* If there is no memory for the order of the silos, the change is made without it. The mirror orders them again when
+ * there are more silos. */
 static void changes_that_run_out_of_memory_lose_no_silo(void)
 {
     scene_init(&scene);
