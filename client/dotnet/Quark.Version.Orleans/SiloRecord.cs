@@ -9,6 +9,7 @@ internal sealed class SiloRecord(ILocalSiloDetails local, GrainClasses classes, 
 {
     private const string AddressLabel = "orleans.silo";
     private const string ServicesLabel = "orleans.services"; // tells the tracker that this package places grains by the builds of services
+    private const string FirstAnswersLabel = "orleans.first-answers"; // tells other silos that this package times first answers apart
     private const string InterfacesLabel = "orleans.interfaces";
     private const int InterfacesInLabel = 32; // the tracker limits both the number of labels and their size
 
@@ -16,6 +17,8 @@ internal sealed class SiloRecord(ILocalSiloDetails local, GrainClasses classes, 
 
     /// <summary>Orleans' address of a silo. It has the generation, so an earlier process at the same port has another one.</summary>
     public static string? AddressOf(SiloInfo silo) => silo.Labels.GetValueOrDefault(AddressLabel);
+
+    public static bool TimesFirstAnswers(SiloInfo silo) => silo.Labels.ContainsKey(FirstAnswersLabel);
 
     /// <summary>The record of this very process, or null.</summary>
     public SiloInfo? FindIn(ClusterSnapshot? snapshot) =>
@@ -42,6 +45,7 @@ internal sealed class SiloRecord(ILocalSiloDetails local, GrainClasses classes, 
         }
         silo.Labels[AddressLabel] = local.SiloAddress.ToParsableString();
         silo.Labels[ServicesLabel] = "1";
+        silo.Labels[FirstAnswersLabel] = "1";
         foreach (var (interfaces, index) in Interfaces(classes.All).Chunk(InterfacesInLabel).Select((chunk, index) => (chunk, index)))
         {
             silo.Labels[index == 0 ? InterfacesLabel : $"{InterfacesLabel}.{index + 1}"] = string.Join(' ', interfaces);

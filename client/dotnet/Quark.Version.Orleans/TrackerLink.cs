@@ -13,7 +13,7 @@ internal sealed class TrackerLink(
     private SiloLease? lease;
     private ClusterWatch? watch;
     private SiloInfo? described;
-    private volatile BuildInSnapshot? lastBuild;
+    private volatile OwnService? lastOwnService;
     private volatile bool hasStarted;
     private volatile bool isStopping;
 
@@ -38,7 +38,10 @@ internal sealed class TrackerLink(
     public bool IsDraining => isStopping || Own is { Scheduling: Scheduling.Draining, DisplacedBy: "" };
 
     /// <summary>This silo's build, also while the silo has no record. Null if it belongs to no service.</summary>
-    public ServiceBuild? Build => Snapshot is { } snapshot ? BuildIn(snapshot) : null;
+    public ServiceBuild? Build => ReadOwnService()?.Build;
+
+    /// <summary>Whether all living silos of the service time first answers apart. The package of 0.5.0 does not.</summary>
+    public bool AllTimeFirstAnswers => ReadOwnService()?.AllTimeFirstAnswers == true;
 
     /// <summary>The versions and the rollout of a grain type. Null if they do not apply, because this silo names a service.</summary>
     public ActorTypeView? VersionsOf(GrainClass grainClass) => Build is { Record.Unnamed: false } ? null : Snapshot?.ActorType(grainClass.ActorType);
@@ -87,14 +90,19 @@ internal sealed class TrackerLink(
         client.Dispose();
     }
 
-    // Each call of a grain asks for the build.
-    private ServiceBuild? BuildIn(ClusterSnapshot snapshot)
+    // Each call of a grain needs this, so it is computed once for each snapshot.
+    private OwnService? ReadOwnService()
     {
-        if (lastBuild is not { } last || last.Snapshot != snapshot)
+        if (Snapshot is not { } snapshot)
         {
-            lastBuild = last = new(snapshot, snapshot.BuildOf(described!));
+            return null;
         }
-        return last.Build;
+        if (lastOwnService is not { } own || own.Snapshot != snapshot)
+        {
+            IEnumerable<SiloInfo> silos = snapshot.Silos.Where(silo => silo.Service == described!.Service && silo.Status != V1.SiloStatus.Dead);
+            lastOwnService = own = new(snapshot, snapshot.BuildOf(described!), silos.All(SiloRecord.TimesFirstAnswers));
+        }
+        return own;
     }
 
     /// <summary>Lets the silo place its first grains by a fresh snapshot. Without a tracker, the silo starts all the same.</summary>
@@ -134,5 +142,5 @@ internal sealed class TrackerLink(
         }
     }
 
-    private sealed record BuildInSnapshot(ClusterSnapshot Snapshot, ServiceBuild? Build);
+    private sealed record OwnService(ClusterSnapshot Snapshot, ServiceBuild? Build, bool AllTimeFirstAnswers);
 }
