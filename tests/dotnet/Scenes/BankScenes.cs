@@ -44,5 +44,6 @@ public sealed class BankScenes(ITestOutputHelper output) : Scene(output)
         Assert.Equal((-Load.Answers, Load.Answers), (await CoinsIn("from"), await CoinsIn("to")));
     }
 
-    private async Task<int> CoinsIn(string kind) => (await Task.WhenAll(Enumerable.Range(0, Customers).Select(customer => Wallet(kind, customer).Coins()))).Sum();
+    private async Task<int> CoinsIn(string kind) =>
+        (await Task.WhenAll(Enumerable.Range(0, Customers).Select(customer => Wallet(kind, customer).Coins()))).Sum();
 }

@@ -21,7 +21,8 @@ public sealed class EarlierRelease : IAsyncLifetime
         Qvtd = $"{programs}/bin/qvtd";
 
         string sources = Path.GetFullPath("../..", programs);
-        await Child.RunAsync("dotnet", "build", $"{sources}/client/dotnet/{Package}", "--configuration", "Release", "--framework", "net10.0", "-p:RunAnalyzers=false");
+        await Child.RunAsync("dotnet", "build", $"{sources}/client/dotnet/{Package}",
+            "--configuration", "Release", "--framework", "net10.0", "-p:RunAnalyzers=false");
         var packages = new Packages($"{sources}/build/dotnet/bin/{Package}/release_net10.0");
         useQuarkVersions = packages.LoadFromAssemblyName(new AssemblyName(Package))
             .GetType(typeof(QuarkVersionSiloBuilderExtensions).FullName!, throwOnError: true)!.GetMethods()

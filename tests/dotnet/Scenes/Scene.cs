@@ -61,7 +61,8 @@ public abstract class Scene(ITestOutputHelper output) : SiloTest
 
     // ---- builds
 
-    protected async Task StartOld(Build? build = null) => entrances.AddRange((await StartSilos(build ?? Build.Old)).Select(silo => silo.Get<IGrainFactory>()));
+    protected async Task StartOld(Build? build = null) =>
+        entrances.AddRange((await StartSilos(build ?? Build.Old)).Select(silo => silo.Get<IGrainFactory>()));
 
     /// <summary>Starts the new build, once the tracker knows the usual calls of the old one.</summary>
     protected async Task Release(Build build, string steps = ShortSteps)
