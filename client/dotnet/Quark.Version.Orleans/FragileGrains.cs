@@ -53,7 +53,7 @@ internal sealed class FragileGrains(TrackerLink link, SiloCode code, SiloNotes n
         {
             return grain.FailedAfterMoveIn == build.Service.Rollout;
         }
-        return IsInLastStep(build.Service) && (grain.CameIn != build.Service.Rollout || grain.CameByMove);
+        return IsInLastStep(grain.Class, build.Service) && (grain.CameIn != build.Service.Rollout || grain.CameByMove);
     }
 
     /// <summary>Notes a failed call in an open rollout. Returns whether the loss of the grain's fields excuses it.</summary>
@@ -67,7 +67,7 @@ internal sealed class FragileGrains(TrackerLink link, SiloCode code, SiloNotes n
         grain.FailedAfterMoveIn = rollout;
         activations.NoteChange(grain);
 
-        if (!grain.Class.LivesInFields || (MayGetControl(grain.Class, build.Service) && !isFirstAnswer))
+        if (!grain.Class.LivesInFields || (IsInLastStep(grain.Class, build.Service) && !isFirstAnswer))
         {
             return false;
         }
@@ -75,11 +75,16 @@ internal sealed class FragileGrains(TrackerLink link, SiloCode code, SiloNotes n
         return true;
     }
 
-    private bool MayGetControl(GrainClass grainClass, Service service) => IsInLastStep(service)
-        && link.Snapshot!.ActorType(grainClass.ActorType).Builds.Any(build => build.Service.Name == service.Name && build.Record.Standing == Standing.Proven);
-
-    private bool IsInLastStep(Service service)
+    /// <summary>Whether the rollout is in its last step, and an old silo could still serve the class in a control.</summary>
+    private bool IsInLastStep(GrainClass grainClass, Service service)
     {
+        // Without an old silo, the target has all slots in any step.
+        IEnumerable<ServiceBuild> serving = link.Snapshot!.ActorType(grainClass.ActorType).Builds;
+        if (!serving.Any(build => build.Service.Name == service.Name && build.Record.Standing == Standing.Proven))
+        {
+            return false;
+        }
+
         // A tracker up to 0.5.0 sets no stage, and leaves an outdated one in the record. The target's slots then tell the last step.
         bool hasStage = service.Stage != RolloutStage.Unspecified && service.StageEtag == service.Etag;
         bool targetHasAllSlots = service.Builds.Any(build => build.Key == service.Target && build.Slots == RolloutSlots.Slots);
