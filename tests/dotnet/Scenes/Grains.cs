@@ -190,8 +190,8 @@ public sealed class ClerkGrain : SceneGrain, IClerk
     }
 }
 
-// Orleans keeps an enumeration in one activation, so the worker may have only one.
-[StatelessWorker(maxLocalWorkers: 1)]
+// Orleans keeps an enumeration in one activation, so the worker may have only one, and Orleans must not replace it.
+[StatelessWorker(maxLocalWorkers: 1, removeIdleWorkers: false)]
 public sealed class CatalogGrain : SceneGrain, ICatalog
 {
     public async IAsyncEnumerable<string> Pages()
