@@ -114,7 +114,7 @@ internal sealed class SiloNotes(Activations activations, TrackerLink link, WebFr
     {
         private readonly ConcurrentDictionary<string, long> untilMs = new();
 
-        /// <summary>The first three, with commas between them. Null if there is none.</summary>
+        /// <summary>The names of up to three such types, separated by commas. Null if there are none.</summary>
         public string? Names =>
             untilMs.Where(type => type.Value >= Environment.TickCount64).Select(type => type.Key).Order(StringComparer.Ordinal).Take(3).ToArray() is [_, ..] types
                 ? string.Join(", ", types)

@@ -205,7 +205,7 @@ static void apply_event(struct membership *membership, struct event event)
     }
 }
 
-/* A silo that leaves by itself comes to GATE_EMPTY too, and so does one whose drain is cancelled meanwhile. */
+/* A silo also reaches GATE_EMPTY if it leaves by itself, or if its drain is cancelled meanwhile. */
 static void open_gate_if_needless(struct membership *membership)
 {
     const struct membership_state *state = &membership->state;

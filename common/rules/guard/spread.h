@@ -33,7 +33,7 @@ struct spread {
     uint32_t usual_until_s[SPREAD_TROUBLES]; /* until then, the trouble counts as one that the current build has too */
     uint32_t serves_until_s;                 /* until then, the target counts as serving */
 
-    /* The first two slots that the target has served, each plus 1. 0: there is none yet. */
+    /* The first two slots that the target has served. Each is stored as its number plus 1, so 0 means no slot yet. */
     uint32_t first_served_slot;
     uint32_t second_served_slot;
 };

@@ -35,7 +35,7 @@ struct voter {
 
     /* Private. */
     uint32_t basis_points;
-    bool has_moved_users;                     /* users who have lost their pin have come to the target at 100 % */
+    bool has_moved_users;                     /* at 100 %, the target has served users whose pins had ended */
     uint8_t served[SIDE_COUNT][VOTER_PATHS];  /* how often the build has served the endpoints with this hash */
     uint32_t served_paths[SIDE_COUNT];        /* how many of these numbers are not 0 */
     bool has_failed[SIDE_COUNT][VOTER_PATHS]; /* the build has failed an endpoint with this hash in the rollout */
