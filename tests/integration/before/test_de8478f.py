@@ -75,13 +75,19 @@ class Services(Case):
             self.assertEqual(["next proven", "first proven", "bad rejected"], builds(tracker))
             self.assertEqual("NOT_READY", tracker.curl("GET", "/v1/silos/bad/ready").reason)
 
+    def services(self, server):
+        """The JSON of the earlier tracker lacks the stage. Today's tracker may write the record anew to add it."""
+        left_out = ("stage", "stageEtag", "etag", "modRevision")
+        return [{name: value for name, value in service.items() if name not in left_out}
+                for service in get(server, "services")["services"]]
+
     def change_tracker_in_a_release(self, store, writer, reader):
         server = self.run_tracker(writer, store)
         self.begin_release(reader, server)
-        written = policy(server), rollout(server), get(server, "services")["services"], get(server, "audit")["entries"]
+        written = policy(server), rollout(server), self.services(server), get(server, "audit")["entries"]
         self.assertEqual(0, server.stop())
         server = self.run_tracker(reader, store)
-        read = policy(server), rollout(server), get(server, "services")["services"], get(server, "audit")["entries"]
+        read = policy(server), rollout(server), self.services(server), get(server, "audit")["entries"]
         self.assertEqual(written, read)
         self.finish_release(writer, server)
         self.assertEqual(0, server.stop())
