@@ -15,10 +15,10 @@ enum tier {
     TIER_NEVER_HEARD, /* its record may be days old, and another program may have its address */
     TIER_REJECTED,
     TIER_FALLBACK,
-    TIER_FOR_TESTERS,
     TIER_FAILING_OWN,
     TIER_FAILING,
     TIER_FAILING_FALLBACK,
+    TIER_LAST_RESORT,
     TIER_NONE
 };
 
@@ -30,7 +30,7 @@ struct slot_chooser {
     const struct known_routes *known;
     const struct choice_server *servers;
     uint16_t count;
-    enum check_standing best_standing;
+    struct choice_checks checks;
     double capacity; /* how many slots maxLoad allows a silo */
     struct {
         uint64_t key;
@@ -54,15 +54,36 @@ static bool may_get_slots(const struct choice_server *server)
     return server->silo == NULL || !server->silo->is_closed || server->stands_in;
 }
 
-enum check_standing choice_best_standing(const struct choice_server *servers, uint16_t count)
+static enum check_standing better_standing(enum check_standing a, enum check_standing b)
 {
-    enum check_standing best = STANDING_SILENT;
+    return a < b ? a : b;
+}
+
+struct choice_checks choice_read_checks(const struct choice_server *servers, uint16_t count)
+{
+    struct choice_checks checks = {.best = STANDING_SILENT, .best_regular = STANDING_SILENT, .needs_last_resort = true};
     for (const struct choice_server *server = servers; server < servers + count; server++) {
-        if (may_get_slots(server) && choice_standing(server) < best) {
-            best = choice_standing(server);
+        if (!may_get_slots(server)) {
+            continue;
+        }
+
+        checks.best = better_standing(checks.best, choice_standing(server));
+        if (!server->is_last_resort) {
+            checks.best_regular = better_standing(checks.best_regular, choice_standing(server));
+            checks.needs_last_resort &= server->is_unreachable;
         }
     }
-    return best;
+    return checks;
+}
+
+enum check_standing choice_best_standing(const struct choice_checks *checks, const struct choice_server *server)
+{
+    return server->is_last_resort || checks->needs_last_resort ? checks->best : checks->best_regular;
+}
+
+static bool has_better_server(const struct slot_chooser *chooser, const struct choice_server *server)
+{
+    return choice_standing(server) > choice_best_standing(&chooser->checks, server);
 }
 
 static const struct known_silo *owner_of(const struct known_routes *known, uint32_t slot)
@@ -110,7 +131,7 @@ static enum tier tier_of(const struct slot_chooser *chooser, uint32_t slot, cons
     static const enum tier by_grade[] = {TIER_CURRENT, TIER_PROVEN, TIER_UNTRIED, TIER_REJECTED};
     const struct known_routes *known = chooser->known;
     const struct known_silo *silo = server->silo, *owner = owner_of(known, slot);
-    const bool is_out = choice_standing(server) > chooser->best_standing;
+    const bool is_out = has_better_server(chooser, server);
 
     if (silo == NULL) {
         if (known->is_one_way) {
@@ -122,11 +143,11 @@ static enum tier tier_of(const struct slot_chooser *chooser, uint32_t slot, cons
     if (!may_get_slots(server) || !known_silo_reads_slot(known, silo, slot)) {
         return TIER_NONE;
     }
+    if (server->is_last_resort && !chooser->checks.needs_last_resort) {
+        return TIER_LAST_RESORT;
+    }
     if (is_out) {
         return is_same_build(silo, owner) ? TIER_FAILING_OWN : TIER_FAILING;
-    }
-    if (known_silo_is_for_testers(known, silo)) {
-        return TIER_FOR_TESTERS;
     }
 
     const bool may_be_lost = silo->contact != CONTACT_HEARD || known->is_stale;
@@ -202,7 +223,7 @@ static void fill_group(struct slot_chooser *chooser, uint32_t first)
         const unsigned tier = tier_of(chooser, first, &chooser->servers[i]);
         chooser->candidates[i].tier = (uint8_t)tier;
         best = min_u32(best, tier);
-        if (tier < TIER_FALLBACK) {
+        if (tier < TIER_FALLBACK || tier == TIER_LAST_RESORT) {
             worst = max_u32(worst, tier);
         }
         for_fallback |= tier == TIER_FALLBACK;
@@ -232,7 +253,7 @@ void choice_fill_slots(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct kn
     struct slot_chooser chooser = {.slots = slots, .known = known, .servers = servers, .count = count};
     bool is_done[QVT_ROUTES_SLOTS] = {false};
 
-    chooser.best_standing = choice_best_standing(servers, count);
+    chooser.checks = choice_read_checks(servers, count);
     rank_silos(&chooser);
     for (uint32_t number = 0; number < QVT_ROUTES_SLOTS; number++) {
         slots[number] = (struct plan_slot){.blamed = PLAN_NO_SERVER, .move = known->slots[number].move};
@@ -255,7 +276,7 @@ void choice_fill_slots(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct kn
 
         if (slot->count > 0 && !is_same_build(owner, servers[slot->servers[0]].silo)) {
             const uint16_t left = server_of(&chooser, owner);
-            if (left != PLAN_NO_SERVER && choice_standing(&servers[left]) > chooser.best_standing &&
+            if (left != PLAN_NO_SERVER && has_better_server(&chooser, &servers[left]) &&
                 !servers[left].is_starting) {
                 slot->blamed = left;
             }

@@ -26,6 +26,25 @@ struct known_routes *known_routes_new(size_t room)
     return known;
 }
 
+static bool does_build_own_slots(const struct known_routes *known, uint64_t build)
+{
+    for (const struct known_slot *slot = known->slots; slot < known->slots + QVT_ROUTES_SLOTS; slot++) {
+        if (slot->owner != KNOWN_NO_SILO && known->silos[slot->owner].build == build) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A target at 0 % owns the slots while the tracker hears no other build. The other silos may still live. */
+bool known_silo_is_last_resort(const struct known_routes *known, const struct known_silo *silo)
+{
+    if (known_silo_is_for_testers(known, silo)) {
+        return true;
+    }
+    return silo->grade > GRADE_PROVEN && !does_build_own_slots(known, silo->build);
+}
+
 static int compare_with_silo(const void *id, const void *silo)
 {
     return strcmp(id, ((const struct known_silo *)silo)->id);

@@ -68,6 +68,9 @@ static inline bool known_silo_is_for_testers(const struct known_routes *known, c
     return known->rollout.is_for_testers && silo->build == known->rollout.target_key;
 }
 
+/* Whether the silo's build is not proven, and is at 0 %: it is for testers, waits for its turn, or was rolled back. */
+bool known_silo_is_last_resort(const struct known_routes *known, const struct known_silo *silo);
+
 /* The result has no silos, but room for `room` of them. The caller frees it. */
 struct known_routes *known_routes_new(size_t room);
 

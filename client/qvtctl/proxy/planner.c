@@ -80,10 +80,12 @@ static struct choice_server describe_server(const struct plan_draft *draft, cons
     if (entry != NULL) {
         server.is_failing = entry->health == HEALTH_FAILING;
         server.is_silent = entry->is_silent;
+        server.is_unreachable = entry->is_unreachable;
         server.is_inherited = entry->is_inherited;
         server.was_routed = entry->is_routed;
     }
 
+    server.is_last_resort = silo != NULL && known_silo_is_last_resort(draft->planner->known, silo);
     server.is_new = silo != NULL && draft->plan->awaits_starts &&
                     starting_is_new(silo, entry, session_now_ms(), clock_wall_us(clock_system()));
     if (server.is_new) {

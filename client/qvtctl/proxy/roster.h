@@ -11,7 +11,7 @@ struct roster_entry {
     uint64_t incarnation; /* 0 for the fallback, or if the silo has another server now */
     enum voted_build votes_for;
     enum server_health health;
-    bool is_silent;                 /* as in choice_server */
+    bool is_silent, is_unreachable; /* as in choice_server */
     uint16_t check_status;          /* the HTTP status of the answer to the last check, or 0 */
     bool is_planned;                /* the last plan has the server */
     bool is_inherited;              /* the server has been in each plan since the first */

@@ -37,7 +37,7 @@ bool starting_needs_stand_in(const struct choice_server *servers, uint16_t count
     for (const struct choice_server *server = servers; server < servers + count; server++) {
         if (server->silo != NULL && !is_closed(server)) {
             has_new |= server->is_new;
-            has_passing |= passes_checks(server);
+            has_passing |= passes_checks(server) && !server->is_last_resort;
         }
     }
     return has_new && !has_passing;
@@ -52,8 +52,9 @@ void starting_mark_servers(struct proxy_plan *plan, struct choice_server *server
         plan->has_stand_in |= server->stands_in;
     }
 
-    const enum check_standing best = choice_best_standing(servers, plan->server_count);
+    const struct choice_checks checks = choice_read_checks(servers, plan->server_count);
     for (uint16_t i = 0; i < plan->server_count; i++) {
+        const enum check_standing best = choice_best_standing(&checks, &servers[i]);
         servers[i].is_starting = servers[i].is_new && best == STANDING_PASSING;
         plan->servers[i].is_starting = servers[i].is_starting;
         plan->servers[i].is_taken_out = servers[i].is_failing && choice_standing(&servers[i]) > best;

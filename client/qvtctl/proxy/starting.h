@@ -12,7 +12,8 @@
 /* `entry` is that of the silo's server, or NULL. now_ms is by the roster's clock, and wall_us counts from 1970. */
 bool starting_is_new(const struct known_silo *silo, const struct roster_entry *entry, int64_t now_ms, int64_t wall_us);
 
-/* Whether some open silo is new, and no open silo passes. A closed silo should then go on serving. */
+/* Whether some open silo is new, and no open silo passes, except for last resorts. A closed silo should then go on
+ * serving. */
 bool starting_needs_stand_in(const struct choice_server *servers, uint16_t count);
 
 /* Sets is_starting and stands_in for the servers, and tells the plan how the checks stand. The servers are in the order

@@ -105,19 +105,20 @@ static enum server_health health_of(const struct roster_entry *entry, char *cons
 static bool record_check(struct roster_entry *entry, char *const row[COLUMNS])
 {
     const enum server_health earlier = entry->health;
-    const bool was_silent = entry->is_silent;
+    const bool was_silent = entry->is_silent, was_unreachable = entry->is_unreachable;
     entry->health = health_of(entry, row);
 
     if (strstr(row[LAST_CHECK], "INI") == NULL) {
-        const bool is_unreachable = strstr(row[LAST_CHECK], "L4") != NULL;
-        entry->is_silent = entry->health == HEALTH_FAILING && (entry->fails_probe || is_unreachable);
+        const bool is_about_connection = strstr(row[LAST_CHECK], "L4") != NULL;
+        entry->is_silent = entry->health == HEALTH_FAILING && (entry->fails_probe || is_about_connection);
+        entry->is_unreachable = entry->is_silent && is_about_connection && strstr(row[LAST_CHECK], "OK") == NULL;
 
         /* The code is empty if the last check got no answer, and 0 while the next check runs. */
         if (strcmp(row[CHECK_CODE], "0") != 0) {
             entry->check_status = (uint16_t)strtoul(row[CHECK_CODE], NULL, 10);
         }
     }
-    return entry->health != earlier || entry->is_silent != was_silent;
+    return entry->health != earlier || entry->is_silent != was_silent || entry->is_unreachable != was_unreachable;
 }
 
 qvt_status checks_update_health(struct worker *worker, const struct proxy_plan *plan, struct roster *roster,

@@ -122,6 +122,9 @@ static const struct proxy_plan *make_plan(struct scene *scene)
     struct proxy_plan *plan = &scene->plan;
     *plan = (struct proxy_plan){.has_pins = true, .server_count = scene->fallback + 1};
 
+    for (uint16_t i = 0; i < scene->fallback; i++) {
+        scene->servers[i].is_last_resort = known_silo_is_last_resort(scene->known, &scene->silos[i]);
+    }
     starting_mark_servers(plan, scene->servers);
     choice_fill_slots(plan->slots, scene->known, scene->servers, plan->server_count);
 
@@ -136,10 +139,13 @@ static const struct proxy_plan *make_plan(struct scene *scene)
 /* ---- the order of a slot's servers ---- */
 
 /* The order that the manual promises. Lower is better. The other builds follow the owner's by their grades. */
-enum { COST_OWN_BUILD, COST_OTHER_BUILD, COST_FALLBACK = COST_OTHER_BUILD + BUILDS, COST_FAILING };
+enum { COST_OWN_BUILD, COST_OTHER_BUILD, COST_FALLBACK = COST_OTHER_BUILD + BUILDS, COST_FAILING, COST_LAST_RESORT };
 
 static uint32_t cost_of(const struct scene *scene, uint32_t slot, uint32_t server)
 {
+    if (scene->servers[server].is_last_resort) {
+        return COST_LAST_RESORT;
+    }
     if (scene->servers[server].is_failing) {
         return COST_FAILING;
     }
@@ -152,6 +158,15 @@ static uint32_t cost_of(const struct scene *scene, uint32_t slot, uint32_t serve
         return COST_OWN_BUILD;
     }
     return COST_OTHER_BUILD + (uint32_t)grade;
+}
+
+static uint16_t last_regular_server(const struct scene *scene, const struct plan_slot *slot)
+{
+    size_t place = slot->count - 1u;
+    while (scene->servers[slot->servers[place]].is_last_resort) {
+        place--;
+    }
+    return slot->servers[place];
 }
 
 static void slot_lists_its_owner_then_another_build_then_the_fallback(void)
@@ -170,7 +185,7 @@ static void slot_lists_its_owner_then_another_build_then_the_fallback(void)
             EXPECT_COMPARE_FATAL(slot->count, >=, 3);
             EXPECT_EQUAL_FATAL(slot->servers[0], scene->known->slots[number].owner);
             EXPECT_COMPARE_FATAL(cost_of(scene, number, slot->servers[slot->count - 2]), >, COST_OWN_BUILD);
-            EXPECT_EQUAL_FATAL(slot->servers[slot->count - 1], scene->fallback);
+            EXPECT_EQUAL_FATAL(last_regular_server(scene, slot), scene->fallback);
             EXPECT_EQUAL_FATAL(slot->blamed, PLAN_NO_SERVER);
         }
         scene_free(scene);
@@ -435,6 +450,42 @@ static void target_for_testers_comes_after_the_fallback_even_if_it_owns_the_slot
     scene_free(scene);
 }
 
+static void unproven_build_at_0_percent_serves_only_if_no_other_server_takes_connections(void)
+{
+    enum { OLD_SILOS = PLAN_PLACES + 2, OTHER = OLD_SILOS };
+    static const struct {
+        const char *label;
+        enum build_grade grade;
+        bool is_silent, is_unreachable, serves;
+    } rows[] = {
+        {"the old build is slow", GRADE_UNTRIED, .serves = false},
+        {"the old build hangs", GRADE_UNTRIED, .is_silent = true},
+        {"the old build is slow after a failed trial", GRADE_REJECTED, .serves = false},
+        {"the old build is dead", GRADE_UNTRIED, .is_silent = true, .is_unreachable = true, .serves = true},
+        {"a standby is no last resort", GRADE_PROVEN, .serves = true},
+    };
+
+    FOR_EACH_ROW(i, rows) {
+        suite_label_row(rows[i].label);
+        struct scene *scene = scene_new(OLD_SILOS, 1, rows[i].grade);
+        route_slots(scene, 0);
+        for (uint32_t server = 0; server <= scene->fallback; server++) {
+            if (server != OTHER) {
+                scene->servers[server].is_failing = true;
+                scene->servers[server].is_silent = rows[i].is_silent;
+                scene->servers[server].is_unreachable = rows[i].is_unreachable;
+            }
+        }
+
+        const struct proxy_plan *plan = make_plan(scene);
+
+        EXPECT_EQUAL(plan->slots[0].servers[rows[i].serves ? 0 : PLAN_PLACES - 1], OTHER);
+        EXPECT_EQUAL(plan->servers[0].is_taken_out, rows[i].serves);
+        EXPECT_EQUAL(plan->servers[0].pins, rows[i].serves ? PINS_END : PINS_HOLD);
+        scene_free(scene);
+    }
+}
+
 /* ---- silos that are starting ---- */
 
 static void starting_silo_gets_no_slot_no_pin_and_no_blame(void)
@@ -535,6 +586,7 @@ SUITE_MAIN("proxy/choice", SUITE_CASE(slot_lists_its_owner_then_another_build_th
            SUITE_CASE(failing_silo_keeps_its_pins_only_if_all_servers_fail),
            SUITE_CASE(only_a_silent_silo_loses_its_slots_and_pins_if_all_checks_fail),
            SUITE_CASE(target_for_testers_comes_after_the_fallback_even_if_it_owns_the_slots),
+           SUITE_CASE(unproven_build_at_0_percent_serves_only_if_no_other_server_takes_connections),
            SUITE_CASE(starting_silo_gets_no_slot_no_pin_and_no_blame),
            SUITE_CASE(new_silos_serve_if_no_other_server_passes),
            SUITE_CASE(failing_silo_keeps_its_slots_and_pins_if_the_others_are_unchecked),
