@@ -4,6 +4,7 @@ target_sources(qvtctl_parts PRIVATE
     host_resolver.c
     known_routes.c
     moved_users.c
+    open_tabs.c
     pins.c
     plan.c
     planner.c

@@ -276,8 +276,7 @@ void choice_fill_slots(struct plan_slot slots[QVT_ROUTES_SLOTS], const struct kn
 
         if (slot->count > 0 && !is_same_build(owner, servers[slot->servers[0]].silo)) {
             const uint16_t left = server_of(&chooser, owner);
-            if (left != PLAN_NO_SERVER && has_better_server(&chooser, &servers[left]) &&
-                !servers[left].is_starting) {
+            if (left != PLAN_NO_SERVER && has_better_server(&chooser, &servers[left]) && !servers[left].is_starting) {
                 slot->blamed = left;
             }
         }

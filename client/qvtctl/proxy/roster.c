@@ -232,6 +232,7 @@ void roster_apply_plan(struct roster *roster, struct proxy_plan *plan, bool may_
 
     update_pins(entries, plan);
     moved_users_apply_plan(&roster->moved, plan);
+    open_tabs_apply_plan(&roster->tabs, plan);
     roster->now_s = roster_seconds(now_ms);
     voter_update(&roster->voter, plan->rollout, plan->target_slots * ROLLOUT_BASIS_POINTS_ALL / QVT_ROUTES_SLOTS,
                  roster->now_s);

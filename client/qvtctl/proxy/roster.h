@@ -3,6 +3,7 @@
 #define QVT_CLIENT_QVTCTL_PROXY_ROSTER_H
 
 #include "client/qvtctl/proxy/moved_users.h"
+#include "client/qvtctl/proxy/open_tabs.h"
 #include "client/qvtctl/proxy/plan.h"
 #include "rules/guard/side.h"
 #include "rules/guard/voter.h"
@@ -62,6 +63,7 @@ struct roster {
     bool has_issued_ids; /* without pins: a silo has answered with a new id */
     bool is_cut_off;     /* no tracker has answered for some seconds */
     struct moved_users moved;
+    struct open_tabs tabs;
     struct voter voter;
     uint32_t now_s;                                   /* the time of the last roster_apply_plan */
     uint32_t dropped_s[SIDE_COUNT][QVT_ROUTES_SLOTS]; /* when each slot last had a dropped stream; 0: never */

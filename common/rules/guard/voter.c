@@ -233,7 +233,9 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
         return VOTER_TIMED;
     }
 
-    const bool is_counted = spread_add_call(&voter->spread, vote, request->id_hash, request->side, voter->now_s);
+    /* A pinned client is one user, whatever ids it sends. But its history follows the id, which outlasts a pin. */
+    const uint32_t user = request->pin_time != 0 ? request->pin_time : request->id_hash;
+    const bool is_counted = spread_add_call(&voter->spread, vote, user, request->side, voter->now_s);
 
     /* If many users have the trouble, the sums and the votes decide. They can tell an outage of both builds. */
     const bool is_of_few_users = vote->kind == VOTE_KIND_FAILED ? !voter->spread.may_be_outage : !is_counted;

@@ -71,6 +71,7 @@ struct voter_request {
     bool has_token;   /* it has no id, and the vote's slot is a hash of its credentials. This only adds the vote */
     enum side side;
     uint32_t id_hash;              /* tells the users of one slot apart */
+    uint32_t pin_time;             /* does so too, and stays the same if the id changes; 0: there is no pin */
     struct voter_process *process; /* the one that has answered */
     bool is_of_earlier_user;       /* earlier_votes.h */
 };

@@ -160,25 +160,68 @@ void checks_warn_of_failures(const struct roster *roster, const char *actor_type
     report_notice("warning: all silos of %s fail their checks; read their logs", actor_type);
 }
 
-/* With pins by header, and with rooms, a connection does not show that the silo has ever had a pin. */
-qvt_status checks_record_connections(struct worker *newest, struct roster *roster, qvt_error *error)
+/* ---- the connections of pinned users ---- */
+
+static qvt_status add_open_requests(struct worker *worker, struct roster *roster, qvt_error *error)
 {
     char *row[COLUMNS];
+    QVT_TRY(haproxy_ask(&worker->socket, error, "show stat %s 4 -1", worker->config->backend));
+
+    for (char *text = worker->socket.answer; next_row(&text, row);) {
+        struct roster_entry *entry = roster_find(roster, row[NAME]);
+        if (entry != NULL) {
+            entry->open += strtol(row[OPEN_REQUESTS], NULL, 10);
+        }
+    }
+    return QVT_OK;
+}
+
+/* A trial's request may have ended since it was counted, so the table of [trials_table] keeps its row a little longer.
+ * An earlier configuration lacks that table, and the answer then has no rows. */
+static qvt_status leave_out_trials(struct worker *worker, struct roster *roster, qvt_error *error)
+{
+    QVT_TRY(haproxy_ask(&worker->socket, error, "show table %s" HAPROXY_PROBES, worker->config->backend));
+
+    struct haproxy_table_row row;
+    for (char *text = worker->socket.answer; haproxy_next_table_row(&text, &row);) {
+        row.key[strcspn(row.key, "/")] = '\0';
+        struct roster_entry *entry = roster_find(roster, row.key);
+        if (entry != NULL) {
+            entry->open--;
+        }
+    }
+    return QVT_OK;
+}
+
+/* With pins by header, and with rooms, a connection does not show that the silo has ever had a pin. */
+static qvt_status record_connections_of(struct worker *worker, struct roster *roster, qvt_error *error)
+{
+    for (size_t i = 0; i < roster->count; i++) {
+        roster->entries[i]->open = 0;
+    }
+    QVT_TRY(add_open_requests(worker, roster, error));
+    QVT_TRY(leave_out_trials(worker, roster, error));
+
+    for (size_t i = 0; i < roster->count; i++) {
+        struct roster_entry *entry = roster->entries[i];
+        if (entry->open > 0) {
+            entry->is_connected = true;
+            if (worker->pins_everybody || entry->pinned_ms != 0) {
+                entry->pinned_ms = session_now_ms();
+            }
+        }
+    }
+    return QVT_OK;
+}
+
+qvt_status checks_record_connections(struct worker *newest, struct roster *roster, qvt_error *error)
+{
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->is_connected = false;
     }
 
     for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
-        QVT_TRY(haproxy_ask(&worker->socket, error, "show stat %s 4 -1", worker->config->backend));
-        for (char *text = worker->socket.answer; next_row(&text, row);) {
-            struct roster_entry *entry = roster_find(roster, row[NAME]);
-            if (entry != NULL && strcmp(row[OPEN_REQUESTS], "0") != 0) {
-                entry->is_connected = true;
-                if (worker->pins_everybody || entry->pinned_ms != 0) {
-                    entry->pinned_ms = session_now_ms();
-                }
-            }
-        }
+        QVT_TRY(record_connections_of(worker, roster, error));
     }
     return QVT_OK;
 }

@@ -12,7 +12,7 @@ QVT_MUST_CHECK qvt_status checks_update_health(struct worker *worker, const stru
 /* Logs that all silos fail their checks, and what they answer. */
 void checks_warn_of_failures(const struct roster *roster, const char *actor_type);
 
-/* Sets is_connected in the roster, from this process and all older ones. */
+/* Sets is_connected in the roster, from this process and all older ones. The requests of a trial do not count. */
 QVT_MUST_CHECK qvt_status checks_record_connections(struct worker *newest, struct roster *roster, qvt_error *error);
 
 #endif

@@ -136,6 +136,7 @@ static void print_backends(const struct config_printer *printer, const struct ha
 {
     const struct piece pieces[] = {
         {"probes_backend", ALWAYS},
+        {"trials_table", config->has_pins},
         {"streams_backend", ALWAYS},
         {"backend", ALWAYS},
         {"wait_for_body", !config->is_grpc},
@@ -157,6 +158,7 @@ static void print_slot_rules(const struct config_printer *printer, const struct 
         {"has_pin", config->has_pins},
         {"pin_from_proxy_cookie", reads_proxy_pin_cookie(config)},
         {"pin_from_program_cookie", config->pin_cookie != NULL},
+        {"pin_from_replacement", config->pin_cookie != NULL},
         {"pin_from_header", config->pins_by_header},
 
         {"has_id", ALWAYS},
@@ -171,9 +173,8 @@ static void print_slot_rules(const struct config_printer *printer, const struct 
         {"new_id", config->cookie != NULL},
 
         {"has_slot", ALWAYS},
-        {"slot_from_program_cookie", config->pin_cookie != NULL},
+        {"slot_from_pin", config->has_pins},
         {"slot_from_id", ALWAYS},
-        {"slot_from_pin", reads_proxy_pin_cookie(config)},
         {"random_slot", ALWAYS},
         {"slot_header", ALWAYS},
 
@@ -185,6 +186,23 @@ static void print_slot_rules(const struct config_printer *printer, const struct 
         {.name = NULL},
     };
     print_pieces(printer, pieces);
+}
+
+/* ---- purpose.cfg.in ---- */
+
+static void print_purpose_rules(const struct config_printer *printer, const struct haproxy_config *config)
+{
+    const bool has_ids_for_pages = config->cookie != NULL || config->by_client_address;
+    const struct piece pieces[] = {
+        {"purpose_of_browser", ALWAYS},
+        {"no_purpose_with_id_header", config->header != NULL && has_ids_for_pages},
+        {"purpose_of_trial", ALWAYS},
+        {.name = NULL},
+    };
+
+    if (!config->is_grpc) {
+        print_pieces(printer, pieces);
+    }
 }
 
 /* ---- routing.cfg.in ---- */
@@ -226,10 +244,10 @@ static void print_answer_rules(const struct config_printer *printer, const struc
         {"detect_shared_answer", sets_cookies},
         {"set_id_cookie", config->cookie != NULL},
         {"set_pin_cookie", config->pins_by_cookie},
+        {"set_replacement", config->pin_cookie != NULL},
         {"clear_pin_cookie", config->pin_cookie != NULL},
 
         {"answer_to_tester", ALWAYS},
-        {"log_tester_without_pin", config->has_pins},
 
         {"forbid_shared_caches", ALWAYS},
         {.name = NULL},
@@ -246,6 +264,7 @@ static void print_servers(const struct config_printer *printer, const struct hap
     const bool has_rescue_server = haproxy_config_has_rescue_server(config);
     const struct piece pieces[] = {
         {"track_slots", ALWAYS},
+        {"track_trials", config->has_pins},
         {"mark_room_stream", haproxy_config_has_rooms(config)},
         {"track_streams", ALWAYS},
         {"log_grpc_status", config->is_grpc},
@@ -280,6 +299,7 @@ void haproxy_config_print(FILE *out, const struct haproxy_config *config, qvt_sl
 
     print_backends(&printer, config);
     print_slot_rules(&printer, config);
+    print_purpose_rules(&printer, config);
     print_routing_rules(&printer, config);
     print_answer_rules(&printer, config);
     print_servers(&printer, config);

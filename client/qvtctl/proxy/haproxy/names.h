@@ -31,12 +31,18 @@
 
 /* What the log says of a request's user. For a pin that holds, it has the pin's rollout instead. */
 #define HAPROXY_USER_TESTER "tester"
-#define HAPROXY_USER_TRIAL                                                                                             \
-    "trial"                    /* a tester who has sent no pin, or who asks the old build; no drain waits for them */
-#define HAPROXY_USER_NEW "new" /* the answer has the user's first pin */
+#define HAPROXY_USER_TRIAL "trial"   /* casts no vote, and no drain waits for it */
+#define HAPROXY_USER_NEW "new"       /* the answer has the user's first pin */
 #define HAPROXY_USER_BROKEN "broken" /* the request's pin did not hold */
 #define HAPROXY_USER_ISSUED "issued" /* without pins: the silo has answered with a new id */
 #define HAPROXY_USER_COOKIE "+"      /* a suffix: the request had a pin, and the answer sets a cookie of the program */
+
+/* What the log says that a request is for. */
+#define HAPROXY_PURPOSE_PAGE "page"   /* a browser has navigated, and the answer is HTML or a 304 */
+#define HAPROXY_PURPOSE_PART "part"   /* a browser loads a script or a style sheet, or a script fetches something */
+#define HAPROXY_PURPOSE_TRIAL "trial" /* the request counts as one of HAPROXY_USER_TRIAL, whatever its user is */
+
+#define HAPROXY_TRIAL_USER_AGENT "qvt-trial bot"
 
 /* A second environment variable has this suffix. Its value has `cookie` if pins travel in the proxy's cookie,
  * `header` if they are prefixes in a header or a cookie of the program, `rooms`, and `ids` if they are prefixes of the
@@ -54,7 +60,8 @@
 #define HAPROXY_PROBES ":probes"
 #define HAPROXY_STREAMS ":streams"
 /* The table of that section has the keys SLOT/SERVER/CLIENT:PORT/REQUEST-NUMBER[/room[USER]]|USER|ID|NEW-ID/VOTER|PATH.
- * As in the log, ID is a short hash of the request's id, above 0. An earlier configuration has the id's length there.
+ * As in the log, ID is HASH/PIN-TIME/PURPOSE. HASH is a short hash of the request's id, above 0. An earlier
+ * configuration has only that hash, or the id's length.
  * NEW-ID is the length of an id that the proxy has made for the request.
  * VOTER is the field of voters.h. An earlier configuration lacks it. */
 

@@ -41,6 +41,11 @@ static void set_constants(struct template_values *values)
     template_set(values, "USER_ISSUED", HAPROXY_USER_ISSUED);
     template_set(values, "USER_COOKIE", HAPROXY_USER_COOKIE);
 
+    template_set(values, "PURPOSE_PAGE", HAPROXY_PURPOSE_PAGE);
+    template_set(values, "PURPOSE_PART", HAPROXY_PURPOSE_PART);
+    template_set(values, "PURPOSE_TRIAL", HAPROXY_PURPOSE_TRIAL);
+    template_set(values, "TRIAL_USER_AGENT", HAPROXY_TRIAL_USER_AGENT);
+
     template_set_format(values, "UPLOAD_WAIT_MS", "%d", HAPROXY_UPLOAD_WAIT_MS);
 }
 
@@ -234,6 +239,7 @@ static void set_expressions(struct template_values *values, const struct haproxy
 
     set_optional_field(values, "GRPC_FIELD", "grpc_field", config->is_grpc);
     set_optional_field(values, "NEW_ID_FIELD", "new_id_field", config->cookie != NULL);
+    set_optional_field(values, "PIN_TIME_FIELD", "pin_time_field", config->has_pins);
     set_expression(values, "VOTER_FIELD", "voter_field");
     set_expression(values, "USER_FIELDS", "user_fields");
 }

@@ -18,9 +18,11 @@ struct attempt {
     const char *server;        /* the server that got the request */
     const char *ending;        /* HAProxy's letters for how the request ended */
     const char *user;          /* one of HAPROXY_USER_*, the rollout of a pin that holds, or - */
+    const char *purpose;       /* one of HAPROXY_PURPOSE_*, or another text; set if the path is */
     const char *method, *path; /* NULL: the line lacks the fields for votes */
     long slot, id_hash, status, grpc_status;
     long voter;     /* the number with which the user votes: the slot, or that of voters.h */
+    long pin_time;  /* the second in which the request's pin was made */
     long answer_ms; /* the time until the headers of the answer came */
     long total_ms;  /* the time until the request ended */
     long silo_ms;   /* the time that counts for the silo */
@@ -108,6 +110,43 @@ static enum user_move follow_user(struct roster *roster, const struct roster_ent
     return moved_users_add_request(&roster->moved, &request);
 }
 
+/* ---- open tabs ---- */
+
+static struct tab_user tab_user_of(const struct attempt *attempt)
+{
+    return (struct tab_user){.slot = (uint16_t)attempt->slot,
+                             .id_hash = (uint32_t)attempt->id_hash,
+                             .has_pin = is_pinned(attempt) || has_broken_pin(attempt)};
+}
+
+/* Whether the user's next requests will have the same id or pin as this request or its answer. */
+static bool can_follow_user(const struct attempt *attempt)
+{
+    if (strcmp(attempt->user, HAPROXY_USER_ISSUED) == 0) {
+        return false;
+    }
+    return attempt->has_id || attempt->id_hash > 0 || strcmp(attempt->user, HAPROXY_USER_NEW) == 0;
+}
+
+/* If the proxy can follow no user from a page to its scripts, the service counts as one without pages. Otherwise all
+ * tabs would look old for ever, and the guard would miss each 404. */
+static void record_page(struct roster *roster, const struct roster_entry *entry, const struct attempt *attempt)
+{
+    const bool is_loaded = attempt->status == 200 || attempt->status == 304;
+    if (is_loaded && strcmp(attempt->purpose, HAPROXY_PURPOSE_PAGE) == 0 && can_follow_user(attempt)) {
+        open_tabs_add_page(&roster->tabs, tab_user_of(attempt), entry->votes_for);
+    }
+}
+
+/* The current build keeps all its votes. Otherwise a file that both builds lack would count against the target. */
+static bool is_explained_by_old_tab(const struct roster *roster, const struct roster_entry *entry,
+                                    const struct attempt *attempt)
+{
+    return entry->votes_for == VOTES_FOR_TARGET && attempt->has_id &&
+           strcmp(attempt->purpose, HAPROXY_PURPOSE_PART) == 0 &&
+           open_tabs_explain(&roster->tabs, tab_user_of(attempt), attempt->status);
+}
+
 /* ---- votes ---- */
 
 /* The first letter is - if a request has ended in order. For a WebSocket, HAProxy does not say which side has closed it
@@ -145,6 +184,11 @@ static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entr
         return VOTER_TIMED;
     }
 
+    record_page(roster, entry, attempt);
+    if (!is_failure && is_explained_by_old_tab(roster, entry, attempt)) {
+        return VOTER_UNTIMED;
+    }
+
     const bool has_voted = attempt->is_stream && attempt->total_ms >= LONG_STREAM_MS && !is_failure;
     const bool is_left_out = has_earlier_pin(attempt, roster->voter.rollout),
                has_moved = attempt->moved != USER_HAS_NOT_MOVED;
@@ -156,6 +200,7 @@ static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entr
                                           .is_of_earlier_user = is_left_out || has_moved,
                                           .side = side_from_is_target(entry->votes_for == VOTES_FOR_TARGET),
                                           .id_hash = (uint32_t)attempt->id_hash,
+                                          .pin_time = (uint32_t)longer_of(attempt->pin_time, 0),
                                           .process = &entry->process};
     if (is_left_out) {
         voter_cast_vote(&roster->voter, &request);
@@ -275,6 +320,21 @@ static long number_of(const char *field)
     return field[0] == '-' || field[0] == '/' || field[0] == '\0' ? -1 : strtol(field, NULL, 10);
 }
 
+/* Reads the field ID of names.h. */
+static void read_id(struct attempt *out, char *field)
+{
+    enum { HASH, PIN_TIME, PURPOSE, PARTS };
+    char *parts[PARTS];
+    out->id_hash = number_of(field);
+    out->pin_time = -1;
+    out->purpose = "-";
+
+    if (split(field, '/', parts, PARTS)) {
+        out->pin_time = number_of(parts[PIN_TIME]);
+        out->purpose = parts[PURPOSE];
+    }
+}
+
 /* `fields` are USER, ID and NEW-ID/VOTER of names.h. HAProxy writes an unusual byte of the path as # and two hex digits. */
 static void read_voter(struct attempt *out, char *const *fields, char *path, const struct voters_secret *secret)
 {
@@ -287,7 +347,11 @@ static void read_voter(struct attempt *out, char *const *fields, char *path, con
     out->sets_cookie = *suffix != '\0' || strcmp(fields[0], HAPROXY_USER_NEW) == 0;
     *suffix = '\0';
     out->user = fields[0];
-    out->id_hash = number_of(fields[1]);
+
+    read_id(out, fields[1]);
+    if (strcmp(out->purpose, HAPROXY_PURPOSE_TRIAL) == 0) {
+        out->user = HAPROXY_USER_TRIAL;
+    }
     out->has_id = is_pinned(out) || has_broken_pin(out) || (out->id_hash > 0 && number_of(fields[2]) < 0);
 
     const char *slash = strchr(fields[2], '/');

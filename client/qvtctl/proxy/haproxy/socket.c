@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -191,4 +192,31 @@ void haproxy_close(struct haproxy_socket *socket)
         (void)close(socket->fd);
     }
     buf_deinit(&socket->received);
+}
+
+char *haproxy_cut_value(char **rest, const char *name)
+{
+    char *value = strstr(*rest, name);
+    if (value == NULL) {
+        return NULL;
+    }
+    value += strlen(name);
+    *rest = value + strcspn(value, " ");
+    if (**rest != '\0') {
+        *(*rest)++ = '\0';
+    }
+    return value;
+}
+
+bool haproxy_next_table_row(char **text, struct haproxy_table_row *out)
+{
+    for (char *line; (line = strtok_r(*text, "\n", text)) != NULL;) {
+        char *key = haproxy_cut_value(&line, "key=");
+        const char *requests = haproxy_cut_value(&line, "conn_cur=");
+        if (key != NULL && requests != NULL) {
+            *out = (struct haproxy_table_row){.key = key, .requests = strtol(requests, NULL, 10)};
+            return true;
+        }
+    }
+    return false;
 }

@@ -42,4 +42,18 @@ QVT_MUST_CHECK qvt_status haproxy_send(struct haproxy_socket *socket, const char
  * FAILED_PRECONDITION, and the error quotes the command and the answer. */
 QVT_MUST_CHECK qvt_status haproxy_expect(const struct haproxy_socket *socket, const char *start, qvt_error *error);
 
+/* ---- reading answers ---- */
+
+/* Cuts the line at the end of the value that follows the name, and lets *rest point behind it. NULL: it has no such
+ * name. */
+char *haproxy_cut_value(char **rest, const char *name);
+
+struct haproxy_table_row {
+    char *key;
+    long requests; /* the open requests that track the key */
+};
+
+/* Cuts the next row out of an answer to `show table`. Returns false at its end. */
+bool haproxy_next_table_row(char **text, struct haproxy_table_row *out);
+
 #endif

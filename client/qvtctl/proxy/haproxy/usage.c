@@ -54,22 +54,6 @@ static char *keep_answer(struct survey *survey)
     return survey->socket->answer;
 }
 
-/* Cuts the line at the end of the value that follows the name, and lets *rest point behind it. NULL: it has no such
- * name. */
-static char *cut_value(char **rest, const char *name)
-{
-    char *value = strstr(*rest, name);
-    if (value == NULL) {
-        return NULL;
-    }
-    value += strlen(name);
-    *rest = value + strcspn(value, " ");
-    if (**rest != '\0') {
-        *(*rest)++ = '\0';
-    }
-    return value;
-}
-
 /* The clients of a Unix socket have no address and no port. */
 static const char *client_of(const char *text)
 {
@@ -101,15 +85,15 @@ static bool must_cut(const struct proxy_plan *plan, const struct roster_entry *e
 static void read_session(struct survey *survey, char *line)
 {
     char *rest = line;
-    const char *client = cut_value(&rest, "src="), *backend = cut_value(&rest, "be=");
-    struct session_line session = {line, client_of(client), cut_value(&rest, "srv="), FATE_STAYS};
+    const char *client = haproxy_cut_value(&rest, "src="), *backend = haproxy_cut_value(&rest, "be=");
+    struct session_line session = {line, client_of(client), haproxy_cut_value(&rest, "srv="), FATE_STAYS};
     survey->is_busy |= backend != NULL && strcmp(backend, "<NONE>") != 0;
 
     if (backend != NULL && session.server != NULL && strcmp(backend, survey->backend) == 0) {
         struct roster_entry *entry = roster_find(survey->roster, session.server);
         if (entry != NULL) {
             entry->open++;
-            if (must_cut(survey->plan, entry, cut_value(&rest, " age="))) {
+            if (must_cut(survey->plan, entry, haproxy_cut_value(&rest, " age="))) {
                 session.fate = FATE_ENDS;
             }
         }
@@ -138,16 +122,12 @@ static qvt_status read_sessions(struct survey *survey)
 static qvt_status read_table(struct survey *survey, const char *suffix,
                              void (*visit)(struct survey *survey, char *key, long requests))
 {
-    char *rest;
     QVT_TRY(haproxy_ask(survey->socket, survey->error, "show table %s%s data.conn_cur gt 0", survey->backend, suffix));
     QVT_TRY(haproxy_expect(survey->socket, "# table", survey->error));
 
-    for (char *line = strtok_r(survey->socket->answer, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
-        char *key = cut_value(&line, "key=");
-        const char *requests = cut_value(&line, "conn_cur=");
-        if (key != NULL && requests != NULL) {
-            visit(survey, key, strtol(requests, NULL, 10));
-        }
+    struct haproxy_table_row row;
+    for (char *text = survey->socket->answer; haproxy_next_table_row(&text, &row);) {
+        visit(survey, row.key, row.requests);
     }
     return QVT_OK;
 }

@@ -14,6 +14,7 @@ embed_templates(haproxy_rules
     frontends.cfg.in
     backends.cfg.in
     slot.cfg.in
+    purpose.cfg.in
     routing.cfg.in
     answer.cfg.in
     servers.cfg.in

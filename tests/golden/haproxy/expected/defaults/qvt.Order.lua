@@ -62,6 +62,7 @@ local function ask_old_build(txn, token)
   txn.http:req_set_header('qvt-tester', 'old-' .. token)
   txn:set_var('txn.qvt_private', true)
   txn:set_var('txn.qvt_user', 'trial')
+  txn:set_var('txn.qvt_purpose', 'trial')
   local key = 'tester/' .. token
   while map:lookup(key) do
     if map:lookup(key) == txn:get_var('txn.qvt_server') then
@@ -73,8 +74,8 @@ end
 
 -- A wrong token counts as none. If the proxy cannot tell whether it is wrong, the request gets no server.
 core.register_action(name .. '.tester', { 'http-req' }, function(txn, cookie)
-  local link = take_link(txn)
-  local given = link or txn.f:req_hdr('qvt-tester') or txn.sf:req_cook(cookie)
+  local link, header = take_link(txn), txn.f:req_hdr('qvt-tester')
+  local given = link or header or txn.sf:req_cook(cookie)
   local for_old = given:match('^old%-(%x+)$')
   if for_old and map:lookup('tester/' .. for_old) then return ask_old_build(txn, for_old) end
   local token = given:match('^%x+$')
@@ -85,6 +86,8 @@ core.register_action(name .. '.tester', { 'http-req' }, function(txn, cookie)
   if link or is_tester then txn:set_var('txn.qvt_private', true) end
   if is_tester then
     txn:set_var('txn.qvt_user', 'tester')
+    -- A drain waits only for a person who may have a login. The header comes from a script, such as that of --test.
+    if header or not txn:get_var('txn.qvt_pin') then txn:set_var('txn.qvt_purpose', 'trial') end
     txn:set_var('txn.qvt_server', map:lookup(key .. (txn:get_var('txn.qvt_hops') or '')) or '-')
   end
 end, 1)

@@ -1,0 +1,34 @@
+/* Recognises the requests of browser tabs that the old build has served. Pure.
+ *
+ * Such a tab asks for scripts and actions by names that only the old build knows. A good target refuses these, so that
+ * answer must not be a vote. Once the user has loaded a page from the target, the same answer shows a fault. */
+#ifndef QVT_CLIENT_QVTCTL_PROXY_OPEN_TABS_H
+#define QVT_CLIENT_QVTCTL_PROXY_OPEN_TABS_H
+
+#include "client/qvtctl/proxy/plan.h"
+
+/* Each slot has 1,024 bits, so that the users of a busy site seldom share one. */
+enum { OPEN_TABS_WORDS = 16 };
+
+/* Private; start from all zero. */
+struct open_tabs {
+    uint64_t rollout;
+    bool serves_pages; /* a service without pages has no tabs, so each of its answers votes */
+    uint64_t has_target_page[QVT_ROUTES_SLOTS][OPEN_TABS_WORDS]; /* one bit for each hash of an id */
+};
+
+struct tab_user {
+    uint16_t slot;
+    uint32_t id_hash;
+    bool has_pin; /* its id may change, so any page of its slot counts for it */
+};
+
+void open_tabs_apply_plan(struct open_tabs *tabs, const struct proxy_plan *plan);
+
+/* Records that the user's browser has loaded a page from that build. */
+void open_tabs_add_page(struct open_tabs *tabs, struct tab_user user, enum voted_build build);
+
+/* Whether an old tab may explain that the target has answered the user's script, style or fetch with this status. */
+bool open_tabs_explain(const struct open_tabs *tabs, struct tab_user user, long status);
+
+#endif
