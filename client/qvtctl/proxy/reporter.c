@@ -123,6 +123,7 @@ static endpoint_calls *describe_batch(struct arena *memory, const struct voter_b
     calls->endpoint = copy_name(memory, name);
     calls->target = side == SIDE_TARGET;
     calls->calls = batch->calls;
+    calls->worked_before = batch->worked_before;
 
     calls->votes = command_alloc(memory, (batch->count + 1) * sizeof(Quark__Version__V1__Vote *));
     for (const struct vote *vote = batch->votes; vote < batch->votes + batch->count; vote++) {

@@ -123,7 +123,9 @@ void tally_make(struct vote_tally *out, const struct votes *votes, const struct 
 
     tally_find_gravest(&out->finding, &groups);
     tally_find_regression(&out->regression, &groups);
-    if (!tally_has_found(&out->finding) && !tally_is_last_step(input)) {
+    if (tally_is_last_step(input)) {
+        tally_find_broken_endpoint(&out->broken, &groups);
+    } else if (!tally_has_found(&out->finding)) {
         out->finding = out->regression;
     }
 

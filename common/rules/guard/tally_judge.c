@@ -49,6 +49,11 @@ enum { QUESTION_CALLS = 30 };
  * never get a request for them. Test: a_question_does_not_wait_for_endpoints_with_few_users. */
 enum { AWAITED_USERS_MIN = 5 };
 
+/* An endpoint counts as broken if it has failed this many users, and has served nobody. So a quiet site does not
+ * complete a build in which each save fails. One or two users may have damaged data.
+ * Test: the_last_step_ends_with_a_question_if_an_endpoint_has_failed_all_its_users, in vote_suspicion_test.c. */
+enum { BROKEN_USERS_MIN = 3 };
+
 /* An endpoint is named as the cause of bad sums only above this log-likelihood ratio. This changes no verdict. */
 enum { EXPLANATION_EVIDENCE = 2 };
 
@@ -306,6 +311,45 @@ void tally_find_gravest(struct tally_finding *out, const struct vote_groups *gro
     tally_describe_finding(out, gravest.group, gravest.worst_endpoint, VIEW_SHOWN, gravest.fact);
     out->is_question = gravest.rank <= RANK_QUESTION_ABOUT_ENDPOINT;
     out->is_early = out->is_question && is_too_early_to_ask(groups, gravest.fact);
+}
+
+/* ---- broken endpoints ---- */
+
+/* If a user has been served after a failure, the trouble is over. */
+static bool has_failed_all_users(const struct vote_group *group)
+{
+    const struct tally_share target = tally_share_of(group, VIEW_EVER, SIDE_TARGET, VOTE_KIND_FAILED);
+    return target.bad >= BROKEN_USERS_MIN && target.bad == target.all &&
+           votes_count_served(&group->sides[SIDE_TARGET]) == 0;
+}
+
+/* After a step of 0 %, the current build has no votes, so only a proxy knows what it has served. The votes for other
+ * paths prove nothing, because the two builds may have got different paths. */
+static bool is_server_error_new(const struct vote_group *group)
+{
+    if (group->counts[VIEW_EVER][SIDE_CURRENT][VOTE_KIND_FAILED] > 0) {
+        return false;
+    }
+    if (group->endpoint->worked_before) {
+        return true;
+    }
+    return group->endpoint->statuses[VOTE_KIND_FAILED] >= 500 && !group->is_new &&
+           strcmp(group->name, ENDPOINT_OTHER_NAME) != 0;
+}
+
+void tally_find_broken_endpoint(struct tally_finding *out, const struct vote_groups *groups)
+{
+    const struct tally_input *input = groups->input;
+    for (const struct vote_group *group = groups->list; group < groups->list + groups->count; group++) {
+        const bool is_allowed =
+            input->tolerance.failures >= 1 || tally_is_excused(input, group->name, VOTE_KIND_FAILED);
+
+        if (!group->is_only_shown && !is_allowed && has_failed_all_users(group) && is_server_error_new(group)) {
+            tally_describe_broken_endpoint(out, group);
+            out->is_question = true;
+            return;
+        }
+    }
 }
 
 /* ---- regressions and explanations ---- */

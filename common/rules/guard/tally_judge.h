@@ -12,6 +12,9 @@ void tally_find_gravest(struct tally_finding *out, const struct vote_groups *gro
 /* Returns a question about the first regression that a proxy has reported, and that the rollout does not tolerate. */
 void tally_find_regression(struct tally_finding *out, const struct vote_groups *groups);
 
+/* Returns a question about the first endpoint that has answered 5xx to all its users, although it worked before. */
+void tally_find_broken_endpoint(struct tally_finding *out, const struct vote_groups *groups);
+
 /* Names the endpoint that best explains why the sums of calls show this kind of trouble: FAILED or SLOW. */
 void tally_explain_sums(struct tally_finding *out, const struct vote_groups *groups, enum proto_vote_kind kind);
 

@@ -76,6 +76,14 @@ void tally_describe_finding(struct tally_finding *out, const struct vote_group *
     }
 }
 
+void tally_describe_broken_endpoint(struct tally_finding *out, const struct vote_group *group)
+{
+    tally_describe_finding(out, group, group, VIEW_EVER, VOTE_KIND_FAILED);
+    if (out->sides[SIDE_CURRENT].all == 0) {
+        utf8_append(out->text, sizeof out->text, ", and worked on the current build");
+    }
+}
+
 void tally_describe_regression(struct tally_finding *out, const struct vote_group *group, enum proto_vote_kind kind)
 {
     begin_finding(out, group, group, kind);

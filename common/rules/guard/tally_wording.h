@@ -13,4 +13,7 @@ void tally_describe_finding(struct tally_finding *out, const struct vote_group *
 /* "POST /pay answered 500 again and again for a user whom ...". The group is an endpoint that has a regression. */
 void tally_describe_regression(struct tally_finding *out, const struct vote_group *group, enum proto_vote_kind kind);
 
+/* Describes an endpoint that has failed all its users, although it worked before. */
+void tally_describe_broken_endpoint(struct tally_finding *out, const struct vote_group *group);
+
 #endif

@@ -192,5 +192,10 @@ enum verdict_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct 
 
     /* One user is too few for a control, so a regression asks at once. */
     suspicion->finding = input->tally->regression;
+
+    /* A broken endpoint asks only at the step's end. Until then, it may recover, or more users may raise a suspicion. */
+    if (input->is_time_over && tally_has_found(&input->tally->broken)) {
+        suspicion->finding = input->tally->broken;
+    }
     return tally_has_found(&suspicion->finding) ? VERDICT_FINDS : VERDICT_STAYS;
 }

@@ -24,6 +24,7 @@ struct vote_suspicion_input {
     int64_t settle_us; /* is_fallback_worse may be wrong for this long */
     double tolerated_failures;
     bool is_fallback_worse; /* rules/guard/fallback.h */
+    bool is_time_over;      /* the step has had its time */
     bool is_frozen;
 };
 

@@ -33,6 +33,10 @@ enum { QUOTA_FACTOR = 3, QUOTA_SPARE_CALLS = 20 };
 /* The endpoint that fails most leads by at most this many failures. So the one of a later outage soon replaces it. */
 enum { FAILING_LEAD_MAX = 50 };
 
+/* An endpoint has not worked before if the current build has failed it within this time. So the last step does not ask
+ * about a page that fails now and then. Test: an_endpoint_has_worked_if_it_was_served_without_a_recent_failure. */
+enum { UNRELIABLE_S = 3600 };
+
 /* If more counters are in use, a new endpoint would often share one with an old endpoint, and be timed. */
 enum { SERVED_PATHS_MAX = VOTER_PATHS / 16 };
 
@@ -48,6 +52,7 @@ void voter_update(struct voter *voter, uint64_t rollout, uint32_t basis_points, 
 {
     if (rollout != voter->rollout && voter->rollout != 0) {
         memset(voter->served, 0, sizeof voter->served);
+        memset(voter->unreliable_until_s, 0, sizeof voter->unreliable_until_s);
         memset(voter->served_paths, 0, sizeof voter->served_paths);
     }
     if (rollout != voter->rollout) {
@@ -164,6 +169,24 @@ static void record_shared_failure(struct voter *voter, const struct endpoint_nam
 static bool has_never_worked(const struct voter *voter, size_t path)
 {
     return voter->has_history && voter->served[SIDE_CURRENT][path] == 0 && voter->served[SIDE_TARGET][path] == 0;
+}
+
+/* ---- endpoints that have worked before ---- */
+
+static bool has_worked_before(const struct voter *voter, size_t path)
+{
+    return voter->served[SIDE_CURRENT][path] > 0 && voter->now_s >= voter->unreliable_until_s[path];
+}
+
+static void record_failure(struct voter *voter, const struct voter_request *request, const char *name, size_t path)
+{
+    voter->has_failed[request->side][path] = true;
+
+    if (request->side == SIDE_CURRENT) {
+        voter->unreliable_until_s[path] = voter->now_s + UNRELIABLE_S;
+    } else if (request->vote.status >= 500 && has_worked_before(voter, path)) {
+        batch_of(voter, endpoint_table_find(&voter->table, name), request)->worked_before = true;
+    }
 }
 
 /* ---- processes that warm up ---- */
@@ -310,7 +333,7 @@ enum voter_use voter_count_request(struct voter *voter, const struct voter_reque
         count_served(voter, path, request.side);
     }
     if (request.vote.kind == VOTE_KIND_FAILED) {
-        voter->has_failed[request.side][path] = true;
+        record_failure(voter, &request, name.text, path);
     } else if (request.side == SIDE_TARGET) {
         spread_add_success(&voter->spread, request.vote.slot, voter->now_s);
     }

@@ -14,6 +14,7 @@ struct voter_batch {
     size_t count;
     struct vote votes[VOTES_REPORTED_MAX];
     struct vote regression; /* as in the contract's EndpointCalls; the kind 0: none */
+    bool worked_before;     /* as in the contract's EndpointCalls */
     uint8_t voted[VOTES_SLOTS / 8];
 };
 
@@ -39,6 +40,7 @@ struct voter {
     uint8_t served[SIDE_COUNT][VOTER_PATHS];  /* how often the build has served the endpoints with this hash */
     uint32_t served_paths[SIDE_COUNT];        /* how many of these numbers are not 0 */
     bool has_failed[SIDE_COUNT][VOTER_PATHS]; /* the build has failed an endpoint with this hash in the rollout */
+    uint32_t unreliable_until_s[VOTER_PATHS]; /* until then, a failure of the current build there is recent */
     bool has_history;                         /* the proxy has seen answers from before the rollout */
     uint32_t failing_lead;                    /* by how many failures `failing` leads the other endpoints */
     struct voter_calls calls[SIDE_COUNT];

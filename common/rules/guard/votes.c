@@ -212,6 +212,7 @@ void votes_add(struct votes *votes, const struct votes_report *report)
     struct votes_endpoint *endpoint = &votes->endpoints[endpoint_table_find(&votes->table, report->endpoint)];
     endpoint->type = report->type;
     endpoint->is_method = report->is_method;
+    endpoint->worked_before |= report->worked_before;
     votes->has_earlier_users |= report->is_of_earlier_users;
 
     struct votes_side *sides = report->is_of_earlier_users ? endpoint->earlier : endpoint->sides;
@@ -308,6 +309,7 @@ void votes_merge(struct votes *votes, const char *name, const struct votes_endpo
     struct votes_endpoint *endpoint = &votes->endpoints[index];
     endpoint->type = remote->type;
     endpoint->is_method = remote->is_method;
+    endpoint->worked_before |= remote->worked_before;
     for (size_t i = 0; i < VOTE_KIND_ARRAY_SIZE; i++) {
         if (endpoint->statuses[i] == 0) {
             endpoint->statuses[i] = remote->statuses[i];

@@ -81,8 +81,9 @@ struct votes_side {
 };
 
 struct votes_endpoint {
-    uint32_t type;  /* the index among the rollout's types */
-    bool is_method; /* silos vote for it, and no proxy */
+    uint32_t type;      /* the index among the rollout's types */
+    bool is_method;     /* silos vote for it, and no proxy */
+    bool worked_before; /* as in the contract's EndpointCalls */
     /* for each kind, the HTTP status of the target's last answer that changed a slot */
     uint16_t statuses[VOTE_KIND_ARRAY_SIZE];
     struct votes_side sides[SIDE_COUNT];
@@ -108,6 +109,7 @@ struct votes_report {
     bool has_pins;
     bool is_further_round; /* a vote_suspicion has begun the round in `step` */
     bool is_of_earlier_users;
+    bool worked_before; /* as in the contract's EndpointCalls */
     uint8_t step;
     uint64_t calls;
     const struct vote *votes; /* one with an unknown slot is left out; of an unknown kind, only the first time counts */

@@ -129,6 +129,7 @@ static void add_votes(struct ballot *ballot, struct votes_report report, int64_t
 
     report.votes = votes;
     report.calls = calls->calls;
+    report.worked_before = calls->worked_before;
     report.step = round_of(ballot->rollout);
     report.is_further_round = report.step > ballot->rollout->step;
     report.is_cold = began_us < ballot->cold.since_us + ballot->cold.time_us;
@@ -272,6 +273,7 @@ static void encode_endpoint(struct encoder *encoder, const rollout_message *roll
     }
     encode_end(encoder, COUNTED_VOTES_FIELD_STATUSES, offset);
     encode_identity(encoder, rollout, name, endpoint);
+    encode_uint(encoder, COUNTED_VOTES_FIELD_WORKED_BEFORE, endpoint->worked_before);
 
     /* The field of the target follows that of the current build. */
     for (enum side side = 0; side < SIDE_COUNT; side++) {
@@ -330,7 +332,8 @@ static void merge_endpoint(struct ballot *ballot, const struct wire_field *field
     const qvt_slice statuses = fields[COUNTED_VOTES_FIELD_STATUSES].bytes;
     struct endpoint_name name = {""};
     struct votes_endpoint remote = {.type = (uint32_t)fields[COUNTED_VOTES_FIELD_TYPE].value,
-                                    .is_method = fields[COUNTED_VOTES_FIELD_IS_METHOD].value != 0};
+                                    .is_method = fields[COUNTED_VOTES_FIELD_IS_METHOD].value != 0,
+                                    .worked_before = fields[COUNTED_VOTES_FIELD_WORKED_BEFORE].value != 0};
 
     if (text.len == 0 || text.len > ENDPOINT_NAME_MAX) {
         return;
@@ -377,7 +380,7 @@ static struct ballot *find_ballot(const struct ballots *ballots, const struct wi
  * that gave their endpoint a place. */
 static void merge_value(const struct ballots *ballots, const struct store_value *value)
 {
-    struct wire_field field, fields[COUNTED_VOTES_FIELD_FIRST_TARGET_SLOTS + 1];
+    struct wire_field field, fields[COUNTED_VOTES_FIELD_WORKED_BEFORE + 1];
     for (qvt_slice rest = value->value; wire_next(&rest, &field);) {
         if (field.number != VOTES_FIELD_ENDPOINTS ||
             !wire_read_fields(field.bytes, fields, sizeof fields / sizeof fields[0])) {
@@ -589,6 +592,7 @@ static void judge_last_step(struct rollout_votes *out, struct ballot_state *stat
                                                    .settle_us = input->settle_us,
                                                    .tolerated_failures = rollout_read_tolerance(rollout).failures,
                                                    .is_fallback_worse = input->is_fallback_worse,
+                                                   .is_time_over = input->is_time_over,
                                                    .is_frozen = (int)rollout->state == ROLLOUT_STATE_FROZEN};
     state->judged = state->suspicion;
     const enum verdict_move move = vote_suspicion_judge(&state->judged, &state->memory, &suspicion);

@@ -24,6 +24,7 @@ struct site {
     bool is_method;
     bool is_fix;
     bool has_regression;
+    bool worked_before;
 };
 
 static struct votes votes;
@@ -41,7 +42,8 @@ static void answer(const struct site *site, unsigned slot, enum side side, bool 
               &(struct votes_report){"PUT /save", .is_method = site->is_method, .side = side, .is_cold = is_cold,
                                      .has_pins = site->has_pins, .is_further_round = is_further_round,
                                      .regression = site->has_regression && is_bad ? vote : (struct vote){.slot = 0},
-                                     .step = suspicion.round, .calls = 1, .votes = &vote, .count = 1});
+                                     .worked_before = site->worked_before && is_bad, .step = suspicion.round,
+                                     .calls = 1, .votes = &vote, .count = 1});
 }
 
 static void serve_second(const struct site *site)
@@ -75,7 +77,8 @@ static enum ending play_site(struct site site)
         serve_second(&site);
 
         tally_make(&tally, &votes, &(struct tally_input){.step = 1, .suspicion = &suspicion});
-        const struct vote_suspicion_input input = {&tally, now_s * SECOND_US, .is_fallback_worse = site.is_fix};
+        const struct vote_suspicion_input input = {&tally, now_s * SECOND_US, .is_fallback_worse = site.is_fix,
+                                                   .is_time_over = now_s >= STEP_S};
         const enum verdict_move move = vote_suspicion_judge(&suspicion, &memory, &input);
         clearings += move == VERDICT_CLEARS;
 
@@ -106,6 +109,28 @@ static void one_user_asks_only_with_a_regression(void)
 {
     EXPECT_EQUAL(play_site((struct site){.users = 1, .status = 500}), COMPLETES);
     EXPECT_EQUAL(play_site((struct site){.users = 1, .status = 500, .has_regression = true}), ASKS);
+}
+
+static void the_last_step_ends_with_a_question_if_an_endpoint_has_failed_all_its_users(void)
+{
+    static const struct {
+        struct site site;
+        enum ending ending;
+    } rows[] = {
+        {{.users = 3, .status = 500}, ASKS},
+        {{.users = 2, .status = 500}, COMPLETES},
+        {{.users = 3, .status = 404}, COMPLETES},
+        {{.users = 3, .status = 500, .until_s = 10}, COMPLETES},
+        {{.users = 3, .status = 500, .is_fix = true}, COMPLETES},
+        {{.users = 3, .status = 500, .has_single_step = true}, COMPLETES},
+        {{.users = 3, .status = 500, .has_single_step = true, .worked_before = true}, ASKS},
+    };
+
+    FOR_EACH_ROW(i, rows) {
+        EXPECT_EQUAL(play_site(rows[i].site), rows[i].ending);
+        EXPECT_EQUAL(now_s, STEP_S);
+    }
+    EXPECT_TEXT(suspicion.finding.text, "PUT /save answered 500 for 3 of 3 users, and worked on the current build");
 }
 
 static void without_a_control_the_rollout_asks_after_two_minutes(void)
@@ -171,6 +196,7 @@ static void a_fix_and_the_votes_of_actors_raise_no_suspicion(void)
 
 SUITE_MAIN("rules/vote_suspicion", SUITE_CASE(the_control_confirms_a_fault_of_the_target),
            SUITE_CASE(one_user_asks_only_with_a_regression),
+           SUITE_CASE(the_last_step_ends_with_a_question_if_an_endpoint_has_failed_all_its_users),
            SUITE_CASE(without_a_control_the_rollout_asks_after_two_minutes),
            SUITE_CASE(a_shared_outage_holds_the_step_until_it_is_over),
            SUITE_CASE(a_control_that_comes_after_the_outage_confirms_nothing),

@@ -356,6 +356,47 @@ static void a_regression_must_last_while_the_current_build_works(void)
     }
 }
 
+/* ---- endpoints that have worked before ---- */
+
+static bool has_worked_when_target_fails(const char *path)
+{
+    voter_clear_batches(&voter);
+    ask(path, 0, 500, SIDE_TARGET);
+    return voter.batches[ENDPOINT_OTHER][SIDE_TARGET].worked_before;
+}
+
+static void an_endpoint_has_worked_if_it_was_served_without_a_recent_failure(void)
+{
+    begin_rollout(3);
+    ask("/good", 0, 200, SIDE_CURRENT);
+    ask("/flaky", 0, 500, SIDE_CURRENT);
+    ask("/flaky", 0, 200, SIDE_CURRENT);
+
+    CU_ASSERT_TRUE(has_worked_when_target_fails("/good"));
+    CU_ASSERT_FALSE(has_worked_when_target_fails("/new"));
+    CU_ASSERT_FALSE(has_worked_when_target_fails("/flaky"));
+
+    now_s += 3600;
+    pass_second();
+    CU_ASSERT_TRUE(has_worked_when_target_fails("/flaky"));
+}
+
+/* ---- pins ---- */
+
+static void a_pinned_client_is_one_user_even_if_it_pauses_and_changes_its_id(void)
+{
+    begin_canary(20);
+    struct voter_request request = {
+        qvt_slice_text("GET"), qvt_slice_text("/"), {900, 500, .kind = VOTE_KIND_FAILED}, .has_id = true,
+        .side = SIDE_TARGET,   .pin_time = 7,       .process = &processes[SIDE_TARGET]};
+    EXPECT_EQUAL(voter_count_request(&voter, &request), VOTER_UNTIMED);
+
+    now_s += 20;
+    pass_second();
+    request.id_hash++;
+    EXPECT_EQUAL(voter_count_request(&voter, &request), VOTER_EXCUSED);
+}
+
 SUITE_MAIN("rules/voter", SUITE_CASE(a_million_paths_of_single_users_get_no_place),
            SUITE_CASE(a_busy_name_takes_the_place_of_a_rare_one),
            SUITE_CASE(repeated_failures_need_a_second_user_unless_the_target_serves_nobody_else),
@@ -373,4 +414,6 @@ SUITE_MAIN("rules/voter", SUITE_CASE(a_million_paths_of_single_users_get_no_plac
            SUITE_CASE(failures_of_both_builds_count_and_get_a_name_if_the_endpoint_has_worked),
            SUITE_CASE(a_regression_needs_a_user_whom_the_current_build_has_served_well),
            SUITE_CASE(failures_are_a_regression_for_up_to_four_users), SUITE_CASE(a_regression_needs_five_bad_answers),
+           SUITE_CASE(an_endpoint_has_worked_if_it_was_served_without_a_recent_failure),
+           SUITE_CASE(a_pinned_client_is_one_user_even_if_it_pauses_and_changes_its_id),
            SUITE_CASE(a_regression_must_last_while_the_current_build_works))

@@ -537,6 +537,9 @@ typedef struct _quark_version_v1_EndpointCalls {
  The current build has served that user well at this endpoint. The rollout then asks. */
     bool has_regression;
     quark_version_v1_Vote regression;
+    /* Only from proxies: the target has answered 5xx, and the current build has served this endpoint without a recent failure. A proxy
+ knows that from before the rollout too, so the last step can ask even if the current build has no votes. */
+    bool worked_before;
 } quark_version_v1_EndpointCalls;
 
 typedef struct _quark_version_v1_HeartbeatRequest {
@@ -2585,7 +2588,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_EndpointCalls_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_default}
+#define quark_version_v1_EndpointCalls_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_default, 0}
 #define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_default}
 #define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default, false, quark_version_v1_BuildClaim_init_default, 0, 0}
@@ -2727,7 +2730,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
-#define quark_version_v1_EndpointCalls_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_zero}
+#define quark_version_v1_EndpointCalls_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_zero, 0}
 #define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_zero}
 #define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0, 0}
@@ -2948,6 +2951,7 @@ extern "C" {
 #define quark_version_v1_EndpointCalls_latency_buckets_tag 5
 #define quark_version_v1_EndpointCalls_target_tag 6
 #define quark_version_v1_EndpointCalls_regression_tag 7
+#define quark_version_v1_EndpointCalls_worked_before_tag 8
 #define quark_version_v1_HeartbeatRequest_cluster_tag 1
 #define quark_version_v1_HeartbeatRequest_silo_id_tag 2
 #define quark_version_v1_HeartbeatRequest_health_tag 3
@@ -3864,7 +3868,8 @@ X(a, STATIC,   SINGULAR, UINT64,   calls,             3) \
 X(a, STATIC,   SINGULAR, UINT64,   failed,            4) \
 X(a, CALLBACK, REPEATED, UINT64,   latency_buckets,   5) \
 X(a, STATIC,   SINGULAR, BOOL,     target,            6) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  regression,        7)
+X(a, STATIC,   OPTIONAL, MESSAGE,  regression,        7) \
+X(a, STATIC,   SINGULAR, BOOL,     worked_before,     8)
 #define quark_version_v1_EndpointCalls_CALLBACK pb_default_field_callback
 #define quark_version_v1_EndpointCalls_DEFAULT NULL
 #define quark_version_v1_EndpointCalls_votes_MSGTYPE quark_version_v1_Vote

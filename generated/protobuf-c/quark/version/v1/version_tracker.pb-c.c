@@ -7599,7 +7599,7 @@ const ProtobufCMessageDescriptor quark__version__v1__call_count__descriptor =
   (ProtobufCMessageInit) quark__version__v1__call_count__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__endpoint_calls__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__endpoint_calls__field_descriptors[8] =
 {
   {
     "endpoint",
@@ -7685,6 +7685,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__endpoint_calls__field_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "worked_before",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__EndpointCalls, worked_before),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__endpoint_calls__field_indices_by_name[] = {
   2,   /* field[2] = calls */
@@ -7694,11 +7706,12 @@ static const unsigned quark__version__v1__endpoint_calls__field_indices_by_name[
   6,   /* field[6] = regression */
   5,   /* field[5] = target */
   1,   /* field[1] = votes */
+  7,   /* field[7] = worked_before */
 };
 static const ProtobufCIntRange quark__version__v1__endpoint_calls__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__endpoint_calls__descriptor =
 {
@@ -7708,7 +7721,7 @@ const ProtobufCMessageDescriptor quark__version__v1__endpoint_calls__descriptor 
   "Quark__Version__V1__EndpointCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__EndpointCalls),
-  7,
+  8,
   quark__version__v1__endpoint_calls__field_descriptors,
   quark__version__v1__endpoint_calls__field_indices_by_name,
   1,  quark__version__v1__endpoint_calls__number_ranges,

@@ -1041,10 +1041,15 @@ struct  Quark__Version__V1__EndpointCalls
    * The current build has served that user well at this endpoint. The rollout then asks.
    */
   Quark__Version__V1__Vote *regression;
+  /*
+   * Only from proxies: the target has answered 5xx, and the current build has served this endpoint without a recent failure. A proxy
+   * knows that from before the rollout too, so the last step can ask even if the current build has no votes.
+   */
+  protobuf_c_boolean worked_before;
 };
 #define QUARK__VERSION__V1__ENDPOINT_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__endpoint_calls__descriptor) \
-    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0,NULL, 0, NULL }
+    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0,NULL, 0, NULL, 0 }
 
 
 struct  Quark__Version__V1__Vote

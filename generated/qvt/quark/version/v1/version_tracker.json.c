@@ -151,6 +151,7 @@ static const struct json_field quark_version_v1_endpoint_calls_fields[] = {
     {"latencyBuckets", ",\"latencyBuckets\":", NULL, NULL},
     {"target", ",\"target\":", NULL, NULL},
     {"regression", ",\"regression\":", &quark_version_v1_vote_json_type, NULL},
+    {"workedBefore", ",\"workedBefore\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_endpoint_calls_json_type = {
     &quark__version__v1__endpoint_calls__descriptor, quark_version_v1_endpoint_calls_fields, false, NULL, NULL};
