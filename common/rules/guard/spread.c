@@ -165,14 +165,20 @@ static bool is_outlier(const struct spread_side *side, const struct spread_user 
     return has_larger_share && has_more;
 }
 
-bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id_hash, enum side side, uint32_t now_s)
+static bool is_same_user(struct spread_identity a, struct spread_identity b)
+{
+    return a.id_hash == b.id_hash || (a.pin_time != 0 && a.pin_time == b.pin_time);
+}
+
+bool spread_add_call(struct spread *spread, const struct vote *vote, struct spread_identity identity, enum side side,
+                     uint32_t now_s)
 {
     struct spread_side *build = &spread->sides[side];
     struct spread_user *user = &build->slots[vote->slot];
-    if (user->id_hash != id_hash && now_s - user->seen_s >= SLOT_REUSE_S) {
-        *user = (struct spread_user){.id_hash = 0};
+    if (!is_same_user(user->identity, identity) && now_s - user->seen_s >= SLOT_REUSE_S) {
+        *user = (struct spread_user){.seen_s = 0};
     }
-    user->id_hash = id_hash;
+    user->identity = identity;
     user->seen_s = now_s;
     add_trouble(spread, user, SPREAD_ANY_CALL, side);
 

@@ -9,9 +9,15 @@
  * has the first one. The last trouble is a failure. */
 enum { SPREAD_ANY_CALL, SPREAD_FAILURE = COMPARISON_BUCKETS, SPREAD_TROUBLES };
 
+/* Tells the users of one slot apart. Two calls have the same user if they have the same id or the same pin. */
+struct spread_identity {
+    uint32_t id_hash;
+    uint32_t pin_time; /* 0: there is no pin */
+};
+
 /* What the newest user of a slot has got from one build. */
 struct spread_user {
-    uint32_t id_hash;
+    struct spread_identity identity;
     uint32_t seen_s;                 /* when the user had the last call */
     uint32_t calls[SPREAD_TROUBLES]; /* how many calls had each trouble */
 };
@@ -48,6 +54,7 @@ void spread_update(struct spread *spread, uint32_t now_s);
 void spread_add_success(struct spread *spread, uint16_t slot, uint32_t now_s);
 
 /* Records the call of a user. Returns whether its failure or its time counts for its build. */
-bool spread_add_call(struct spread *spread, const struct vote *vote, uint32_t id_hash, enum side side, uint32_t now_s);
+bool spread_add_call(struct spread *spread, const struct vote *vote, struct spread_identity identity, enum side side,
+                     uint32_t now_s);
 
 #endif

@@ -256,8 +256,7 @@ static enum voter_use limit_user(struct voter *voter, const struct voter_request
         return VOTER_TIMED;
     }
 
-    /* A pinned client is one user, whatever ids it sends. But its history follows the id, which outlasts a pin. */
-    const uint32_t user = request->pin_time != 0 ? request->pin_time : request->id_hash;
+    const struct spread_identity user = {.id_hash = request->id_hash, .pin_time = request->pin_time};
     const bool is_counted = spread_add_call(&voter->spread, vote, user, request->side, voter->now_s);
 
     /* If many users have the trouble, the sums and the votes decide. They can tell an outage of both builds. */

@@ -46,7 +46,7 @@ class Scripted(Handler):
     do_POST = do_HEAD = do_GET
 
 
-class Endpoints(GuardCase):
+class EndpointsCase(GuardCase):
     def start(self, *flags, step="50%:1h", **tolerate):
         self.begin(flags=flags)
         file = Path(self.folder, "policy.json")
@@ -56,12 +56,16 @@ class Endpoints(GuardCase):
         self.router = self.route()
         self.old = self.add_build("old", "silos 1,")
 
-    def add_build(self, build, words):
+    def add_service(self, build):
         service = self.service(build)
         service.RequestHandlerClass, service.answers = Scripted, {}
         self.deploy(build, address="127.0.0.1", port=service.port)
-        self.router.until_says(words)
         return service.answers
+
+    def add_build(self, build, words):
+        answers = self.add_service(build)
+        self.router.until_says(words)
+        return answers
 
     def release(self):
         self.new = self.add_build("new", "silos 2,")
@@ -92,6 +96,8 @@ class Endpoints(GuardCase):
         until(lambda: visit() and self.beat() or self.status()["rollout"]["state"].endswith(state))
         return json.dumps(self.status()["rollout"])
 
+
+class Endpoints(EndpointsCase):
     def test_each_answer_has_its_kind_and_its_time(self):
         self.start(step="50%:1s")  # so caches are soon warm; the step goes on, because the target gets no requests
         self.release()

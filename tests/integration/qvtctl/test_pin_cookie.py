@@ -96,10 +96,34 @@ class PinCookie(CookieCase):
             user.cookies["visitor"] = visitor
             seen = email.message_from_string(user.get("/headers"))
             self.assertEqual((slot, f"my.sid=secret; visitor={visitor}"), (seen["qvt-slot"], seen["cookie"]))
+            (replacement,) = set(user.cookies) - {"visitor", "my.sid"}
+            del user.cookies[replacement]
         self.assertEqual("b", user.get(setting("my.sid=secret2", path="/last")))
         self.assertRegex(user.headers["set-cookie"], rf"^my.sid=(?!{tag})[^~]+\.{slot}~secret2$")
         until(lambda: "/last" in self.haproxy.log())
         self.assertNotIn("secret", self.haproxy.log())
+
+    def test_a_prefix_that_no_longer_holds_is_replaced_by_a_pin_of_the_proxy(self):
+        self.begin_with_one_silo(*FLAGS)
+        user = Browser(self.port)
+        user.cookies.update({"my.sid": "0123456789ab.0.1.2~x", "visitor": "1"})
+        user.get("/?content-type=text/css")
+        self.assertIsNone(user.headers["set-cookie"])
+        self.assertEqual(("a", "private"), (user.get(), user.headers["cache-control"]))
+        self.add("b")
+        self.router.until_says("silos 2,")
+        self.ctl("silo", "cordon", "a")
+        self.router.until_says("silos 1,")
+        self.assertEqual(("a", None), (user.get(), user.headers["set-cookie"]))
+
+        # The pin stands only for that prefix. It neither outlasts a logout, nor wins over another login.
+        other = Browser(self.port)
+        other.cookies = {name: value for name, value in user.cookies.items() if name != "my.sid"}
+        self.assertEqual(("b", "b"), (other.get(setting("my.sid=y")), other.get()))
+
+        user.get(setting("my.sid=z"))
+        user.cookies = {"my.sid": user.cookies["my.sid"]}
+        self.assertEqual("a", user.get())
 
     def test_a_room_keeps_the_prefix_and_a_websocket_follows_it(self):
         self.begin_with_one_silo(*FLAGS, "--query=room")

@@ -5,6 +5,7 @@ import contextlib
 import os
 import signal
 import subprocess
+import threading
 import time
 from pathlib import Path
 
@@ -108,6 +109,15 @@ class Quick(PinDrainCase):
             self.stays(4)
             self.assertIn(WAITS, self.wrapper.log())
             self.ends("no user has come")
+
+    def test_a_trial_holds_no_drain_even_if_its_page_is_slow_and_it_returns_the_pin(self):
+        self.begin()
+        threading.Timer(2, self.service.may_answer.set).start()
+        for path in ("/slow", "/"):
+            self.assertEqual("a", self.user.get(path, user_agent="qvt-trial bot"))
+        self.stop()
+        self.assertEqual(128 + signal.SIGTERM, self.wrapper.exit_code())
+        self.assertNotIn(WAITS, self.wrapper.log())
 
     def test_an_operator_sees_the_wait_and_can_end_it(self):
         self.begin(*SAVE)

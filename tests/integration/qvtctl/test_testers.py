@@ -4,6 +4,7 @@
 import json
 import os
 import subprocess
+import time
 from pathlib import Path
 
 from test_proxy import ProxyCase
@@ -160,6 +161,12 @@ class Proxy(TestersCase):
     def visitors(self, path="/", **headers):
         return {Browser(self.port).get(path, **headers) for _ in range(30)}
 
+    def visitors_for_a_second(self):
+        end, places = time.monotonic() + 1, set()
+        while time.monotonic() < end:
+            places |= self.visitors()
+        return places
+
     def open_link(self):
         tester = Browser(self.port)
         until(lambda: tester.get(self.status()["progress"]["testerLink"]) == "new")
@@ -222,6 +229,17 @@ class Proxy(TestersCase):
         self.assertEqual("new", visitor.get())
         self.join("old-2", self.service("old-2").port)
         until(lambda: visitor.get() == "old-2")
+
+    def test_visitors_stay_on_an_old_build_that_only_fails_its_check(self):
+        self.flags = (*self.flags, "--check-path=/slow")
+        self.release()
+        self.new.may_answer.set()
+        self.open_link()
+        until(lambda: any(",old_" in row and ",DOWN," in row for row in self.haproxy.ask("show stat").splitlines()))
+
+        self.assertEqual({"old"}, self.visitors_for_a_second())
+        self.ctl("rollout", "rollback", "Order")
+        self.assertEqual({"old"}, self.visitors_for_a_second())
 
     def test_a_target_with_unreadable_states_has_testers_only_if_it_is_one_way(self):
         self.release(new_schema=2)
