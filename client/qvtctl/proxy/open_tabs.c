@@ -2,15 +2,19 @@
 
 #include <string.h>
 
+#include "base/text_hash.h"
+
 /* Inertia.js answers 409 if the version of a tab's assets is not its own. */
 enum { STATUS_NOT_FOUND = 404, STATUS_CONFLICT = 409 };
 
 void open_tabs_apply_plan(struct open_tabs *tabs, const struct proxy_plan *plan)
 {
-    if (plan->rollout != tabs->rollout) {
+    const bool has_rollout_ended = tabs->rollout != 0 && plan->rollout != tabs->rollout;
+    if (has_rollout_ended) {
         memset(tabs->has_target_page, 0, sizeof tabs->has_target_page);
-        tabs->rollout = plan->rollout;
+        memset(tabs->is_old_asset, 0, sizeof tabs->is_old_asset);
     }
+    tabs->rollout = plan->rollout;
 }
 
 static size_t word_of(struct tab_user user)
@@ -51,8 +55,37 @@ static bool has_target_page(const struct open_tabs *tabs, struct tab_user user)
     return false;
 }
 
-bool open_tabs_explain(const struct open_tabs *tabs, struct tab_user user, long status)
+static bool is_asset(const char *path)
 {
-    const bool is_unknown_name = status == STATUS_NOT_FOUND || status == STATUS_CONFLICT;
-    return is_unknown_name && tabs->serves_pages && !has_target_page(tabs, user);
+    const char *ending = strrchr(path, '.');
+    return ending != NULL && (strcmp(ending, ".js") == 0 || strcmp(ending, ".mjs") == 0 || strcmp(ending, ".css") == 0);
+}
+
+static size_t hash_of_asset(const char *path)
+{
+    return text_hash(path, strlen(path)) % OPEN_TABS_ASSETS;
+}
+
+enum tab_verdict open_tabs_add_part(struct open_tabs *tabs, const struct tab_part *part)
+{
+    /* The current build keeps all its votes. Otherwise a file that both builds lack would count against the target. */
+    if (part->build != VOTES_FOR_TARGET) {
+        if (is_asset(part->path)) {
+            tabs->is_old_asset[hash_of_asset(part->path)] = true;
+        }
+        return TAB_VOTES;
+    }
+
+    if (!tabs->serves_pages || (part->status != STATUS_NOT_FOUND && part->status != STATUS_CONFLICT)) {
+        return TAB_VOTES;
+    }
+    if (!has_target_page(tabs, part->user)) {
+        return TAB_MAY_BE_OLD;
+    }
+
+    /* A name that the current build has seen may come from a second tab of the user, which is still old. */
+    if (is_asset(part->path) && !tabs->is_old_asset[hash_of_asset(part->path)]) {
+        return TAB_LACKS_ASSET;
+    }
+    return TAB_VOTES;
 }

@@ -10,11 +10,14 @@
 /* Each slot has 1,024 bits, so that the users of a busy site seldom share one. */
 enum { OPEN_TABS_WORDS = 16 };
 
+enum { OPEN_TABS_ASSETS = 65536 };
+
 /* Private; start from all zero. */
 struct open_tabs {
     uint64_t rollout;
     bool serves_pages; /* a service without pages has no tabs, so each of its answers votes */
     uint64_t has_target_page[QVT_ROUTES_SLOTS][OPEN_TABS_WORDS]; /* one bit for each hash of an id */
+    bool is_old_asset[OPEN_TABS_ASSETS]; /* the current build was asked for a path with this hash */
 };
 
 struct tab_user {
@@ -28,7 +31,20 @@ void open_tabs_apply_plan(struct open_tabs *tabs, const struct proxy_plan *plan)
 /* Records that the user's browser has loaded a page from that build. */
 void open_tabs_add_page(struct open_tabs *tabs, struct tab_user user, enum voted_build build);
 
-/* Whether an old tab may explain that the target has answered the user's script, style or fetch with this status. */
-bool open_tabs_explain(const struct open_tabs *tabs, struct tab_user user, long status);
+/* The answer to a browser's request for a script or a style sheet, or to a fetch. */
+struct tab_part {
+    struct tab_user user;
+    const char *path;
+    long status;
+    enum voted_build build;
+};
+
+enum tab_verdict {
+    TAB_VOTES,      /* the answer is a vote like any other */
+    TAB_MAY_BE_OLD, /* the answer is no vote */
+    TAB_LACKS_ASSET /* as the contract's Vote.missing_asset */
+};
+
+enum tab_verdict open_tabs_add_part(struct open_tabs *tabs, const struct tab_part *part);
 
 #endif

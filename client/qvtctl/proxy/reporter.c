@@ -107,6 +107,7 @@ static Quark__Version__V1__Vote *describe_vote(struct arena *memory, const struc
     out->time_ms = vote->time_ms;
     out->warming = vote->is_warming;
     out->may_lack_login = vote->may_lack_login;
+    out->missing_asset = vote->is_missing_asset;
     return out;
 }
 

@@ -104,6 +104,15 @@ static struct voter_batch *batch_of(struct voter *voter, size_t index, const str
     return &sides[request->side];
 }
 
+static void replace_vote(struct voter_batch *batch, const struct vote *vote)
+{
+    for (size_t i = 0; i < batch->count; i++) {
+        if (batch->votes[i].slot == vote->slot) {
+            batch->votes[i] = *vote;
+        }
+    }
+}
+
 static void cast_vote(struct voter *voter, const char *name, const struct voter_request *request)
 {
     const uint16_t slot = request->vote.slot;
@@ -115,6 +124,8 @@ static void cast_vote(struct voter *voter, const char *name, const struct voter_
     if (batch->count < VOTES_REPORTED_MAX && (batch->voted[slot / 8] & bit) == 0) {
         batch->voted[slot / 8] |= bit;
         batch->votes[batch->count++] = request->vote;
+    } else if (request->vote.is_missing_asset) {
+        replace_vote(batch, &request->vote);
     }
 
     if (request->has_id) {

@@ -158,6 +158,9 @@ static void add_vote(struct votes_endpoint *endpoint, const struct votes_report 
     }
 
     join_slot(slot, answer);
+    if (vote->is_missing_asset) {
+        set_kind(slot, vote->kind);
+    }
     if (report->side == SIDE_TARGET && !are_slots_equal(*slot, before)) {
         endpoint->statuses[vote->kind] = vote->status;
     }

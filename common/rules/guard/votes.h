@@ -37,6 +37,7 @@ struct vote {
     enum proto_vote_kind kind;
     bool is_warming;
     bool may_lack_login;
+    bool is_missing_asset;
 };
 
 /* The answers of one slot. All zero: the slot has no vote. Some members are bit-fields, because a rollout has

@@ -107,7 +107,8 @@ static struct vote read_vote(const Quark__Version__V1__Vote *vote)
                          .first_time_ms = vote->first_time_ms,
                          .kind = (enum proto_vote_kind)vote->kind,
                          .is_warming = vote->warming,
-                         .may_lack_login = vote->may_lack_login};
+                         .may_lack_login = vote->may_lack_login,
+                         .is_missing_asset = vote->missing_asset};
 }
 
 static void add_votes(struct ballot *ballot, struct votes_report report, int64_t began_us, const endpoint_calls *calls)

@@ -77,6 +77,18 @@ class OpenTabs(SiteCase):
         self.ask_target("/missing", SCRIPT)
         self.assertEqual({"/api", "/missing"}, self.refused())
 
+    def test_a_new_script_that_is_missing_counts_although_others_have_loaded_before_it(self):
+        self.open_site()
+        self.visit(self.users["old"][:3], "/assets/cart-old.js", **SCRIPT)
+        self.visit(self.tabs, HTML, **PAGE)
+        self.visit(self.tabs, "/assets/index-new.js", **SCRIPT)
+        self.ask_target("/assets/cart-old.js", SCRIPT)  # from a second tab
+        self.assertEqual(set(), self.refused())
+
+        self.visit(self.tabs, "/assets/index-new.js", **SCRIPT)
+        self.ask_target("/assets/cart-new.js", SCRIPT)
+        self.assertEqual({"/assets/*.js"}, self.refused())
+
     def test_newcomers_find_a_missing_script_even_if_their_ids_change(self):
         self.open_site("--pin")
         self.new["/missing"] = bodiless(404)

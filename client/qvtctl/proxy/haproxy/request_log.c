@@ -130,21 +130,19 @@ static bool can_follow_user(const struct attempt *attempt)
 
 /* If the proxy can follow no user from a page to its scripts, the service counts as one without pages. Otherwise all
  * tabs would look old for ever, and the guard would miss each 404. */
-static void record_page(struct roster *roster, const struct roster_entry *entry, const struct attempt *attempt)
+static enum tab_verdict follow_tab(struct open_tabs *tabs, const struct attempt *attempt, enum voted_build build)
 {
-    const bool is_loaded = attempt->status == 200 || attempt->status == 304;
-    if (is_loaded && strcmp(attempt->purpose, HAPROXY_PURPOSE_PAGE) == 0 && can_follow_user(attempt)) {
-        open_tabs_add_page(&roster->tabs, tab_user_of(attempt), entry->votes_for);
+    if (strcmp(attempt->purpose, HAPROXY_PURPOSE_PART) == 0 && attempt->has_id && !has_failed(attempt)) {
+        const struct tab_part part = {
+            .user = tab_user_of(attempt), .path = attempt->path, .status = attempt->status, .build = build};
+        return open_tabs_add_part(tabs, &part);
     }
-}
 
-/* The current build keeps all its votes. Otherwise a file that both builds lack would count against the target. */
-static bool is_explained_by_old_tab(const struct roster *roster, const struct roster_entry *entry,
-                                    const struct attempt *attempt)
-{
-    return entry->votes_for == VOTES_FOR_TARGET && attempt->has_id &&
-           strcmp(attempt->purpose, HAPROXY_PURPOSE_PART) == 0 &&
-           open_tabs_explain(&roster->tabs, tab_user_of(attempt), attempt->status);
+    const bool is_loaded = attempt->status == 200 || attempt->status == 304;
+    if (strcmp(attempt->purpose, HAPROXY_PURPOSE_PAGE) == 0 && is_loaded && can_follow_user(attempt)) {
+        open_tabs_add_page(tabs, tab_user_of(attempt), build);
+    }
+    return TAB_VOTES;
 }
 
 /* ---- votes ---- */
@@ -184,17 +182,20 @@ static enum voter_use cast_vote(struct roster *roster, struct roster_entry *entr
         return VOTER_TIMED;
     }
 
-    record_page(roster, entry, attempt);
-    if (!is_failure && is_explained_by_old_tab(roster, entry, attempt)) {
+    const enum tab_verdict tab = follow_tab(&roster->tabs, attempt, entry->votes_for);
+    if (tab == TAB_MAY_BE_OLD) {
         return VOTER_UNTIMED;
     }
+
+    struct vote vote = vote_of(attempt, is_failure);
+    vote.is_missing_asset = tab == TAB_LACKS_ASSET;
 
     const bool has_voted = attempt->is_stream && attempt->total_ms >= LONG_STREAM_MS && !is_failure;
     const bool is_left_out = has_earlier_pin(attempt, roster->voter.rollout),
                has_moved = attempt->moved != USER_HAS_NOT_MOVED;
     const struct voter_request request = {.method = qvt_slice_text(attempt->method),
                                           .path = qvt_slice_text(attempt->path),
-                                          .vote = vote_of(attempt, is_failure),
+                                          .vote = vote,
                                           .has_id = attempt->has_id && !has_voted,
                                           .has_token = attempt->has_token && !has_voted,
                                           .is_of_earlier_user = is_left_out || has_moved,

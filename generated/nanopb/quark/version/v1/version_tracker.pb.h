@@ -518,6 +518,9 @@ typedef struct _quark_version_v1_Vote {
  for that answer, so the tracker compares this time only with others of its kind. The answer is in no latency bucket, and not in
  `time_ms`. It counts whatever `kind` says, so a vote without a kind brings only this time. */
     uint32_t first_time_ms;
+    /* Only from proxies: the target lacks a script or a style sheet that only its own pages use. This vote replaces the slot's first one,
+ because the files of a folder are one endpoint, and those that load first would hide the missing one. */
+    bool missing_asset;
 } quark_version_v1_Vote;
 
 /* The calls of one endpoint since the last report. */
@@ -2589,7 +2592,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_SiloInfo_init_default}
 #define quark_version_v1_CallCount_init_default  {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_EndpointCalls_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_default, 0}
-#define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, 0}
+#define quark_version_v1_Vote_init_default       {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_default, false, quark_version_v1_Activity_init_default, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_default}
 #define quark_version_v1_HeartbeatResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_default, false, quark_version_v1_BuildClaim_init_default, 0, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2731,7 +2734,7 @@ extern "C" {
 #define quark_version_v1_UnregisterSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_SiloInfo_init_zero}
 #define quark_version_v1_CallCount_init_zero     {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
 #define quark_version_v1_EndpointCalls_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_Vote_init_zero, 0}
-#define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, 0}
+#define quark_version_v1_Vote_init_zero          {0, _quark_version_v1_VoteKind_MIN, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_HeartbeatRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Health_init_zero, false, quark_version_v1_Activity_init_zero, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_LoadReport_init_zero}
 #define quark_version_v1_HeartbeatResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Duration_init_zero, false, quark_version_v1_BuildClaim_init_zero, 0, 0}
 #define quark_version_v1_RegisterSiloVersionsRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
@@ -2944,6 +2947,7 @@ extern "C" {
 #define quark_version_v1_Vote_warming_tag        5
 #define quark_version_v1_Vote_may_lack_login_tag 6
 #define quark_version_v1_Vote_first_time_ms_tag  7
+#define quark_version_v1_Vote_missing_asset_tag  8
 #define quark_version_v1_EndpointCalls_endpoint_tag 1
 #define quark_version_v1_EndpointCalls_votes_tag 2
 #define quark_version_v1_EndpointCalls_calls_tag 3
@@ -3882,7 +3886,8 @@ X(a, STATIC,   SINGULAR, UINT32,   status,            3) \
 X(a, STATIC,   SINGULAR, UINT32,   time_ms,           4) \
 X(a, STATIC,   SINGULAR, BOOL,     warming,           5) \
 X(a, STATIC,   SINGULAR, BOOL,     may_lack_login,    6) \
-X(a, STATIC,   SINGULAR, UINT32,   first_time_ms,     7)
+X(a, STATIC,   SINGULAR, UINT32,   first_time_ms,     7) \
+X(a, STATIC,   SINGULAR, BOOL,     missing_asset,     8)
 #define quark_version_v1_Vote_CALLBACK NULL
 #define quark_version_v1_Vote_DEFAULT NULL
 
@@ -5847,7 +5852,7 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_StatusCount_size        8
 #define quark_version_v1_TesterCalls_size        33
 #define quark_version_v1_TrafficPoint_size       36
-#define quark_version_v1_Vote_size               30
+#define quark_version_v1_Vote_size               32
 #define quark_version_v1_WatchEnd_size           0
 #define quark_version_v1_WatchProgress_size      24
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_BuildClaim_size)

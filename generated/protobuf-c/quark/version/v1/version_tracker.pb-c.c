@@ -7728,7 +7728,7 @@ const ProtobufCMessageDescriptor quark__version__v1__endpoint_calls__descriptor 
   (ProtobufCMessageInit) quark__version__v1__endpoint_calls__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptors[7] =
+static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptors[8] =
 {
   {
     "slot",
@@ -7814,11 +7814,24 @@ static const ProtobufCFieldDescriptor quark__version__v1__vote__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "missing_asset",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Vote, missing_asset),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__vote__field_indices_by_name[] = {
   6,   /* field[6] = first_time_ms */
   1,   /* field[1] = kind */
   5,   /* field[5] = may_lack_login */
+  7,   /* field[7] = missing_asset */
   0,   /* field[0] = slot */
   2,   /* field[2] = status */
   3,   /* field[3] = time_ms */
@@ -7827,7 +7840,7 @@ static const unsigned quark__version__v1__vote__field_indices_by_name[] = {
 static const ProtobufCIntRange quark__version__v1__vote__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor =
 {
@@ -7837,7 +7850,7 @@ const ProtobufCMessageDescriptor quark__version__v1__vote__descriptor =
   "Quark__Version__V1__Vote",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Vote),
-  7,
+  8,
   quark__version__v1__vote__field_descriptors,
   quark__version__v1__vote__field_indices_by_name,
   1,  quark__version__v1__vote__number_ranges,

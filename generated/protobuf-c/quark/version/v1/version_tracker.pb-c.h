@@ -1082,10 +1082,15 @@ struct  Quark__Version__V1__Vote
    * `time_ms`. It counts whatever `kind` says, so a vote without a kind brings only this time.
    */
   uint32_t first_time_ms;
+  /*
+   * Only from proxies: the target lacks a script or a style sheet that only its own pages use. This vote replaces the slot's first one,
+   * because the files of a folder are one endpoint, and those that load first would hide the missing one.
+   */
+  protobuf_c_boolean missing_asset;
 };
 #define QUARK__VERSION__V1__VOTE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__vote__descriptor) \
-    , 0, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0, 0, 0 }
+    , 0, QUARK__VERSION__V1__VOTE_KIND__VOTE_KIND_UNSPECIFIED, 0, 0, 0, 0, 0, 0 }
 
 
 struct  Quark__Version__V1__HeartbeatRequest

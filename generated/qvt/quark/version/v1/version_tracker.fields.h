@@ -348,6 +348,7 @@ enum {
     VOTE_FIELD_WARMING = 5,
     VOTE_FIELD_MAY_LACK_LOGIN = 6,
     VOTE_FIELD_FIRST_TIME_MS = 7,
+    VOTE_FIELD_MISSING_ASSET = 8,
 };
 
 /* quark.version.v1.HeartbeatRequest */

@@ -164,6 +164,7 @@ static const struct json_field quark_version_v1_vote_fields[] = {
     {"warming", ",\"warming\":", NULL, NULL},
     {"mayLackLogin", ",\"mayLackLogin\":", NULL, NULL},
     {"firstTimeMs", ",\"firstTimeMs\":", NULL, NULL},
+    {"missingAsset", ",\"missingAsset\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_vote_json_type = {
     &quark__version__v1__vote__descriptor, quark_version_v1_vote_fields, false, NULL, NULL};
