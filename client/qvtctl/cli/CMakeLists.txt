@@ -12,6 +12,7 @@ target_sources(qvtctl_parts PRIVATE
     request.c
     rpcs.c
     session.c
+    silo_build.c
     steps.c
     output/columns.c
     output/json.c

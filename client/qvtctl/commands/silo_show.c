@@ -8,11 +8,11 @@
 #include "client/qvtctl/cli/output/columns.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/silo_build.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/silo.h"
 #include "client/qvtctl/rollout/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
-#include "rules/rollouts/build_key.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;
 
@@ -244,17 +244,11 @@ static const Quark__Version__V1__ListServicesResponse *services; /* NULL: not kn
 
 static void add_standing(struct table *table, const void *row)
 {
-    const silo_info *silo = row;
-    struct build_key key = build_key_begin(qvt_slice_text(silo->service), qvt_slice_text(silo->build_id));
-    for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
-        const Quark__Version__V1__SiloInfo__ActorTypeVersionsEntry *entry = silo->actor_type_versions[i];
-        build_key_add(&key, qvt_slice_text(entry->key),
-                      qvt_slice_text(entry->value != NULL ? entry->value->version : ""));
-    }
+    const uint64_t key = silo_build_key(row);
 
     for (size_t i = 0; services != NULL && i < services->n_services; i++) {
         for (size_t j = 0; j < services->services[i]->n_builds; j++) {
-            if (services->services[i]->builds[j]->key == key.value) {
+            if (services->services[i]->builds[j]->key == key) {
                 build_add_standing(table, services->services[i]->builds[j]->standing);
                 return;
             }

@@ -5,6 +5,7 @@ target_sources(qvtctl_parts PRIVATE
     http_call.c
     identity.c
     membership.c
+    other_silos.c
     periodic_command.c
     pin_wait.c
     port.c

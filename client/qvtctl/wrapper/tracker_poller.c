@@ -1,18 +1,10 @@
 #include "client/qvtctl/wrapper/tracker_poller.h"
 
-#include <string.h>
-
 #include "base/minmax.h"
+#include "client/qvtctl/cli/request.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
-enum {
-    PAUSE_MS = 50,
-    FAILURE_PAUSE_MS = 500,
-    PINS_PAUSE_MS = 700,
-    NO_PINS_PAUSE_MS = 5000,
-    START_MS = 60000,
-    SILOS_MAX = 1000
-};
+enum { PAUSE_MS = 50, FAILURE_PAUSE_MS = 500, PINS_PAUSE_MS = 700, NO_PINS_PAUSE_MS = 5000, START_MS = 60000 };
 
 void tracker_poller_init(struct tracker_poller *poller, const struct invocation *invocation,
                          const qvt_silo_options *silo)
@@ -70,20 +62,6 @@ static void apply_pins(struct tracker_poller *poller, struct proxies_view *view,
     }
 }
 
-static enum others_health judge_others(const Quark__Version__V1__ListSilosResponse *answer, const char *own_id)
-{
-    for (size_t i = 0; i < answer->n_silos; i++) {
-        const Quark__Version__V1__SiloInfo *silo = answer->silos[i];
-        const bool is_healthy = silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE &&
-                                !silo->unhealthy && !silo->suspect &&
-                                silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_SCHEDULABLE;
-        if (is_healthy && strcmp(silo->silo_id, own_id) != 0) {
-            return OTHERS_HEALTHY;
-        }
-    }
-    return OTHERS_UNHEALTHY;
-}
-
 void tracker_poller_apply_answer(struct tracker_poller *poller)
 {
     struct async_call *call = &poller->call;
@@ -91,15 +69,12 @@ void tracker_poller_apply_answer(struct tracker_poller *poller)
         return;
     }
 
-    const void *answer = call->answer;
-    if (call->method == METHOD(LIST_SILOS)) {
-        poller->others = OTHERS_UNKNOWN;
-        if (answer != NULL) {
-            poller->others = judge_others(answer, poller->silo->silo_id);
-        }
+    if (call->method != METHOD(GET_PROXIES)) {
+        poller->others = other_silos_apply_answer(&poller->other_silos, call, poller->silo);
         return;
     }
 
+    const void *answer = call->answer;
     struct proxies_view *view = &poller->views[poller->type];
     const Quark__Version__V1__GetProxiesResponse *proxies = answer;
     const bool has_failed = answer == NULL && call->error.status != QVT_UNIMPLEMENTED;
@@ -124,11 +99,6 @@ static bool may_ask(const struct tracker_poller *poller, int64_t *asked_ms, int6
     return true;
 }
 
-static char *copy_text(struct tracker_poller *poller, const char *name)
-{
-    return memcpy(command_alloc(&poller->call.memory, strlen(name) + 1), name, strlen(name));
-}
-
 /* A proxy often starts just after its silos. Later, a silo without a proxy that pins users asks seldom. */
 static int64_t pause_ms_of(const struct tracker_poller *poller, bool is_urgent, int64_t now_ms)
 {
@@ -151,7 +121,7 @@ void tracker_poller_ask_proxies(struct tracker_poller *poller, uint64_t incarnat
     quark__version__v1__get_proxies_request__init(request);
     poller->type = (poller->type + 1) % poller->silo->version_count;
     request->cluster = call->settings.cluster;
-    request->actor_type = copy_text(poller, poller->silo->versions[poller->type].actor_type);
+    request->actor_type = request_copy_text(&call->memory, poller->silo->versions[poller->type].actor_type);
     request->incarnations = command_alloc(&call->memory, sizeof incarnation);
     request->incarnations[request->n_incarnations++] = incarnation;
     request->linearizable = poller->is_urgent = is_urgent;
@@ -161,23 +131,9 @@ void tracker_poller_ask_proxies(struct tracker_poller *poller, uint64_t incarnat
 
 void tracker_poller_ask_others(struct tracker_poller *poller, int64_t now_ms)
 {
-    static Quark__Version__V1__SiloStatus living[] = {QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_JOINING,
-                                                      QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_ACTIVE};
-    struct async_call *call = &poller->call;
-    if (!may_ask(poller, &poller->others_asked_ms, PAUSE_MS, now_ms)) {
-        return;
+    if (may_ask(poller, &poller->others_asked_ms, PAUSE_MS, now_ms)) {
+        other_silos_ask(&poller->other_silos, &poller->call, poller->silo);
     }
-
-    Quark__Version__V1__ListSilosRequest *request = command_alloc(&call->memory, sizeof *request);
-    quark__version__v1__list_silos_request__init(request);
-    request->cluster = call->settings.cluster;
-    request->actor_type = copy_text(poller, poller->silo->versions[0].actor_type);
-    request->statuses = living;
-    request->n_statuses = sizeof living / sizeof living[0];
-    request->page_size = SILOS_MAX;
-    request->linearizable = true;
-
-    async_call_send(call, METHOD(LIST_SILOS), &request->base, &quark__version__v1__list_silos_response__descriptor);
 }
 
 void tracker_poller_send_pins(struct tracker_poller *poller, uint64_t incarnation, enum proto_drain_pins pins,
@@ -191,7 +147,7 @@ void tracker_poller_send_pins(struct tracker_poller *poller, uint64_t incarnatio
     Quark__Version__V1__DrainSiloRequest *request = command_alloc(&call->memory, sizeof *request);
     quark__version__v1__drain_silo_request__init(request);
     request->cluster = call->settings.cluster;
-    request->silo_id = copy_text(poller, poller->silo->silo_id);
+    request->silo_id = request_copy_text(&call->memory, poller->silo->silo_id);
     request->incarnation = incarnation;
     request->pins = (Quark__Version__V1__DrainPins)pins;
     request->timeout = command_alloc(&call->memory, sizeof *request->timeout);

@@ -5,6 +5,7 @@
 
 #include "qvt/silo.h"
 #include "client/qvtctl/cli/async_call.h"
+#include "client/qvtctl/wrapper/other_silos.h"
 #include "rules/drains/drain.h"
 #include "rules/homes/home.h"
 
@@ -29,9 +30,6 @@ struct proxies_view {
     uint64_t quiet_moves[HOME_SLOTS]; /* the term of the slot's move, if all proxies report it as quiet */
 };
 
-/* Whether at least one other silo offers this silo's first type, and is healthy. */
-enum others_health { OTHERS_UNKNOWN, OTHERS_UNHEALTHY, OTHERS_HEALTHY };
-
 struct tracker_poller {
     struct async_call call;
     const qvt_silo_options *silo;
@@ -44,6 +42,7 @@ struct tracker_poller {
         int64_t asked_ms, due_ms; /* due_ms is 0 unless an operator has fixed the time */
         enum proto_drain_pins pins;
     } drain;
+    struct other_silos other_silos;
     enum others_health others; /* readiness.c resets this member after each check */
     size_t type;               /* the index of the type that the last request about proxies named */
     int64_t began_ms, asked_ms, others_asked_ms;

@@ -260,6 +260,17 @@ class Check(RunTestCase):
         self.becomes("ACTIVE")
         self.assertEqual(str(wrapper.program), wrapper.ask("echo $$"))
 
+    def test_silo_whose_check_fails_does_not_leave_its_callers_to_a_build_at_0_percent(self):
+        self.ctl("policy", "set", "shop", "--steps=0%:approval,50%:1h,100%")
+        self.write("well", "")
+        wrapper = self.start_active("--service=shop", "--build=old", check="cat well")
+        self.start_active("--service=shop", "--build=new", silo="b")
+        self.file("well").unlink()
+        wrapper.logs("goes on serving")
+
+        self.ctl("rollout", "approve", "shop")
+        self.becomes("JOINING")
+
     def test_silos_go_on_serving_while_the_check_fails_on_all_of_them(self):
         for silo in "ab":
             self.write(silo, "")
