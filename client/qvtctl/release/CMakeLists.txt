@@ -10,7 +10,9 @@ target_sources(qvtctl_parts PRIVATE
     needed.c
     outcome.c
     phases.c
+    progress.c
     release.c
+    result.c
     rollout_request.c
     shell.c
     success.c

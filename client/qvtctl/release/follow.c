@@ -10,6 +10,8 @@
 #include "client/qvtctl/release/abandon.h"
 #include "client/qvtctl/release/checks.h"
 #include "client/qvtctl/release/needed.h"
+#include "client/qvtctl/release/progress.h"
+#include "client/qvtctl/release/result.h"
 #include "client/qvtctl/release/rollout_request.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/start.h"
@@ -18,6 +20,7 @@ enum { QUIET_MS = 10000, ASK_PLATFORM_EVERY_POLLS = 6 };
 
 /* What the loop remembers from poll to poll. */
 struct follower {
+    struct progress progress;
     int64_t had_silos_ms; /* when the build last had all silos that it needs, or else when the loop began */
     bool has_printed_missing_silos;
     bool has_skipped;       /* the tracker has answered the request to skip the steps */
@@ -96,7 +99,7 @@ static bool is_start_overdue(const struct release *release, const struct followe
 /* Prints the rollout. The wait ends with a pending result only if its time is over. */
 static enum outcome end_with_result(struct release *release, enum rollout_result result)
 {
-    rollout_waiter_show_rollout(&release->waiter, &release->observed);
+    result_show(release);
 
     switch (result) {
     case RESULT_CURRENT: return OUTCOME_OK;
@@ -151,12 +154,11 @@ static void show_progress(struct release *release, struct follower *follower, co
     follower->has_printed_missing_silos = lacks_for_long;
 
     if (missing_silos == NULL && own->record != NULL && (own->is_target || own->record->standing != STANDING(PROVEN))) {
-        rollout_waiter_show_progress(&release->waiter, &release->observed);
+        progress_show(&follower->progress, release);
     }
     if (own->is_target && !release->force) {
         needed_announce(release);
     }
-    trial_hint_at_flags(release);
 }
 
 /* The tracker keeps the time, so that the pins end in time even if this command is interrupted. A tracker of an earlier

@@ -53,6 +53,7 @@ static enum outcome connect_to_tracker(struct release *release)
     request->actor_type = release->service;
     request->version = release->build;
     rollout_waiter_init(&release->waiter, session, release->memory, request, release->time);
+    release->waiter.is_brief = !session->settings->json && table_columns() != TABLE_WIDE && !table_has_names_only();
     return OUTCOME_OK;
 }
 
@@ -109,28 +110,38 @@ static enum outcome stop_and_finish(struct release *release, struct teardown *bu
         outcome = platform->finish(release, is_current);
     }
 
+    release_end_line(release);
     teardown_warn_of_running_silos(builds);
     return outcome;
 }
 
+/* `harm` may be empty. JSON has no last line, so a warning names the harm there. */
+static void report_success(const struct release *release, const char *success, const char *harm)
+{
+    const bool has_harm = harm[0] != '\0';
+    if (has_harm && release->invocation->settings->json) {
+        report_notice("warning: build %s is current, but %s", release->build, harm);
+    }
+    release_print(release, "build %s %s%s%s; `qvtctl services %s` shows what runs now", release->build, success,
+                  has_harm ? "; but " : "", harm, UTF8_WORD(qvt_slice_text(release->service)));
+}
+
 static enum outcome remove_old_builds(struct release *release)
 {
-    char success[SUCCESS_TEXT_MAX];
+    char success[SUCCESS_TEXT_MAX], harm[SUCCESS_TEXT_MAX];
     trial_warn_if_overruled(release);
     success_describe(release, success);
+    success_describe_failures(release, harm);
 
     OUTCOME_TRY(stop_and_finish(release, release->old_builds, true));
 
-    release_print(release, "build %s %s; `qvtctl services %s` shows what runs now", release->build, success,
-                  UTF8_WORD(qvt_slice_text(release->service)));
+    report_success(release, success, harm);
     return OUTCOME_OK;
 }
 
 /* The outcome stays the same even if the build cannot be stopped. */
 static enum outcome remove_rejected_build(struct release *release)
 {
-    /* The drain may take minutes, so the user gets the reason now too. */
-    report_notice("%s", release->failure->reason);
     release->platform->show_log(release);
 
     if (stop_and_finish(release, teardown_new_for_own_build(release), false) == OUTCOME_OK) {
@@ -225,10 +236,12 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
     release->invocation = invocation;
     release->memory = invocation->memory;
     release->failure = command_alloc(release->memory, sizeof *release->failure);
+    release->begun_line = command_alloc(release->memory, RELEASE_LINE_MAX);
     describe_command(invocation, release->command);
     failure_report_signals(release->command);
 
     const enum outcome outcome = run_phases(release);
+    release_end_line(release);
 
     if (release->session != NULL) {
         session_close(release->session);

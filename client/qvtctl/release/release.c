@@ -59,9 +59,26 @@ void release_print(const struct release *release, const char *format, ...)
     char *text = output_make_text(format, arguments);
     va_end(arguments);
 
-    output_format("%s\n", text);
+    const bool has_two_parts = release->begun_line[0] != '\0' && text[0] != '\0';
+    output_format("%s%s%s\n", release->begun_line, has_two_parts ? "; " : "", text);
+    release->begun_line[0] = '\0';
     free(text);
     (void)fflush(stdout);
+}
+
+void release_begin_line(const struct release *release, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)utf8_vformat(release->begun_line, RELEASE_LINE_MAX, format, arguments);
+    va_end(arguments);
+}
+
+void release_end_line(const struct release *release)
+{
+    if (release->begun_line[0] != '\0') {
+        release_print(release, "%s", "");
+    }
 }
 
 /* ---- asking the tracker ---- */
@@ -108,13 +125,19 @@ qvt_status release_poll_once(struct release *release)
 
 bool release_may_retry(struct release *release)
 {
+    release_end_line(release);
     return rollout_waiter_may_retry(&release->waiter);
 }
 
 enum outcome release_fail_by_call(struct release *release)
 {
     const qvt_error *error = &release->session->error;
-    const enum outcome outcome = outcome_of_reported_error(rollout_waiter_report_failed_call(&release->waiter));
+
+    /* The last line says all about an outage. Other errors have details, and advice on the settings. */
+    enum outcome outcome = OUTCOME_TIMED_OUT;
+    if (!session_is_unreachable(error->status) || !release->waiter.has_polled) {
+        outcome = outcome_of_reported_error(report_error(error));
+    }
 
     if (session_is_unreachable(error->status)) {
         failure_advise(release->failure, "when `qvtctl status` gets an answer, run `%s` again", release->command);
@@ -218,6 +241,13 @@ bool release_rollout_waits_for(const struct release *release, Quark__Version__V1
     return answer != NULL && answer->progress != NULL && answer->progress->wait == wait;
 }
 
+bool release_waits_for_trial(const struct release *release)
+{
+    const bool is_ready =
+        release_rollout_waits_for(release, WAIT(TIME)) || release_rollout_waits_for(release, WAIT(APPROVAL));
+    return release->trial != NULL && is_ready && rollout_is_at_zero(release->observed.answer->rollout);
+}
+
 bool release_cuts_off_callers(const struct release *release)
 {
     const rollout_answer *answer = release->observed.answer;
@@ -226,10 +256,30 @@ bool release_cuts_off_callers(const struct release *release)
 
 /* ---- failures that a poll shows ---- */
 
+/* Whether only the rollout's wait says why it does not go on. A freeze because of saved states has no other reason. */
+static bool is_explained_by_wait(const rollout_answer *answer)
+{
+    if (answer == NULL || answer->progress == NULL) {
+        return false;
+    }
+
+    const rollout_message *rollout = answer->rollout;
+    return rollout->state != STATE(FROZEN) || (rollout->reason[0] == '\0' && rollout->decision == NULL);
+}
+
+static const char *describe_wait(const struct release *release)
+{
+    return release_waits_for_trial(release) ? "the trial" : release->observed.answer->progress->waits_for;
+}
+
 enum outcome release_fail_by_rollout(struct release *release, enum outcome outcome)
 {
     char reason[ROLLOUT_FAILURE_TEXT_MAX];
     rollout_waiter_describe_failure(&release->waiter, &release->observed, reason);
+
+    if (is_explained_by_wait(release->observed.answer)) {
+        return failure_add(release->failure, outcome, "%s; it waits for %s", reason, describe_wait(release));
+    }
     return failure_add(release->failure, outcome, "%s", reason);
 }
 

@@ -10,7 +10,7 @@
 
 typedef Quark__Version__V1__SiloInfo silo_message;
 
-enum { RELEASE_COMMAND_MAX = 512 };
+enum { RELEASE_COMMAND_MAX = 512, RELEASE_LINE_MAX = 1024 };
 
 #define WAIT(name) QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_##name
 
@@ -68,6 +68,7 @@ struct release {
 
     struct trial *trial; /* NULL: the release has neither --try nor --test */
     struct failure *failure;
+    char *begun_line;                  /* RELEASE_LINE_MAX bytes for release_begin_line; "": no line is begun */
     char command[RELEASE_COMMAND_MAX]; /* for advice; "..." stands for the flags, which may have secrets */
     struct session *session;           /* NULL: the release has not connected yet */
     struct rollout_waiter waiter;
@@ -99,6 +100,13 @@ int64_t release_waited_ms(const struct release *release, int64_t since_ms);
 
 /* Prints a line of progress. */
 void release_print(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
+
+/* Keeps the text as the first part of the next line of progress. So an event shares a line with what follows from it.
+ * Call release_end_line before the release waits or ends. */
+void release_begin_line(const struct release *release, const char *format, ...) QVT_PRINTF(2, 3);
+
+/* Prints the begun line, if nothing has completed it. */
+void release_end_line(const struct release *release);
 
 /* ---- asking the tracker ---- */
 
@@ -143,6 +151,9 @@ struct build_state release_find_silos(const struct release *release, const build
 
 /* Whether the build's rollout waits for this. */
 bool release_rollout_waits_for(const struct release *release, Quark__Version__V1__RolloutWait wait);
+
+/* Whether the build's rollout waits at 0 %, and the release itself will approve or reject it. */
+bool release_waits_for_trial(const struct release *release);
 
 /* Whether the build's rollout is frozen because it would cut callers off. */
 bool release_cuts_off_callers(const struct release *release);

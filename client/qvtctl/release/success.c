@@ -7,8 +7,10 @@
 #include "base/utf8.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/endpoint.h"
+#include "rules/guard/finding.h"
+#include "rules/guard/side.h"
 
-enum { UNSEEN_NAMED_MAX = 3 };
+enum { UNSEEN_NAMED_MAX = 3, FAILING_NAMED_MAX = 3 };
 
 /* Such a row counts only the actors that were new to their silo. */
 static bool is_of_unnamed_calls(const Quark__Version__V1__ComparedEndpoint *row)
@@ -30,14 +32,20 @@ static uint32_t count_served_users(const rollout_message *rollout)
     return users;
 }
 
-static uint64_t count_served_calls(const rollout_message *rollout)
+struct call_counts {
+    uint64_t ok, failed;
+};
+
+static struct call_counts count_calls(const rollout_message *rollout, enum side side)
 {
-    uint64_t sum = 0;
+    struct call_counts sum = {.ok = 0};
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         for (size_t step = 0; step < rollout->actor_types[i]->n_steps; step++) {
-            const Quark__Version__V1__CallSum *calls = rollout->actor_types[i]->steps[step]->target;
+            const Quark__Version__V1__StepCalls *both = rollout->actor_types[i]->steps[step];
+            const Quark__Version__V1__CallSum *calls = side == SIDE_TARGET ? both->target : both->current;
             if (calls != NULL) {
-                sum += calls->ok;
+                sum.ok += calls->ok;
+                sum.failed += calls->failed;
             }
         }
     }
@@ -48,7 +56,7 @@ static uint64_t count_served_calls(const rollout_message *rollout)
 static void describe_served(const rollout_message *rollout, char *out, size_t size)
 {
     const uint32_t users = count_served_users(rollout);
-    const uint64_t calls = count_served_calls(rollout);
+    const uint64_t calls = count_calls(rollout, SIDE_TARGET).ok;
     if (users > 0) {
         (void)utf8_format(out, size, "about %" PRIu32 " %s%s", users, rollout->proxied ? "user" : "actor",
                           users == 1 ? "" : "s");
@@ -108,5 +116,81 @@ void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
     describe_evidence(release, out);
     if (release->observed.answer != NULL) {
         append_unseen_types(release->observed.answer->rollout, out);
+    }
+}
+
+/* ---- failures that did not stop the build ---- */
+
+static uint32_t count_failed_users(const Quark__Version__V1__VoteCounts *votes)
+{
+    return votes != NULL ? votes->failed : 0;
+}
+
+static void append_failing_endpoint(const rollout_message *rollout, const Quark__Version__V1__ComparedEndpoint *row,
+                                    char out[SUCCESS_TEXT_MAX])
+{
+    const struct finding_words words = finding_words(rollout);
+    const char *name = strcmp(row->endpoint, ENDPOINT_OTHER_NAME) == 0 ? "other endpoints" : row->endpoint;
+    (void)utf8_append(out, SUCCESS_TEXT_MAX, "%s%s failed for %" PRIu32 " of %" PRIu32 " %s",
+                      out[0] != '\0' ? ", " : "", name, row->target->failed, row->target->votes,
+                      row->target->votes == 1 ? words.actor : words.actors);
+
+    if (count_failed_users(row->current) > 0) {
+        (void)utf8_append(out, SUCCESS_TEXT_MAX, " (old build: %" PRIu32 " of %" PRIu32 ")", row->current->failed,
+                          row->current->votes);
+    }
+}
+
+/* The tracker lists the worst endpoints first. */
+static void append_failing_endpoints(const rollout_message *rollout, char out[SUCCESS_TEXT_MAX])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < rollout->n_endpoints; i++) {
+        if (count_failed_users(rollout->endpoints[i]->target) == 0) {
+            continue;
+        }
+        if (count < FAILING_NAMED_MAX) {
+            append_failing_endpoint(rollout, rollout->endpoints[i], out);
+        }
+        count++;
+    }
+
+    if (count > FAILING_NAMED_MAX) {
+        (void)utf8_append(out, SUCCESS_TEXT_MAX, ", and %zu more failed too", count - FAILING_NAMED_MAX);
+    }
+}
+
+static void append_failed_calls(const rollout_message *rollout, char out[SUCCESS_TEXT_MAX])
+{
+    const struct call_counts target = count_calls(rollout, SIDE_TARGET), old = count_calls(rollout, SIDE_CURRENT);
+    if (target.failed == 0) {
+        return;
+    }
+
+    (void)utf8_append(out, SUCCESS_TEXT_MAX, "%" PRIu64 " of %" PRIu64 " %s failed", target.failed,
+                      target.ok + target.failed, finding_words(rollout).calls);
+    if (old.failed > 0) {
+        (void)utf8_append(out, SUCCESS_TEXT_MAX, " (old build: %" PRIu64 " of %" PRIu64 ")", old.failed,
+                          old.ok + old.failed);
+    }
+}
+
+void success_describe_failures(const struct release *release, char out[SUCCESS_TEXT_MAX])
+{
+    out[0] = '\0';
+    if (release->observed.answer == NULL) {
+        return;
+    }
+
+    /* A request without an id has no vote, and a later step replaces a vote. The sums still have such failures. */
+    const rollout_message *rollout = release->observed.answer->rollout;
+    append_failing_endpoints(rollout, out);
+    if (out[0] == '\0') {
+        append_failed_calls(rollout, out);
+    }
+
+    if (rollout->crashes != NULL && rollout->crashes->count > 0) {
+        (void)utf8_append(out, SUCCESS_TEXT_MAX, "%sits silos had %" PRIu32 " %s", out[0] != '\0' ? ", and " : "",
+                          rollout->crashes->count, rollout->crashes->count == 1 ? "crash" : "crashes");
     }
 }

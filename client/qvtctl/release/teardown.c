@@ -10,6 +10,7 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/drains.h"
 #include "client/qvtctl/release/needed.h"
+#include "client/qvtctl/release/result.h"
 
 enum {
     SHARE_TIMEOUT_MS = 20000, /* a build may keep its share for so long, while a silo of the current one restarts */
@@ -250,6 +251,10 @@ static enum outcome check_still_current(struct release *release)
     (void)drains_cancel_unmarked(release, &build);
 
     if (release->observed.is_rejected) {
+        /* Scripts expect one document of JSON, and the release has printed it. */
+        if (!release->invocation->settings->json) {
+            result_show(release);
+        }
         return release_fail_by_rollout(release, OUTCOME_ROLLED_BACK);
     }
     return failure_add(release->failure, OUTCOME_REPLACED, "build %s is current now, in place of %s",
@@ -293,6 +298,7 @@ enum outcome teardown_run(struct teardown *teardown)
 
         OUTCOME_TRY(poll_before_step(teardown->release, build, was_current));
         const enum outcome outcome = advance_unless_stuck(teardown, build);
+        release_end_line(teardown->release);
         if (outcome == OUTCOME_FAILED) {
             build->phase = TEARDOWN_KEPT;
             has_failed = true;

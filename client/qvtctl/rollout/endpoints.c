@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/minmax.h"
 #include "base/utf8.h"
 #include "rules/guard/finding.h"
 #include "rules/guard/vote_kind.h"
@@ -39,34 +40,53 @@ static void add_votes(struct table *table, const rollout_message *rollout, const
     table_add(table, text);
 }
 
-void rollout_print_endpoints(const rollout_answer *answer)
+static void print_rows(const rollout_message *rollout, endpoint_message *const *rows, size_t count)
 {
     static const char *const header[] = {"ENDPOINT", "OLD", "NEW", "NOTE"};
-    const bool is_live = answer->progress != NULL && answer->progress->n_endpoints > 0;
-    endpoint_message *const *rows = is_live ? answer->progress->endpoints : answer->rollout->endpoints;
-    const size_t count = is_live ? answer->progress->n_endpoints : answer->rollout->n_endpoints;
-    const size_t shown = count > WORST_SHOWN && table_columns() != TABLE_WIDE ? WORST_SHOWN : count;
     struct table table = TABLE_INIT(4);
-    if (count == 0 || table_has_names_only()) {
-        return;
-    }
-
     table_add_header(&table, header);
-    for (size_t i = 0; i < shown; i++) {
+
+    for (size_t i = 0; i < count; i++) {
         table_add(&table, rows[i]->endpoint);
-        add_votes(&table, answer->rollout, rows[i], rows[i]->current);
-        add_votes(&table, answer->rollout, rows[i], rows[i]->target);
+        add_votes(&table, rollout, rows[i], rows[i]->current);
+        add_votes(&table, rollout, rows[i], rows[i]->target);
         if (rows[i]->tolerated) {
             table_add(&table, "tolerated");
         } else {
             table_add(&table, rows[i]->unseen ? "few votes" : "");
         }
     }
+    table_print(&table, output());
+}
+
+void rollout_print_endpoints(const rollout_answer *answer)
+{
+    const bool is_live = answer->progress != NULL && answer->progress->n_endpoints > 0;
+    endpoint_message *const *rows = is_live ? answer->progress->endpoints : answer->rollout->endpoints;
+    const size_t count = is_live ? answer->progress->n_endpoints : answer->rollout->n_endpoints;
+    const size_t shown = count > WORST_SHOWN && table_columns() != TABLE_WIDE ? WORST_SHOWN : count;
+    if (count == 0 || table_has_names_only()) {
+        return;
+    }
 
     fputc('\n', output());
-    table_print(&table, output());
+    print_rows(answer->rollout, rows, shown);
     if (shown < count) {
         fprintf(output(), "and %zu more (-o wide shows each endpoint)\n", count - shown);
+    }
+}
+
+void rollout_print_endpoint(const rollout_message *rollout, const char *endpoint)
+{
+    if (endpoint[0] == '\0' && rollout->n_endpoints > 0) {
+        print_rows(rollout, rollout->endpoints, min_size(rollout->n_endpoints, WORST_SHOWN));
+        return;
+    }
+
+    for (size_t i = 0; i < rollout->n_endpoints; i++) {
+        if (strcmp(rollout->endpoints[i]->endpoint, endpoint) == 0) {
+            print_rows(rollout, &rollout->endpoints[i], 1);
+        }
     }
 }
 

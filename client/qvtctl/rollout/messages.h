@@ -61,6 +61,12 @@ static inline bool rollout_is_open(const rollout_message *rollout)
     return rollout->state == STATE(RUNNING) || rollout->state == STATE(PAUSED) || rollout->state == STATE(FROZEN);
 }
 
+/* Whether the rollout is in a first step of 0 %, where only testers reach the target. */
+static inline bool rollout_is_at_zero(const rollout_message *rollout)
+{
+    return rollout->step == 0 && rollout->n_steps > 0 && rollout->steps[0]->basis_points == 0;
+}
+
 /* Whether the rollout has ended without making its target current. */
 static inline bool rollout_has_failed(const rollout_message *rollout)
 {

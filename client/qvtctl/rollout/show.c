@@ -454,8 +454,7 @@ static void add_progress(struct table *table, const rollout_answer *answer)
         add_share(table, progress->called_basis_points);
     }
 
-    if (answer->rollout->step == 0 && answer->rollout->n_steps > 0 && answer->rollout->steps[0]->basis_points == 0 &&
-        (step == NULL || !step->passed)) {
+    if (rollout_is_at_zero(answer->rollout) && (step == NULL || !step->passed)) {
         return; /* The guard compares nothing at 0 %. */
     }
     if (is_summed_up(answer->rollout)) {
@@ -572,6 +571,26 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
         return show_timeline(answer);
     }
     return code;
+}
+
+void rollout_show_evidence(const rollout_answer *answer)
+{
+    const rollout_message *rollout = answer->rollout;
+    const comparison_message *decision = rollout->decision;
+    struct table table = TABLE_INIT(2);
+
+    /* A rollout with a reason may still have the decision of an earlier freeze. */
+    if (decision != NULL && rollout->reason[0] == '\0' && !finding_counts_votes(decision) &&
+        finding_counts_calls(finding_kind_of((int)decision->verdict))) {
+        add_comparison(&table, rollout, decision);
+    }
+    add_crashes(&table, "new", rollout->crashes);
+    add_crashes(&table, "old", rollout->current_crashes);
+    table_print(&table, output());
+
+    if (finding_of_stop(rollout) != NULL) {
+        rollout_print_endpoint(rollout, finding_of_stop(rollout)->endpoint);
+    }
 }
 
 enum exit_code rollout_show_answer(const struct session *session, const rollout_answer *answer, const char *actor_type)

@@ -22,6 +22,9 @@ enum exit_code rollout_show_written(rollout_message *rollout, const char *actor_
  * row, which names `actor_type`. Only the types that need attention then get lines of their own. */
 enum exit_code rollout_show_status(const rollout_answer *answer, const char *actor_type);
 
+/* Prints only the numbers behind the finding that has stopped the rollout, if there is one. */
+void rollout_show_evidence(const rollout_answer *answer);
+
 /* As rollout_show_status, but prints JSON or YAML if the session's settings ask for that. */
 enum exit_code rollout_show_answer(const struct session *session, const rollout_answer *answer, const char *actor_type);
 

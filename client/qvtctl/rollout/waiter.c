@@ -371,6 +371,10 @@ void rollout_waiter_describe_failure(const struct rollout_waiter *waiter, const 
 
 void rollout_waiter_show_rollout(const struct rollout_waiter *waiter, const struct rollout_observation *observed)
 {
+    if (waiter->is_brief) {
+        return;
+    }
+
     rollout_answer none;
     quark__version__v1__get_rollout_response__init(&none);
     const get_request *request = waiter->request;

@@ -15,6 +15,7 @@ struct rollout_waiter {
     struct semver version;
     const char *why_no_version; /* NULL: `version` is set */
     bool is_service;
+    bool is_brief;   /* the owner sets this if it prints the result in its own words */
     bool has_polled; /* a tracker has answered a whole poll */
     bool is_unreachable;
     int64_t outage_ms;      /* while is_unreachable: when the first call failed */
@@ -76,7 +77,7 @@ enum rollout_result rollout_judge(const struct rollout_observation *observed);
 /* Prints a line if the step or the kind of wait has changed. */
 void rollout_waiter_show_progress(struct rollout_waiter *waiter, const struct rollout_observation *observed);
 
-/* Prints the rollout and its finding. */
+/* Prints the rollout and its finding, unless the waiter is brief. */
 void rollout_waiter_show_rollout(const struct rollout_waiter *waiter, const struct rollout_observation *observed);
 
 /* Says in one sentence why the version or build is not current. */

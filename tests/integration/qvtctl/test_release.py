@@ -138,7 +138,10 @@ class Results(Case):
     def test_a_rejected_build_stops_with_its_log_and_does_not_start_again(self):
         self.begin("b")
         self.succeed("qvtctl rollout rollback shop --why 'wrong prices'")
-        self.assertRegex(self.end(ROLLED_BACK, "b"), r"(?s)wrong prices.*ends with:\n  \| 32\n.*\\x1b\[2J b of shop\n")
+        output = self.end(ROLLED_BACK, "b")
+        self.assertRegex(output, r"(?s)ROLLED_BACK.*ends with:\n  \| 32\n.*\\x1b\[2J b of shop\n.*wrong prices")
+        self.assertEqual(1, output.count("wrong prices"), output)
+        self.assertNotIn("replace", output)
         self.assertEqual(["start b", "stop b EMPTY"], self.calls())
         self.assertRegex(last_line(self.release(ROLLED_BACK, "b")), "wrong prices; next: .*rollout start shop b`")
         self.assertNotIn("start b", self.calls())
