@@ -5,6 +5,7 @@ target_sources(qvtctl_parts PRIVATE
     known_routes.c
     moved_users.c
     open_tabs.c
+    pin_users.c
     pins.c
     plan.c
     planner.c

@@ -73,6 +73,11 @@ static proxied_calls *describe_silo(struct arena *memory, const struct voter *vo
     if (entry->pinned_ms != 0) {
         calls->pin_idle = request_new_duration(memory, (uint64_t)(now_ms - entry->pinned_ms));
     }
+    if (entry->pin_users.has_lost) {
+        const size_t size = sizeof entry->pin_users.lost;
+        calls->lost_pins.data = memcpy(command_alloc(memory, size), entry->pin_users.lost, size);
+        calls->lost_pins.len = size;
+    }
 
     calls->busy_slots = roster_busy_slots(entry, now_ms);
     calls->routed = entry->is_routed;
@@ -328,6 +333,7 @@ static bool update_entry(struct roster_entry *entry, const proxied_silo *silo)
                          entry->holds_moves == silo->holds_moves && entry->holds_drain == silo->holds_drain &&
                          entry->keeps_pins == silo->keeps_pins && entry->has_ended_pins == silo->pins_ended;
 
+    entry->pin_users.idle_limit_ms = command_milliseconds(silo->pin_idle_limit, 0);
     entry->keeps_pins = silo->keeps_pins;
     entry->has_ended_pins = silo->pins_ended;
     entry->is_draining = silo->draining;

@@ -231,6 +231,11 @@ void roster_apply_plan(struct roster *roster, struct proxy_plan *plan, bool may_
     }
 
     update_pins(entries, plan);
+    for (size_t i = 0; i < roster->count; i++) {
+        struct roster_entry *entry = roster->entries[i];
+        pin_users_update(&entry->pin_users, entry->takes_pins && !entry->has_ended_pins, now_ms);
+    }
+
     moved_users_apply_plan(&roster->moved, plan);
     open_tabs_apply_plan(&roster->tabs, plan);
     roster->now_s = roster_seconds(now_ms);

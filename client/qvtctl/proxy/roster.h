@@ -4,6 +4,7 @@
 
 #include "client/qvtctl/proxy/moved_users.h"
 #include "client/qvtctl/proxy/open_tabs.h"
+#include "client/qvtctl/proxy/pin_users.h"
 #include "client/qvtctl/proxy/plan.h"
 #include "rules/guard/side.h"
 #include "rules/guard/voter.h"
@@ -26,6 +27,7 @@ struct roster_entry {
     uint64_t placed;                                                    /* the calls of `totals` that had no pin */
     uint32_t called_s[QVT_ROUTES_SLOTS];                                /* when each slot last had a call; 0: never */
     struct voter_process process;
+    struct pin_users pin_users;
     bool is_draining, is_rolled_back; /* what the tracker says of the silo */
     bool has_passed;                  /* this incarnation has passed a check */
     int64_t entered_ms;               /* when a plan first had this incarnation */

@@ -7,6 +7,7 @@ target_sources(qvtctl_parts PRIVATE
     failure.c
     follow.c
     kubernetes.c
+    lost_pins.c
     needed.c
     outcome.c
     phases.c

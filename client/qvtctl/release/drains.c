@@ -2,6 +2,7 @@
 
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/release/lost_pins.h"
 
 const Quark__Version__V1__Drain *drains_get(struct session *session, const silo_message *silo)
 {
@@ -98,6 +99,8 @@ enum outcome drains_advance_surplus(struct release *release, const silo_message 
     }
 
     const Quark__Version__V1__Drain *drain = drains_get(release->session, silo);
+    lost_pins_collect(release);
+
     if (drain != NULL && drain->phase == PHASE(TIMED_OUT)) {
         return drains_fail_by_timeout(release, release->build, silo);
     }

@@ -9,6 +9,7 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/abandon.h"
 #include "client/qvtctl/release/checks.h"
+#include "client/qvtctl/release/lost_pins.h"
 #include "client/qvtctl/release/needed.h"
 #include "client/qvtctl/release/progress.h"
 #include "client/qvtctl/release/result.h"
@@ -100,6 +101,7 @@ static bool is_start_overdue(const struct release *release, const struct followe
 static enum outcome end_with_result(struct release *release, enum rollout_result result)
 {
     result_show(release);
+    lost_pins_collect(release);
 
     switch (result) {
     case RESULT_CURRENT: return OUTCOME_OK;

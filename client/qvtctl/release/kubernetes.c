@@ -14,6 +14,7 @@
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/release/lost_pins.h"
 #include "client/qvtctl/release/needed.h"
 
 #define HASH_FIELD "metadata.labels['pod-template-hash']"
@@ -307,12 +308,11 @@ static enum outcome undo_rollout(const struct kubernetes *self)
 
 /* ---- the end of the release ---- */
 
-/* Whether the tracker holds a new pod, so that the Deployment keeps one of a needed build. The release has succeeded
- * already, so it does not wait for a tracker here. */
+/* Whether the tracker holds a new pod, so that the Deployment keeps one of a needed build. */
 static bool holds_pod(struct release *release, struct needed_wait *wait)
 {
     const struct rollout_observation *observed = &release->observed;
-    if (release_poll_once(release) != QVT_OK || observed->service == NULL) {
+    if (observed->service == NULL) {
         return false;
     }
 
@@ -342,7 +342,13 @@ static enum outcome wait_for_pods(struct kubernetes *self, bool is_current)
             return failure_add(self->kubectl.failure, OUTCOME_REPLACED, "a later release has changed deployment %s",
                                self->name);
         }
-        if (is_complete(deployment) || (is_current && holds_pod(&self->release, &wait))) {
+
+        /* The rollout has its result already, so the release does not wait for a tracker here. */
+        const bool has_poll = release_poll_once(&self->release) == QVT_OK;
+        if (has_poll) {
+            lost_pins_collect(&self->release);
+        }
+        if (is_complete(deployment) || (is_current && has_poll && holds_pod(&self->release, &wait))) {
             return OUTCOME_OK;
         }
     }

@@ -12,6 +12,7 @@
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/abandon.h"
 #include "client/qvtctl/release/follow.h"
+#include "client/qvtctl/release/lost_pins.h"
 #include "client/qvtctl/release/success.h"
 #include "client/qvtctl/release/teardown.h"
 #include "client/qvtctl/release/trial/trial.h"
@@ -68,6 +69,7 @@ static enum outcome inspect_service(struct release *release)
 
     /* A build that starts after this moment belongs to a later release. */
     release->old_builds = teardown_new_for_other_builds(release);
+    lost_pins_begin(release);
     release_print(release, "releasing build %s of %s%s", release->build, release->service,
                   release->observed.is_current ? ", which is current already" : "");
     return OUTCOME_OK;
@@ -115,27 +117,32 @@ static enum outcome stop_and_finish(struct release *release, struct teardown *bu
     return outcome;
 }
 
-/* `harm` may be empty. JSON has no last line, so a warning names the harm there. */
-static void report_success(const struct release *release, const char *success, const char *harm)
+/* `failures` may be empty. JSON has no last line, so a warning names the harm there. */
+static void report_success(const struct release *release, const char *success, const char *failures)
 {
+    char pins[LOST_PINS_TEXT_MAX], harm[SUCCESS_TEXT_MAX + LOST_PINS_TEXT_MAX];
+    lost_pins_describe(release, pins);
+    (void)utf8_format(harm, sizeof harm, "%s%s%s", failures, failures[0] != '\0' && pins[0] != '\0' ? ", and " : "",
+                      pins);
+
     const bool has_harm = harm[0] != '\0';
     if (has_harm && release->invocation->settings->json) {
         report_notice("warning: build %s is current, but %s", release->build, harm);
     }
     release_print(release, "build %s %s%s%s; `qvtctl services %s` shows what runs now", release->build, success,
-                  has_harm ? "; but " : "", harm, UTF8_WORD(qvt_slice_text(release->service)));
+                  has_harm ? "; " : "", harm, UTF8_WORD(qvt_slice_text(release->service)));
 }
 
 static enum outcome remove_old_builds(struct release *release)
 {
-    char success[SUCCESS_TEXT_MAX], harm[SUCCESS_TEXT_MAX];
+    char success[SUCCESS_TEXT_MAX], failures[SUCCESS_TEXT_MAX];
     trial_warn_if_overruled(release);
     success_describe(release, success);
-    success_describe_failures(release, harm);
+    success_describe_failures(release, failures);
 
     OUTCOME_TRY(stop_and_finish(release, release->old_builds, true));
 
-    report_success(release, success, harm);
+    report_success(release, success, failures);
     return OUTCOME_OK;
 }
 
@@ -211,6 +218,12 @@ static void advise_by_outcome(struct release *release, enum outcome outcome)
 
 static void report_failure(struct release *release, enum outcome outcome)
 {
+    char pins[LOST_PINS_TEXT_MAX];
+    lost_pins_describe(release, pins);
+    if (pins[0] != '\0') {
+        (void)failure_add(release->failure, outcome, "%s", pins);
+    }
+
     if (release->failure->advice[0] == '\0') {
         advise_by_outcome(release, outcome);
     }

@@ -73,6 +73,7 @@ struct release {
     struct session *session;           /* NULL: the release has not connected yet */
     struct rollout_waiter waiter;
     struct teardown *old_builds; /* the other builds that ran before the release started its own */
+    struct lost_pins *lost_pins; /* NULL: the release has not inspected the service yet */
     enum build_checks checks;    /* for the release's own build */
     bool has_had_silo;           /* a poll has shown the release's own build */
     bool has_printed_need;

@@ -9,6 +9,7 @@
 
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/drains.h"
+#include "client/qvtctl/release/lost_pins.h"
 #include "client/qvtctl/release/needed.h"
 #include "client/qvtctl/release/result.h"
 
@@ -133,6 +134,9 @@ static enum outcome drain_and_stop(struct teardown *teardown, struct build_teard
             OUTCOME_TRY(drain_silo(release, build, state->silos[i], reason, &is_empty));
         }
     }
+
+    /* This follows the questions about the drains, so it sees what the proxies knew when a silo became empty. */
+    lost_pins_collect(release);
 
     if (is_empty) {
         release_print(release, "stopping build %s", build->name);

@@ -3,9 +3,6 @@
  * keep busy. */
 #include "rules/guard/earlier_votes.h"
 
-#include <math.h>
-
-#include "base/minmax.h"
 #include "base/utf8.h"
 
 /* ---- thresholds; their tests are in earlier_users_test.c ---- */
@@ -171,14 +168,13 @@ static bool has_moved(const struct votes *votes, size_t slot)
     return was_on_current && is_on_target;
 }
 
-/* Users share slots, so this estimates their number from the share of the slots without one (linear counting). */
 static uint32_t estimate_moved_users(const struct votes *votes)
 {
-    uint32_t empty = 0;
+    uint32_t slots = 0;
     for (size_t slot = 0; slot < VOTES_SLOTS; slot++) {
-        empty += !has_moved(votes, slot);
+        slots += has_moved(votes, slot);
     }
-    return (uint32_t)lround(VOTES_SLOTS * log((double)VOTES_SLOTS / max_u32(empty, 1)));
+    return votes_estimate_users(slots);
 }
 
 void earlier_votes_tally(struct vote_tally *out, struct earlier_tally *earlier, const struct votes *votes,

@@ -9,6 +9,8 @@
  * Nothing here fails. A vote of an unknown kind is left out, because a newer program may have sent it. */
 #include "rules/guard/votes.h"
 
+#include <math.h>
+
 #include "base/minmax.h"
 
 /* ---- times ---- */
@@ -327,6 +329,19 @@ void votes_merge(struct votes *votes, const char *name, const struct votes_endpo
 }
 
 /* ---- endpoints of one build ---- */
+
+uint32_t votes_estimate_users(uint32_t slots)
+{
+    const uint32_t empty = VOTES_SLOTS - min_u32(slots, VOTES_SLOTS - 1);
+    return (uint32_t)lround(VOTES_SLOTS * log((double)VOTES_SLOTS / empty));
+}
+
+void votes_merge_bitmap(uint8_t bitmap[VOTES_BITMAP_BYTES], qvt_slice other)
+{
+    for (size_t i = 0; i < min_size(other.len, VOTES_BITMAP_BYTES); i++) {
+        bitmap[i] |= other.data[i];
+    }
+}
 
 size_t votes_count_served(const struct votes_side *side)
 {

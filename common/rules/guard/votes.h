@@ -9,6 +9,7 @@
 
 enum {
     VOTES_SLOTS = 1024,
+    VOTES_BITMAP_BYTES = VOTES_SLOTS / 8,
     VOTES_REPORTED_MAX = 128 /* for one endpoint and build, in one report */
 };
 
@@ -123,6 +124,12 @@ void votes_add(struct votes *votes, const struct votes_report *report);
 
 /* Merges what another tracker knows of an endpoint. Doing so twice changes no vote. `remote` may have any content. */
 void votes_merge(struct votes *votes, const char *name, const struct votes_endpoint *remote);
+
+/* Users share slots. This estimates how many users fill so many slots (linear counting). */
+uint32_t votes_estimate_users(uint32_t slots);
+
+/* Sets the bits that `other` has set. `other` may have any length. */
+void votes_merge_bitmap(uint8_t bitmap[VOTES_BITMAP_BYTES], qvt_slice other);
 
 /* How many slots have got an answer for which vote_is_served holds. */
 size_t votes_count_served(const struct votes_side *side);

@@ -3,6 +3,7 @@
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "base/wire.h"
+#include "rules/guard/votes.h"
 #include "rules/homes/home.h"
 #include "server/mirror/drains/drain.h"
 #include "server/mirror/homes/homes.h"
@@ -75,6 +76,24 @@ static uint32_t highest_check_bytes(const struct proxies *proxies, const char *a
     return highest;
 }
 
+static void encode_lost_pins(struct read *read, const char *actor_type, const struct mirror_silo *silo)
+{
+    const proxy_report *report;
+    uint8_t users[VOTES_BITMAP_BYTES] = {0};
+    bool has_any = false;
+    for (size_t cursor = 0; (report = proxies_next(proxies_of(read), actor_type, &cursor)) != NULL;) {
+        const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(report, silo->incarnation);
+        if (calls != NULL && calls->lost_pins.len > 0) {
+            votes_merge_bitmap(users, qvt_slice_make(calls->lost_pins.data, calls->lost_pins.len));
+            has_any = true;
+        }
+    }
+
+    if (has_any) {
+        encode_bytes(&read->encoder, PINNED_USERS_FIELD_LOST_PINS, qvt_slice_make(users, sizeof users));
+    }
+}
+
 /* The last report of a proxy that leaves may be the only one that mentions a pin. */
 static void encode_pinned_users(struct read *read, const char *actor_type, const struct mirror_silo *silo)
 {
@@ -120,6 +139,7 @@ static void encode_pinned_users(struct read *read, const char *actor_type, const
     }
     encode_uint(encoder, PINNED_USERS_FIELD_PROXIES_STOPPED, have_proxies_stopped(proxies, actor_type));
     encode_uint(encoder, PINNED_USERS_FIELD_CHECK_BYTES, highest_check_bytes(proxies, actor_type));
+    encode_lost_pins(read, actor_type, silo);
     encode_end(encoder, PROXIED_SILO_FIELD_PINNED_USERS, offset);
 }
 
@@ -178,8 +198,11 @@ static void encode_silo(struct read *read, uint64_t incarnation, const char *act
     }
     encode_uint(encoder, PROXIED_SILO_FIELD_KEEPS_PINS, keeps_pins(read, silo, actor_type));
     encode_uint(encoder, PROXIED_SILO_FIELD_PINS_ENDED, mirror_rollout_ends_pins(read->mirror, silo));
-    if (shows_use && silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
-        encode_pinned_users(read, actor_type, silo);
+    if (silo_view_has_label(silo, DRAIN_LABEL_HOLD_PINS)) {
+        encode_time_us(encoder, PROXIED_SILO_FIELD_PIN_IDLE_LIMIT, drain_pin_idle_us(silo));
+        if (shows_use) {
+            encode_pinned_users(read, actor_type, silo);
+        }
     }
     encode_end(encoder, ANSWER_BODY, offset);
 }

@@ -1,27 +1,16 @@
 #include "server/control/rollouts/earlier_wait.h"
 
-#include "base/amount.h"
 #include "base/minmax.h"
-#include "base/utf8.h"
 #include "rules/drains/drain.h"
+#include "server/mirror/drains/drain.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/rollout_silos.h"
-
-static int64_t read_time_label_us(const struct mirror_silo *silo, const char *key, uint64_t default_ms)
-{
-    qvt_slice value;
-    uint64_t ms;
-    if (!mirror_silo_label(silo, qvt_slice_text(key), &value) || !amount_read_duration(UTF8_SHORT(value), &ms)) {
-        ms = default_ms;
-    }
-    return (int64_t)ms * 1000;
-}
 
 static void remember_silo(struct old_silo_usage *memory, const struct mirror_silo *silo,
                           const Quark__Version__V1__ProxiedCalls *calls, int64_t now_us)
 {
-    const int64_t idle_us = read_time_label_us(silo, DRAIN_LABEL_PIN_IDLE, DRAIN_PIN_IDLE_MS);
-    const int64_t limit_us = read_time_label_us(silo, DRAIN_LABEL_TIMEOUT, DRAIN_PINNED_TIMEOUT_MS);
+    const int64_t idle_us = drain_pin_idle_us(silo);
+    const int64_t limit_us = drain_pinned_timeout_us(silo);
     memory->idle_us = longer_of(memory->idle_us, idle_us);
     memory->limit_us = longer_of(memory->limit_us, limit_us);
 

@@ -1,5 +1,7 @@
 #include "server/mirror/drains/drain.h"
 
+#include "base/amount.h"
+#include "base/utf8.h"
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "rules/address.h"
 #include "server/mirror/rollouts/ended_pins.h"
@@ -62,6 +64,26 @@ enum proto_drain_pins mirror_drain_pins(const struct mirror *mirror, const struc
         return DRAIN_PINS_ENDED;
     }
     return drain.pins == DRAIN_PINS_UNSPECIFIED ? DRAIN_PINS_KEPT : drain.pins;
+}
+
+static int64_t read_time_label_us(const struct mirror_silo *silo, const char *key, uint64_t default_ms)
+{
+    qvt_slice value;
+    uint64_t ms;
+    if (!mirror_silo_label(silo, qvt_slice_text(key), &value) || !amount_read_duration(UTF8_SHORT(value), &ms)) {
+        ms = default_ms;
+    }
+    return (int64_t)ms * 1000;
+}
+
+int64_t drain_pin_idle_us(const struct mirror_silo *silo)
+{
+    return read_time_label_us(silo, DRAIN_LABEL_PIN_IDLE, DRAIN_PIN_IDLE_MS);
+}
+
+int64_t drain_pinned_timeout_us(const struct mirror_silo *silo)
+{
+    return read_time_label_us(silo, DRAIN_LABEL_TIMEOUT, DRAIN_PINNED_TIMEOUT_MS);
 }
 
 bool mirror_service_awaits_pins(const struct mirror *mirror, qvt_slice service)

@@ -42,6 +42,10 @@ bool mirror_silo_drains(const struct mirror_silo *silo);
 /* What the silo's drain does with its pins now. UNSPECIFIED: the silo is NULL, or does not drain. */
 enum proto_drain_pins mirror_drain_pins(const struct mirror *mirror, const struct mirror_silo *silo);
 
+/* The silo's --pin-idle and --drain-timeout, as its labels tell them, or else their defaults for pinned users. */
+int64_t drain_pin_idle_us(const struct mirror_silo *silo);
+int64_t drain_pinned_timeout_us(const struct mirror_silo *silo);
+
 /* Whether the drain of some silo of the service waits for pinned users. */
 bool mirror_service_awaits_pins(const struct mirror *mirror, qvt_slice service);
 

@@ -76,7 +76,7 @@ class EarlierUsers(GuardCase):
 
         output = release.communicate()[0]
         self.assertEqual(0, release.returncode, output)
-        self.assertRegex(output, r"about (2\d|30) users lost their pin")
+        self.assertRegex(output.splitlines()[-1], r"about (2\d|30) users lost their pin")
         self.assertNotRegex(output, "waits for pinned users|not seen|served no request")
 
     def test_the_control_gets_users_and_confirms_their_refusals(self):

@@ -287,6 +287,9 @@ static void count_attempt(struct attempt *attempt, const struct proxy_plan *plan
 
     attempt->moved = follow_user(roster, entry, attempt);
     count_request(roster, entry, attempt, plan, now_ms);
+    if (is_pinned(attempt) || has_broken_pin(attempt)) {
+        pin_users_add_request(&entry->pin_users, (size_t)attempt->voter, now_ms);
+    }
     roster->has_issued_ids |= strcmp(attempt->user, HAPROXY_USER_ISSUED) == 0;
 
     const uint16_t blamed = plan->slots[attempt->slot].blamed;

@@ -2181,6 +2181,9 @@ typedef struct _quark_version_v1_ProxiedCalls {
     bool taken_out;
     /* The silo fails the proxy's check, whether or not another server passes. */
     bool failing;
+    /* If the silo's pins have ended: the users who had come with a pin within `ProxiedSilo.pin_idle_limit` before that. It has a
+ bit for each `Vote.slot`, the lowest bit first. Empty: there is no such user. */
+    pb_callback_t lost_pins;
 } quark_version_v1_ProxiedCalls;
 
 /* A slot that is moving. The proxy passes none of its requests on, and none is in flight. */
@@ -2248,6 +2251,8 @@ typedef struct _quark_version_v1_PinnedUsers {
     bool proxies_stopped;
     /* The highest `check_bytes` of the proxies that pin users. 0: one of them does not know it, or none reports. */
     uint32_t check_bytes;
+    /* As in ProxiedCalls, for all proxies together. */
+    pb_callback_t lost_pins;
 } quark_version_v1_PinnedUsers;
 
 /* What proxies and a silo must know of each other. */
@@ -2279,6 +2284,9 @@ typedef struct _quark_version_v1_ProxiedSilo {
     bool taken_out;
     /* A rollout or a revert has ended the silo's pins. They hold only for the slots that its build has. */
     bool pins_ended;
+    /* With the label `qvt/hold-pins`: the silo's `--pin-idle`. A pinned user who has not come for so long has left. */
+    bool has_pin_idle_limit;
+    google_protobuf_Duration pin_idle_limit;
 } quark_version_v1_ProxiedSilo;
 
 typedef struct _quark_version_v1_ReportProxyResponse {
@@ -2712,11 +2720,11 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
-#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, 0}
+#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default, 0, 0}
-#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0, 0}
+#define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0, 0, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
@@ -2854,11 +2862,11 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
 #define quark_version_v1_WatchEnd_init_zero      {0}
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, 0}
+#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0}
-#define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero, 0, 0}
-#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0, 0}
+#define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0, 0, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
@@ -3646,6 +3654,7 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_starting_tag 14
 #define quark_version_v1_ProxiedCalls_taken_out_tag 15
 #define quark_version_v1_ProxiedCalls_failing_tag 16
+#define quark_version_v1_ProxiedCalls_lost_pins_tag 20
 #define quark_version_v1_QuietMove_slot_tag      1
 #define quark_version_v1_QuietMove_target_term_tag 2
 #define quark_version_v1_ReportProxyRequest_cluster_tag 1
@@ -3674,6 +3683,7 @@ extern "C" {
 #define quark_version_v1_PinnedUsers_drain_left_tag 8
 #define quark_version_v1_PinnedUsers_proxies_stopped_tag 9
 #define quark_version_v1_PinnedUsers_check_bytes_tag 10
+#define quark_version_v1_PinnedUsers_lost_pins_tag 11
 #define quark_version_v1_ProxiedSilo_incarnation_tag 1
 #define quark_version_v1_ProxiedSilo_draining_tag 2
 #define quark_version_v1_ProxiedSilo_rolled_back_tag 3
@@ -3688,6 +3698,7 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_starting_tag 12
 #define quark_version_v1_ProxiedSilo_taken_out_tag 13
 #define quark_version_v1_ProxiedSilo_pins_ended_tag 14
+#define quark_version_v1_ProxiedSilo_pin_idle_limit_tag 20
 #define quark_version_v1_ReportProxyResponse_position_tag 1
 #define quark_version_v1_ReportProxyResponse_cache_ttl_tag 2
 #define quark_version_v1_ReportProxyResponse_age_tag 3
@@ -5311,8 +5322,9 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  excused,          12) \
 X(a, STATIC,   SINGULAR, BOOL,     warming,          13) \
 X(a, STATIC,   SINGULAR, BOOL,     starting,         14) \
 X(a, STATIC,   SINGULAR, BOOL,     taken_out,        15) \
-X(a, STATIC,   SINGULAR, BOOL,     failing,          16)
-#define quark_version_v1_ProxiedCalls_CALLBACK NULL
+X(a, STATIC,   SINGULAR, BOOL,     failing,          16) \
+X(a, CALLBACK, SINGULAR, BYTES,    lost_pins,        20)
+#define quark_version_v1_ProxiedCalls_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedCalls_DEFAULT NULL
 #define quark_version_v1_ProxiedCalls_totals_MSGTYPE quark_version_v1_CallSum
 #define quark_version_v1_ProxiedCalls_earlier_users_MSGTYPE quark_version_v1_CallSum
@@ -5360,8 +5372,9 @@ X(a, STATIC,   SINGULAR, BOOL,     lacks_reports,     6) \
 X(a, STATIC,   SINGULAR, UENUM,    drain,             7) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  drain_left,        8) \
 X(a, STATIC,   SINGULAR, BOOL,     proxies_stopped,   9) \
-X(a, STATIC,   SINGULAR, UINT32,   check_bytes,      10)
-#define quark_version_v1_PinnedUsers_CALLBACK NULL
+X(a, STATIC,   SINGULAR, UINT32,   check_bytes,      10) \
+X(a, CALLBACK, SINGULAR, BYTES,    lost_pins,        11)
+#define quark_version_v1_PinnedUsers_CALLBACK pb_default_field_callback
 #define quark_version_v1_PinnedUsers_DEFAULT NULL
 #define quark_version_v1_PinnedUsers_idle_MSGTYPE google_protobuf_Duration
 #define quark_version_v1_PinnedUsers_report_age_MSGTYPE google_protobuf_Duration
@@ -5381,10 +5394,12 @@ X(a, STATIC,   SINGULAR, BOOL,     keeps_pins,       10) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  pinned_users,     11) \
 X(a, STATIC,   SINGULAR, BOOL,     starting,         12) \
 X(a, STATIC,   SINGULAR, BOOL,     taken_out,        13) \
-X(a, STATIC,   SINGULAR, BOOL,     pins_ended,       14)
+X(a, STATIC,   SINGULAR, BOOL,     pins_ended,       14) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  pin_idle_limit,   20)
 #define quark_version_v1_ProxiedSilo_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedSilo_DEFAULT NULL
 #define quark_version_v1_ProxiedSilo_pinned_users_MSGTYPE quark_version_v1_PinnedUsers
+#define quark_version_v1_ProxiedSilo_pin_idle_limit_MSGTYPE google_protobuf_Duration
 
 #define quark_version_v1_ReportProxyResponse_FIELDLIST(X, a) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
@@ -5832,7 +5847,9 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_ListAuditEntriesResponse_size depends on runtime parameters */
 /* quark_version_v1_DemandCount_size depends on runtime parameters */
 /* quark_version_v1_WatchRequest_size depends on runtime parameters */
+/* quark_version_v1_ProxiedCalls_size depends on runtime parameters */
 /* quark_version_v1_ReportProxyRequest_size depends on runtime parameters */
+/* quark_version_v1_PinnedUsers_size depends on runtime parameters */
 /* quark_version_v1_ProxiedSilo_size depends on runtime parameters */
 /* quark_version_v1_ReportProxyResponse_size depends on runtime parameters */
 /* quark_version_v1_GetProxiesRequest_size depends on runtime parameters */
@@ -5846,7 +5863,6 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #define quark_version_v1_UnregisterSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #define quark_version_v1_UpdateSiloResponse_size (60 + quark_version_v1_Position_size + quark_version_v1_SiloInfo_size)
 #endif
-#define quark_version_v1_PinnedUsers_size        99
 #define quark_version_v1_ProblemCount_size       10
 #define quark_version_v1_QuietMove_size          17
 #define quark_version_v1_StatusCount_size        8
@@ -5884,9 +5900,6 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 #endif
 #if defined(quark_version_v1_Position_size) && defined(quark_version_v1_Position_size) && defined(quark_version_v1_Record_size) && defined(quark_version_v1_RecordKey_size) && defined(quark_version_v1_Change_size)
 #define quark_version_v1_WatchResponse_size      (6 + quark_version_v1_Position_size + sizeof(union quark_version_v1_WatchResponse_event_size_union))
-#endif
-#if defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size) && defined(quark_version_v1_CallSum_size)
-#define quark_version_v1_ProxiedCalls_size       (93 + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size + quark_version_v1_CallSum_size)
 #endif
 
 #ifdef __cplusplus

@@ -19633,7 +19633,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[16] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[17] =
 {
   {
     "incarnation",
@@ -19827,6 +19827,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "lost_pins",
+    20,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, lost_pins),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[] = {
   2,   /* field[2] = busy_slots */
@@ -19836,6 +19848,7 @@ static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[]
   15,   /* field[15] = failing */
   4,   /* field[4] = idle */
   0,   /* field[0] = incarnation */
+  16,   /* field[16] = lost_pins */
   9,   /* field[9] = pin_idle */
   7,   /* field[7] = placed */
   3,   /* field[3] = routed */
@@ -19846,10 +19859,11 @@ static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[]
   6,   /* field[6] = uncompared */
   12,   /* field[12] = warming */
 };
-static const ProtobufCIntRange quark__version__v1__proxied_calls__number_ranges[1 + 1] =
+static const ProtobufCIntRange quark__version__v1__proxied_calls__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 16 }
+  { 20, 16 },
+  { 0, 17 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
 {
@@ -19859,10 +19873,10 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
   "Quark__Version__V1__ProxiedCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedCalls),
-  16,
+  17,
   quark__version__v1__proxied_calls__field_descriptors,
   quark__version__v1__proxied_calls__field_indices_by_name,
-  1,  quark__version__v1__proxied_calls__number_ranges,
+  2,  quark__version__v1__proxied_calls__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__proxied_calls__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -20150,7 +20164,7 @@ const ProtobufCMessageDescriptor quark__version__v1__report_proxy_request__descr
   (ProtobufCMessageInit) quark__version__v1__report_proxy_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__pinned_users__field_descriptors[10] =
+static const ProtobufCFieldDescriptor quark__version__v1__pinned_users__field_descriptors[11] =
 {
   {
     "taken",
@@ -20272,6 +20286,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__pinned_users__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "lost_pins",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__PinnedUsers, lost_pins),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__pinned_users__field_indices_by_name[] = {
   9,   /* field[9] = check_bytes */
@@ -20280,6 +20306,7 @@ static const unsigned quark__version__v1__pinned_users__field_indices_by_name[] 
   7,   /* field[7] = drain_left */
   2,   /* field[2] = idle */
   5,   /* field[5] = lacks_reports */
+  10,   /* field[10] = lost_pins */
   4,   /* field[4] = proxies_digest */
   8,   /* field[8] = proxies_stopped */
   3,   /* field[3] = report_age */
@@ -20288,7 +20315,7 @@ static const unsigned quark__version__v1__pinned_users__field_indices_by_name[] 
 static const ProtobufCIntRange quark__version__v1__pinned_users__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 10 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor =
 {
@@ -20298,14 +20325,14 @@ const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor =
   "Quark__Version__V1__PinnedUsers",
   "quark.version.v1",
   sizeof(Quark__Version__V1__PinnedUsers),
-  10,
+  11,
   quark__version__v1__pinned_users__field_descriptors,
   quark__version__v1__pinned_users__field_indices_by_name,
   1,  quark__version__v1__pinned_users__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__pinned_users__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[14] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[15] =
 {
   {
     "incarnation",
@@ -20475,6 +20502,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "pin_idle_limit",
+    20,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, pin_idle_limit),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] = {
   6,   /* field[6] = busy */
@@ -20485,6 +20524,7 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
   9,   /* field[9] = keeps_pins */
   8,   /* field[8] = peer_certificate */
   7,   /* field[7] = peer_port */
+  14,   /* field[14] = pin_idle_limit */
   10,   /* field[10] = pinned_users */
   13,   /* field[13] = pins_ended */
   2,   /* field[2] = rolled_back */
@@ -20492,10 +20532,11 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
   11,   /* field[11] = starting */
   12,   /* field[12] = taken_out */
 };
-static const ProtobufCIntRange quark__version__v1__proxied_silo__number_ranges[1 + 1] =
+static const ProtobufCIntRange quark__version__v1__proxied_silo__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 14 }
+  { 20, 14 },
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
 {
@@ -20505,10 +20546,10 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
   "Quark__Version__V1__ProxiedSilo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedSilo),
-  14,
+  15,
   quark__version__v1__proxied_silo__field_descriptors,
   quark__version__v1__proxied_silo__field_indices_by_name,
-  1,  quark__version__v1__proxied_silo__number_ranges,
+  2,  quark__version__v1__proxied_silo__number_ranges,
   (ProtobufCMessageInit) quark__version__v1__proxied_silo__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -4020,6 +4020,11 @@ struct  Quark__Version__V1__ProxiedCalls
    */
   Google__Protobuf__Duration *pin_idle;
   /*
+   * If the silo's pins have ended: the users who had come with a pin within `ProxiedSilo.pin_idle_limit` before that. It has a
+   * bit for each `Vote.slot`, the lowest bit first. Empty: there is no such user.
+   */
+  ProtobufCBinaryData lost_pins;
+  /*
    * With `takes_pins`: the silo has an open request, WebSocket or event stream.
    */
   protobuf_c_boolean connected;
@@ -4047,7 +4052,7 @@ struct  Quark__Version__V1__ProxiedCalls
 };
 #define QUARK__VERSION__V1__PROXIED_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_calls__descriptor) \
-    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, 0, NULL, 0, 0, 0, 0 }
+    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, {0,NULL}, 0, NULL, 0, 0, 0, 0 }
 
 
 /*
@@ -4184,10 +4189,14 @@ struct  Quark__Version__V1__PinnedUsers
    * The highest `check_bytes` of the proxies that pin users. 0: one of them does not know it, or none reports.
    */
   uint32_t check_bytes;
+  /*
+   * As in ProxiedCalls, for all proxies together.
+   */
+  ProtobufCBinaryData lost_pins;
 };
 #define QUARK__VERSION__V1__PINNED_USERS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__pinned_users__descriptor) \
-    , 0, 0, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, NULL, 0, 0 }
+    , 0, 0, NULL, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, NULL, 0, 0, {0,NULL} }
 
 
 /*
@@ -4231,6 +4240,10 @@ struct  Quark__Version__V1__ProxiedSilo
    */
   protobuf_c_boolean keeps_pins;
   /*
+   * With the label `qvt/hold-pins`: the silo's `--pin-idle`. A pinned user who has not come for so long has left.
+   */
+  Google__Protobuf__Duration *pin_idle_limit;
+  /*
    * Only in GetProxies.
    */
   Quark__Version__V1__PinnedUsers *pinned_users;
@@ -4249,7 +4262,7 @@ struct  Quark__Version__V1__ProxiedSilo
 };
 #define QUARK__VERSION__V1__PROXIED_SILO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_silo__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, NULL, 0, 0, 0 }
 
 
 struct  Quark__Version__V1__ReportProxyResponse

@@ -1439,6 +1439,7 @@ static const struct json_field quark_version_v1_proxied_calls_fields[] = {
     {"starting", ",\"starting\":", NULL, NULL},
     {"takenOut", ",\"takenOut\":", NULL, NULL},
     {"failing", ",\"failing\":", NULL, NULL},
+    {"lostPins", ",\"lostPins\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_calls_json_type = {
     &quark__version__v1__proxied_calls__descriptor, quark_version_v1_proxied_calls_fields, false, NULL, NULL};
@@ -1482,6 +1483,7 @@ static const struct json_field quark_version_v1_pinned_users_fields[] = {
     {"drainLeft", ",\"drainLeft\":", &google_protobuf_duration_json_type, NULL},
     {"proxiesStopped", ",\"proxiesStopped\":", NULL, NULL},
     {"checkBytes", ",\"checkBytes\":", NULL, NULL},
+    {"lostPins", ",\"lostPins\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_pinned_users_json_type = {
     &quark__version__v1__pinned_users__descriptor, quark_version_v1_pinned_users_fields, false, NULL, NULL};
@@ -1501,6 +1503,7 @@ static const struct json_field quark_version_v1_proxied_silo_fields[] = {
     {"starting", ",\"starting\":", NULL, NULL},
     {"takenOut", ",\"takenOut\":", NULL, NULL},
     {"pinsEnded", ",\"pinsEnded\":", NULL, NULL},
+    {"pinIdleLimit", ",\"pinIdleLimit\":", &google_protobuf_duration_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_silo_json_type = {
     &quark__version__v1__proxied_silo__descriptor, quark_version_v1_proxied_silo_fields, false, NULL, NULL};
