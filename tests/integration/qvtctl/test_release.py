@@ -135,6 +135,13 @@ class Results(Case):
         self.assertIn('has passed with 500 calls, and is current; not seen: "A" was busy on the old build, '
                       "but had no calls on this one;", last_line(self.end(0, "b")))
 
+    def test_the_last_line_counts_failed_calls_that_have_no_vote(self):
+        self.begin("b")
+        calls = [{"actorType": "A", "version": "2", "ok": 499, "failed": 1}]
+        self.succeed(f"curl -fsS localhost:7080/v1/silos/b-1/heartbeat -d '{json.dumps({'calls': calls})}'")
+        self.succeed("qvtctl rollout approve shop")
+        self.assertIn("is current; 1 of 500 calls failed;", last_line(self.end(0, "b")))
+
     def test_a_rejected_build_stops_with_its_log_and_does_not_start_again(self):
         self.begin("b")
         self.succeed("qvtctl rollout rollback shop --why 'wrong prices'")

@@ -2,6 +2,7 @@
 """What `qvtctl release` prints for a site behind HAProxy, and what its last line admits."""
 
 import json
+import re
 from pathlib import Path
 
 from test_qvtctl import harness
@@ -64,14 +65,18 @@ class Output(Case):
         self.assertRegex(output, r"FROZEN.*\n(.*\n)*ENDPOINT.*\nGET /save .* failed.*\nqvtctl: ")
 
     def test_the_last_line_names_failures_that_are_too_few_for_a_finding(self):
-        self.new.routes["/save"] = answer(status=500)
+        def fail_two_users(request):
+            is_unlucky = re.search(r"user-1[89]\b", request.headers["cookie"])
+            answer("saved", status=500 if is_unlucky else 200)(request)
+
+        self.new.routes["/save"] = fail_two_users
         self.begin("100%:approval")
         self.wait_for_new_build()
-        self.new_users(2, "/save")
-        self.repeat_until("qvtctl rollout status shop", "2 users, 2 failed")
+        self.new_users(20, "/save")
+        self.repeat_until("qvtctl rollout status shop", "users, 2 failed")
         self.assertIn("it waits for approval", last_line(self.release(TIME_OVER, "--for 0")))
         self.succeed("qvtctl rollout approve shop")
-        self.assertIn("is current; GET /save failed for 2 of 2 users;", last_line(self.end(0)))
+        self.assertRegex(last_line(self.end(0)), r"is current; GET /save failed for 2 of \d+ users;")
 
         result = json.loads(self.release(0, "-o json 2>warnings"))
         self.assertEqual("ROLLOUT_STATE_COMPLETED", result["rollout"]["state"])
