@@ -21,11 +21,13 @@ x-qvt: &qvt
 
 services:
   # The proxy passes each request to a build. It listens on the same port as your service.
+  # [::] takes IPv4 and IPv6, and also works on a host without IPv6.
+  # Other containers should call it by its container's name, PROJECT-qvt-proxy-1, because each project has a qvt-proxy.
   qvt-proxy:
     <<: *qvt
     command: >-
       qvtctl route haproxy ${QVT_APP:?set it in qvt.env to the name of your service}
-      --run --listen 0.0.0.0:${QVT_APP_PORT:?set it in qvt.env to the port inside your container}
+      --run --listen [::]:${QVT_APP_PORT:?set it in qvt.env to the port inside your container}
       --state /var/lib/qvt/routes ${QVT_PROXY_FLAGS:---cookie visitor}
     environment: {QVT_ENDPOINTS: "qvt-tracker:7070"}
     ports:

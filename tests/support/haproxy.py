@@ -173,12 +173,12 @@ class Haproxy:
         self.config.write_text("global\n    nbthread 2\n    maxconn 1000\n")
         self.processes: list[subprocess.Popen[bytes]] = []
 
-    def configure(self, actor_type: str, *flags: str) -> int:
+    def configure(self, actor_type: str, *flags: str, address: str = "127.0.0.1") -> int:
         """Adds an actor type, and returns the port for its requests."""
         port: int = harness.free_port()
         command = [self.qvtctl, "route", "haproxy", actor_type, "--print-config"]
         with open(self.config, "a") as config:
-            subprocess.run([*command, "--socket", self.socket, "--listen", f"127.0.0.1:{port}", *flags],
+            subprocess.run([*command, "--socket", self.socket, "--listen", f"{address}:{port}", *flags],
                            stdout=config, check=True)
         return port
 

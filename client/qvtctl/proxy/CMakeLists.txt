@@ -22,6 +22,7 @@ target_sources(qvtctl_parts PRIVATE
     haproxy/driver.c
     haproxy/drop_detector.c
     haproxy/files.c
+    haproxy/listener.c
     haproxy/names.c
     haproxy/placeholders.c
     haproxy/request_log.c

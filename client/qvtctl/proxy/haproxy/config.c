@@ -46,11 +46,17 @@ void haproxy_config_choose_pin_carriers(struct haproxy_config *config)
         config->has_pins && config->pin_cookie == NULL && (config->cookie != NULL || config->header == NULL);
 }
 
+bool haproxy_config_has_listen_option(const struct haproxy_config *config, const char *option)
+{
+    char words[HAPROXY_OPTIONS_MAX + sizeof "  "], word[HAPROXY_NAME_MAX];
+    snprintf(words, sizeof words, " %s ", command_or_empty(config->listen_options));
+    snprintf(word, sizeof word, " %s ", option);
+    return strstr(words, word) != NULL;
+}
+
 bool haproxy_config_listens_with_tls(const struct haproxy_config *config)
 {
-    char words[HAPROXY_OPTIONS_MAX + sizeof "  "];
-    snprintf(words, sizeof words, " %s ", command_or_empty(config->listen_options));
-    return strstr(words, " ssl ") != NULL;
+    return haproxy_config_has_listen_option(config, "ssl");
 }
 
 /* The user's own lines may add a port with TLS too. */

@@ -75,6 +75,9 @@ static inline bool haproxy_config_has_rescue_server(const struct haproxy_config 
     return config->fallback != NULL && !config->is_run;
 }
 
+/* Whether --listen-options has this word. */
+bool haproxy_config_has_listen_option(const struct haproxy_config *config, const char *option);
+
 /* Whether --listen-options has the word `ssl`. */
 bool haproxy_config_listens_with_tls(const struct haproxy_config *config);
 

@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/proxy/haproxy/listener.h"
 #include "client/qvtctl/proxy/haproxy/templates/embedded.h"
 
 enum { RETRY_PORT = 7079, SPARE_CONNECTIONS = 100 };
@@ -98,7 +99,9 @@ static void set_environment(struct template_values *values, const struct haproxy
 
 static void set_listener(struct template_values *values, const struct haproxy_config *config)
 {
-    template_set_format(values, "BIND", "%s%s%s", config->listen, config->listen_options != NULL ? " " : "",
+    char addresses[LISTENER_TEXT_SIZE];
+    listener_format_addresses(config, addresses);
+    template_set_format(values, "BIND", "%s%s%s", addresses, config->listen_options != NULL ? " " : "",
                         command_or_empty(config->listen_options));
     template_set_format(values, "MAX_CONNECTIONS", "%u", config->max_connections);
 
