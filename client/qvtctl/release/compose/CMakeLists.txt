@@ -6,6 +6,7 @@ target_sources(qvtctl_parts PRIVATE
     contents.c
     dependencies.c
     file.c
+    networks.c
     platform.c
     volumes.c
     workers.c)

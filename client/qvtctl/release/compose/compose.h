@@ -82,6 +82,12 @@ bool file_is_guarded(const struct compose *self, const struct document_node *ser
 /* Whether the service is a tracker, a proxy or an agent. */
 bool file_is_part_of_qvt(const struct document_node *service);
 
+/* Whether the file puts the released service on the network that has this name in Docker. */
+bool file_joins_network(const struct compose *self, const char *name);
+
+/* Whether the file gives the other service one of the released service's `networks`. */
+bool file_shares_network(const struct compose *self, const struct document_node *other);
+
 /* Returns the number of containers that the file asks for, or `otherwise` if it names none. */
 size_t file_read_scale(const struct document_node *service, size_t otherwise);
 
@@ -118,9 +124,10 @@ bool containers_have_id(const struct containers *all, const char *id);
 size_t containers_count(const struct containers *all, const char *build);
 size_t containers_count_running(const struct containers *all, const char *build);
 
-/* Returns `compose up` for `count` containers of this service alone. The caller passes further flags, and the service's
- * name. */
-struct tool containers_up_tool(const struct compose *self, const struct document_node *service, size_t count);
+/* Makes `compose up` for `count` containers of this service alone, or for the file's number if that is 0. The caller
+ * passes further flags, and the service's name. Each `up` comes from here, because this refuses a changed network. */
+enum outcome containers_prepare_up(const struct compose *self, const struct document_node *service, size_t count,
+                                   struct tool *out);
 
 /* Lets Compose create one more container of the released service, reads it, and removes it. It never runs. */
 enum outcome containers_take_sample(const struct compose *self, struct container *out);
@@ -142,7 +149,16 @@ bool dependencies_include(const struct compose *self, const struct document_node
 /* Whether some service waits for this one to complete. */
 bool dependencies_is_migration(const struct compose *self, const struct document_node *service);
 
+/* ---- networks.c ---- */
+
+/* Fails if `compose up` for this service would replace a network on which containers of the project run. Reads the
+ * files again for that. Also fails if new containers of the released service would lose a running neighbour. */
+enum outcome networks_check_unchanged(const struct compose *self, const struct document_node *service);
+
 /* ---- workers.c ---- */
+
+/* Fails if a changed network would prevent the update of a worker. */
+enum outcome workers_check_networks(const struct compose *self);
 
 /* Finds the workers, after dependencies_meet. Builds their images now, because the sources may change during the
  * rollout. */

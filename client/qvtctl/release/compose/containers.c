@@ -113,11 +113,18 @@ void container_show_log(const struct compose *self, const struct container *cont
 
 /* ---- creating ---- */
 
-struct tool containers_up_tool(const struct compose *self, const struct document_node *service, size_t count)
+enum outcome containers_prepare_up(const struct compose *self, const struct document_node *service, size_t count,
+                                   struct tool *out)
 {
-    char scale[COMPOSE_NAME_MAX];
-    (void)snprintf(scale, sizeof scale, "%s=%zu", service->key, count);
-    return tool_extend(&self->compose, WORDS("up", "--no-deps", "--scale", scale));
+    *out = tool_extend(&self->compose, WORDS("up", "--no-deps"));
+    if (count != 0) {
+        char scale[COMPOSE_NAME_MAX];
+        (void)snprintf(scale, sizeof scale, "%s=%zu", service->key, count);
+        tool_add_flag(out, "--scale", scale);
+    }
+
+    /* Somebody may have edited the file during a build, a migration or the rollout. */
+    return networks_check_unchanged(self, service);
 }
 
 static enum outcome create_and_remove_sample(const struct compose *self, struct container *out)
@@ -125,8 +132,10 @@ static enum outcome create_and_remove_sample(const struct compose *self, struct 
     struct containers before, after;
     OUTCOME_TRY(containers_list(self, self->service, &before));
 
+    struct tool up;
+    OUTCOME_TRY(containers_prepare_up(self, self->service, before.count + 1, &up));
+
     /* Compose may fail after it has created the container. */
-    const struct tool up = containers_up_tool(self, self->service, before.count + 1);
     const enum outcome outcome =
         tool_run_quietly(&up, WORDS("--no-start", "--no-recreate", "--no-build", self->service->key));
     OUTCOME_TRY(containers_list(self, self->service, &after));

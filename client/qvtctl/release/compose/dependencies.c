@@ -168,7 +168,9 @@ static enum outcome await_earlier_run(const struct compose *self, const struct d
     release_print(&self->release, "waiting for the migration %s, which runs already", service->key);
     OUTCOME_TRY(await_result(self, service, COMPLETED, &all));
 
-    OUTCOME_TRY(tool_run_quietly(&self->compose, WORDS("up", "--no-start", "--no-deps", service->key)));
+    struct tool up;
+    OUTCOME_TRY(containers_prepare_up(self, service, 0, &up));
+    OUTCOME_TRY(tool_run_quietly(&up, WORDS("--no-start", service->key)));
     OUTCOME_TRY(containers_list(self, service, &all));
     *counts = has_completed(&all);
     return OUTCOME_OK;
@@ -187,8 +189,11 @@ static enum outcome run_migration(struct compose *self, const struct document_no
     }
 
     if (!has_run) {
+        struct tool up;
+        OUTCOME_TRY(containers_prepare_up(self, service, 0, &up));
+
         release_print(&self->release, "running the migration %s", service->key);
-        OUTCOME_TRY(tool_run(&self->compose, WORDS("up", "--detach", "--no-deps", service->key)));
+        OUTCOME_TRY(tool_run(&up, WORDS("--detach", service->key)));
         OUTCOME_TRY(await_condition(self, service, COMPLETED));
     }
 
@@ -202,7 +207,8 @@ static enum outcome run_migration(struct compose *self, const struct document_no
 static enum outcome start_dependency(const struct compose *self, const struct document_node *service, size_t count)
 {
     release_print(&self->release, "starting the dependency %s", service->key);
-    const struct tool up = containers_up_tool(self, service, max_size(count, file_read_scale(service, 1)));
+    struct tool up;
+    OUTCOME_TRY(containers_prepare_up(self, service, max_size(count, file_read_scale(service, 1)), &up));
     return tool_run(&up, WORDS("--detach", "--no-recreate", service->key));
 }
 

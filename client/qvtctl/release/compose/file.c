@@ -162,19 +162,35 @@ static const char *name_network(const struct compose *self, const struct documen
     return name[0] != '\0' ? name : network->key;
 }
 
-static enum outcome check_shared_network(const struct compose *self, const struct document_node *other)
+bool file_joins_network(const struct compose *self, const char *name)
 {
-    /* The file does not tell which networks such a service reaches. */
+    for (const struct document_node *each = first_network(self->service); each != NULL; each = each->next) {
+        if (strcmp(name_network(self, each), name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool file_shares_network(const struct compose *self, const struct document_node *other)
+{
     if (document_find(other, "network_mode") != NULL) {
-        return OUTCOME_OK;
+        return false;
     }
 
-    for (const struct document_node *ours = first_network(self->service); ours != NULL; ours = ours->next) {
-        for (const struct document_node *theirs = first_network(other); theirs != NULL; theirs = theirs->next) {
-            if (strcmp(name_network(self, ours), name_network(self, theirs)) == 0) {
-                return OUTCOME_OK;
-            }
+    for (const struct document_node *each = first_network(other); each != NULL; each = each->next) {
+        if (file_joins_network(self, name_network(self, each))) {
+            return true;
         }
+    }
+    return false;
+}
+
+static enum outcome check_shared_network(const struct compose *self, const struct document_node *other)
+{
+    /* The file does not tell which networks a service with a network_mode reaches. */
+    if (document_find(other, "network_mode") != NULL || file_shares_network(self, other)) {
+        return OUTCOME_OK;
     }
 
     failure_advise(self->release.failure,
@@ -267,6 +283,15 @@ enum outcome file_read(const struct compose *self, const struct document_node **
     return outcome;
 }
 
+/* The provenance of an image has the time of its build, and containerd's image store counts it in the image's id. The
+ * same source would then be a new build each time. A value that the user has set stays. */
+static void turn_off_provenance(void)
+{
+    if (setenv("BUILDX_NO_DEFAULT_ATTESTATIONS", "1", 0) != 0) {
+        command_end_without_memory();
+    }
+}
+
 static void choose_tools(struct compose *self)
 {
     self->docker = release_tool(&self->release, "docker");
@@ -308,6 +333,7 @@ enum outcome file_open(struct compose *self)
 {
     const char *name = self->release.invocation->argument;
     choose_tools(self);
+    turn_off_provenance();
     OUTCOME_TRY(file_read(self, &self->file));
 
     self->service = file_find_service(self, name);

@@ -42,7 +42,9 @@ static enum outcome prepare_service(struct release *release)
 
     OUTCOME_TRY(file_open(self));
     OUTCOME_TRY(name_service(self));
+    OUTCOME_TRY(networks_check_unchanged(self, self->service));
     if (self->agent != NULL) {
+        OUTCOME_TRY(workers_check_networks(self));
         OUTCOME_TRY(agent_check_running(self));
     }
 
@@ -125,7 +127,8 @@ static enum outcome start_containers(const struct compose *self, size_t wanted)
     }
     OUTCOME_TRY(containers_remove_marked(self, &all, 0));
 
-    const struct tool up = containers_up_tool(self, self->service, containers_count_running(&all, NULL) + missing);
+    struct tool up;
+    OUTCOME_TRY(containers_prepare_up(self, self->service, containers_count_running(&all, NULL) + missing, &up));
     return tool_run(&up, WORDS("--detach", "--no-recreate", "--no-build", self->service->key));
 }
 

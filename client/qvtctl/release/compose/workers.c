@@ -15,6 +15,16 @@ static bool may_be_worker(const struct compose *self, const struct document_node
            !dependencies_is_migration(self, service);
 }
 
+enum outcome workers_check_networks(const struct compose *self)
+{
+    for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
+        if (may_be_worker(self, each)) {
+            OUTCOME_TRY(networks_check_unchanged(self, each));
+        }
+    }
+    return OUTCOME_OK;
+}
+
 enum outcome workers_prepare(struct compose *self)
 {
     for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
@@ -55,7 +65,8 @@ static enum outcome update_worker(struct compose *self, const struct worker *wor
     OUTCOME_TRY(dependencies_meet(self, service));
 
     release_print(&self->release, "bringing the worker %s up to date", service->key);
-    struct tool up = containers_up_tool(self, service, file_read_scale(service, all.count));
+    struct tool up;
+    OUTCOME_TRY(containers_prepare_up(self, service, file_read_scale(service, all.count), &up));
     up.timeout_ms = INT64_MAX; /* the worker may use its whole stop_grace_period for its last job */
     return tool_run(&up, WORDS("--detach", "--no-build", service->key));
 }
