@@ -42,9 +42,10 @@ class Shop(UserProject):
         self.added, self.removed = ("".join(line[1:] for line in diff.splitlines(True) if line[0] == sign) for sign in "+-")
 
     def localize(self, text):
-        """Gives the page this test's images and port, and a shorter last step."""
+        """Gives the page this test's project, images and port, and a shorter last step."""
         for old, new in (("shop:1", f"{self.name}:1"), ("shop:2", f"{self.name}:2"), (":latest", f":{TAG}"),
-                         ("localhost:8000", "8000"), ("8000", self.address), ("100%:30s", "100%:1s")):
+                         ("localhost:8000", "8000"), ("8000", self.address), ("100%:30s", "100%:1s"),
+                         ("myproject", self.name)):
             text = text.replace(old, new)
         return text
 
@@ -54,6 +55,9 @@ class Shop(UserProject):
         for command, shows in commands:
             output = self.shell(command)
             assert shows in output, f"`{command}` does not show `{shows}`:\n{output}"
+            if command.startswith("export "):
+                name = command.removeprefix("export ").partition("=")[0]
+                self.environment[name] = self.shell(f"{command}; printenv {name}")
 
     def add_qvt(self):
         self.replace(self.removed, "")
@@ -195,6 +199,16 @@ class Habits(unittest.TestCase):
         self.shop.build("built")
         self.assertIn("VERSION=built", inspect(image)["Config"]["Env"])
         self.assertEqual(self.version, self.shop.upload())
+
+    def test_a_changed_network_is_refused_and_the_site_stays(self):
+        before = self.inspect_services()
+        self.shop.write("compose.override.yaml", "networks: {default: {labels: {changed: 'yes'}}}")
+        self.addCleanup((self.shop.folder / "compose.override.yaml").unlink)
+        self.assertIn(f"changed the settings of the network {self.shop.name}_default", self.shop.release(2))
+
+        self.assertEqual(self.version, self.shop.upload())
+        for service, container in self.inspect_services().items():
+            self.assert_same_process(before[service], container)
 
     def test_pull_skips_the_images_of_qvt(self):
         self.assertIn("Skipped", self.shop.compose("pull qvt-proxy qvt-agent qvt-tracker"))

@@ -30,6 +30,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.answer("text/html", "<title>Shop</title><script src=/shop.js></script>")
         elif path == "/shop.js" and not VERSION.startswith("broken"):
             self.answer("text/javascript", "buy()")
+        elif path == "/client":
+            self.answer("text/plain", self.headers["X-Forwarded-For"])
         else:
             self.send_error(404)
 
