@@ -2,6 +2,7 @@
 # Runs a command with a Docker daemon: the one that answers, else one of our own that ends with the command.
 # usage: daemon.sh COMMAND...    exit code 77 and a reason on stderr: this machine can run none
 # QVT_DOCKER_RUN names a new folder for the socket, so that the socket keeps its path when a test restarts the daemon.
+# QVT_DOCKER_SETTINGS names a file that our own daemon reads in place of /etc/docker/daemon.json.
 set -euo pipefail
 
 export PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -28,7 +29,7 @@ stop() {
 # $1: a folder that shadows iptables, or nothing
 start() {
     PATH=${1:+$1:}$PATH dockerd --data-root "$data" --exec-root "$run/exec" --pidfile "$run/pid" \
-        -H "unix://$run/docker.sock" >"$run/log" 2>&1 9>&- &
+        ${QVT_DOCKER_SETTINGS:+--config-file "$QVT_DOCKER_SETTINGS"} -H "unix://$run/docker.sock" >"$run/log" 2>&1 9>&- &
     pid=$!
     while kill -0 "$pid" 2>/dev/null; do
         docker info >/dev/null 2>&1 && return 0

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
-# Builds the images, or runs the tests of images, compose files, manifests and the chart. usage: run.sh build|test|soak|soak-compose
+# Builds the images, or runs the tests of images, compose files, manifests and the chart.
+# usage: run.sh build|test|soak|soak-compose|all-compose
 # soak runs the long stories of releases on Kubernetes. It needs no Docker, but qvtd and qvtctl in build/release.
+# soak-compose runs the long stories of releases with Compose, and all-compose adds the short ones.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -133,7 +135,23 @@ run_all_tests() {
     report "${kubernetes[@]}" "${others[@]}"
 }
 
-# The tests of this script source it for its functions.
+# run_compose_tests FILE...
+run_compose_tests() {
+    local side_by_side=2 file
+    export QVT_TAG=test QVT_COMPOSE=$compose
+    install_compose
+    build_all
+    forget_results "$@"
+    trap wait EXIT
+
+    for file in "$@"; do
+        start_tests "$file"
+    done
+    wait
+    report "$@"
+}
+
+# Tests source this script for its functions.
 [ "${BASH_SOURCE[0]}" = "$0" ] || return 0
 
 case ${1-} in
@@ -156,13 +174,14 @@ soak)
     /usr/bin/python3 -B tests/docker/kubernetes_rollout_soak.py
     ;;
 soak-compose)
-    export QVT_TAG=test QVT_COMPOSE=$compose
-    install_compose
-    build_all
-    /usr/bin/python3 -B tests/docker/test_release.py Slow SlowAgent
+    run_compose_tests tests/docker/compose_soak.py
+    ;;
+all-compose)
+    logs=$logs/all-compose
+    run_compose_tests tests/docker/{compose_soak,test_habits,test_release,test_agent}.py
     ;;
 *)
-    echo "usage: $0 build|test|soak|soak-compose" >&2
+    echo "usage: $0 build|test|soak|soak-compose|all-compose" >&2
     exit 2
     ;;
 esac

@@ -21,7 +21,7 @@ redis       the tests of Redis, on Valkey and Redis 8
 haproxy     the tests of the proxy, on the HAProxy of Debian 13 and of Debian experimental
 dotnet      long upgrades and scenes of Orleans, and the oldest Orleans that qvt supports
 kubernetes  long releases with the controllers of Kubernetes
-compose     long releases with Docker Compose
+compose     long releases with Docker Compose, on the machine's engine and on that of Debian 13
 systemd     releases, reboots and power cuts on an emulated host; needs root
 programs    good and bad releases of Tomcat, Django and Gitea (./dev bench programs)
 TEXT
@@ -165,6 +165,7 @@ soak_kubernetes() {
 soak_compose() {
     require build-tracker build release qvtd qvtctl
     check compose-stories in_docker soak-compose
+    check compose-on-debian-13 "$root/tests/docker/debian13_engine.sh" "$root/docker/run.sh" all-compose
 }
 
 soak_systemd() {

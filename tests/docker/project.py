@@ -92,6 +92,8 @@ class UserProject:
         settings = self.folder / ".docker"
         (settings / "cli-plugins").mkdir(parents=True)
         (settings / "cli-plugins/docker-compose").symlink_to((ROOT / "build/compose/bin/docker-compose").resolve(strict=True))
+        if buildx := os.environ.get("QVT_BUILDX"):
+            (settings / "cli-plugins/docker-buildx").symlink_to(buildx)
 
         host = docker("context", "inspect", "--format", "{{.Endpoints.docker.Host}}").stdout.strip()
         self.environment = {**os.environ, "DOCKER_CONFIG": str(settings), "COMPOSE_PROJECT_NAME": self.name,

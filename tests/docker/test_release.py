@@ -279,6 +279,7 @@ class WithAgent(unittest.TestCase):
         self.project = project = UserProject()
         self.addCleanup(self.remove_images)
         self.addCleanup(project.remove)
+        project.environment["BUILDX_NO_DEFAULT_ATTESTATIONS"] = "1"
         project.shell("mkdir image journal; touch journal/events image/app; chmod +x image/app")
         project.write("image/app", APP)
         project.write("image/Dockerfile", APP_DOCKERFILE)
