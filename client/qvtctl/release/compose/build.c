@@ -124,7 +124,9 @@ enum outcome build_align_image(const struct compose *self, const struct document
         return OUTCOME_OK;
     }
 
-    release_print(&self->release, "building %s, which has the same `build` as %s", other->key, self->service->key);
+    if (compose_prints_details()) {
+        release_print(&self->release, "building %s, which has the same `build` as %s", other->key, self->service->key);
+    }
     OUTCOME_TRY(tool_run(&self->compose, WORDS("build", other->key)));
 
     if (name_image(self, other)[0] != '\0' && !has_same_content(self, other)) {

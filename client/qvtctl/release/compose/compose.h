@@ -62,6 +62,9 @@ struct compose {
 /* Its release must be the first member of a struct compose. */
 extern const struct platform compose_platform;
 
+/* Whether to announce the steps that Compose or another line of the release reports too. `--output wide` does. */
+bool compose_prints_details(void);
+
 /* ---- file.c: the settings ---- */
 
 /* Sets the tools, `file`, `service` and `agent`. Refuses a service whose builds cannot run side by side. */

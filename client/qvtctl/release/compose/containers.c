@@ -234,7 +234,9 @@ enum outcome containers_remove_marked(const struct compose *self, const struct c
 
     for (size_t i = 0; i < all->count; i++) {
         if (all->items[i].is_marked) {
-            release_print(release, "removing %s", all->items[i].name);
+            if (compose_prints_details()) {
+                release_print(release, "removing %s", all->items[i].name);
+            }
             run_pre_stop(self, &all->items[i]);
             tool_add(&stop, WORDS(all->items[i].id));
             tool_add(&rm, WORDS(all->items[i].id));

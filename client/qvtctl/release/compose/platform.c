@@ -7,9 +7,15 @@
 
 #include "base/minmax.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/output/table.h"
 #include "client/qvtctl/release/compose/compose.h"
 
 enum { WRAPPER_GRACE_MS = 30000 };
+
+bool compose_prints_details(void)
+{
+    return table_columns() == TABLE_WIDE;
+}
 
 /* ---- before anything starts ---- */
 

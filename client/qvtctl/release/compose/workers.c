@@ -64,7 +64,9 @@ static enum outcome update_worker(struct compose *self, const struct worker *wor
     OUTCOME_TRY(build_check_unchanged(self));
     OUTCOME_TRY(dependencies_meet(self, service));
 
-    release_print(&self->release, "bringing the worker %s up to date", service->key);
+    if (compose_prints_details()) {
+        release_print(&self->release, "bringing the worker %s up to date", service->key);
+    }
     struct tool up;
     OUTCOME_TRY(containers_prepare_up(self, service, file_read_scale(service, all.count), &up));
     up.timeout_ms = INT64_MAX; /* the worker may use its whole stop_grace_period for its last job */
