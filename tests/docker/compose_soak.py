@@ -63,8 +63,8 @@ class Networks(WithAgent):
             self.assertEqual(before, self.processes(), f"{change}\n{output}")
             self.assertIn("cannot change a network", output, change)
 
-        output = project.shell("QVT_APP_NETWORK=back; export QVT_APP_NETWORK; sed 's/default, back/back/' compose.yaml >moved.yaml;"
-                               "./qvtctl release compose shop -f moved.yaml", 2)
+        project.shell("sed 's/default, back/back/' compose.yaml >moved.yaml")
+        output = project.shell("QVT_APP_NETWORK=back ./qvtctl release compose shop -f moved.yaml", 2)
         self.assertIn("changed the network between shop and qvt-", output)
 
         # No service of the release is on the network `apart`.
@@ -129,6 +129,11 @@ class Recipe(unittest.TestCase):
         self.assertEqual({old, version}, set(answers.values()))
         return output
 
+    def test_a_good_release_prints_at_most_eight_lines_beside_those_of_compose(self):
+        output = self.release(self.start_shop(), "2")
+        own_lines = [line for line in output.splitlines() if not line.startswith(" Container ")]
+        self.assertLessEqual(len(own_lines), 8, output)
+
     def test_an_unchanged_or_earlier_source_is_no_new_build(self):
         shop = self.start_shop()
         self.release(shop, "2")
@@ -147,7 +152,8 @@ class Recipe(unittest.TestCase):
         first.wait_for("first")
 
         def ask(url):
-            return set(first.compose(f"exec worker sh -c 'for _ in $(seq 40); do curl -sS -X POST {url}/file; echo; done'").split())
+            script = f"for _ in $(seq 40); do curl -sS -X POST {url}/file; echo; done"
+            return set(first.compose(f"exec worker sh -c '{script}'").split())
 
         url = re.search("http://[^;]+", manual.block(PAGE, "nginx", "proxy_pass"))[0]
         self.assertEqual([{"first"}, {"third"}], [ask(shop.localize(url)) for shop in (first, second)])
