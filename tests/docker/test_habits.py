@@ -156,6 +156,13 @@ class Habits(unittest.TestCase):
         if len(result.failures) + len(result.errors) > faults:
             print(self.shop.compose("logs --timestamps --tail 40", None), self.shop.shell("./qvtctl status", None))
 
+    def restore_image_later(self):
+        """containerd's image store forgets an image when a build takes its last tag."""
+        image, kept = f"{self.shop.name}:2", f"{self.shop.name}:kept"
+        docker("tag", image, kept)
+        self.addCleanup(docker, "rmi", kept)
+        self.addCleanup(docker, "tag", kept, image)
+
     def assert_same_process(self, before, after):
         self.assertEqual((before["Id"], before["State"]["StartedAt"]), (after["Id"], after["State"]["StartedAt"]), after["Name"])
 
@@ -173,7 +180,7 @@ class Habits(unittest.TestCase):
 
     def test_a_broken_build_reaches_no_visitor_and_no_worker(self):
         before = self.shop.containers("shop worker")
-        self.addCleanup(docker, "tag", self.inspect_services()["shop"]["Image"], f"{self.shop.name}:2")
+        self.restore_image_later()
         self.shop.build("broken")
         with self.shop.visitors() as answers:
             output = self.shop.release(ROLLED_BACK)
@@ -194,10 +201,9 @@ class Habits(unittest.TestCase):
         self.assert_release_works("plain", "after-plain")
 
     def test_build_makes_an_image_and_leaves_the_site_alone(self):
-        before, image = self.inspect_services()["shop"], f"{self.shop.name}:2"
-        self.addCleanup(docker, "tag", before["Image"], image)
+        self.restore_image_later()
         self.shop.build("built")
-        self.assertIn("VERSION=built", inspect(image)["Config"]["Env"])
+        self.assertIn("VERSION=built", inspect(f"{self.shop.name}:2")["Config"]["Env"])
         self.assertEqual(self.version, self.shop.upload())
 
     def test_a_changed_network_is_refused_and_the_site_stays(self):

@@ -203,7 +203,7 @@ class Quick(Release):
         self.shell("./qvtctl policy set shop --steps 50%:1h,100%")
         with Visitors(self.proxy):
             print(output := self.release(21, "QVT_SERVICE:", "BROKEN: x\n      QVT_SERVICE:"))
-        self.assertRegex(output, r"(?s)rolled back: .*answered 500 .*ends with:\n  \| ")
+        self.assertRegex(output, r"(?s)ROLLED_BACK.*ends with:\n  \| .*rolled back: [^\n]*answered 500 ")
         self.assertEqual((good, "2"), (self.containers(), Visitors(self.proxy).visit()))
 
 
