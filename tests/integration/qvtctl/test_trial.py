@@ -140,10 +140,28 @@ class Pages(Case):
 
         self.assertEqual([], foreign.requests)
         self.assertIn("/[1-3]%20%C3%A4.js", [request.path for request in self.new.requests])
-        self.assertFalse(any("cookie" in request.headers for request in self.new.requests + self.old.requests))
+        with_cookies = {request.path for request in self.new.requests + self.old.requests if "cookie" in request.headers}
+        self.assertEqual({"/home"}, with_cookies)
         self.assertEqual([], self.rollout()["endpoints"])
         logs = self.succeed("cat *.log; qvtctl audit -o json")
         self.assertNotIn(self.new.requests[0].headers["qvt-tester"], command_lines[0] + logs)
+
+    def test_cookies_last_through_one_chain_of_redirects(self):
+        def require_cookie(request):
+            route = page("/app.js") if "seen=1" in request.headers.get("cookie", "") else redirect("/enter")
+            route(request)
+
+        self.old.routes = self.new.routes = {
+            "/": require_cookie,
+            "/enter": answer(status=302, location="/more", set_cookie="seen=1; HttpOnly"),
+            "/more": answer("\nqvt-cookies\n", status=302, location="/", set_cookie="narrow=1; Path=/more"),
+        }
+        self.assertIn("the trial of 1 page,", last_line(self.release(0, f"--try {SITE} --for 25s")))
+
+        for server in self.old, self.new:
+            cookies = [request.headers.get("cookie", "") for request in server.requests]
+            self.assertEqual([False, False, True, True], ["seen=1" in text for text in cookies[:4]])
+            self.assertNotIn("narrow", cookies[3])
 
     def test_a_broken_build_is_rolled_back_with_its_first_fault(self):
         self.new.routes = {

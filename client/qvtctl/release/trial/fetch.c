@@ -1,5 +1,5 @@
 /* curl reads its request from stdin, so the token is in no list of processes. It writes the head and the body of the
- * answer into a pipe.
+ * answer into a pipe, and then its cookies. So no cookie is stored on a disk.
  *
  * curl ignores ~/.curlrc here, because that file could add cookies, another method, redirects or a log. */
 #define _GNU_SOURCE /* memfd_create, memmem, pipe2 */
@@ -23,6 +23,9 @@
 
 enum { CURL_TIMED_OUT = 28, READ_BYTES = 65536 };
 
+/* curl prints this line between the body and its cookies. */
+#define COOKIES_MARK "qvt-cookies"
+
 /* ---- running curl ---- */
 
 static int new_memory_file(void)
@@ -34,8 +37,21 @@ static int new_memory_file(void)
     return file;
 }
 
+/* Returns a file that curl inherits. */
+static int write_cookies(const struct buf *cookies)
+{
+    const int file = new_memory_file();
+    if (cookies->len > 0 && pwrite(file, cookies->data, cookies->len, 0) != (ssize_t)cookies->len) {
+        command_end_without_memory();
+    }
+
+    (void)fcntl(file, F_SETFD, 0);
+    return file;
+}
+
 /* Returns a file with curl's configuration. The token is in the query, because a cache ignores a header. */
-static int write_request(const struct fetch_tester *tester, const struct address *address, const char *accept)
+static int write_request(const struct fetch_tester *tester, const struct address *address, const char *accept,
+                         int cookie_file)
 {
     const int64_t left_s = (tester->end_ms - session_now_ms()) / 1000 + 1;
     const int64_t timeout_s = longer_of(shorter_of(left_s, FETCH_TIMEOUT_S), 1);
@@ -47,6 +63,9 @@ static int write_request(const struct fetch_tester *tester, const struct address
                                 "header = \"Accept: %s\"\n"
                                 "user-agent = \"qvt-trial bot\"\n"
                                 "max-time = %" PRId64 "\n"
+                                "cookie = /dev/fd/%d\n"
+                                "cookie-jar = -\n"
+                                "write-out = \"\\n" COOKIES_MARK "\\n\"\n"
                                 "globoff\n"
                                 "compressed\n"
                                 "include\n"
@@ -54,7 +73,7 @@ static int write_request(const struct fetch_tester *tester, const struct address
                                 "silent\n"
                                 "show-error\n",
                                 address->origin, address->target, separator, tester->asks_old_build ? "old-" : "",
-                                tester->token, accept, timeout_s);
+                                tester->token, accept, timeout_s, cookie_file);
     if (written < 0 || lseek(file, 0, SEEK_SET) != 0) {
         command_end_without_memory();
     }
@@ -112,6 +131,27 @@ static enum fetch_end run_curl(struct buf *bytes, int request, int errors)
 }
 
 /* ---- reading the answer ---- */
+
+/* Cuts the cookies off the end of curl's output. The body may have the mark too, so the last mark counts. */
+static void take_cookies(struct buf *output, struct buf *cookies)
+{
+    static const char mark[] = "\n" COOKIES_MARK "\n";
+    const size_t mark_len = sizeof mark - 1;
+
+    size_t start = output->len;
+    while (start >= mark_len && memcmp(output->data + start - mark_len, mark, mark_len) != 0) {
+        start--;
+    }
+    if (start < mark_len) {
+        return;
+    }
+
+    buf_clear(cookies);
+    if (buf_append(cookies, output->data + start, output->len - start) != QVT_OK) {
+        command_end_without_memory();
+    }
+    output->len = start - mark_len;
+}
 
 static void hide_token(void *bytes, size_t len, const char *token)
 {
@@ -187,15 +227,18 @@ static void read_head(struct fetch_answer *answer)
 }
 
 void fetch_get(struct fetch_answer *answer, const struct fetch_tester *tester, const struct address *address,
-               const char *accept)
+               const char *accept, struct buf *cookies)
 {
-    const int request = write_request(tester, address, accept), errors = new_memory_file();
+    const int cookie_file = write_cookies(cookies);
+    const int request = write_request(tester, address, accept, cookie_file), errors = new_memory_file();
     buf_clear(&answer->bytes);
     answer->end = run_curl(&answer->bytes, request, errors);
     read_error(answer, errors, tester->token);
     (void)close(request);
     (void)close(errors);
+    (void)close(cookie_file);
 
+    take_cookies(&answer->bytes, cookies);
     hide_token(answer->bytes.data, answer->bytes.len, tester->token);
     answer->body = buf_slice(&answer->bytes);
 

@@ -31,8 +31,9 @@ struct fetch_answer {
     struct buf bytes; /* the caller frees it */
 };
 
-/* Replaces the earlier content of the answer. Follows no redirect, and sends no cookie. */
+/* Replaces the earlier content of the answer. Follows no redirect. `cookies` is a cookie file in curl's format, and
+ * may be empty. The request has these cookies, and the answer updates them. */
 void fetch_get(struct fetch_answer *answer, const struct fetch_tester *tester, const struct address *address,
-               const char *accept);
+               const char *accept, struct buf *cookies);
 
 #endif

@@ -211,6 +211,11 @@ static struct trial_verdict judge_working_page(const struct visit *new, const st
         return trial_verdict_make(TRIAL_CANNOT_TELL, "the page %s names no script or style sheet, unlike the old one",
                                   ADDRESS_PATH(&new->address));
     }
+    if (has_working_page(old) && old->page.asset_count > 0 && new->page.asset_count == 0) {
+        return trial_verdict_make(
+            TRIAL_CANNOT_TELL, "the page %s has all its scripts and style sheets on other origins, unlike the old one",
+            ADDRESS_PATH(&new->address));
+    }
     return describe_good_page(new);
 }
 

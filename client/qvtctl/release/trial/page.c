@@ -62,6 +62,21 @@ static bool is_style_sheet(const GumboElement *element)
     return element->tag == GUMBO_TAG_LINK && has_word(attribute_of(element, "rel"), "stylesheet");
 }
 
+static bool preloads_script_or_style(const GumboElement *element)
+{
+    if (element->tag != GUMBO_TAG_LINK) {
+        return false;
+    }
+
+    const char *relation = attribute_of(element, "rel");
+    const char *kind = attribute_of(element, "as");
+    const bool is_script_or_style = has_word(kind, "script") || has_word(kind, "style");
+    if (has_word(relation, "modulepreload")) {
+        return kind[0] == '\0' || is_script_or_style;
+    }
+    return has_word(relation, "preload") && is_script_or_style;
+}
+
 static void add_asset(struct reading *reading, const char *reference)
 {
     struct page *page = reading->page;
@@ -120,10 +135,15 @@ static void read_element(struct reading *reading, const GumboElement *element)
         add_asset(reading, attribute_of(element, "src"));
     } else if (is_style_sheet(element)) {
         add_asset(reading, attribute_of(element, "href"));
-    } else if (element->tag == GUMBO_TAG_BASE) {
-        read_base(reading, element);
     } else if (element->tag == GUMBO_TAG_TITLE) {
         read_title(reading->page, element);
+    }
+}
+
+static void read_preload(struct reading *reading, const GumboElement *element)
+{
+    if (preloads_script_or_style(element)) {
+        add_asset(reading, attribute_of(element, "href"));
     }
 }
 
@@ -145,6 +165,23 @@ static const GumboNode *find_next_node(const GumboNode *node, const GumboNode *r
         }
     }
     return NULL;
+}
+
+static void read_document(struct page *page, const struct address *address, const GumboNode *root,
+                          void (*read_one)(struct reading *, const GumboElement *))
+{
+    struct reading reading = {.page = page, .address = address, .base = *address};
+    for (const GumboNode *node = root; node != NULL; node = find_next_node(node, root)) {
+        if (node->type != GUMBO_NODE_ELEMENT || node->v.element.tag_namespace != GUMBO_NAMESPACE_HTML) {
+            continue;
+        }
+
+        if (node->v.element.tag == GUMBO_TAG_BASE) {
+            read_base(&reading, &node->v.element);
+        } else {
+            read_one(&reading, &node->v.element);
+        }
+    }
 }
 
 static void *allocate_within_limit(void *data, size_t size)
@@ -171,12 +208,9 @@ static _Noreturn void parse_in_child(struct page *page, const struct address *ad
     options.max_errors = 0;
     const GumboNode *root = gumbo_parse_with_options(&options, (const char *)html.data, html.len)->root;
 
-    struct reading reading = {.page = page, .address = address, .base = *address};
-    for (const GumboNode *node = root; node != NULL; node = find_next_node(node, root)) {
-        if (node->type == GUMBO_NODE_ELEMENT && node->v.element.tag_namespace == GUMBO_NAMESPACE_HTML) {
-            read_element(&reading, &node->v.element);
-        }
-    }
+    /* A page may preload dozens of files. They come last, so that the list has room for the page's main script. */
+    read_document(page, address, root, read_element);
+    read_document(page, address, root, read_preload);
     _exit(EXIT_SUCCESS);
 }
 

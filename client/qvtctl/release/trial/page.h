@@ -12,7 +12,7 @@ struct page {
     char title[PAGE_TITLE_MAX]; /* one printable line */
     bool names_assets;          /* on any origin */
     size_t asset_count;
-    struct address assets[PAGE_ASSETS_MAX]; /* the first ones on the page's own origin, each once */
+    struct address assets[PAGE_ASSETS_MAX]; /* the first ones on the page's own origin, each once; preloads come last */
 };
 
 /* Returns false if the parser has crashed, or needs too much time or memory. `out` then stays as it is. */

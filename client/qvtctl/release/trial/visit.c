@@ -17,11 +17,12 @@ struct visitor {
 };
 
 /* Moves the address along the redirects. */
-static enum redirect follow_redirects(struct visitor *visitor, struct address *address, const char *accept)
+static enum redirect follow_redirects(struct visitor *visitor, struct address *address, const char *accept,
+                                      struct buf *cookies)
 {
     const struct fetch_answer *answer = &visitor->answer;
     for (unsigned redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
-        fetch_get(&visitor->answer, &visitor->tester, address, accept);
+        fetch_get(&visitor->answer, &visitor->tester, address, accept, cookies);
         if (answer->status / 100 != 3 || answer->location[0] == '\0' || answer->end == FETCH_TOO_SLOW) {
             return REDIRECT_NONE;
         }
@@ -43,8 +44,11 @@ static enum redirect follow_redirects(struct visitor *visitor, struct address *a
 static struct load load_address(struct visitor *visitor, const struct address *first, bool is_asset,
                                 struct address *last)
 {
+    /* Some sites set a cookie, and redirect until they get it back. */
+    struct buf cookies = BUF_INIT;
     *last = *first;
-    const enum redirect redirect = follow_redirects(visitor, last, is_asset ? "*/*" : "text/html,*/*;q=0.8");
+    const enum redirect redirect = follow_redirects(visitor, last, is_asset ? "*/*" : "text/html,*/*;q=0.8", &cookies);
+    buf_deinit(&cookies);
 
     return judge_load(&(struct load_input){.is_asset = is_asset,
                                            .asks_old_build = visitor->tester.asks_old_build,

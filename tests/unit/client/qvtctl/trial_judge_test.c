@@ -154,7 +154,18 @@ static void another_path_or_a_page_without_assets_is_inconclusive(void)
     EXPECT_EQUAL(judge_visits(&new, &old).result, TRIAL_PASSED);
 }
 
-SUITE_MAIN("trial/judge", SUITE_CASE(a_page_counts_only_if_the_asked_build_has_answered),
+static void a_page_whose_assets_have_all_left_its_origin_is_inconclusive(void)
+{
+    struct visit foreign = good_visit(), own = good_visit();
+    foreign.page.asset_count = 0;
+
+    EXPECT_EQUAL(judge_visits(&foreign, &own).result, TRIAL_CANNOT_TELL);
+    EXPECT_EQUAL(judge_visits(&foreign, &foreign).result, TRIAL_PASSED);
+    EXPECT_EQUAL(judge_visits(&own, &foreign).result, TRIAL_PASSED);
+}
+
+SUITE_MAIN("trial/judge", SUITE_CASE(a_page_whose_assets_have_all_left_its_origin_is_inconclusive),
+           SUITE_CASE(a_page_counts_only_if_the_asked_build_has_answered),
            SUITE_CASE(an_asset_needs_its_content_type_and_may_come_from_another_server),
            SUITE_CASE(a_timeout_fails_a_load_and_a_broken_connection_is_unclear),
            SUITE_CASE(a_page_fails_only_where_the_old_one_works), SUITE_CASE(without_an_old_silo_no_build_fails),

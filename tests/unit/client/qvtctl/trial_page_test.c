@@ -32,6 +32,18 @@ static void scripts_and_style_sheets_are_listed_once(void)
                 "/en/a.js /b.css?x&y /c.js /en/d%20e.js ");
 }
 
+static void preloaded_scripts_and_styles_come_after_the_other_assets(void)
+{
+    struct page page = {.asset_count = 0};
+
+    EXPECT_TEXT(read_assets(&page, "<link rel=modulepreload href=a><base href=/><link rel=preload as=Style href=b>"
+                                   "<link rel=preload as=script href=c><link rel=preload as=script href=main>"
+                                   "<link rel=preload as=font href=d><link rel=modulepreload as=json href=e>"
+                                   "<link rel=preload href=f><link rel=prefetch as=script href=g>"
+                                   "<script src=main></script>"),
+                "/main /en/a /b /c ");
+}
+
 static void inert_elements_and_other_link_types_are_no_assets(void)
 {
     struct page page = {.asset_count = 0};
@@ -101,6 +113,7 @@ static void a_page_that_needs_too_much_memory_is_not_read(void)
 }
 
 SUITE_MAIN("trial/page", SUITE_CASE(scripts_and_style_sheets_are_listed_once),
+           SUITE_CASE(preloaded_scripts_and_styles_come_after_the_other_assets),
            SUITE_CASE(inert_elements_and_other_link_types_are_no_assets),
            SUITE_CASE(assets_of_other_origins_are_named_but_not_listed),
            SUITE_CASE(the_first_base_url_applies_to_later_assets), SUITE_CASE(the_title_is_one_printable_line),
