@@ -23,7 +23,7 @@ dotnet      long upgrades and scenes of Orleans, and the oldest Orleans that qvt
 kubernetes  long releases with the controllers of Kubernetes
 compose     long releases with Docker Compose, on the machine's engine and on that of Debian 13
 systemd     releases, reboots and power cuts on an emulated host; needs root
-programs    good and bad releases of Tomcat, Django and Gitea (./dev bench programs)
+programs    good and bad releases of Tomcat, Django, Gitea and a Vite app (./dev bench programs)
 TEXT
 }
 

@@ -21,6 +21,7 @@ class Failure(Exception):
 @dataclass(frozen=True)
 class Page:
     url: str
+    status: int
     headers: http.client.HTTPMessage
     text: str
 
@@ -91,7 +92,7 @@ class Browser:
         self.cookies.extract_cookies(answer, request)
         if answer.status >= 400:
             raise Failure(f"{endpoint} answered {answer.status}")
-        return Page(request.full_url, answer.headers, text)
+        return Page(request.full_url, answer.status, answer.headers, text)
 
     def send(self, request: Request, body: bytes | None) -> http.client.HTTPResponse:
         """If a reused connection closes without an answer, browsers repeat the request on a new one."""

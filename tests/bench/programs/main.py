@@ -1,4 +1,4 @@
-"""Releases good and bad builds of Tomcat, Django and Gitea while visitors use them, and counts the guard's wrong verdicts.
+"""Releases good and bad builds of Tomcat, Django, Gitea and a Vite app while visitors use them, and counts the wrong verdicts.
 
 The exit code is 1 if a scene could not be played. Such a scene is missing from the totals.
 """

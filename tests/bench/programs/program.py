@@ -29,8 +29,8 @@ class Program(ABC):
     name: str
     check_path: str
     trial_path: str
-    login_test: str  # a shell script for --test; stage.py gives it $site, $member, $password and the function `visit`
-    login_cookie: str
+    login_test: str | None  # a shell script for --test; stage.py gives it $site, $member, $password and the function `visit`
+    login_cookie: str | None  # without one, a scene with pins uses --pin
     crawled_paths: list[str]
     think_time_s: float  # the mean pause between two actions of a member
     warm_up_actions: int  # these make the old build as fast as one that has run for long

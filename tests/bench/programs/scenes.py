@@ -1,4 +1,4 @@
-"""The releases of the bench. docs/reference/performance.md names the public bug report of each fault."""
+"""The releases of the bench. docs/reference/performance.md describes each fault."""
 
 from dataclasses import dataclass
 
@@ -6,6 +6,7 @@ from django_admin import Django
 from gitea import Gitea
 from program import Program
 from tomcat import Tomcat
+from vite import Vite, ViteWithOldAssets, ViteWithoutTls
 
 
 @dataclass(frozen=True)
@@ -45,6 +46,7 @@ SCENES = [
     *trials(Tomcat, ["redirect-loop", "host-refused", "login-fails"]),
     *trials(Django, ["no-assets", "redirect-loop", "host-refused", "login-fails"]),
     *trials(Gitea, ["no-assets", "redirect-loop", "login-fails"]),
+    *trials(Vite, ["no-script"]),
     *bad(Django, ["save-fails", "login-fails"], pinned=True),
     *bad(Gitea, ["git-refused"], pinned=True),
     *good(Django, 1, pinned=True),
@@ -52,6 +54,11 @@ SCENES = [
     *good(Gitea, 3, pinned=False),
     *good(Tomcat, 10, pinned=True),
     *good(Django, 4, pinned=False),
+    *good(Vite, 1, pinned=True),
+    *good(Vite, 2, pinned=False),
+    *good(ViteWithOldAssets, 1, pinned=False),
+    *good(ViteWithoutTls, 1, pinned=False),
+    *bad(Vite, ["no-script", "no-chunks", "no-api"], pinned=False),
     *bad(Tomcat, ["no-taglib", "no-work-folder", "no-listener"], pinned=True),
     *bad(Django, ["login-fails", "save-fails", "no-manifest"], pinned=False),
     *bad(Gitea, ["git-refused", "no-assets"], pinned=False),

@@ -96,10 +96,10 @@ class Stage:
     def start_proxy(self) -> None:
         flags = ["--listen", f"127.0.0.1:{self.site.port}", "--cookie", "visitor", "--check-path", self.program.check_path]
         flags += ["--access-log", str(self.plan.logs / "access.log")]
-        if self.site.pinned and self.plan.pin_everybody:
-            flags += ["--pin"]
-        elif self.site.pinned:
+        if self.site.pinned and self.program.login_cookie is not None and not self.plan.pin_everybody:
             flags += ["--pin-cookie", self.program.login_cookie]
+        elif self.site.pinned:
+            flags += ["--pin"]
 
         log = self.plan.logs / "proxy.log"
         processes.start([self.qvtctl, "route", "haproxy", self.service, "--run", *flags], log)
@@ -134,7 +134,7 @@ class Stage:
         """If the fault shows without a login, --try must find it alone."""
         site = f"http://127.0.0.1:{self.site.port}"
         flags = ["--try", site + self.program.trial_path]
-        if self.plan.scene.fault in (None, "login-fails"):
+        if self.plan.scene.fault in (None, "login-fails") and self.program.login_test is not None:
             flags += ["--test", TEST_START.format(site=site, member=MEMBERS[0], password=PASSWORD) + self.program.login_test]
         return flags
 
