@@ -41,7 +41,7 @@ ALLOWED = {
     ("client/qvtctl/proxy/planner.c", "describe_server"):
         "a proxy that restarts needs the age of a silo; a monotonic timer also ends the silo's start",
     ("client/qvtctl/agent/feed.c", "ask_for_events"): "Docker dates its events by it; after a step, lists correct the silos",
-    ("server/control/guard/starting.c", "may_be_starting"): AGE,
+    ("server/control/guard/starting.c", "starting_is_possible"): AGE,
     ("common/base/log.c", "put_time"): SHOWN,
     ("server/gateway/metrics/process_stats.c", "start_time_us"): SHOWN,
     ("server/replica/heartbeat.c", "last_heard_wall_us"): SHOWN,

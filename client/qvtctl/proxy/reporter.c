@@ -85,6 +85,10 @@ static proxied_calls *describe_silo(struct arena *memory, const struct voter *vo
     calls->starting = entry->is_starting;
     calls->taken_out = entry->is_taken_out;
     calls->failing = entry->health == HEALTH_FAILING;
+    calls->never_passed = !entry->has_passed && entry->health != HEALTH_PASSING;
+    if (calls->failing && entry->check_status >= 400) {
+        calls->failed_check_status = entry->check_status;
+    }
     return calls;
 }
 

@@ -84,3 +84,38 @@ qvt_status checks_ask_if_serving(struct release *release, const build_message *b
     *serves = release->checks == BUILD_PASSES;
     return QVT_OK;
 }
+
+static qvt_status ask_for_faults(struct release *release, struct check_faults *faults)
+{
+    QVT_TRY(release_list_silos(release));
+    const struct build_state own = release_find_build(release, release->build);
+    const size_t type_count = own.silo_count > 0 ? own.silos[0]->n_actor_type_versions : 0;
+
+    for (size_t type = 0; type < type_count; type++) {
+        const proxies_answer *answer = checks_ask_proxies(release, &own, own.silos[0]->actor_type_versions[type]->key);
+        if (answer == NULL) {
+            return release->session->error.status;
+        }
+
+        for (size_t i = 0; i < answer->n_silos; i++) {
+            faults->status = max_u32(faults->status, answer->silos[i]->failed_check_status);
+            faults->may_warm_up |= answer->silos[i]->starting || answer->silos[i]->never_passed;
+        }
+    }
+    return QVT_OK;
+}
+
+void checks_watch_faults(struct release *release, struct check_faults *faults)
+{
+    struct check_faults found = {.status = 0};
+    if (ask_for_faults(release, &found) != QVT_OK) {
+        return;
+    }
+    *faults = found;
+
+    if (found.status != 0 && found.status < HTTP_STATUS_END && !release->has_printed_check_status[found.status]) {
+        release->has_printed_check_status[found.status] = true;
+        release_print(release, "build %s%s: " CHECK_STATUS_FORMAT, release->build,
+                      found.may_warm_up ? " may still be starting" : "", found.status);
+    }
+}

@@ -17,4 +17,17 @@ QVT_MUST_CHECK qvt_status checks_read(struct release *release, const struct buil
  * error. */
 QVT_MUST_CHECK qvt_status checks_ask_if_serving(struct release *release, const build_message *build, bool *serves);
 
+/* Why silos of the release's own build do not pass. An earlier tracker or proxy reports no status. */
+struct check_faults {
+    unsigned status;  /* the HTTP status of a failed check, or 0 */
+    bool may_warm_up; /* a silo has never passed, and its time for that is not over */
+};
+
+/* Lists the silos anew, and asks for their faults. It prints each status once in a release. If the tracker does not
+ * answer, `faults` stays as it is. */
+void checks_watch_faults(struct release *release, struct check_faults *faults);
+
+/* The format of the sentence about a status. */
+#define CHECK_STATUS_FORMAT "a silo answers the proxy's check with %u"
+
 #endif

@@ -17,12 +17,13 @@
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/start.h"
 
-enum { QUIET_MS = 10000, ASK_PLATFORM_EVERY_POLLS = 6 };
+enum { QUIET_MS = 10000, ASK_PLATFORM_EVERY_POLLS = 6, ASK_FAULTS_EVERY_POLLS = 2 };
 
 /* What the loop remembers from poll to poll. */
 struct follower {
     struct progress progress;
     int64_t had_silos_ms; /* when the build last had all silos that it needs, or else when the loop began */
+    struct check_faults faults;
     bool has_printed_missing_silos;
     bool has_skipped;       /* the tracker has answered the request to skip the steps */
     uint64_t timed_rollout; /* the number of the rollout that has got --drain-time, or 0 */
@@ -114,12 +115,15 @@ static enum outcome end_with_result(struct release *release, enum rollout_result
     return release_fail_by_rollout(release, OUTCOME_TIMED_OUT);
 }
 
-static enum outcome end_without_silos(struct release *release, const char *missing_silos)
+static enum outcome end_without_silos(struct release *release, const char *missing_silos, unsigned check_status)
 {
     const bool is_time_over = rollout_waiter_is_time_over(&release->waiter);
     (void)failure_add(release->failure, OUTCOME_FAILED,
                       "build %s of %s has not come up within %s: the tracker waits for %s", release->build,
                       release->service, is_time_over ? "--for" : "--start-timeout", missing_silos);
+    if (check_status != 0) {
+        (void)failure_add(release->failure, OUTCOME_FAILED, CHECK_STATUS_FORMAT, check_status);
+    }
     release->platform->show_log(release);
 
     if (is_time_over) {
@@ -145,12 +149,13 @@ static enum outcome ask_platform(struct release *release, const struct build_sta
     return OUTCOME_OK;
 }
 
-/* Silos need a moment to start, so the release reports missing silos only after QUIET_MS. */
+/* Silos need a moment to start, so the release reports missing silos only after QUIET_MS. If a check fails
+ * with a status, the line about that status has explained the wait already. */
 static void show_progress(struct release *release, struct follower *follower, const struct build_state *own,
                           const char *missing_silos)
 {
     const bool lacks_for_long = missing_silos != NULL && release_waited_ms(release, follower->had_silos_ms) >= QUIET_MS;
-    if (lacks_for_long && !follower->has_printed_missing_silos) {
+    if (lacks_for_long && !follower->has_printed_missing_silos && follower->faults.status == 0) {
         release_print(release, "the tracker waits for %s", missing_silos);
     }
     follower->has_printed_missing_silos = lacks_for_long;
@@ -206,8 +211,13 @@ enum outcome follow_rollout(struct release *release)
         if (polls % ASK_PLATFORM_EVERY_POLLS == 0) {
             OUTCOME_TRY(ask_platform(release, &own));
         }
+        if (release->checks == BUILD_PASSES) {
+            follower.faults.status = 0;
+        } else if (polls % ASK_FAULTS_EVERY_POLLS == 0) {
+            checks_watch_faults(release, &follower.faults);
+        }
         if (missing_silos != NULL && (is_time_over || is_start_overdue(release, &follower))) {
-            return end_without_silos(release, missing_silos);
+            return end_without_silos(release, missing_silos, follower.faults.status);
         }
 
         show_progress(release, &follower, &own, missing_silos);

@@ -185,6 +185,7 @@ static const struct phase {
     {OUTCOME_OK, inspect_service},
     {OUTCOME_OK, start_build},
     {OUTCOME_OK, follow_rollout},
+    {OUTCOME_OK, trial_load_current_pages},
     {OUTCOME_OK, remove_old_builds},
     {OUTCOME_ROLLED_BACK, remove_rejected_build}, /* a rollback may also come while the old builds drain */
     {OUTCOME_FROZEN, explain_freeze},

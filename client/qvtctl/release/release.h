@@ -10,7 +10,7 @@
 
 typedef Quark__Version__V1__SiloInfo silo_message;
 
-enum { RELEASE_COMMAND_MAX = 512, RELEASE_LINE_MAX = 1024 };
+enum { RELEASE_COMMAND_MAX = 512, RELEASE_LINE_MAX = 1024, HTTP_STATUS_END = 600 };
 
 #define WAIT(name) QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_##name
 
@@ -78,6 +78,7 @@ struct release {
     bool has_had_silo;           /* a poll has shown the release's own build */
     bool has_printed_need;
     bool has_hinted_at_trial;
+    bool has_printed_check_status[HTTP_STATUS_END];
     int64_t poll_retried_ms; /* when an outage of the tracker last made release_poll try again; 0: never */
 
     /* These three are valid until the next poll. */

@@ -88,8 +88,7 @@ static void describe_evidence(struct release *release, char out[SUCCESS_TEXT_MAX
             "known caller could get it during its rollout");
     } else {
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has served no request that the guard could judge, but is current; %s",
-                          release->trial != NULL ? "--try and --test check only a build that waits at 0 %"
-                                                 : "--try URL checks a web site without visitors");
+                          trial_describe_absence(release));
     }
 }
 

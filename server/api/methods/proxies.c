@@ -28,12 +28,17 @@ static struct proxies *proxies_of(const struct read *read)
 static void encode_use(struct read *read, const char *actor_type, const struct mirror_silo *silo)
 {
     const proxy_report *report;
-    bool is_routed = false, is_busy = false, is_taken_out = false;
+    bool is_routed = false, is_busy = false, is_taken_out = false, has_never_passed = false;
+    uint32_t failed_check_status = 0;
     for (size_t cursor = 0; (report = proxies_next(proxies_of(read), actor_type, &cursor)) != NULL;) {
         const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(report, silo->incarnation);
-        is_routed |= calls != NULL && calls->routed;
-        is_busy |= calls != NULL && !calls->idle;
-        is_taken_out |= calls != NULL && calls->taken_out;
+        if (calls != NULL) {
+            is_routed |= calls->routed != 0;
+            is_busy |= !calls->idle;
+            is_taken_out |= calls->taken_out != 0;
+            has_never_passed |= calls->never_passed != 0;
+            failed_check_status = max_u32(failed_check_status, calls->failed_check_status);
+        }
     }
 
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_ROUTED, is_routed);
@@ -41,6 +46,9 @@ static void encode_use(struct read *read, const char *actor_type, const struct m
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_STARTING,
                 starting_includes_silo(proxies_of(read), silo, actor_type));
     encode_uint(&read->encoder, PROXIED_SILO_FIELD_TAKEN_OUT, is_taken_out);
+    encode_uint(&read->encoder, PROXIED_SILO_FIELD_FAILED_CHECK_STATUS, failed_check_status);
+    encode_uint(&read->encoder, PROXIED_SILO_FIELD_NEVER_PASSED,
+                has_never_passed && starting_is_possible(proxies_of(read), silo));
 }
 
 static bool lacks_reports(const struct proxies *proxies, const char *actor_type)

@@ -3,7 +3,7 @@
 #include "rules/guard/start.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 
-static bool may_be_starting(const struct proxies *proxies, const struct mirror_silo *silo)
+bool starting_is_possible(const struct proxies *proxies, const struct mirror_silo *silo)
 {
     return silo->status == SILO_STATUS_ACTIVE && silo->scheduling == SCHEDULING_SCHEDULABLE &&
            store_wall_us(proxies->exchange.store) - silo->registered_at_us < SILO_START_MAX_US;
@@ -21,7 +21,7 @@ static bool proxy_awaits_silo(const proxy_report *report, const struct mirror_si
 
 bool starting_includes_silo(const struct proxies *proxies, const struct mirror_silo *silo, const char *actor_type)
 {
-    if (!may_be_starting(proxies, silo)) {
+    if (!starting_is_possible(proxies, silo)) {
         return false;
     }
 

@@ -5,6 +5,9 @@
 #include "server/control/guard/proxies.h"
 #include "server/mirror/rollouts/rollout.h"
 
+/* Whether the silo is open for calls, and has registered less than SILO_START_MAX_US ago. */
+bool starting_is_possible(const struct proxies *proxies, const struct mirror_silo *silo);
+
 /* Whether a proxy of the type says that the silo is starting, or has not learned of the silo yet. False from
  * SILO_START_MAX_US after its registration. */
 bool starting_includes_silo(const struct proxies *proxies, const struct mirror_silo *silo, const char *actor_type);

@@ -13,7 +13,7 @@ qvtctl_tests(quick FILES homes)
 qvtctl_tests(FILES
     unregister upgrades text people balance pipelines release guard pin_guard earlier_users services going_back problems
     findings apply settings pins starting proxy_role proxy_listener route pin_cookie run sites)
-qvtctl_tests(slow FILES trial release_output endpoints choice testers proxy proxy_run any_program)
+qvtctl_tests(slow FILES release_output endpoints choice testers proxy proxy_run any_program)
 qvtctl_tests(soak FILES idle_connections many_streams)
 
 foreach(name IN ITEMS holds pin_drains)
@@ -21,6 +21,11 @@ foreach(name IN ITEMS holds pin_drains)
     qvt_script_test(integration_qvtctl_${name} COMMAND ${run} Quick LABELS integration slow)
     qvt_script_test(integration_qvtctl_${name}_slow COMMAND ${run} Slow LABELS integration soak)
 endforeach()
+
+set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_trial.py")
+qvt_script_test(integration_qvtctl_trial COMMAND ${run} Pages FailedCheck FirstBuild OwnTest Refusals
+    NEEDS qvtd qvtctl LABELS integration slow)
+qvt_script_test(integration_qvtctl_trial_slow COMMAND ${run} LastingFaults NEEDS qvtd qvtctl LABELS integration soak)
 
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_needed_builds.py")
 qvt_script_test(integration_qvtctl_needed_builds COMMAND ${run} Needs Drains Readiness Homes LABELS integration)

@@ -59,6 +59,7 @@ class Handler(BaseHTTPRequestHandler):
 
 class Case(Reader):
     """Build a is current. The builds' web servers run in this process."""
+    proxy_flags = ""
 
     def setUp(self):
         super().setUp()
@@ -68,10 +69,16 @@ class Case(Reader):
             self.succeed(f"sed -n 's/^token *//p' new >{name}; sed -n 's/^line *//p' new >>auth")
         self.succeed("qvtd --store memory --cache-ttl 100ms --auth-file auth 2>qvtd.log & export tracker=$! QVT_TOKEN_FILE=ops")
         self.repeat_until("qvtctl status")
+        self.start_site()
 
-        self.assertIn("--try", last_line(self.release(0, f"--try {SITE}", build="a")))
+    def start_proxy(self):
         self.succeed("PATH=$PATH:/usr/sbin TMPDIR=$PWD qvtctl route haproxy shop --run --listen 127.0.0.1:8000"
-                     " --cookie id --pin --access-log access.log --status-listen 127.0.0.1:8404 &>proxy.log &")
+                     " --cookie id --pin --access-log access.log --status-listen 127.0.0.1:8404"
+                     f" {self.proxy_flags} &>proxy.log &")
+
+    def start_site(self):
+        self.assertIn("--try", last_line(self.release(0, "", build="a")))
+        self.start_proxy()
         self.repeat_until("curl -sf 127.0.0.1:8404/healthz")
         self.succeed("qvtctl policy set shop --steps 0%:approval,100%:100ms")
 
@@ -136,7 +143,7 @@ class Pages(Case):
         self.assertIn(f'/home has the title "\\x1b[2J {"x" * 32}" and 3 assets', output)
         self.assertIn("/api has no title and 0 assets", output)
         self.assertRegex(last_line(output), r"the trial of 3 pages \(no page was seen .*\), and is current")
-        self.assertEqual(last_line(output), last_line(self.release(0, flags)))
+        self.assertEqual(last_line(output), last_line(self.release(0, f"--try {SITE}/api")))
 
         self.assertEqual([], foreign.requests)
         self.assertIn("/[1-3]%20%C3%A4.js", [request.path for request in self.new.requests])
@@ -196,6 +203,60 @@ class Pages(Case):
 
         self.new.routes = {}
         self.assertIn("the trial of 1 page,", last_line(self.release(0, f"--try {SITE} --keep")))
+
+
+class FailedCheck(Case):
+    proxy_flags = "--check-path /health"
+
+    def test_the_status_is_printed_once_and_the_release_waits_on(self):
+        self.new.routes = {"/health": answer(status=500)}
+        output = self.release(TIME_OVER, f"--try {SITE} --for 8s")
+        self.assertEqual(1, output.count("may still be starting: a silo answers the proxy's check with 500"), output)
+        self.assertIn("check with 500", last_line(output))
+
+        self.new.routes = {}
+        self.assertIn("the trial of 1 page,", last_line(self.release(0, f"--try {SITE}")))
+
+
+class WithoutTrial(Case):
+    """The service has no build yet, and no step of 0 %."""
+    proxy_flags = "--check-path /health"
+
+    def start_site(self):
+        self.start_proxy()
+
+
+class FirstBuild(WithoutTrial):
+    def test_its_pages_are_loaded(self):
+        self.assertIn("the pages of --try load", last_line(self.release(0, f"--try {SITE} --test false", build="a")))
+        self.assertEqual({"/", "/app.js"}, {request.path for request in self.old.requests} - {"/health"})
+
+        self.old.routes = {"/": answer(status=500)}
+        again = f"{harness.BIN_DIR}/qvtctl release shop a --start true --stop true --try {SITE}"
+        code, output = self.type(f"{again} --for 3s")
+        self.assertEqual(TIME_OVER, code, output)
+        self.assertIn("is current, but GET / answered 500", last_line(output))
+        self.assertIn("warning: --try needs curl", self.succeed(f"PATH=/none {again}"))
+
+
+class LastingFaults(WithoutTrial):
+    def test_a_first_build_may_start_slowly_and_only_a_lasting_5xx_fails_a_current_one(self):
+        """All releases run side by side, because each takes 30 s. Those with --start-timeout do not wait for the silo."""
+        self.old.routes = {"/health": answer(status=503), "/": answer(status=503), "/gone": answer(status=404),
+                           "/broken": page("gone", "broken.js"), "/broken.js": answer(status=500)}
+        self.succeed(self.command(f"--try {SITE}", build="a") + " &>first.log & first=$!")
+        self.repeat_until("cat first.log", "check with 503")
+
+        again = f"qvtctl release shop a --start true --stop true --start-timeout 10s --try {SITE}"
+        self.succeed(f"{again}/gone &>gone.log & gone=$!")
+        self.succeed(f"{again}/broken &>broken.log & broken=$!")
+
+        self.assertRegex(self.succeed("wait $gone && cat gone.log"), "warning: .*GET /gone answered 404")
+        self.assertEqual(REFUSED, self.type("wait $broken")[0])
+        self.assertIn("is current, but GET /broken.js answered 500", last_line(self.succeed("cat broken.log")))
+
+        self.old.routes = {}
+        self.assertIn("the pages of --try load", last_line(self.succeed("wait $first && cat first.log")))
 
 
 class OwnTest(Case):

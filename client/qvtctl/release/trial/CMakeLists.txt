@@ -1,10 +1,12 @@
 # --try and --test of `qvtctl release`. Begin reading at trial.c.
 target_sources(qvtctl_parts PRIVATE
     address.c
+    current.c
     fetch.c
     judge.c
     page.c
     trial.c
+    tries.c
     user_test.c
     visit.c)
 target_link_libraries(qvtctl_parts PRIVATE dep::gumbo)

@@ -23,6 +23,10 @@
 
 enum { CURL_TIMED_OUT = 28, READ_BYTES = 65536 };
 
+/* The proxy removes the parameter, and ignores a token with an unknown prefix. */
+static const char *const TOKEN_PREFIXES[] = {
+    [ASK_NEW_BUILD] = "", [ASK_OLD_BUILD] = "old-", [ASK_AS_VISITOR] = "none-"};
+
 /* curl prints this line between the body and its cookies. */
 #define COOKIES_MARK "qvt-cookies"
 
@@ -72,7 +76,7 @@ static int write_request(const struct fetch_tester *tester, const struct address
                                 "suppress-connect-headers\n"
                                 "silent\n"
                                 "show-error\n",
-                                address->origin, address->target, separator, tester->asks_old_build ? "old-" : "",
+                                address->origin, address->target, separator, TOKEN_PREFIXES[tester->asks],
                                 tester->token, accept, timeout_s, cookie_file);
     if (written < 0 || lseek(file, 0, SEEK_SET) != 0) {
         command_end_without_memory();

@@ -10,10 +10,16 @@
 /* These limits end an answer that hangs or never ends. The size counts after unpacking. */
 enum { FETCH_TIMEOUT_S = 20, FETCH_MIB_MAX = 32 };
 
+enum asked_build {
+    ASK_NEW_BUILD,
+    ASK_OLD_BUILD,
+    ASK_AS_VISITOR /* the proxy chooses the build; the token only keeps caches from answering */
+};
+
 /* Says which build the requests of a trial go to, and for how long. */
 struct fetch_tester {
     const char *token; /* hex digits; not empty */
-    bool asks_old_build;
+    enum asked_build asks;
     int64_t end_ms; /* no request goes on after this time of session_now_ms */
 };
 

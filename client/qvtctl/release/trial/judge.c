@@ -32,7 +32,10 @@ static struct load describe_load(const struct load_input *input, enum load_resul
 static bool is_from_asked_build(const struct load_input *input)
 {
     const struct fetch_answer *answer = input->answer;
-    if (input->asks_old_build) {
+    if (input->asks == ASK_AS_VISITOR) {
+        return true;
+    }
+    if (input->asks == ASK_OLD_BUILD) {
         return !answer->is_from_target;
     }
     return answer->is_from_target || (input->is_asset && answer->status < 500);
@@ -40,7 +43,7 @@ static bool is_from_asked_build(const struct load_input *input)
 
 static struct load describe_other_source(const struct load_input *input)
 {
-    if (input->asks_old_build) {
+    if (input->asks == ASK_OLD_BUILD) {
         return describe_load(input, LOAD_UNCLEAR, "got an answer of the new build");
     }
     if (input->redirect == REDIRECT_LEAVES) {
@@ -238,4 +241,20 @@ struct trial_verdict judge_visits(const struct visit *new, const struct visit *o
         }
     }
     return judge_working_page(new, old);
+}
+
+/* ---- a current build ---- */
+
+struct trial_verdict judge_current_visit(const struct visit *visit)
+{
+    if (visit->server_error.result != LOAD_WORKS) {
+        return trial_verdict_make(TRIAL_FAILED, "%s", visit->server_error.text);
+    }
+    if (!has_working_page(visit)) {
+        return trial_verdict_make(TRIAL_CANNOT_TELL, "%s", visit->load.text);
+    }
+    if (visit->asset_load.result != LOAD_WORKS) {
+        return trial_verdict_make(TRIAL_CANNOT_TELL, "%s", visit->asset_load.text);
+    }
+    return describe_good_page(visit);
 }

@@ -25,7 +25,7 @@ enum redirect { REDIRECT_NONE, REDIRECT_LOOPS, REDIRECT_LEAVES, REDIRECT_INVALID
 
 struct load_input {
     bool is_asset;
-    bool asks_old_build;
+    enum asked_build asks;
     const struct address *first;
     const struct address *last;        /* with REDIRECT_LEAVES: the foreign address */
     const struct fetch_answer *answer; /* the last answer */
@@ -42,6 +42,7 @@ struct visit {
     size_t failed_assets;
     struct load asset_load; /* the load of the first asset that has failed, or of an unclear one */
     bool has_skipped_assets;
+    struct load server_error; /* the first load that has got a 5xx; LOAD_WORKS: none has */
 };
 
 /* The worse result has the higher number. */
@@ -56,5 +57,9 @@ struct trial_verdict trial_verdict_make(enum trial_result result, const char *fo
 
 /* `old` is NULL if no old silo works. The old build's assets matter only if some new assets have failed. */
 struct trial_verdict judge_visits(const struct visit *new, const struct visit *old);
+
+/* Judges a build that has the visitors already. Without a comparison, only a 5xx fails it. After any other fault, the
+ * result is TRIAL_CANNOT_TELL. */
+struct trial_verdict judge_current_visit(const struct visit *visit);
 
 #endif

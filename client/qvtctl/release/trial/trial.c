@@ -13,21 +13,16 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/hex.h"
-#include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/steps.h"
 #include "client/qvtctl/release/checks.h"
+#include "client/qvtctl/release/trial/current.h"
 #include "client/qvtctl/release/trial/user_test.h"
-#include "client/qvtctl/release/trial/visit.h"
 #include "rules/rollouts/rollout_settings.h"
 
 enum {
-    /* A build may fail while it warms up, and a proxy may not know the rollout yet. */
-    RETRY_FOR_MS = 30000,
-    /* The pause doubles from try to try, so that the trial does not run into a rate limit. */
-    FIRST_PAUSE_MS = 1000,
     TOKEN_BYTES = 16,
     WHY_MAX = 1024 /* the tracker refuses a longer reason */
 };
@@ -41,14 +36,14 @@ enum {
 typedef Quark__Version__V1__ControlRolloutRequest control_request;
 
 struct trial {
-    struct tried_url *urls; /* one for each of release->urls */
+    struct tried_url *urls;   /* one for each of release->urls */
+    bool is_first_or_current; /* when the release began, no other build was current */
+    bool have_current_pages_loaded;
 
     /* The rest belongs to one rollout. */
     char token[2 * TOKEN_BYTES + 1]; /* "": no poll has shown one */
     uint64_t rollout;
-    unsigned tries;
-    int64_t next_try_ms;
-    int64_t retry_until_ms;
+    struct tries tries;
     struct trial_verdict verdict;
     bool is_final; /* no further try will change the verdict */
 };
@@ -115,6 +110,11 @@ static bool is_skip_ordered(const struct release *release)
            skip->ends_at != NULL && skip->ends_at->seconds > clock_wall_us(clock_system()) / 1000000;
 }
 
+static bool has_current_build(const struct release *release)
+{
+    return release->observed.service != NULL && service_current(release->observed.service) != NULL;
+}
+
 /* A first build, a revert and a skipped build have no trial. Neither has a rollout that is past its step of 0 %. */
 static bool is_trial_ahead(const struct release *release)
 {
@@ -123,8 +123,7 @@ static bool is_trial_ahead(const struct release *release)
         return !rollout->skipped && (awaits_testers(rollout) || !begins_at_zero(rollout->steps, rollout->n_steps));
     }
 
-    const struct rollout_observation *observed = &release->observed;
-    if (observed->service == NULL || service_current(observed->service) == NULL || observed->is_rejected) {
+    if (!has_current_build(release) || release->observed.is_rejected) {
         return false;
     }
 
@@ -189,8 +188,7 @@ static enum outcome check_policy(struct release *release)
 
 static enum outcome check_curl(struct release *release)
 {
-    const struct tool tool = release_tool(release, "curl");
-    if (release->urls.count == 0 || tool_succeeds(&tool, WORDS("curl", "-q", "--version"))) {
+    if (release->urls.count == 0 || tries_have_curl(release)) {
         return OUTCOME_OK;
     }
 
@@ -216,7 +214,12 @@ static enum outcome check_role(struct release *release)
 
 enum outcome trial_check_setup(struct release *release)
 {
-    if (release->trial == NULL || !is_trial_ahead(release)) {
+    if (release->trial == NULL) {
+        return OUTCOME_OK;
+    }
+
+    release->trial->is_first_or_current = release->observed.is_current || !has_current_build(release);
+    if (!is_trial_ahead(release)) {
         return OUTCOME_OK;
     }
 
@@ -246,7 +249,10 @@ void trial_take_token(struct release *release)
     uint8_t token[TOKEN_BYTES];
     const char *text = answer->rollout->tester_token;
     if (strcmp(text, trial->token) != 0 && hex_read(token, sizeof token, qvt_slice_text(text))) {
-        *trial = (struct trial){.urls = trial->urls, .rollout = answer->rollout->number};
+        *trial = (struct trial){.urls = trial->urls,
+                                .is_first_or_current = trial->is_first_or_current,
+                                .rollout = answer->rollout->number,
+                                .tries.urls = trial->urls};
         (void)hex_write(trial->token, token, sizeof token);
     }
 
@@ -255,51 +261,6 @@ void trial_take_token(struct release *release)
         answer->progress->tester_link = command_or_empty(NULL);
         answer->progress->tester_header = command_or_empty(NULL);
     }
-}
-
-/* Visits the pages that have not passed yet, and returns the worst verdict. */
-static struct trial_verdict visit_pages(struct release *release, bool has_old_build)
-{
-    struct trial *trial = release->trial;
-    const struct fetch_tester tester = {.token = trial->token, .end_ms = release->waiter.end_ms};
-    struct trial_verdict worst = {.result = TRIAL_PASSED};
-
-    for (struct tried_url *url = trial->urls; url < trial->urls + release->urls.count; url++) {
-        if (trial->tries > 0 && url->verdict.result == TRIAL_PASSED) {
-            continue;
-        }
-
-        visit_url(url, &tester, has_old_build);
-        if (rollout_waiter_is_time_over(&release->waiter)) {
-            return (struct trial_verdict){.result = TRIAL_UNDECIDED}; /* --for may have cut a request short */
-        }
-
-        if (url->verdict.result == TRIAL_PASSED || trial->tries == 0) {
-            release_print(release, "trial: %s", url->verdict.text);
-        }
-        if (url->verdict.result > worst.result) {
-            worst = url->verdict;
-        }
-    }
-    return worst;
-}
-
-/* Returns false if the time for tries is over. A slow first try may use up that time, and still gets a second one. */
-static bool plan_next_try(struct release *release, int64_t began_ms)
-{
-    struct trial *trial = release->trial;
-    const int64_t now_ms = session_now_ms();
-    if (trial->tries == 0) {
-        trial->retry_until_ms = began_ms + RETRY_FOR_MS;
-        release_print(release, "trial: the build may be warming up, so qvtctl tries again for %d s",
-                      RETRY_FOR_MS / 1000);
-    } else if (now_ms >= trial->retry_until_ms) {
-        return false;
-    }
-
-    trial->next_try_ms = earlier_of(now_ms + ((int64_t)FIRST_PAUSE_MS << trial->tries), trial->retry_until_ms);
-    trial->tries++;
-    return true;
 }
 
 /* The test takes further polls, and one of them may begin the trial of another rollout. */
@@ -329,10 +290,20 @@ static qvt_status ask_if_old_build_serves(struct release *release, bool *serves)
     return checks_ask_if_serving(release, current, serves);
 }
 
+/* If the build fails its checks, the proxy itself answers the trial with 503. Only the check shows the build's status. */
+static void add_check_status(struct release *release, struct trial_verdict *verdict)
+{
+    struct check_faults faults = {.status = 0};
+    checks_watch_faults(release, &faults);
+    if (faults.status != 0) {
+        *verdict = trial_verdict_make(verdict->result, CHECK_STATUS_FORMAT "; through the proxy, %s", faults.status,
+                                      verdict->text);
+    }
+}
+
 static enum outcome try_build(struct release *release)
 {
     struct trial *trial = release->trial;
-    const int64_t began_ms = session_now_ms();
     bool has_old_build;
     if (ask_if_old_build_serves(release, &has_old_build) != QVT_OK) {
         if (!release_may_retry(release)) {
@@ -341,8 +312,11 @@ static enum outcome try_build(struct release *release)
         return OUTCOME_OK;
     }
 
-    trial->verdict = visit_pages(release, has_old_build);
-    if (trial->verdict.result > TRIAL_PASSED && plan_next_try(release, began_ms)) {
+    const struct fetch_tester tester = {.token = trial->token, .end_ms = release->waiter.end_ms};
+    trial->verdict = tries_visit_pages(&trial->tries, release, &tester, has_old_build);
+    if (trial->verdict.result > TRIAL_PASSED) {
+        add_check_status(release, &trial->verdict);
+        trial->is_final = tries_are_over(&trial->tries);
         return OUTCOME_OK;
     }
     if (trial->verdict.result == TRIAL_PASSED && release->test != NULL) {
@@ -481,10 +455,40 @@ enum outcome trial_advance(struct release *release)
     if (why_no_testers[0] != '\0') {
         return leave_to_operator(release, why_no_testers);
     }
-    if (session_now_ms() < trial->next_try_ms) {
+    if (session_now_ms() < trial->tries.next_ms) {
         return OUTCOME_OK;
     }
     return try_build(release);
+}
+
+/* ---- a build without a trial ---- */
+
+static bool loads_current_pages(const struct release *release)
+{
+    const struct trial *trial = release->trial;
+    return release->urls.count > 0 && trial->is_first_or_current && trial->verdict.result != TRIAL_PASSED;
+}
+
+enum outcome trial_load_current_pages(struct release *release)
+{
+    if (!loads_current_pages(release)) {
+        return OUTCOME_OK;
+    }
+    return current_load_pages(release, release->trial->urls, &release->trial->have_current_pages_loaded);
+}
+
+const char *trial_describe_absence(const struct release *release)
+{
+    if (release->trial == NULL) {
+        return "--try URL checks a web site without visitors";
+    }
+    if (!loads_current_pages(release)) {
+        return "--try and --test check only a build that waits at 0 %";
+    }
+    if (release->trial->have_current_pages_loaded) {
+        return "the pages of --try load";
+    }
+    return "not all pages of --try have loaded";
 }
 
 /* ---- telling the user ---- */

@@ -19,6 +19,13 @@ void trial_take_token(struct release *release);
  * later poll shows the rollback after a failed trial. */
 enum outcome trial_advance(struct release *release);
 
+/* Call it when the build is current and serves, and before anything stops. If the build is the first one, or was
+ * current already, this loads the pages of --try. current.h has the outcomes. */
+enum outcome trial_load_current_pages(struct release *release);
+
+/* For the last line of a build that has passed no trial: says what --try has shown, or could show. */
+const char *trial_describe_absence(const struct release *release);
+
 /* If the rollout waits at 0 % and the release has no trial, this says once how it can go on. */
 void trial_hint_at_flags(struct release *release);
 

@@ -51,7 +51,7 @@ static struct load load_address(struct visitor *visitor, const struct address *f
     buf_deinit(&cookies);
 
     return judge_load(&(struct load_input){.is_asset = is_asset,
-                                           .asks_old_build = visitor->tester.asks_old_build,
+                                           .asks = visitor->tester.asks,
                                            .first = first,
                                            .last = last,
                                            .answer = &visitor->answer,
@@ -64,6 +64,13 @@ static bool may_be_html(const struct fetch_answer *answer)
     return answer->type[0] == '\0' || strstr(answer->type, "html") != NULL;
 }
 
+static void note_server_error(struct visit *visit, const struct fetch_answer *answer, const struct load *load)
+{
+    if (answer->status / 100 == 5 && visit->server_error.result == LOAD_WORKS) {
+        visit->server_error = *load;
+    }
+}
+
 /* The caller frees the result. */
 static struct visit *load_page(struct visitor *visitor, const struct address *address)
 {
@@ -73,6 +80,7 @@ static struct visit *load_page(struct visitor *visitor, const struct address *ad
     }
 
     visit->load = load_address(visitor, address, false, &visit->address);
+    note_server_error(visit, &visitor->answer, &visit->load);
     if (visit->load.result == LOAD_WORKS && may_be_html(&visitor->answer) &&
         !page_read(&visit->page, &visit->address, visitor->answer.body)) {
         visit->load.result = LOAD_UNCLEAR;
@@ -88,6 +96,7 @@ static void load_assets(struct visitor *visitor, struct visit *visit)
     for (size_t i = 0; i < visit->page.asset_count; i++) {
         struct address last;
         const struct load load = load_address(visitor, &visit->page.assets[i], true, &last);
+        note_server_error(visit, &visitor->answer, &load);
         if (load.result == LOAD_FAILS) {
             visit->failed_assets++;
         }
@@ -110,14 +119,18 @@ void visit_url(struct tried_url *url, const struct fetch_tester *tester, bool ha
 
     struct visit *old = NULL;
     if (has_old_build && new->load.result != LOAD_UNCLEAR &&new->asset_load.result != LOAD_UNCLEAR) {
-        visitor.tester.asks_old_build = true;
+        visitor.tester.asks = ASK_OLD_BUILD;
         old = load_page(&visitor, &url->address);
         if (new->failed_assets > 0) {
             load_assets(&visitor, old);
         }
     }
 
-    url->verdict = judge_visits(new, old);
+    if (tester->asks == ASK_AS_VISITOR) {
+        url->verdict = judge_current_visit(new);
+    } else {
+        url->verdict = judge_visits(new, old);
+    }
     url->has_shown_page = new->load.result == LOAD_WORKS;
 
     free(old);

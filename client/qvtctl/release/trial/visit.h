@@ -11,7 +11,7 @@ struct tried_url {
     bool has_shown_page;          /* the URL has not redirected to another origin */
 };
 
-/* Tries the URL once, and sets its results. `tester` asks the new build. */
+/* Tries the URL once, and sets its results. `tester` asks the new build, or asks as a visitor. */
 void visit_url(struct tried_url *url, const struct fetch_tester *tester, bool has_old_build);
 
 #endif

@@ -20,7 +20,7 @@ static enum load_result judge_answer(struct load_input input, enum source source
 
 static void a_page_counts_only_if_the_asked_build_has_answered(void)
 {
-    const struct load_input new = {.is_asset = false}, old = {.asks_old_build = true};
+    const struct load_input new = {.is_asset = false}, old = {.asks = ASK_OLD_BUILD};
     EXPECT_EQUAL(judge_answer(new, FROM_TARGET, 200, "application/json"), LOAD_WORKS);
     EXPECT_EQUAL(judge_answer(new, FROM_TARGET, 400, ""), LOAD_FAILS);
     EXPECT_EQUAL(judge_answer(new, FROM_TARGET, 429, ""), LOAD_UNCLEAR);

@@ -2181,6 +2181,10 @@ typedef struct _quark_version_v1_ProxiedCalls {
     bool taken_out;
     /* The silo fails the proxy's check, whether or not another server passes. */
     bool failing;
+    /* With `failing`: the HTTP status with which the silo has failed its last check. 0: the check got no such answer. */
+    uint32_t failed_check_status;
+    /* The silo has never passed the proxy's check, whether or not another server passes. */
+    bool never_passed;
     /* If the silo's pins have ended: the users who had come with a pin within `ProxiedSilo.pin_idle_limit` before that. It has a
  bit for each `Vote.slot`, the lowest bit first. Empty: there is no such user. */
     pb_callback_t lost_pins;
@@ -2284,6 +2288,10 @@ typedef struct _quark_version_v1_ProxiedSilo {
     bool taken_out;
     /* A rollout or a revert has ended the silo's pins. They hold only for the slots that its build has. */
     bool pins_ended;
+    /* Only in GetProxies: the highest `failed_check_status` that a proxy reports. */
+    uint32_t failed_check_status;
+    /* Only in GetProxies: some proxy reports `never_passed`. This ends 5 minutes after the silo's registration. */
+    bool never_passed;
     /* With the label `qvt/hold-pins`: the silo's `--pin-idle`. A pinned user who has not come for so long has left. */
     bool has_pin_idle_limit;
     google_protobuf_Duration pin_idle_limit;
@@ -2720,11 +2728,11 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
-#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0, 0, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
@@ -2862,11 +2870,11 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
 #define quark_version_v1_WatchEnd_init_zero      {0}
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0, 0, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
@@ -3654,6 +3662,8 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_starting_tag 14
 #define quark_version_v1_ProxiedCalls_taken_out_tag 15
 #define quark_version_v1_ProxiedCalls_failing_tag 16
+#define quark_version_v1_ProxiedCalls_failed_check_status_tag 17
+#define quark_version_v1_ProxiedCalls_never_passed_tag 18
 #define quark_version_v1_ProxiedCalls_lost_pins_tag 20
 #define quark_version_v1_QuietMove_slot_tag      1
 #define quark_version_v1_QuietMove_target_term_tag 2
@@ -3698,6 +3708,8 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_starting_tag 12
 #define quark_version_v1_ProxiedSilo_taken_out_tag 13
 #define quark_version_v1_ProxiedSilo_pins_ended_tag 14
+#define quark_version_v1_ProxiedSilo_failed_check_status_tag 15
+#define quark_version_v1_ProxiedSilo_never_passed_tag 16
 #define quark_version_v1_ProxiedSilo_pin_idle_limit_tag 20
 #define quark_version_v1_ReportProxyResponse_position_tag 1
 #define quark_version_v1_ReportProxyResponse_cache_ttl_tag 2
@@ -5323,6 +5335,8 @@ X(a, STATIC,   SINGULAR, BOOL,     warming,          13) \
 X(a, STATIC,   SINGULAR, BOOL,     starting,         14) \
 X(a, STATIC,   SINGULAR, BOOL,     taken_out,        15) \
 X(a, STATIC,   SINGULAR, BOOL,     failing,          16) \
+X(a, STATIC,   SINGULAR, UINT32,   failed_check_status,  17) \
+X(a, STATIC,   SINGULAR, BOOL,     never_passed,     18) \
 X(a, CALLBACK, SINGULAR, BYTES,    lost_pins,        20)
 #define quark_version_v1_ProxiedCalls_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedCalls_DEFAULT NULL
@@ -5395,6 +5409,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  pinned_users,     11) \
 X(a, STATIC,   SINGULAR, BOOL,     starting,         12) \
 X(a, STATIC,   SINGULAR, BOOL,     taken_out,        13) \
 X(a, STATIC,   SINGULAR, BOOL,     pins_ended,       14) \
+X(a, STATIC,   SINGULAR, UINT32,   failed_check_status,  15) \
+X(a, STATIC,   SINGULAR, BOOL,     never_passed,     16) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  pin_idle_limit,   20)
 #define quark_version_v1_ProxiedSilo_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedSilo_DEFAULT NULL

@@ -19633,7 +19633,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[17] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[19] =
 {
   {
     "incarnation",
@@ -19828,6 +19828,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_d
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "failed_check_status",
+    17,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, failed_check_status),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "never_passed",
+    18,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, never_passed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "lost_pins",
     20,
     PROTOBUF_C_LABEL_NONE,
@@ -19845,10 +19869,12 @@ static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[]
   10,   /* field[10] = connected */
   5,   /* field[5] = earlier_users */
   11,   /* field[11] = excused */
+  16,   /* field[16] = failed_check_status */
   15,   /* field[15] = failing */
   4,   /* field[4] = idle */
   0,   /* field[0] = incarnation */
-  16,   /* field[16] = lost_pins */
+  18,   /* field[18] = lost_pins */
+  17,   /* field[17] = never_passed */
   9,   /* field[9] = pin_idle */
   7,   /* field[7] = placed */
   3,   /* field[3] = routed */
@@ -19862,8 +19888,8 @@ static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[]
 static const ProtobufCIntRange quark__version__v1__proxied_calls__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 20, 16 },
-  { 0, 17 }
+  { 20, 18 },
+  { 0, 19 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
 {
@@ -19873,7 +19899,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
   "Quark__Version__V1__ProxiedCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedCalls),
-  17,
+  19,
   quark__version__v1__proxied_calls__field_descriptors,
   quark__version__v1__proxied_calls__field_indices_by_name,
   2,  quark__version__v1__proxied_calls__number_ranges,
@@ -20332,7 +20358,7 @@ const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor =
   (ProtobufCMessageInit) quark__version__v1__pinned_users__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[15] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[17] =
 {
   {
     "incarnation",
@@ -20503,6 +20529,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_de
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "failed_check_status",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, failed_check_status),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "never_passed",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, never_passed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "pin_idle_limit",
     20,
     PROTOBUF_C_LABEL_NONE,
@@ -20518,13 +20568,15 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_de
 static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] = {
   6,   /* field[6] = busy */
   1,   /* field[1] = draining */
+  14,   /* field[14] = failed_check_status */
   4,   /* field[4] = holds_drain */
   3,   /* field[3] = holds_moves */
   0,   /* field[0] = incarnation */
   9,   /* field[9] = keeps_pins */
+  15,   /* field[15] = never_passed */
   8,   /* field[8] = peer_certificate */
   7,   /* field[7] = peer_port */
-  14,   /* field[14] = pin_idle_limit */
+  16,   /* field[16] = pin_idle_limit */
   10,   /* field[10] = pinned_users */
   13,   /* field[13] = pins_ended */
   2,   /* field[2] = rolled_back */
@@ -20535,8 +20587,8 @@ static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] 
 static const ProtobufCIntRange quark__version__v1__proxied_silo__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 20, 14 },
-  { 0, 15 }
+  { 20, 16 },
+  { 0, 17 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
 {
@@ -20546,7 +20598,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
   "Quark__Version__V1__ProxiedSilo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedSilo),
-  15,
+  17,
   quark__version__v1__proxied_silo__field_descriptors,
   quark__version__v1__proxied_silo__field_indices_by_name,
   2,  quark__version__v1__proxied_silo__number_ranges,

@@ -4049,10 +4049,18 @@ struct  Quark__Version__V1__ProxiedCalls
    * The silo fails the proxy's check, whether or not another server passes.
    */
   protobuf_c_boolean failing;
+  /*
+   * With `failing`: the HTTP status with which the silo has failed its last check. 0: the check got no such answer.
+   */
+  uint32_t failed_check_status;
+  /*
+   * The silo has never passed the proxy's check, whether or not another server passes.
+   */
+  protobuf_c_boolean never_passed;
 };
 #define QUARK__VERSION__V1__PROXIED_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_calls__descriptor) \
-    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, {0,NULL}, 0, NULL, 0, 0, 0, 0 }
+    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, {0,NULL}, 0, NULL, 0, 0, 0, 0, 0, 0 }
 
 
 /*
@@ -4259,10 +4267,18 @@ struct  Quark__Version__V1__ProxiedSilo
    * A rollout or a revert has ended the silo's pins. They hold only for the slots that its build has.
    */
   protobuf_c_boolean pins_ended;
+  /*
+   * Only in GetProxies: the highest `failed_check_status` that a proxy reports.
+   */
+  uint32_t failed_check_status;
+  /*
+   * Only in GetProxies: some proxy reports `never_passed`. This ends 5 minutes after the silo's registration.
+   */
+  protobuf_c_boolean never_passed;
 };
 #define QUARK__VERSION__V1__PROXIED_SILO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_silo__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, NULL, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, NULL, 0, 0, 0, 0, 0 }
 
 
 struct  Quark__Version__V1__ReportProxyResponse

@@ -1439,6 +1439,8 @@ static const struct json_field quark_version_v1_proxied_calls_fields[] = {
     {"starting", ",\"starting\":", NULL, NULL},
     {"takenOut", ",\"takenOut\":", NULL, NULL},
     {"failing", ",\"failing\":", NULL, NULL},
+    {"failedCheckStatus", ",\"failedCheckStatus\":", NULL, NULL},
+    {"neverPassed", ",\"neverPassed\":", NULL, NULL},
     {"lostPins", ",\"lostPins\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_calls_json_type = {
@@ -1503,6 +1505,8 @@ static const struct json_field quark_version_v1_proxied_silo_fields[] = {
     {"starting", ",\"starting\":", NULL, NULL},
     {"takenOut", ",\"takenOut\":", NULL, NULL},
     {"pinsEnded", ",\"pinsEnded\":", NULL, NULL},
+    {"failedCheckStatus", ",\"failedCheckStatus\":", NULL, NULL},
+    {"neverPassed", ",\"neverPassed\":", NULL, NULL},
     {"pinIdleLimit", ",\"pinIdleLimit\":", &google_protobuf_duration_json_type, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_silo_json_type = {
