@@ -14,6 +14,7 @@
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/silo_build.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/finding.h"
 #include "rules/rollouts/build_key.h"
@@ -182,22 +183,10 @@ enum outcome release_write(struct release *release, const struct rpc *rpc, Proto
 
 /* ---- reading the last poll ---- */
 
-/* The tracker answers with the types in the order of their names. */
-static uint64_t build_key_of_silo(const silo_message *silo)
-{
-    struct build_key key = build_key_begin(qvt_slice_text(silo->service), qvt_slice_text(silo->build_id));
-    for (size_t i = 0; i < silo->n_actor_type_versions; i++) {
-        const Quark__Version__V1__AssemblyVersionInfo *info = silo->actor_type_versions[i]->value;
-        build_key_add(&key, qvt_slice_text(silo->actor_type_versions[i]->key),
-                      qvt_slice_text(info != NULL ? info->version : ""));
-    }
-    return key.value;
-}
-
 static void add_silos(struct build_state *state, const struct release *release, uint64_t key)
 {
     for (size_t i = 0; i < release->silo_count; i++) {
-        if (build_key_of_silo(release->silos[i]) == key) {
+        if (silo_build_key(release->silos[i]) == key) {
             *(silo_message **)request_append(&release->session->memory, (void **)&state->silos, &state->silo_count,
                                              sizeof(silo_message *)) = release->silos[i];
         }

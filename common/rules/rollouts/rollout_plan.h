@@ -12,6 +12,9 @@
 
 enum { TESTER_TOKEN_BYTES = 16 };
 
+/* The proxy recognises the requests of `qvtctl release --try` by this. */
+#define TRIAL_USER_AGENT "qvt-trial bot"
+
 /* Describes a service's open rollout for a proxy. All members are zero if no rollout is open. */
 struct type_rollout {
     uint64_t number;

@@ -42,8 +42,6 @@
 #define HAPROXY_PURPOSE_PART "part"   /* a browser loads a script or a style sheet, or a script fetches something */
 #define HAPROXY_PURPOSE_TRIAL "trial" /* the request counts as one of HAPROXY_USER_TRIAL, whatever its user is */
 
-#define HAPROXY_TRIAL_USER_AGENT "qvt-trial bot"
-
 /* A second environment variable has this suffix. Its value has `cookie` if pins travel in the proxy's cookie,
  * `header` if they are prefixes in a header or a cookie of the program, `rooms`, and `ids` if they are prefixes of the
  * ids. */

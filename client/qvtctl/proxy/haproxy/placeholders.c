@@ -12,6 +12,7 @@
 #include "client/qvtctl/cli/command.h"
 #include "client/qvtctl/proxy/haproxy/listener.h"
 #include "client/qvtctl/proxy/haproxy/templates/embedded.h"
+#include "rules/rollouts/rollout_plan.h"
 
 enum { RETRY_PORT = 7079, SPARE_CONNECTIONS = 100 };
 
@@ -45,7 +46,7 @@ static void set_constants(struct template_values *values)
     template_set(values, "PURPOSE_PAGE", HAPROXY_PURPOSE_PAGE);
     template_set(values, "PURPOSE_PART", HAPROXY_PURPOSE_PART);
     template_set(values, "PURPOSE_TRIAL", HAPROXY_PURPOSE_TRIAL);
-    template_set(values, "TRIAL_USER_AGENT", HAPROXY_TRIAL_USER_AGENT);
+    template_set(values, "TRIAL_USER_AGENT", TRIAL_USER_AGENT);
 
     template_set_format(values, "UPLOAD_WAIT_MS", "%d", HAPROXY_UPLOAD_WAIT_MS);
 }

@@ -20,6 +20,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/session.h"
 #include "client/qvtctl/wrapper/process.h"
+#include "rules/rollouts/rollout_plan.h"
 
 enum { CURL_TIMED_OUT = 28, READ_BYTES = 65536 };
 
@@ -65,7 +66,7 @@ static int write_request(const struct fetch_tester *tester, const struct address
     const int written = dprintf(file,
                                 "url = \"%s%s%c" ADDRESS_TESTER_PARAMETER "%s%s\"\n"
                                 "header = \"Accept: %s\"\n"
-                                "user-agent = \"qvt-trial bot\"\n"
+                                "user-agent = \"" TRIAL_USER_AGENT "\"\n"
                                 "max-time = %" PRId64 "\n"
                                 "cookie = /dev/fd/%d\n"
                                 "cookie-jar = -\n"
