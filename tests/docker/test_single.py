@@ -83,7 +83,7 @@ class Single(project.TestCase):
 
     def test_a_registration_outlives_the_container(self):
         """Runs the commands of the README and of the page for Compose."""
-        page = manual.read("start/compose.md")
+        page = manual.read("start/tracker-in-compose.md")
         readme = manual.section(manual.read("../README.md"), "Docker Compose", "Schemas and stores")
         start = manual.section(page, "1. Start the tracker", "2. Register a silo")
         self.assertEqual(list(manual.commands(readme)), list(manual.commands(start)))

@@ -141,7 +141,7 @@ class TcpBalancer(Failover, Scene):
 
 class BalancerOfTheManual(Failover, Scene):
     def name_trackers(self):
-        page = (harness.ROOT / "docs/reference/deploy.md").read_text()
+        page = (harness.ROOT / "docs/reference/run-trackers.md").read_text()
         recipe = re.search(r"^frontend qvt\n[^`]*", page, re.MULTILINE).group(0).replace("bind :", "bind 127.0.0.1:")
         self.run_haproxy(recipe.replace("10.0.0.1", ADDRESSES[0]).replace("10.0.0.2", ADDRESSES[1]))
         until(lambda: haproxy.is_open(7070), what="the load balancer")

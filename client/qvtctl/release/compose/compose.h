@@ -1,4 +1,4 @@
-/* The parts of `qvtctl release compose`. docs/reference/compose.md has the rules.
+/* The parts of `qvtctl release compose`. docs/reference/release-compose.md has the rules.
  *
  * A "service" is a member of `services` in the output of `compose config`, so its key is its name. That output has
  * secrets, so messages show only names and paths from it. A function that fails adds to the release's failure. */
