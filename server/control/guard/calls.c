@@ -3,7 +3,9 @@
  * All calls go into the table of traffic.c. If the silo runs the target or the current build of an open rollout, its
  * calls also go into the counts of the running step. The trackers exchange these counts each second.
  *
- * A repeated report is not counted (reports.h). Neither are calls for a version that the silo does not offer. */
+ * A repeated report is not counted (reports.h). Neither are calls for a version that the silo does not offer, or
+ * the calls of a refused heartbeat. While a rollout is open, the trackers exchange the numbers of the reports once a
+ * second. So a report that reaches two trackers within that second counts twice. */
 #include "server/control/guard/calls.h"
 
 #include "base/minmax.h"
