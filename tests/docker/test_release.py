@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Tests the rules of docs/reference/release-compose.md. `./dev soak compose` runs the classes whose names begin with Slow.
 
-The tests of the wrapper follow that page's recipe with a shop whose image has no shell, while visitors log in and buy.
+The tests of the wrapper follow docs/tasks/compose-without-agent.md while visitors log in and buy. The image has no shell.
 The shop keeps its logins in memory, and has no cookie of its own. So the test adds pins as docs/tasks/memory.md says.
 """
 
@@ -150,7 +150,7 @@ class Release(unittest.TestCase):
         for version in 1, 2:
             self.build_image(version, version)
             self.addCleanup(docker, "rmi", "-f", f"{NAME}:{version}")
-        page = (ROOT / "docs/reference/release-compose.md").read_text()
+        page = (ROOT / "docs/tasks/compose-without-agent.md").read_text()
         for old, new in ((r"shop:(\d)", rf"{NAME}:\1"), (":latest", f":{TAG}"), (r"127.0.0.1:\d+:", "127.0.0.1::"),
                          ("docker compose", " ".join(COMPOSE)), ("30s,100%:10s", "4s,100%:1s"),
                          ("--insecure", "--insecure --cache-ttl 1s"), *ADD_PINS):
