@@ -4,7 +4,7 @@
  *
  * A move can also be slow although the holder has idle threads, as with a slow store or a slow save. More moves at a
  * time would then cost nothing. So the period is longer than the silo's first moves took, which had no queue in front
- * of them. */
+ * of them. In that case, a scale-out takes about the time of six moves longer than with a fixed HOME_PACE_MOST. */
 #include "rules/homes/home_pace.h"
 
 #include <stdlib.h>

@@ -400,6 +400,7 @@ static enum queue queue_for(const struct actor *actor, enum turn turn)
         return QUEUE_CALLS;
     }
     if (turn == TURN_RESTORE && actor->has_arrived) {
+        /* Callers wait for an actor that has messages, so it starts before the other arrivals. */
         return list_is_empty(&actor->mailbox) ? QUEUE_ARRIVALS : QUEUE_MOVES;
     }
     return slot_runs_actors(actor->slot) ? QUEUE_CALLS : QUEUE_MOVES;
