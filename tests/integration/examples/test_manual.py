@@ -195,9 +195,9 @@ class Tasks(Reader):
         self.follow(section(read("reference/services.md"), "Skipping the steps"))
         self.assertRegex(self.succeed("qvtctl services orders"), OLD + r" +PROVEN +current +3 +100%")
 
-    def test_my_rollout_waits(self):
+    def test_troubleshooting(self):
         self.start_rollout()
-        self.follow(read("tasks/rollout-waits.md"))
+        self.follow(read("troubleshooting.md"))
 
     def test_drain(self):
         self.start_silos(OLD, 1, 2, 3)
