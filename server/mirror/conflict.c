@@ -64,6 +64,8 @@ static struct takeover_side side_of(const struct mirror_silo *silo)
     return (struct takeover_side){silo->address_hash, instance, is_leaving ? 0 : silo->incarnation};
 }
 
+/* A heartbeat of such an incarnation shows that two processes at one address use the id. Heartbeats make no change, so
+ * only the tracker that gets the heartbeat learns of this conflict. */
 bool mirror_was_taken_for_crashed(const struct mirror_silo *silo, uint64_t incarnation)
 {
     return incarnation != 0 && incarnation == silo_entry(silo)->takeover.restarted.incarnation;

@@ -219,8 +219,9 @@ bool lineup_is_stuck(const struct lineup *lineup)
     return lineup_is_open(lineup) && lineup->rollout.lacked_us >= lineup->gone_after_us;
 }
 
-/* A deployment that replaces silo after silo also has two equal builds at half time. But it asks for readiness, or it
- * runs no more silos than the size. */
+/* The service shrank before the rollout if the target has as many silos as the current build had at the start. It
+ * shrank during the rollout if both builds have equally many silos. A rolling deployment also has two equal builds at
+ * half time, but it checks readiness, or it runs no more silos than the size. */
 bool lineup_waits_for_earlier_size(const struct lineup *lineup)
 {
     const struct build *target = lineup_target(lineup);
@@ -438,6 +439,9 @@ bool lineup_is_undone(const struct lineup *lineup)
            build_is_gone(target, lineup);
 }
 
+/* A build that has had a rollout needs a silo that started after left_us, because its other silos may be left over. To
+ * replace an open rollout, the build must also gain silos while the target lacks them. That shows that the deployment
+ * has gone back to this build. */
 bool build_starts(const struct build *build, const struct lineup *lineup)
 {
     if (build->standing != STANDING_UNTRIED || build->silos.living == 0 || lineup_is_target(lineup, build) ||

@@ -393,7 +393,7 @@ void demand_deinit(struct demand *demand)
 }
 
 /* A tracker always publishes all its callers. So the pause before it publishes a new one grows with their number and
- * size. */
+ * size. With tens of thousands of callers, the pause reaches the 2 s of the regular exchange. */
 #define PUBLISH_PAUSE_US INT64_C(20000)
 #define PUBLISH_PAUSE_PER_CALLER_US INT64_C(30)
 #define PUBLISH_BYTES_PER_US 8

@@ -5,6 +5,7 @@
  *   is offered.
  * - Further questions about such types share a pool. Questions about other types have a smaller pool.
  * - One caller gets a quarter of a pool.
+ * - A question keeps its room as long as somebody asks it.
  * - If many names of callers are kept, each question may still keep a few, and then the builds of its callers. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_DEMAND_ROOM_H
 #define QVT_SERVER_CONTROL_DRAINS_DEMAND_ROOM_H

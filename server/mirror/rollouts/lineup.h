@@ -90,7 +90,7 @@ bool type_is_guarded(const struct mirror *mirror, qvt_slice actor_type, const st
 /* The size from which the lineup begins. `open` is the open rollout of the type, or NULL. */
 uint32_t type_kept_size(const type_state_message *state, const rollout_message *open);
 
-/* Updates the lineup's size from its silos. */
+/* Updates the lineup's size from its silos. A type remembers no earlier size, so its size follows lost silos at once. */
 void type_update_size(struct lineup *lineup, bool is_guarded);
 
 /* ---- any owner ---- */
