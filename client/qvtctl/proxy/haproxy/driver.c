@@ -179,6 +179,7 @@ static qvt_status vote_if_due(struct driver *driver, const struct proxy_plan *pl
         return QVT_OK;
     }
 
+    /* Streams from before the rollout vote only while the target drops far more streams than the current build. */
     const bool is_for_all = roster_target_drops_streams(roster, plan, began_ms);
     for (struct worker *worker = driver->newest; worker != NULL; worker = worker->older) {
         if (worker->printed_by == PRINTED_BY_0_4) {
