@@ -1,5 +1,6 @@
 # Reads the silos, the open drains and the pods. Prints "POD PATCH" for each pod whose cost must change.
-# Kubernetes removes the pod with the lowest cost first.
+# Kubernetes removes the pod with the lowest cost first. The order loses the least work: dead silos, empty ones,
+# draining ones, those that wait for a drain, suspect or cordoned ones, and then the rest by their number of actors.
 def annotation: "controller.kubernetes.io/pod-deletion-cost";
 
 # $place: among the open and stuck drains, in the order in which they were asked for.
