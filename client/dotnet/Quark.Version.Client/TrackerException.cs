@@ -49,6 +49,7 @@ public sealed class TrackerException : Exception
     public TimeSpan? RetryAfter { get; }
 
     /// <summary>Whether the same call may succeed later, or at another tracker.</summary>
+    /// <remarks>It is also true if a program that is no tracker has answered, such as a proxy that has no tracker behind it.</remarks>
     public bool IsTransient => RetryAfter is not null || IsFromOtherServer || Code is StatusCode.Unavailable or StatusCode.DeadlineExceeded
         or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled;
 

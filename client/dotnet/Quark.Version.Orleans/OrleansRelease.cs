@@ -3,6 +3,10 @@ using System.Reflection;
 namespace Quark.Version.Orleans;
 
 /// <summary>Refuses the releases of Orleans with which the package cannot work.</summary>
+/// <remarks>
+/// Orleans 9.1 and older do not give the package the CancellationToken of each call. The next major release may rename the
+/// internal calls that the package recognizes by name.
+/// </remarks>
 internal static class OrleansRelease
 {
 #if ORLEANS_9

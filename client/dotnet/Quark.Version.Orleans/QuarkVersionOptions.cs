@@ -51,6 +51,7 @@ public sealed class QuarkVersionOptions : TrackerOptions
     public TimeSpan MoveTimeout { get; set; } = TimeSpan.FromSeconds(15);
 
     /// <summary>How long a stopping silo may move grains. The package adds this time to the host's <c>ShutdownTimeout</c>.</summary>
+    /// <remarks>So the drain does not use up the time that Orleans needs to stop.</remarks>
     public TimeSpan DrainTime { get; set; } = TimeSpan.FromSeconds(60);
 
     /// <summary>How long a stopping silo still passes calls and answers on when it is empty. It should outlast your longest call.</summary>

@@ -1,7 +1,9 @@
 /* Limits how many slots move away from a silo at a time, by how fast the silo finishes its moves. Pure.
  *
  * Callers of a slot wait from the beginning of its move, and the holder saves the actors of one slot after the other.
- * So a holder should get enough moves to stay busy, and no more. */
+ * So a holder should get enough moves to stay busy, and no more.
+ *
+ * The pace does not limit the moves of home_load.h, so up to HOME_PACE_MOST of those begin at once. */
 #ifndef QVT_RULES_HOMES_HOME_PACE_H
 #define QVT_RULES_HOMES_HOME_PACE_H
 

@@ -4,7 +4,13 @@
  * If this replica saw the cluster begin and no silo has claimed a slot, the time counts from when the store began.
  *
  * A deleted cluster may leave holders behind, although the store is old. So the replica remembers until when their
- * leases may hold. If the store cannot tell its age, the hold lasts its whole time. */
+ * leases may hold. If the store cannot tell its age, the hold lasts its whole time.
+ *
+ * With memory or SQLite, the store begins when the tracker starts. With Redis, it begins at the tracker's last
+ * connection, or when the first cluster is created after a flush. Redis Cluster usually cannot tell its age.
+ *
+ * CreateCluster ends the hold. The hold resumes if a silo with earlier slots registers within the first lease time of
+ * the cluster, because that silo shows that the cluster is not new. */
 #include "server/replica/homes/hold.h"
 
 #include "base/minmax.h"
