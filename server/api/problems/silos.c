@@ -189,6 +189,7 @@ static void find_lost_zones(struct problems *problems, struct table *zones)
 
     for (size_t cursor = 0; (zone = table_next(zones, &cursor)) != NULL;) {
         if (!zone->lives) {
+            /* After an hour, a lost zone is only a notice: it may have been given up on purpose. */
             const bool is_recent = problems_is_recent(problems, zone->died_us);
             const struct problem problem = {.kind = PROBLEM_KIND_ZONE_LOST,
                                             .severity = is_recent ? SEVERITY_WARNING : SEVERITY_NOTICE,

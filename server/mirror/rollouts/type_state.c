@@ -131,7 +131,9 @@ static bool has_running_silos(const struct mirror *mirror, qvt_slice actor_type)
     return false;
 }
 
-/* The size becomes 0 when the last silo leaves. So the time of the record tells since when the type is retired. */
+/* The size becomes 0 when the last silo leaves. So the time of the record tells since when the type is retired.
+ * Its state is kept for RETIRED_KEPT_US, or until the states fill three quarters of their room. A state with a floor or
+ * a rollback is kept until both have happened, because it protects a type that returns. */
 int64_t type_state_expires_us(const struct mirror *mirror, const struct mirror_type_state *state)
 {
     const bool is_short = states_fill(mirror, 3);

@@ -57,10 +57,12 @@ struct redis_conn {
     char sha[REDIS_SHA_LEN + 1];
     size_t open; /* how many handles are not closed yet, those of streams included */
     bool closing;
-    bool trims_password; /* the next login leaves out the blanks and quotes around it */
-    const char *doubt;   /* what may be wrong with the last password (base/secret_file.h); NULL: nothing */
-    char warned[96];     /* the reason that was last logged; "": none since it was up */
-    uint64_t warned_ms;  /* when that reason was logged */
+    /* The next login leaves out the blanks and quotes around the password. They may be part of the password, so they
+     * are left out only after Redis has refused it as written. */
+    bool trims_password;
+    const char *doubt;  /* what may be wrong with the last password (base/secret_file.h); NULL: nothing */
+    char warned[96];    /* the reason that was last logged; "": none since it was up */
+    uint64_t warned_ms; /* when that reason was logged */
     char password_start[SECRETS_START_BYTES + 1]; /* of the login that has no answer yet; else "" */
     char refusal[STORE_REFUSAL_MAX];              /* as redis_conn_refusal */
     bool is_error_repeated; /* the reply that is being handed out is an error that was logged a short time ago */
