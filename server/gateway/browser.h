@@ -5,7 +5,8 @@
 #include "server/gateway/request.h"
 
 /* The owner of a web page can let the page's name point to 127.0.0.1. A browser then sends the page's requests here,
- * and takes page and server for one site. Only the Host header shows the page's name.
+ * and takes page and server for one site. Only the Host header shows the page's name. gRPC needs no such check, because
+ * browsers cannot speak it.
  *
  * Returns whether this header names neither localhost, nor a loopback address, nor one of the gateway's `hosts`.
  * False without the header, which every browser sends, and when the gateway serves all names. */

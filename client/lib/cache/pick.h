@@ -1,4 +1,7 @@
-/* Answers picks from the snapshot, on any thread. find.c has qvt_client_pick itself. */
+/* Answers picks from the snapshot, on any thread. find.c has qvt_client_pick itself.
+ *
+ * A draining silo picks itself if the route is empty, so that its actors can still call each other. A silo without
+ * qvt_silo_start does so until its drain is UNREACHABLE, or until it calls qvt_client_set_empty. */
 #ifndef QVT_CLIENT_LIB_CACHE_PICK_H
 #define QVT_CLIENT_LIB_CACHE_PICK_H
 

@@ -242,6 +242,8 @@ static void give_rounds(struct share_allocation *allocation)
         give(allocation, TARGET | FROZEN, lineup->rollout.basis_points);
     }
 
+    /* An earlier build that gains silos is being deployed again. Once the current build is short, the two builds share
+     * the actors by their silos. The excess then goes to the other builds, the most trusted first. */
     bool is_short = lineup->is_settling ||
                     shares_is_short(load_size_of(lineup), allocation->left, count_silos(allocation, CURRENT));
     give(allocation, is_short ? CURRENT | REVERTED_TO : CURRENT, ALL);

@@ -65,7 +65,8 @@ bool drain_is_stuck(const struct mirror_drain *drain, const struct mirror_silo *
 bool drain_has_silo(const struct mirror_drain *drain, const struct mirror_silo *silo);
 
 /* Whether a careful drain of the silo `waiting` has to count this drain among those that run or wait. If `waiting` is
- * NULL: whether every careful drain has to. */
+ * NULL: whether every careful drain has to. A drain that the role `silo` or `deployer` requested delays only silos that
+ * share an actor type with its silo, so that one team cannot block the drains of another team. */
 bool drain_delays(const struct mirror_drain *drain, const struct mirror_silo *silo, const struct mirror_silo *waiting);
 
 /* The earliest awaited_until_us of all drains; 0: none waits for its silo. */

@@ -84,7 +84,8 @@ void type_read_lineup(struct lineup *out, const struct mirror *mirror, const typ
 struct build *type_add_version(struct lineup *lineup, const type_state_message *state, const rollout_message *open,
                                qvt_slice version, int64_t started_us);
 
-/* Whether the shares of the type follow rules/rollouts/shares.h. If not, only later versions take an overflow. */
+/* Whether the shares of the type follow rules/rollouts/shares.h. They do if its policy has steps, if a rollout is open,
+ * or after the guard has rolled a version back. If not, only later versions take an overflow. */
 bool type_is_guarded(const struct mirror *mirror, qvt_slice actor_type, const struct lineup *lineup);
 
 /* The size from which the lineup begins. `open` is the open rollout of the type, or NULL. */

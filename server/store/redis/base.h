@@ -159,7 +159,13 @@ void redis_update_format(struct redis_log *log, const redisReply *head_answer);
 
 /* ---- encoding.c: how positions, records and changes are written ---- */
 
-/* Adds the name of the cluster's key or channel, such as {qvt:NAME}:records. */
+/* Adds the name of the cluster's key or channel, such as {qvt:NAME}:records. docs/reference/redis.md describes
+ * `records`, `changes` and `events`. The other keys are private to the trackers:
+ *   leases, ttls      the expiry time (microseconds) and the length (milliseconds) of each lease, by incarnation
+ *   changes:STORE_ID  the stream from before a loss of data, kept for an hour. Trackers read the last four such
+ *                     streams to recognise retried writes
+ *   soft:KEY          values that trackers exchange, which expire within 10 minutes (values.c)
+ *   soft:KEY:digests  the digests of these values */
 void redis_command_name(struct redis_command *command, const struct redis_log *log, const char *what);
 
 /* Adds the head as an argument. */

@@ -1,4 +1,5 @@
-/* The store in Redis, shared by any number of replicas (docs/reference/redis.md). */
+/* The store in Redis, shared by any number of replicas (docs/reference/redis.md). It needs Redis 6.2 for ZMSCORE,
+ * ZRANGE BYSCORE and XTRIM MINID. */
 #ifndef QVT_SERVER_STORE_REDIS_REDIS_H
 #define QVT_SERVER_STORE_REDIS_REDIS_H
 
