@@ -18,6 +18,7 @@ uint32_t readiness_places_beside_need(const struct lineup *lineup, uint32_t admi
 
 enum readiness readiness_judge(const struct lineup *lineup, const struct build *build, bool was_ready, uint32_t places)
 {
+    /* If no proven build has a silo, the builds with a share must be ready, or nobody could reach the service. */
     bool must_serve = build->basis_points > 0 && !lineup_has_proven_silos(lineup, 0);
     if (build->lacks_states) {
         return READINESS_LACKS_STATES;

@@ -554,7 +554,6 @@ static const struct rollout_evidence *measure_evidence(struct rollout_measure *m
     measure->evidence.lacked_type =
         cut_off_lacked_type(mirror_of(measure), measure->callers->demand, &measure->calls->traffic, rollout);
     measure->evidence.holds_steps = !replica_may_step(measure->calls->exchange.replica);
-    measure->evidence.may_lack_silos = replica_may_lack_ready_silos(measure->calls->exchange.replica);
 
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         judge_type(measure, i);
@@ -802,6 +801,12 @@ static struct build_need find_need(void *data, const struct mirror_service *serv
     return needs_of_build(callers_needs(rollouts->callers), service, 0, key);
 }
 
+static bool may_lack_ready_silos(void *data)
+{
+    const struct rollouts *rollouts = data;
+    return replica_may_lack_ready_silos(rollouts->replica);
+}
+
 qvt_status rollouts_status(struct rollouts *rollouts, const rollout_message *rollout, struct rollout_status *status)
 {
     const struct mirror *mirror = replica_mirror(rollouts->replica);
@@ -888,7 +893,14 @@ void rollouts_init(struct rollouts *rollouts, struct replica *replica, struct st
 {
     *rollouts = (struct rollouts){
         .replica = replica, .store = store, .calls = calls, .callers = callers, .proxies = proxies, .is_stale = true};
-    rollouts->witness = (struct rollout_witness){get_evidence, get_baseline, check_callers, find_need, rollouts, NULL};
+    rollouts->witness = (struct rollout_witness){
+        .evidence = get_evidence,
+        .baseline = get_baseline,
+        .check_callers = check_callers,
+        .find_need = find_need,
+        .may_lack_ready_silos = may_lack_ready_silos,
+        .data = rollouts,
+    };
 }
 
 void rollouts_deinit(struct rollouts *rollouts)

@@ -25,10 +25,18 @@ struct check {
 
 /* ---- places ---- */
 
+/* If this is true, a place that looks free may belong to a silo that has not registered again. */
+static bool may_lack_ready_silos(const struct check *check)
+{
+    const struct rollout_witness *witness = check->witness;
+    return witness != NULL && witness->may_lack_ready_silos != NULL && witness->may_lack_ready_silos(witness->data);
+}
+
 /* Returns why the rollout lets no further silo become ready, or NULL. Kubernetes removes an old silo for each one that
  * becomes ready. So between two steps, a silo may become ready only if the target's share may grow too. */
-static const char *find_hold(const rollout_message *rollout, const struct rollout_view *view)
+static const char *find_hold(const struct check *check, const struct rollout_view *view)
 {
+    const rollout_message *rollout = check->asked;
     if (view->question.state == ROLLOUT_STATE_PAUSED) {
         return "is paused; `qvtctl rollout resume` lets it go on";
     }
@@ -48,7 +56,7 @@ static const char *find_hold(const rollout_message *rollout, const struct rollou
     if (view->question.is_starting) {
         return "waits until its new silos pass the proxy's check";
     }
-    if (view->evidence != NULL && view->evidence->may_lack_silos) {
+    if (may_lack_ready_silos(check)) {
         return "waits for silos to register again, because the store lost them";
     }
     if (view->evidence != NULL && view->question.has_passed && view->evidence->holds_steps) {
@@ -69,8 +77,8 @@ static const char *find_hold(const rollout_message *rollout, const struct rollou
 static bool grant_place(struct check *check, const struct rollout_view *view, bool is_held)
 {
     const rollout_message *rollout = check->asked;
-    if (view->evidence != NULL && view->evidence->may_lack_silos) {
-        return false; /* a silo that has not registered again may have the place */
+    if (may_lack_ready_silos(check)) {
+        return false;
     }
 
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
@@ -90,7 +98,7 @@ static bool grant_place(struct check *check, const struct rollout_view *view, bo
 /* Gives the silo a place and returns NULL, or returns why the rollout has no place for it. */
 static const char *admit_or_explain(struct check *check, const struct rollout_view *view)
 {
-    const char *hold = find_hold(check->asked, view);
+    const char *hold = find_hold(check, view);
     if (grant_place(check, view, hold != NULL)) {
         return NULL;
     }
@@ -225,7 +233,7 @@ static bool replaces_other_builds(const struct candidate *candidate, const rollo
 }
 
 /* A deployment ends an old silo for each new one that is ready. So while callers need another build, the last new silo
- * is held. The successors of silos that were ready are not. */
+ * is held. The successors of silos that were ready are not. After a loss of data, any new silo may be the last one. */
 static qvt_status hold_for_needed_build(struct check *check, const struct mirror_service *service,
                                         const struct candidate *candidate, qvt_error *error)
 {
@@ -238,7 +246,8 @@ static qvt_status hold_for_needed_build(struct check *check, const struct mirror
 
     const uint32_t ready = candidate->build->silos.ready;
     *check->admission = (struct ready_admission){last, ready + 1};
-    if (ready < readiness_places_beside_need(lineup, last == NULL ? 0 : last->admitted)) {
+    if (ready < readiness_places_beside_need(lineup, last == NULL ? 0 : last->admitted) &&
+        !may_lack_ready_silos(check)) {
         return QVT_OK;
     }
 

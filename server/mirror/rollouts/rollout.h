@@ -215,7 +215,6 @@ struct rollout_evidence {
     bool lacks_reports;
     bool is_fallback_worse; /* rules/guard/fallback.h */
     bool holds_steps;       /* the tracker takes no steps, because the store may have lost a decision */
-    bool may_lack_silos;    /* the store has lost data, and may lack silos that are ready */
     bool is_proxied;
     struct rollout_callers callers;
     struct rollout_starting starting;
@@ -240,6 +239,8 @@ struct rollout_witness {
                                 uint32_t writes, qvt_error *error);
     /* Whether callers need the build with this key. The service is one of the mirror. May be NULL. */
     struct build_need (*find_need)(void *data, const struct mirror_service *service, uint64_t key);
+    /* Whether the store has lost data, and may lack silos that are ready. May be NULL. */
+    bool (*may_lack_ready_silos)(void *data);
     void *data;
     const struct table *clocks; /* the clocks of builds (lineup.h); may be NULL */
 };

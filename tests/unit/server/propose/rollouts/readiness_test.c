@@ -15,15 +15,34 @@ static const struct rollout_evidence *tell_evidence(void *data, const rollout_me
     return data;
 }
 
-/* evidence NULL: the tracker has none. */
-static qvt_status check_ready_with(struct scene *scene, const char *silo_id, struct rollout_evidence *evidence)
+static bool tell_of_lost_silos(void *data)
+{
+    (void)data;
+    return true;
+}
+
+static struct build_need tell_of_callers(void *data, const struct mirror_service *service, uint64_t key)
+{
+    (void)data;
+    (void)service;
+    (void)key;
+    return (struct build_need){.cause = NEED_CALLERS, .why = "front asks for it"};
+}
+
+static qvt_status check_ready_by(struct scene *scene, const char *silo_id, const struct rollout_witness *witness)
 {
     Quark__Version__V1__CheckSiloReadyRequest request;
     quark__version__v1__check_silo_ready_request__init(&request);
     request.silo_id = text(silo_id);
-    const struct rollout_witness witness = {.evidence = tell_evidence, .data = evidence};
-    const struct command command = {.kind = COMMAND_CHECK_READY, .witness = &witness, .readiness_check = &request};
+    const struct command command = {.kind = COMMAND_CHECK_READY, .witness = witness, .readiness_check = &request};
     return scene_run(scene, &command);
+}
+
+/* evidence NULL: the tracker has none. */
+static qvt_status check_ready_with(struct scene *scene, const char *silo_id, struct rollout_evidence *evidence)
+{
+    const struct rollout_witness witness = {.evidence = tell_evidence, .data = evidence};
+    return check_ready_by(scene, silo_id, &witness);
 }
 
 static qvt_status check_ready(struct scene *scene, const char *silo_id)
@@ -126,17 +145,58 @@ static void no_silo_of_the_target_becomes_ready_while_silos_return_to_an_emptied
 {
     struct scene scene;
     struct start start;
-    struct rollout_type_evidence type = {.verdict.move = VERDICT_STAYS};
-    struct rollout_evidence evidence = {.may_lack_silos = true, .types = &type};
+    const struct rollout_witness after_loss = {.evidence = tell_evidence, .may_lack_ready_silos = tell_of_lost_silos};
     scene_begin_rollouts(&scene, &start, 6);
     EXPECT_EQUAL(scene_start(&scene, &start), QVT_OK);
 
     scene_register_many(&scene, "new", 1, "Order=2.0.0");
-    EXPECT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_FAILED_PRECONDITION);
-    EXPECT_EQUAL(check_ready_with(&scene, "old1", &evidence), QVT_OK);
+    EXPECT_EQUAL(check_ready_by(&scene, "new1", &after_loss), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready_by(&scene, "old1", &after_loss), QVT_OK);
 
-    evidence.may_lack_silos = false;
-    EXPECT_EQUAL(check_ready_with(&scene, "new1", &evidence), QVT_OK);
+    EXPECT_EQUAL(check_ready(&scene, "new1"), QVT_OK);
+    scene_deinit(&scene);
+}
+
+/* The silos of the build `a` are called a1, a2 and a3. */
+static void register_three_silos(struct scene *scene, const char *build, const char *types)
+{
+    for (int i = 1; i <= 3; i++) {
+        char silo_id[32];
+        snprintf(silo_id, sizeof silo_id, "%s%d", build, i);
+
+        struct given_silo given;
+        given_silo(&given, silo_id);
+        given_types(&given, types);
+        given.silo.service = text("orders");
+        given.silo.build_id = text(build);
+
+        const struct command command = command_register(&given);
+        EXPECT_EQUAL(scene_run(scene, &command), QVT_OK);
+    }
+}
+
+static void lost_ready_silos_free_no_place_while_callers_need_the_old_build(void)
+{
+    const struct rollout_witness needed = {.find_need = tell_of_callers};
+    const struct rollout_witness lost = {.may_lack_ready_silos = tell_of_lost_silos};
+    const struct rollout_witness both = {.find_need = tell_of_callers, .may_lack_ready_silos = tell_of_lost_silos};
+    struct scene scene;
+    scene_init(&scene);
+
+    register_three_silos(&scene, "a", "Order=1.0.0");
+    register_three_silos(&scene, "b", "Order=1.1.0");
+    for (int step = 0; step < 4; step++) {
+        EXPECT_EQUAL(scene_control(&scene, "orders", ACTION(ADVANCE)), QVT_OK);
+    }
+
+    EXPECT_EQUAL(check_ready_by(&scene, "b1", &needed), QVT_OK);
+    EXPECT_EQUAL(check_ready_by(&scene, "b1", &both), QVT_OK); /* a ready silo stays ready */
+
+    EXPECT_EQUAL(check_ready_by(&scene, "b2", &both), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready_by(&scene, "b2", &needed), QVT_OK);
+
+    EXPECT_EQUAL(check_ready_by(&scene, "b3", &needed), QVT_FAILED_PRECONDITION);
+    EXPECT_EQUAL(check_ready_by(&scene, "b3", &lost), QVT_OK);
     scene_deinit(&scene);
 }
 
@@ -327,6 +387,7 @@ SUITE_MAIN("server/propose/readiness", SUITE_CASE(ready_silo_stays_ready_with_on
            SUITE_CASE(deployment_waits_until_a_step_needs_its_silos),
            SUITE_CASE(no_further_silo_becomes_ready_while_the_share_cannot_grow),
            SUITE_CASE(no_silo_of_the_target_becomes_ready_while_silos_return_to_an_emptied_store),
+           SUITE_CASE(lost_ready_silos_free_no_place_while_callers_need_the_old_build),
            SUITE_CASE(silos_of_a_frozen_or_rolled_back_version_are_not_ready),
            SUITE_CASE(rollout_that_would_strand_actors_needs_one_way),
            SUITE_CASE(target_whose_states_turn_out_unreadable_gets_no_actors),
