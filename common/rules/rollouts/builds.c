@@ -333,6 +333,12 @@ void lineup_claim(struct lineup *lineup, struct build *build, enum proto_claimed
     lineup_sort(lineup);
 }
 
+bool lineup_has_claimed_current(const struct lineup *lineup)
+{
+    const struct build *current = lineup_current(lineup);
+    return current != NULL && current->left_us != 0;
+}
+
 /* A claim may be from a clock that was ahead. Its time must not stay, because it would win over later decisions. */
 void lineup_settle(struct lineup *lineup, int64_t now_us)
 {
@@ -341,7 +347,7 @@ void lineup_settle(struct lineup *lineup, int64_t now_us)
         return;
     }
 
-    const bool is_claimed = chosen->standing == STANDING_PROVEN && chosen->left_us != 0;
+    const bool is_claimed = lineup_has_claimed_current(lineup);
     for (const struct build *build = chosen; !is_claimed && build < lineup->builds + lineup->count; build++) {
         if (build->standing == chosen->standing && build->silos.living > chosen->silos.living && !build->is_newcomer) {
             chosen = build;

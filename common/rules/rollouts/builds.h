@@ -133,6 +133,9 @@ const struct build *lineup_target(const struct lineup *lineup);
  * count; 0: all do. */
 bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but);
 
+/* Whether a silo's claim has named the current build. Only for a service that settles. */
+bool lineup_has_claimed_current(const struct lineup *lineup);
+
 /* Whether the build was current earlier, and nobody deploys it again. */
 bool build_is_standby(const struct build *build, const struct lineup *lineup);
 

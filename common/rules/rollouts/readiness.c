@@ -16,6 +16,16 @@ uint32_t readiness_places_beside_need(const struct lineup *lineup, uint32_t admi
     return max_u32(admitted, readiness_places(lineup->size, admitted, false));
 }
 
+/* While a service settles, a build without a claim counts as proven, so that it keeps serving. This function says
+ * whether it is known already that the build will need a rollout afterwards. */
+static bool will_be_untried(const struct lineup *lineup, const struct build *build)
+{
+    if (!lineup->is_settling || build == lineup->builds || build->left_us != 0) {
+        return false;
+    }
+    return build->is_newcomer || lineup_has_claimed_current(lineup);
+}
+
 enum readiness readiness_judge(const struct lineup *lineup, const struct build *build, bool was_ready, uint32_t places)
 {
     /* If no proven build has a silo, the builds with a share must be ready, or nobody could reach the service. */
@@ -25,6 +35,9 @@ enum readiness readiness_judge(const struct lineup *lineup, const struct build *
     }
     if (build->standing == STANDING_REJECTED) {
         return must_serve && was_ready ? READINESS_READY : READINESS_REJECTED;
+    }
+    if (!was_ready && will_be_untried(lineup, build)) {
+        return READINESS_SETTLING;
     }
     if (build->standing == STANDING_PROVEN || must_serve) {
         return READINESS_READY;

@@ -9,6 +9,7 @@ enum readiness {
     READINESS_LACKS_STATES,
     READINESS_REJECTED,
     READINESS_UNTRIED,
+    READINESS_SETTLING, /* the build counts as proven only until its service has settled */
     READINESS_KEEPS_CURRENT,
     READINESS_NO_PLACE /* the target has as many ready silos as it may have */
 };

@@ -180,6 +180,8 @@ static void describe_refusal(char out[WORDS_MAX], const struct check *check, con
             "cannot read the saved states: its state schema is below the floor, or below what a target has written");
     } else if (readiness == READINESS_REJECTED) {
         describe_start(out, candidate, "was rolled back");
+    } else if (readiness == READINESS_SETTLING) {
+        utf8_format(out, WORDS_MAX, "gets its rollout when the silos have returned, because the store lost data");
     } else if (readiness != READINESS_UNTRIED) {
         utf8_format(out, WORDS_MAX, "is the target of rollout %" PRIu64 ", which %s", number,
                     readiness == READINESS_NO_PLACE ? check->hold : "keeps the current silos until it is complete");

@@ -28,13 +28,18 @@ static qvt_status put_with_entry(struct lineup_edit *edit, uint32_t event, const
 
 /* ---- the first record ---- */
 
+bool services_have_room(const struct mirror *mirror)
+{
+    return mirror->services < SERVICES_MAX;
+}
+
 /* Sets *has_room if there may be one more service. At the limit, it deletes a service that has no silos and no open
  * rollout. */
 static qvt_status make_room(struct draft *draft, bool *has_room)
 {
     const struct mirror *mirror = draft->batch->mirror;
     const struct mirror_service *service = mirror_service_after(mirror, qvt_slice_make(NULL, 0));
-    *has_room = mirror->services < SERVICES_MAX;
+    *has_room = services_have_room(mirror);
 
     for (; !*has_room && service != NULL; service = mirror_service_after(mirror, service->name)) {
         if (service->message->rollout == 0 && draft->change.delete_count == 0 &&
@@ -316,7 +321,7 @@ qvt_status service_settle(struct lineup_edit *edit, const struct mirror_silo *si
     }
     QVT_TRY(merge.status);
 
-    const bool is_claimed = lineup_current(lineup) != NULL && lineup->builds[0].left_us != 0;
+    const bool is_claimed = lineup_has_claimed_current(lineup);
     if (ends) {
         lineup_settle(lineup, draft->now_us);
     }

@@ -4,6 +4,9 @@
 
 #include "server/propose/rollouts/lineup_edit.h"
 
+/* Whether the cluster has fewer services than its limit. */
+bool services_have_room(const struct mirror *mirror);
+
 /* Puts the first record of the silo's service, unless the service must wait or there is no room for it. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status service_create(struct draft *draft, const struct mirror_silo *silo);
 

@@ -25,6 +25,7 @@
 #include "server/propose/audit.h"
 #include "server/propose/rollouts/owner.h"
 #include "server/propose/rollouts/rollouts.h"
+#include "server/propose/rollouts/settling.h"
 
 enum { WHY_MAX = 1024 };
 
@@ -543,8 +544,8 @@ bool silo_awaits_rollout(struct draft *draft, const struct mirror_silo *silo)
 {
     struct release release = {.draft = draft, .silo = silo};
     if (!is_ruled_by_types(draft, silo)) {
-        return (draft->batch->is_recovering || draft->batch->awaits_silos) &&
-               draft_service(draft, silo_view_build(silo).service) == NULL;
+        /* After a loss of data, the service gets its record only a moment after the tracker has recovered. */
+        return draft_service(draft, silo_view_build(silo).service) == NULL && services_have_room(draft->batch->mirror);
     }
     if (!draft->batch->is_recovering) {
         return false;

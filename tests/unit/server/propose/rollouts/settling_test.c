@@ -228,6 +228,37 @@ static void a_larger_target_begins_again_and_its_ready_silos_stay_ready(void)
     end();
 }
 
+static void a_build_that_is_deployed_while_silos_return_is_not_ready_before_its_rollout(void)
+{
+    scene_init(&scene);
+    each(join, "a1 a2");
+
+    lose_store();
+    each(join, "a1 a2 a3 b1");
+    EXPECT_TEXT(standings(), "settling: proven a, proven b");
+    CU_ASSERT(is_ready("a3"));
+    CU_ASSERT(!is_ready("b1"));
+
+    pass(MINUTE_US);
+    EXPECT_TEXT(standings(), "proven a, target b");
+    CU_ASSERT(is_ready("b1"));
+    end();
+}
+
+static void no_silo_becomes_ready_before_its_service_has_a_record_again(void)
+{
+    begin_with_lost_rollback();
+    scene.is_recovering = true;
+    each(join, "a1 b1");
+
+    scene.is_recovering = false;
+    CU_ASSERT(!is_ready("b1"));
+
+    pass(1000);
+    CU_ASSERT(is_ready("a1"));
+    end();
+}
+
 static void a_paused_or_replaced_target_gets_no_rollout(void)
 {
     begin();
@@ -394,6 +425,8 @@ SUITE_MAIN("server/propose/settling", SUITE_CASE(a_rejection_holds_in_whatever_o
            SUITE_CASE(a_build_that_a_finding_has_rejected_takes_no_overflow_while_silos_return),
            SUITE_CASE(the_current_build_may_come_after_the_service_has_settled),
            SUITE_CASE(a_larger_target_begins_again_and_its_ready_silos_stay_ready),
+           SUITE_CASE(a_build_that_is_deployed_while_silos_return_is_not_ready_before_its_rollout),
+           SUITE_CASE(no_silo_becomes_ready_before_its_service_has_a_record_again),
            SUITE_CASE(a_paused_or_replaced_target_gets_no_rollout),
            SUITE_CASE(a_later_completion_wins_over_a_rejection_and_over_a_larger_standby),
            SUITE_CASE(a_rollback_after_the_completion_wins_over_it), SUITE_CASE(a_second_loss_keeps_the_rejection),
