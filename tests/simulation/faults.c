@@ -80,7 +80,7 @@ static void fail_over(struct world *world)
     decision_judge_losing(&world->decisions);
     world->server.lost_us = world->timeline.now_us;
     server_fail_over(&world->server, world->timeline.now_us);
-    world->homes.is_loss_unnoticed |= world->server.primary.head.revision < before;
+    world->is_loss_unnoticed |= world->server.primary.head.revision < before;
     for (unsigned i = 0; i < world->tracker_count; i++) {
         link_reconnect(&world->trackers[i].link);
     }
@@ -96,7 +96,7 @@ static void empty(struct world *world)
     decision_judge_losing(&world->decisions);
     world->server.lost_us = world->timeline.now_us;
     server_empty(&world->server);
-    world->homes.is_loss_unnoticed = false;
+    world->is_loss_unnoticed = false;
     judge_data_changed(&world->judge);
 }
 

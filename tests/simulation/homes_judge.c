@@ -19,7 +19,7 @@ static int64_t now_us(const struct homes_judge *judge)
 /* Whether the trackers can keep their promise that no two silos with leases hold a slot. Call it when a rule is at stake. */
 static bool is_store_sound(struct homes_judge *judge)
 {
-    judge->is_store_to_blame |= judge->is_loss_unnoticed;
+    judge->is_store_to_blame |= judge->world->is_loss_unnoticed;
     return !judge->is_store_to_blame;
 }
 
@@ -197,7 +197,7 @@ static void check_block(struct homes_judge *judge, const struct change *change, 
 
 void homes_judge_append(struct homes_judge *judge, const struct change *change)
 {
-    judge->is_store_to_blame |= judge->is_loss_unnoticed;
+    judge->is_store_to_blame |= judge->world->is_loss_unnoticed;
     for (size_t i = 0; i < change->put_count; i++) {
         if (image_kind(change->puts[i]) == RECORD_KIND_HOMES) {
             check_block(judge, change, change->puts[i]);

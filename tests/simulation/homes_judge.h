@@ -35,7 +35,6 @@ struct homes_judge {
     uint32_t message_count;
     uint64_t processes;
     bool may_lose_messages; /* something else than a move has happened to the silos */
-    bool is_loss_unnoticed; /* a fail-over lost changes, and the store still has its id */
     bool is_store_to_blame; /* trackers acted on such a loss, so only the etags protect the actors from now on */
     struct event next;
 

@@ -274,8 +274,23 @@ void need_judge_asked(struct need_judge *judge, const struct ask *ask)
     judge->asked_us[world_request_number(qvt_slice_text(ask->request_id)) % NEED_JUDGE_REQUESTS] = now(judge);
 }
 
+/* Whether the service itself needs the build: it is current or a target, or the current build has no silo. */
+static bool is_in_service(const struct need_judge *judge, const struct team *team, unsigned build)
+{
+    const service_message *service = team_service(team);
+    const rollout_message *rollout = team_rollout(team);
+    if (service == NULL) {
+        return false;
+    }
+
+    const bool is_target = rollout != NULL && ask_build_number(rollout->target_build->build_id) == build;
+    const bool is_fallback = team_standing(service, build) != STANDING_REJECTED &&
+                             judge->stocks[index_of(judge, team)].open[team_current(service)] == 0;
+    return is_current(team, build) || is_target || is_fallback;
+}
+
 /* Rule: no release's drain begins on the last silo that a known caller can get. If the same append ends another of its
- * silos, the tracker could not see that. If a rollback or a loss of data has made the build current again, the tracker
+ * silos, the tracker could not see that. If a rollback or a loss of data has put the build back in service, the tracker
  * accepts the drain and then cancels it, which check_stranded checks. */
 static void check_drain(struct need_judge *judge, const struct image *silo, int64_t asked_us)
 {
@@ -287,7 +302,7 @@ static void check_drain(struct need_judge *judge, const struct image *silo, int6
         }
 
         const unsigned build = team_build_of(asker->question.team, silo);
-        if (build != TEAM_BUILDS && !is_current(asker->question.team, build) &&
+        if (build != TEAM_BUILDS && !is_in_service(judge, asker->question.team, build) &&
             asker_question_takes(&asker->question, build) && count_open(judge, &asker->question) == 1) {
             BROKEN(judge, "a release drains %.*s, the last silo that %s can get", (int)image_key(silo).len,
                    (const char *)image_key(silo).data, asker->name);
@@ -329,11 +344,44 @@ static bool seems_larger(const struct team *team)
     return service != NULL && service->size > team->deployment.replicas;
 }
 
+/* A tracker waits for the ready silos that a loss of data took, for one lease time. It can do so only if it ran before
+ * the loss, and has noticed the loss. */
+static bool all_trackers_await_lost_silos(const struct need_judge *judge)
+{
+    const struct world *world = judge->world;
+    for (unsigned i = 0; i < world->tracker_count; i++) {
+        if (world->trackers[i].up && world->trackers[i].started_us > world->server.lost_us) {
+            return false;
+        }
+    }
+    return !world->is_loss_unnoticed &&
+           now(judge) - world->server.lost_us < (int64_t)world->limits.lease_default_ms * 1000;
+}
+
+/* Whether the store has lost the admission of a new pod, and a tracker may not wait for that pod. */
+static bool has_forgotten_admission(const struct need_judge *judge, const struct deployment *deployment)
+{
+    if (judge->world->server.lost_us == 0 || all_trackers_await_lost_silos(judge)) {
+        return false;
+    }
+
+    for (const struct pod *pod = deployment->pods; pod < deployment->pods + DEPLOYMENT_PODS; pod++) {
+        if (pod->exists && pod->silo.minor == deployment->minor && pod->has_been_ready) {
+            const struct mirror_silo *silo = record_of(judge, pod);
+            if (silo == NULL || !silo->was_ready) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void note_admission(struct need_judge *judge)
 {
     for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
         const struct team *team = &judge->world->teams[i];
-        if (has_vacancy(judge, &team->deployment) || seems_larger(team)) {
+        if (has_vacancy(judge, &team->deployment) || seems_larger(team) ||
+            has_forgotten_admission(judge, &team->deployment)) {
             judge->services[i].spare_place_us = now(judge);
         }
     }
@@ -414,8 +462,8 @@ static int64_t last_refusal_us(const struct deployment *deployment)
 }
 
 /* Rule: no deployment deletes the last pod of the only build that a known caller can get. A further apply or an undo
- * defeats that, and replacing a rejected build is an undo. A crash or an operator's drain defeats it too, if it gives
- * the held pod a place. */
+ * defeats that, and replacing a rejected build is an undo. A crash, an operator's drain or a forgotten
+ * admission defeats it too, if it gives the held pod a place. */
 void need_judge_last_pod(struct need_judge *judge, const struct pod *pod)
 {
     const struct team *team = team_of(judge->world, qvt_slice_text(pod->silo.service));

@@ -95,6 +95,7 @@ void tracker_start(struct tracker *tracker)
         return;
     }
     tracker->boot++;
+    tracker->started_us = world->timeline.now_us;
     tracker->up = true;
     tracker->wakes_us = 0;
     tracker->head = (struct position){.revision = 0};

@@ -13,6 +13,7 @@ struct tracker {
     unsigned index;
     char name[8];
     uint64_t boot; /* counts its processes */
+    int64_t started_us;
     bool up;
     bool closed;
     struct link link;

@@ -179,7 +179,7 @@ static void on_reset(void *data)
 {
     struct world *world = data;
     judge_reset(&world->judge);
-    world->homes.is_loss_unnoticed = false;
+    world->is_loss_unnoticed = false;
 }
 
 /* ---- the story ---- */

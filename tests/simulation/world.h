@@ -72,15 +72,16 @@ struct world {
     unsigned newest;       /* silos may offer 1.0.0 to 1.NEWEST.0 */
     uint32_t slowness;     /* how many times longer the story lasts; everybody takes as much more time */
     uint64_t requests;
-    bool has_homes;    /* the story has homed_silos instead of silos */
-    bool has_release;  /* it has the pods of a deployment instead of silos */
-    bool has_teams;    /* it has the pods of two teams instead of silos */
-    bool has_services; /* their services share an actor type, and the story is about their builds */
-    bool has_callers;  /* callers ask their services for versions */
-    bool loses_data;   /* the store fails over and is emptied */
-    bool deletes;      /* admins delete the cluster */
-    bool calm;         /* nothing goes wrong any more */
-    bool ending;       /* and admins begin nothing any more */
+    bool has_homes;         /* the story has homed_silos instead of silos */
+    bool has_release;       /* it has the pods of a deployment instead of silos */
+    bool has_teams;         /* it has the pods of two teams instead of silos */
+    bool has_services;      /* their services share an actor type, and the story is about their builds */
+    bool has_callers;       /* callers ask their services for versions */
+    bool loses_data;        /* the store fails over and is emptied */
+    bool deletes;           /* admins delete the cluster */
+    bool calm;              /* nothing goes wrong any more */
+    bool is_loss_unnoticed; /* a fail-over lost changes, and the store still has its id */
+    bool ending;            /* and admins begin nothing any more */
     bool tracing;
     char broken[512]; /* the first rule that did not hold; "": none */
 };
