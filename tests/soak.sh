@@ -150,9 +150,6 @@ soak_haproxy() {
 
 soak_dotnet() {
     require build-tracker build release qvtd qvtctl
-    # The scenes would build this tracker by themselves, but a test waits only three minutes for a program.
-    require build-earlier-tracker "$root/tests/integration/before/build.sh" e2b8fc9 qvtd
-
     dotnet_suite dotnet-soak soak
     dotnet_suite dotnet-oldest-orleans test-oldest
 }

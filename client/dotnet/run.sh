@@ -52,7 +52,11 @@ test) run_tests 'Length!=slow&Length!=soak' ;;
 test-oldest) UseOldestOrleans=true run_tests 'Length!=slow&Length!=soak' ;;
 test-slow) run_tests Length=slow ;;
 only) run_tests "$(printf 'FullyQualifiedName=%s\n' "${@:2}" | paste -sd'|')" ;;
-soak) run_tests Length=soak ;;
+soak)
+    # The scenes would build the earlier release by themselves, but a test waits only three minutes for a program.
+    "$root/tests/dotnet/Scenes/build_earlier.sh" >/dev/null
+    run_tests Length=soak
+    ;;
 build-example) build "$root/examples/dotnet" ;;
 demo)
     build "$root/examples/orleans/Upgrade"

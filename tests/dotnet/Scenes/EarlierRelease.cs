@@ -6,7 +6,6 @@ namespace Tests.Scenes;
 /// <summary>Builds the tracker and the packages of qvt 0.5.0 from the repository's history.</summary>
 public sealed class EarlierRelease : IAsyncLifetime
 {
-    private const string Commit = "e2b8fc9";
     private const string Package = "Quark.Version.Orleans";
 
     private MethodInfo? useQuarkVersions;
@@ -15,14 +14,12 @@ public sealed class EarlierRelease : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        // The script prints the folder of the programs. The other lines are from CMake.
-        string printed = await Child.RunAsync($"{Places.Root}/tests/integration/before/build.sh", Commit, "qvtd");
+        // The script prints the folder of the programs. The other lines are from the compilers.
+        string printed = await Child.RunAsync($"{Places.Root}/tests/dotnet/Scenes/build_earlier.sh");
         string programs = printed.Split('\n').Single(Directory.Exists);
         Qvtd = $"{programs}/bin/qvtd";
 
         string sources = Path.GetFullPath("../..", programs);
-        await Child.RunAsync("dotnet", "build", $"{sources}/client/dotnet/{Package}",
-            "--configuration", "Release", "--framework", "net10.0", "-p:RunAnalyzers=false");
         var packages = new Packages($"{sources}/build/dotnet/bin/{Package}/release_net10.0");
         useQuarkVersions = packages.LoadFromAssemblyName(new AssemblyName(Package))
             .GetType(typeof(QuarkVersionSiloBuilderExtensions).FullName!, throwOnError: true)!.GetMethods()
