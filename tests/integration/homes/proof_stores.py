@@ -60,7 +60,7 @@ class FailOvers(StoreCase):
         self.master = self.start_redis(RedisServer("--repl-diskless-sync-delay", "0"))
         self.replica = self.start_redis(RedisServer("--replicaof", "127.0.0.1", str(self.master.port)))
         until(lambda: "master_link_status:up" in self.replica.cli("INFO", "replication"), what="the replica")
-        sentinel = self.start_redis(Sentinel(self.master.port, quorum=1))
+        self.sentinel = sentinel = self.start_redis(Sentinel(self.master.port, quorum=1))
         until(lambda: "master-link-status\nok" in sentinel.cli("SENTINEL", "replicas", "mymaster"), what="the Sentinel")
         for number in range(2):
             # The proofs order moves while the Redis replica is cut off, so that the fail-over loses them.
@@ -85,7 +85,11 @@ class FailOvers(StoreCase):
         self.assertEqual("1", self.master.cli("CLIENT", "KILL", "TYPE", "replica"))
 
     def fail_over(self):
+        """Sentinel never promotes a replica that was cut off for ten times its timeout, and a move may take that long.
+        So the proof raises the timeout, and orders the fail-over itself."""
+        self.assertEqual("OK", self.sentinel.cli("SENTINEL", "SET", "mymaster", "down-after-milliseconds", "60000"))
         self.master.kill()
+        until(lambda: self.sentinel.cli("SENTINEL", "FAILOVER", "mymaster") == "OK", what="the start of the fail-over")
         until(lambda: self.replica.cli("ROLE").startswith("master") or time.sleep(0.1), what="the promotion")
 
     def finish_move(self, step, trapped):
