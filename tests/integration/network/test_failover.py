@@ -3,6 +3,7 @@
 
 import re
 import time
+import urllib.request
 
 import private_network
 from private_network import QVTCTL, await_line, haproxy, harness, metric, redis_harness
@@ -13,6 +14,15 @@ until = harness.until
 ADDRESSES = ["127.0.0.4", "127.0.0.5", "127.0.0.6"]
 TIMEOUTS = "defaults\n    timeout connect 5s\n    timeout client 1m\n    timeout server 1m\n"
 CONNECTIONS = 'qvt_connections_total{protocol="grpc"}'
+CHECK_RESULTS = """
+frontend check_results
+    mode http
+    bind 127.0.0.1:7071
+    timeout client 1m
+    http-request set-var(txn.first) srv_is_up(qvt_trackers/tracker-1)
+    http-request set-var(txn.second) srv_is_up(qvt_trackers/tracker-2)
+    http-request return content-type text/plain lf-string "%[var(txn.first)] %[var(txn.second)]"
+"""
 
 
 class Scene(private_network.TestCase):
@@ -47,6 +57,9 @@ class Scene(private_network.TestCase):
             link.open = False
             link.cut()
 
+    def await_way_to_good_tracker(self):
+        """A client that chooses its tracker by itself has nothing to wait for."""
+
     def check_that_a_rollback_reaches_all_clients(self):
         self.ask(self.good.grpc, "rollout rollback Order")
         began = time.monotonic()
@@ -56,6 +69,8 @@ class Scene(private_network.TestCase):
         await_line(self.watch, "ROLLED_BACK")
         for caller in self.callers:
             await_line(caller, "1.0.0 fresh")
+
+        self.await_way_to_good_tracker()
         self.assertNotIn("age", self.ask(self.endpoints, "rollout status Order"))
         self.ask(self.endpoints, "silo cordon silo-2.0.0")
 
@@ -143,9 +158,14 @@ class BalancerOfTheManual(Failover, Scene):
     def name_trackers(self):
         page = (harness.ROOT / "docs/reference/run-trackers.md").read_text()
         recipe = re.search(r"^frontend qvt\n[^`]*", page, re.MULTILINE).group(0).replace("bind :", "bind 127.0.0.1:")
-        self.run_haproxy(recipe.replace("10.0.0.1", ADDRESSES[0]).replace("10.0.0.2", ADDRESSES[1]))
+        self.run_haproxy(recipe.replace("10.0.0.1", ADDRESSES[0]).replace("10.0.0.2", ADDRESSES[1]) + CHECK_RESULTS)
         until(lambda: haproxy.is_open(7070), what="the load balancer")
         return "localhost:7070"
+
+    def await_way_to_good_tracker(self):
+        """HAProxy chooses a tracker for each call. Until the check fails, all retries of a command may reach the bad tracker."""
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        until(lambda: direct.open("http://127.0.0.1:7071/").read() == b"0 1", what="the load balancer's checks")
 
     def test_watches_survive_while_all_trackers_lack_redis(self):
         self.check_that_clients_outlast_redis()
