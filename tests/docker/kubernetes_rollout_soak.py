@@ -122,12 +122,15 @@ class Helm:
         self.write("chart/Chart.yaml", "{apiVersion: v2, name: orders, version: 1.0.0}")
         self.write("chart/templates/orders.yaml", yaml.safe_dump_all([*self.manifests.values(), settings]))
 
-    def time_out(self):
-        """Nobody approves in time."""
+    def prepare_upgrade(self):
         self.set_steps(AT_HALF)
         self.write_chart(OLD)
         self.shell("helm install orders ./chart --wait")
         self.write_chart(NEW)
+
+    def time_out(self):
+        """Nobody approves in time."""
+        self.prepare_upgrade()
         with self.kubelet.job(replace(block("sh", "helm upgrade"), "45m", "45s"), 1):
             self.expect_share(0.5)
         self.expect_all(OLD)
@@ -144,6 +147,20 @@ class Helm:
 class HelmLater(Helm):
     def test_helm_times_out_and_runs_again_after_the_rollout_was_undone(self):
         self.time_out()
+        self.expect_rollouts("UNDONE")
+        self.run_again()
+
+    def test_helm_is_killed_and_runs_again_after_its_rollback(self):
+        upgrade = block("sh", "helm upgrade")
+        self.prepare_upgrade()
+        with self.kubelet.job(f"exec {upgrade}", -signal.SIGKILL) as job:
+            self.expect_share(0.5)
+            job.kill()
+        self.assertIn(command("another operation"), self.shell(upgrade, 1))
+        self.expect_share(0.5)
+
+        self.shell(command("helm rollback"))
+        self.expect_all(OLD)
         self.expect_rollouts("UNDONE")
         self.run_again()
 
