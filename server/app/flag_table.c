@@ -102,9 +102,10 @@ const struct flag flag_table[] = {
          "the CAs that may sign the certificates of clients, in PEM"),
     CHOICE("tls-client-auth", tls.client_auth, "WHAT", CLIENT_AUTH,
            "whether clients show a certificate: off, request (they may) or require (they must)"),
-    NAMES("http-host", http.hosts,
-          "names, separated by commas, by which HTTP clients may call this tracker, besides localhost and loopback "
-          "addresses; if left out, every other name works too, except on loopback with neither --auth-file nor TLS"),
+    NAMES(
+        "http-host", http.hosts,
+        "the host names that HTTP clients may use besides localhost and loopback addresses, separated by commas; if "
+        "left out, the tracker accepts every name, unless it listens on loopback without --auth-file and without TLS"),
     ORIGINS("http-allow-origin", http.allowed_origins,
             "origins of web pages, separated by commas, that may read from this tracker, such as "
             "https://board.example; *: every page; if left out, only pages from the tracker's own address; no "
@@ -140,8 +141,9 @@ const struct flag flag_table[] = {
         "if Redis has replicas, one of them must have an operator's decision before its caller is told OK; otherwise "
         "the caller is told UNCERTAIN"),
     COUNT("redis-format", redis_format, 0, REDIS_FORMAT,
-          "the format that new clusters get in Redis; give 1 while trackers share the Redis that know only that one. "
-          "0: format 2, which is raised when a write needs that, unless an older tracker has used the cluster"),
+          "the format of new clusters in Redis; use 1 while a tracker that knows only format 1 shares the Redis; 0: "
+          "start with format 2, and raise it when a write needs a newer one, unless an older tracker has used the "
+          "cluster"),
 
     ADDRESS(
         "health-listen", health_listen,
@@ -162,17 +164,18 @@ const struct flag flag_table[] = {
     DURATION("min-lease-ttl", api.limits.lease_min_ms, 100, DAY, "the shortest lease time that a silo can get"),
     DURATION("max-lease-ttl", api.limits.lease_max_ms, 100, DAY, "the longest lease time that a silo can get"),
     COUNT("suspect-after", api.limits.suspect_missed, 1, 2,
-          "how many missed heartbeats make a silo suspect, a quarter of an interval later; one is due every third of "
-          "the lease"),
+          "how many missed heartbeats make a silo suspect; three are due in each lease time, and each may be a quarter "
+          "of its interval late"),
     COUNT("recover-after", api.limits.recover_renewals, 1, 1000,
-          "how many heartbeats in time end the marks suspect and unhealthy"),
+          "how many good heartbeats a suspect or unhealthy silo must send to recover"),
     COUNT("unhealthy-below", api.limits.unhealthy_below, 0, 100,
           "a silo with a lower health score, from 0 to 100, is unhealthy"),
     COUNT("preserve-silos", api.limits.preserve_silos, 1, 1000000,
-          "expiry pauses if at least this many silos fall silent at once"),
+          "the tracker stops expiring leases if at least this many silos fall silent at once"),
     FLAG("preserve-percent", FLAG_PERCENT, api.limits.preserve_percent, "N",
-         "and if they are more than this share of all silos, in percent", 0, 100, NULL),
-    DURATION_US("preserve-time", api.limits.preserve_max_us, SECOND, DAY, "how long expiry may pause"),
+         "the tracker stops expiring leases only if more than this percentage of all silos is silent", 0, 100, NULL),
+    DURATION_US("preserve-time", api.limits.preserve_max_us, SECOND, DAY,
+                "the longest time for which the tracker stops expiring leases"),
     COUNT("bulk-silos", api.limits.bulk_silos, 1, 100000,
           "how many silos one change may expire, mark as suspect, or delete"),
     SIZE("bulk-bytes", api.limits.bulk_bytes, KIB, 64 * MIB, "how large such a change may be"),
@@ -189,8 +192,8 @@ const struct flag flag_table[] = {
                 "a build that has had no silo for this long is gone, which undoes its rollout"),
 
     DURATION("home-lease", api.limits.home_lease_ms, 100, DAY,
-             "the longest lease time of a silo with homed types; in a new cluster, and after the store lost data, "
-             "slots get no new holder for up to this time"),
+             "the longest lease time of a silo whose actors have homes; in a new cluster, and after the store lost "
+             "data, the tracker waits up to this time before it assigns slots"),
     COUNT("moves-from-silo", api.limits.moves_from, 0, 1024,
           "how many slots of an actor type may move away from one silo at a time; with 0, the tracker chooses 3 to 128 "
           "by how fast the silo finishes its moves"),
@@ -198,7 +201,8 @@ const struct flag flag_table[] = {
           "how many slots of an actor type may move to one silo at a time"),
     DURATION_US("move-overdue", api.limits.move_overdue_us, 100, DAY, "report the move of a slot that takes longer"),
     DURATION_US("replace-wait", api.limits.replace_wait_us, 0, DAY,
-                "while silos are replaced, how long a new one waits for the slots of the next that leaves"),
+                "in a rolling restart, how long a new silo waits for an old silo to leave, so that it can take that "
+                "silo's slots"),
 
     DURATION_US("keep-dead", api.limits.dead_us, 0, 3650 * DAY, "how long dead silos stay on record"),
     COUNT("max-dead", api.limits.dead_silos, 0, 1000000,
@@ -225,8 +229,7 @@ const struct flag flag_table[] = {
     SIZE("max-message-bytes", grpc.max_message_bytes, KIB, 64 * MIB, "how large a message may be, over gRPC and HTTP"),
     COUNT("max-page-size", api.page_size_max, 1, 100000, "how many entries a page of a list may have"),
     SIZE("max-unfinished-bytes", grpc.max_unfinished_bytes, 0, 1024 * 1024 * MIB,
-         "how much memory requests may hold that have not arrived whole, those over gRPC together, and those over HTTP "
-         "together; 0: no limit"),
+         "how much memory all partly received requests may take; gRPC and HTTP each get this much; 0: no limit"),
     SIZE("max-request-memory", grpc.max_call_memory_bytes, 64 * KIB, 1024 * MIB,
          "how much memory one decoded request may take"),
 
