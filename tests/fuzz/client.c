@@ -21,6 +21,7 @@ static struct call {
     struct frame_decoder decoder;
     struct buf inflated;
     bool ended;
+    bool is_unreadable; /* the decoder has failed, so it may get no more bytes */
 } calls[CALLS];
 static size_t open_count;
 
@@ -43,10 +44,10 @@ static void on_headers(struct http2_stream *stream, bool end)
 
 static void take(struct call *call, qvt_slice bytes)
 {
-    while (bytes.len > 0) {
+    while (bytes.len > 0 && !call->is_unreadable) {
         bool whole = false;
         if (frame_decoder_feed(&call->decoder, &bytes, &whole) != QVT_OK) {
-            break;
+            call->is_unreadable = true;
         }
         QVT_ASSERT(!whole || call->decoder.message.len <= MESSAGE_MAX);
         if (whole && frame_decoder_is_compressed(&call->decoder)) {
