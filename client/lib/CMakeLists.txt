@@ -17,6 +17,7 @@ qvt_library(qvt_client
         cache/result.c
         cache/routes.c
         cache/silence.c
+        cache/spares.c
         cache/type_table.c
         client_new.c
         codec/binder.c

@@ -35,7 +35,7 @@ qvt_library(qvt_rules
 
 # Only qvtd and qvtctl need these, so they stay out of libqvt.
 qvt_library(qvt_guard_rules
-    SOURCES guard/comparison_calls.c guard/verdict_counts.c
+    SOURCES guard/comparison_calls.c guard/complaints.c guard/verdict_counts.c
         rollouts/builds.c guard/comparison.c guard/crashes.c guard/endpoint.c guard/fallback.c guard/finding.c rollouts/readiness.c rollouts/rollout_plan.c rollouts/rollout_settings.c
         guard/earlier_votes.c rollouts/earlier_wait.c
         rollouts/shares.c guard/regression.c guard/spread.c

@@ -17,6 +17,7 @@ export const FINDING_KINDS = {
   VERDICT_STOPPED: null,
   VERDICT_ANSWERS_DIFFER: { fault: 'gives other answers' },
   VERDICT_FINDS_NO_VERSION: { fault: 'asks for a version that no silo has' },
+  VERDICT_UNREACHABLE: { fault: 'does not answer its callers' },
 };
 
 /** A verdict of a newer tracker is a finding without numbers. @param {Message<'Comparison'>['verdict']} verdict @returns {FindingKind | null} */

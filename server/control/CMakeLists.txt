@@ -20,6 +20,7 @@ qvt_library(qvt_control
         guard/recordings.c
         guard/reports.c
         guard/series.c
+        guard/silences.c
         guard/starting.c
         guard/traffic.c
         guard/votes.c

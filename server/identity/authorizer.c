@@ -641,6 +641,25 @@ bool authorizer_may_register(const struct authorizer *authorizer, uint64_t calle
     return proof != NULL && find_grant(proof->credential, &action, &reason) != NULL;
 }
 
+bool authorizer_may_report_calls(const struct authorizer *authorizer, uint64_t caller, const char *cluster,
+                                 const struct authorizer_offer *offer)
+{
+    const struct credential *credential = authorizer_credential(authorizer, caller);
+    if (credential == NULL) {
+        return false;
+    }
+
+    const struct action as_proxy = {.cluster = cluster, .least = ROLE_DEPLOYER, .is_for_proxies = true};
+    if (may_offer(credential, &as_proxy, grant_matches_type, offer->actor_type)) {
+        return true;
+    }
+
+    const struct action as_silo = {.cluster = cluster, .silo_id = offer->silo_id, .least = ROLE_SILO};
+    const bool is_of_team = offer->team.len == 0 || qvt_slice_equal(offer->team, qvt_slice_text(credential->name));
+    return is_of_team && may_offer(credential, &as_silo, grant_matches_type, offer->actor_type) &&
+           may_offer(credential, &as_silo, grant_matches_service, offer->service);
+}
+
 enum role authorizer_role(const struct authorizer *authorizer, uint64_t caller, const char *cluster)
 {
     const struct action action = {.cluster = cluster, .least = ROLE_READER, .is_for_proxies = true};

@@ -81,6 +81,18 @@ bool authorizer_reads(const struct authorizer *authorizer, uint64_t caller, cons
 bool authorizer_may_register(const struct authorizer *authorizer, uint64_t caller, const char *cluster,
                              const char *silo_id);
 
+/* One actor type of a registered silo. */
+struct authorizer_offer {
+    const char *silo_id;
+    qvt_slice actor_type;
+    qvt_slice service;
+    qvt_slice team; /* empty: none */
+};
+
+/* Whether the caller could report failed calls of the offer, as its silo or as its proxy, likewise. */
+bool authorizer_may_report_calls(const struct authorizer *authorizer, uint64_t caller, const char *cluster,
+                                 const struct authorizer_offer *offer);
+
 /* The caller's highest role in the cluster, likewise. */
 enum role authorizer_role(const struct authorizer *authorizer, uint64_t caller, const char *cluster);
 

@@ -139,8 +139,12 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_client_find(qvt_find_result **out, qvt_cli
  * callers with the same question pick the same silo. With homes, that is the holder of the slot. Without an actor id,
  * each pick takes a random slot.
  *
- * Silos that were noted as silent come last. If the route is empty, a draining silo picks itself. It does so only if it
- * is compatible, the type has no homes, and the silo may still activate actors.
+ * Silos that were noted as silent come last. If all are silent and run a new build of a service, the pick lists silos
+ * of the old build instead. It does not do so with homes, in a one-way rollout, or if the old build cannot read the new
+ * one's states. For this, the client keeps a snapshot of the type from then on, even with without_cache.
+ *
+ * If the route is empty, a draining silo picks itself. It does so only if it is compatible, the type has no homes, and
+ * the silo may still activate actors.
  *
  * A repeated pick takes no lock and allocates nothing. If the tracker is too old for picks, the call waits for the
  * client's snapshot of the type, even with without_cache. UNIMPLEMENTED: such a tracker also refuses the watch. */
@@ -155,9 +159,17 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_client_find_async(qvt_client *client, cons
                                                         const qvt_call_options *call, qvt_find_done *on_done,
                                                         void *data);
 
+/* The callback form of qvt_client_pick. INVALID_ARGUMENT, NO_MEMORY, CANCELLED. */
+QVT_API QVT_MUST_CHECK qvt_status qvt_client_pick_async(qvt_client *client, const qvt_find_request *request,
+                                                        const qvt_call_options *call, qvt_find_done *on_done,
+                                                        void *data);
+
 /* Says that the silo with this incarnation (qvt_found_silo) did not answer. Finds and picks of this client then list it
- * behind the others for 10 seconds, or until a new process registers the silo. Takes no lock and makes no system
- * call. */
+ * behind the others for 10 seconds, or until a new process registers the silo. If it is silent again soon after that
+ * time, the time doubles, up to 80 seconds.
+ *
+ * The library also tells the tracker, which stops the rollout of a build that no caller reaches. The function takes no
+ * lock and never waits. */
 QVT_API void qvt_client_note_silence(qvt_client *client, uint64_t incarnation);
 
 /* How many silos were found. */

@@ -13,6 +13,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "client/lib/cache/spares.h"
 
 struct cached_cluster_policy {
     struct placement_rules rules;
@@ -628,7 +629,7 @@ qvt_status cached_cluster_refresh(struct cached_cluster *cached, struct cached_t
     } else {
         status = type_table_add_groups(table);
     }
-    if (status != QVT_OK) {
+    if (status != QVT_OK || spares_add(table) != QVT_OK) {
         type_table_unref(table);
         return QVT_NO_MEMORY;
     }

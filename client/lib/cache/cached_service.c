@@ -19,6 +19,7 @@ qvt_status cached_service_new(struct cached_service **out, const char *name, con
         (struct placement_build){.service = service, .trust = PLACEMENT_UNLISTED, .standing = STANDING_UNTRIED};
     service->rollout = watched->rollout;
     service->target = watched->target;
+    service->may_be_one_way = watched->rollout != 0 && watched->two_way_rollout != watched->rollout;
     service->count = watched->build_count;
 
     for (uint32_t i = 0; i < watched->build_count; i++) {

@@ -21,6 +21,7 @@ struct cached_service {
     struct placement_build unlisted;    /* stands for all builds that the record lacks */
     uint64_t rollout;                   /* the number of the open rollout, or 0 */
     uint64_t target;                    /* the key of that rollout's build */
+    bool may_be_one_way; /* a rollout is open, and the tracker has not said that its actors may go back */
     size_t count;
     struct cached_build builds[];
 };

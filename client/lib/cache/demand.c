@@ -7,6 +7,8 @@
  * answered them. It repeats them as idle every 20 s, and whenever a watch begins again. A lost report therefore loses
  * some counts, but no question.
  *
+ * Each report also has the silos that are silent (silence.h). A new silence is reported within a second.
+ *
  * Reports travel on the cache's watch. If the cache has none, this file opens a watch that delivers no silos. */
 #include "client/lib/cache/demand.h"
 
@@ -235,6 +237,15 @@ static void add_queries(struct report *report, const struct cache *cache)
     }
 }
 
+/* The tracker judges the silences together, so they share one message. Without memory, they are left out. */
+static void add_silences(struct report *report, struct silences *silences)
+{
+    const size_t len = report->counts.len;
+    if (silence_encode(silences, &report->counts) != QVT_OK) {
+        report->counts.len = len;
+    }
+}
+
 /* Moves the new finds of each query from its counter to `extra`. */
 static void collect_finds(struct client_demand *demand, const struct cache *cache)
 {
@@ -266,6 +277,7 @@ void client_demand_report(struct client_demand *demand)
     facts_read_silo_names(&client->facts, &report.names);
     add_questions(&report, demand);
     add_queries(&report, &client->cache);
+    add_silences(&report, &client->silences);
     send_counts(&report);
     buf_deinit(&report.counts);
     demand->is_repeat_due = false;
@@ -290,6 +302,16 @@ void client_demand_report_soon(struct client_demand *demand)
     if (demand->types.count > 0 && !demand->client->is_leaving && !uv_is_active((uv_handle_t *)&demand->soon)) {
         uv_timer_start(&demand->soon, on_soon, SOON_MS, 0);
     }
+}
+
+static void on_woken(uv_async_t *wake)
+{
+    client_demand_report_soon(wake->data);
+}
+
+void client_demand_wake(struct client_demand *demand)
+{
+    uv_async_send(&demand->wake);
 }
 
 void client_demand_repeat_soon(struct client_demand *demand)
@@ -337,6 +359,8 @@ void client_demand_init(struct client_demand *demand, qvt_client *client)
     *demand = (struct client_demand){.client = client};
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &demand->soon) == 0);
     QVT_ASSERT(uv_timer_init(&client->loop.uv, &demand->repeat) == 0);
+    QVT_ASSERT(uv_async_init(&client->loop.uv, &demand->wake, on_woken) == 0);
+    demand->wake.data = demand;
     demand->soon.data = demand;
     demand->repeat.data = demand;
 }
@@ -345,6 +369,7 @@ void client_demand_close(struct client_demand *demand)
 {
     uv_close((uv_handle_t *)&demand->soon, NULL);
     uv_close((uv_handle_t *)&demand->repeat, NULL);
+    uv_close((uv_handle_t *)&demand->wake, NULL);
 }
 
 void client_demand_deinit(struct client_demand *demand)

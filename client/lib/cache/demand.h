@@ -1,5 +1,5 @@
 /* Tells the tracker what this process asks for, so that no release stops the last silo that the process can get.
- * Everything here runs on the loop thread. */
+ * The reports also name the silos that do not answer. Only client_demand_wake may run outside the loop thread. */
 #ifndef QVT_CLIENT_LIB_CACHE_DEMAND_H
 #define QVT_CLIENT_LIB_CACHE_DEMAND_H
 
@@ -20,14 +20,15 @@ struct client_demand {
     qvt_watch *own_watch; /* carries the reports while the cache has no watch; NULL: none */
     uv_timer_t soon;      /* runs while a report is about to be sent */
     uv_timer_t repeat;    /* runs from the first question on */
-    bool is_repeat_due;   /* the next report has the idle questions too */
-    bool is_refused;      /* the tracker has refused own_watch */
+    uv_async_t wake;
+    bool is_repeat_due; /* the next report has the idle questions too */
+    bool is_refused;    /* the tracker has refused own_watch */
 };
 
 /* The client's loop must be ready. */
 void client_demand_init(struct client_demand *demand, qvt_client *client);
 
-/* Closes the timers. watch_close_all closes the watch. */
+/* Closes the handles. watch_close_all closes the watch. */
 void client_demand_close(struct client_demand *demand);
 
 /* Frees the questions, after the loop has ended. */
@@ -43,6 +44,9 @@ void client_demand_report(struct client_demand *demand);
 
 /* Reports within a second. */
 void client_demand_report_soon(struct client_demand *demand);
+
+/* The same for any thread. Takes no lock. */
+void client_demand_wake(struct client_demand *demand);
 
 /* Repeats all questions within a second, because the tracker may not know them. */
 void client_demand_repeat_soon(struct client_demand *demand);

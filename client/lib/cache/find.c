@@ -1,4 +1,4 @@
-/* qvt_client_find, qvt_client_find_async and qvt_client_pick.
+/* qvt_client_find, qvt_client_pick, and their callback forms.
  *
  * A find first tries the answer that the snapshot has prepared for an equal query (lookup.h). It then tries the
  * snapshot's table of the actor type. If the cache has neither, the find asks the tracker. Silos that the application
@@ -384,6 +384,10 @@ static bool must_go_on(const struct repeated_find *repeated, const qvt_find_resu
 static void on_pursuit_result(void *data, qvt_find_result *result, const qvt_error *error)
 {
     struct repeated_find *repeated = data;
+    if (repeated->kind == QUERY_PICK && result != NULL) {
+        pick_replace_if_silent(repeated->client, &repeated->request, &result);
+    }
+
     if (repeated->last == NULL) {
         if (result == NULL || (!result->is_undecided && !must_go_on(repeated, result))) {
             repeated->on_done(repeated->data, result, error);
@@ -650,4 +654,10 @@ qvt_status qvt_client_find_async(qvt_client *client, const qvt_find_request *req
                                  qvt_find_done *on_done, void *data)
 {
     return find_async(client, request, false, call, on_done, data);
+}
+
+qvt_status qvt_client_pick_async(qvt_client *client, const qvt_find_request *request, const qvt_call_options *call,
+                                 qvt_find_done *on_done, void *data)
+{
+    return find_async(client, request, true, call, on_done, data);
 }

@@ -205,13 +205,15 @@ static uint32_t find_draining_self(const struct type_table *table, const struct 
     return chosen == 1 ? host : table->count;
 }
 
+/* The candidates are those of the table, or its spares. */
 static qvt_status place_route(struct found_silos **out, struct type_table *table,
-                              const struct placement_question *question, uint64_t own, bool explain)
+                              const struct placement_candidate *candidates, const struct placement_question *question,
+                              uint64_t own, bool explain)
 {
     struct placement_scratch scratch;
     QVT_TRY(begin_sorting(&scratch, table));
-    scratch.is_other_version = routes_pick(question, table->candidates, table->count, scratch.order, scratch.drops,
-                                           &scratch.chosen, &scratch.empty);
+    scratch.is_other_version =
+        routes_pick(question, candidates, table->count, scratch.order, scratch.drops, &scratch.chosen, &scratch.empty);
 
     if (scratch.chosen == 0) {
         const uint32_t self = find_draining_self(table, question, own);
@@ -247,7 +249,7 @@ qvt_status found_pick(struct found_silos **out, struct type_table *table, const 
     if (table->slots != NULL) {
         status = judge_holders(out, table, &asked.question);
     } else {
-        status = place_route(out, table, &asked.question, own, request->explain);
+        status = place_route(out, table, table->candidates, &asked.question, own, request->explain);
     }
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "no memory for the result");
@@ -255,28 +257,65 @@ qvt_status found_pick(struct found_silos **out, struct type_table *table, const 
     return QVT_OK;
 }
 
-/* Allocates one block for the found, the silos that the routes name, and the routes. self: as from
+qvt_status found_pick_spares(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
+                             uint32_t slot)
+{
+    struct parsed_question asked;
+    QVT_TRY(found_read_question(&asked, table, request, NULL));
+    placement_ask_for_slot(&asked.question, slot);
+    return place_route(out, table, table->spares, &asked.question, 0, request->explain);
+}
+
+/* Copies the routes to `slots`, and the silos that they name to silos[first] and on. */
+static void copy_routes(struct route *slots, qvt_found_silo *silos, uint32_t first, const struct type_table *table,
+                        const struct routes *routes)
+{
+    for (uint32_t i = 0; i < routes->silo_count; i++) {
+        silos[first + i] = type_host_show(&table->hosts[routes->silos[i]]);
+    }
+
+    memcpy(slots, routes->slots, sizeof routes->slots);
+    for (uint32_t slot = 0; first > 0 && slot < ROLLOUT_SLOTS; slot++) {
+        for (uint32_t i = 0; i < slots[slot].count; i++) {
+            slots[slot].silos[i] = (uint16_t)(first + slots[slot].silos[i]);
+        }
+    }
+}
+
+/* Allocates one block for the found, the silos that the routes name, and the routes. spares may be NULL. self: as from
  * find_draining_self. */
 static qvt_status keep_routes(struct found_silos **out, struct type_table *table, const struct routes *routes,
-                              uint32_t self)
+                              const struct routes *spares, uint32_t self)
 {
-    const size_t count = routes->silo_count + (size_t)1;
-    struct found_silos *found = malloc(sizeof *found + count * sizeof(qvt_found_silo) + sizeof routes->slots);
+    size_t count = routes->silo_count + (size_t)1;
+    size_t route_bytes = sizeof routes->slots;
+    if (spares != NULL) {
+        count += spares->silo_count;
+        route_bytes += sizeof spares->slots;
+    }
+
+    struct found_silos *found = malloc(sizeof *found + count * sizeof(qvt_found_silo) + route_bytes);
     if (found == NULL) {
         return QVT_NO_MEMORY;
     }
 
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
-    for (uint32_t i = 0; i < routes->silo_count; i++) {
-        silos[i] = type_host_show(&table->hosts[routes->silos[i]]);
-    }
+    struct route *slots = (struct route *)(void *)(silos + count);
+    copy_routes(slots, silos, 0, table, routes);
     if (self < table->count) {
         silos[0] = type_host_show(&table->hosts[self]);
     }
 
+    struct route *spare_slots = NULL;
+    if (spares != NULL) {
+        spare_slots = slots + ROLLOUT_SLOTS;
+        copy_routes(spare_slots, silos, routes->silo_count, table, spares);
+    }
+
     *found = (struct found_silos){
         .silos = silos,
-        .routes = memcpy(silos + count, routes->slots, sizeof routes->slots),
+        .routes = slots,
+        .spare_routes = spare_slots,
         .has_own_silo = self < table->count,
         .table = type_table_ref(table),
     };
@@ -302,7 +341,16 @@ qvt_status found_pick_all(struct found_silos **out, struct type_table *table, co
         self = find_draining_self(table, &asked.question, own);
     }
 
-    const qvt_status status = keep_routes(out, table, routes, self);
+    struct routes *spares = NULL;
+    qvt_status status = QVT_OK;
+    if (table->spares != NULL && routes->silo_count > 0) {
+        status = routes_new(&spares, &asked.question, table->spares, table->count, NULL);
+    }
+    if (status == QVT_OK) {
+        status = keep_routes(out, table, routes, spares, self);
+    }
+
+    free(spares);
     free(routes);
     return status;
 }
@@ -318,6 +366,7 @@ qvt_status found_share(struct found_silos **out, struct found_silos *found)
         .silos = found->silos,
         .verdicts = found->verdicts,
         .routes = found->routes,
+        .spare_routes = found->spare_routes,
         .has_own_silo = found->has_own_silo,
         .table = type_table_ref(found->table),
         .base = found_ref(found->base != NULL ? found->base : found),

@@ -28,6 +28,7 @@ struct found_silos {
     /* Set only for the prepared picks of a type without homes. It has a route for each slot, with indexes into silos. A
      * result copies one of them. */
     const struct route *routes;
+    const struct route *spare_routes; /* the same among the table's spares; NULL: it has none */
     bool has_own_silo;        /* the routes are empty, and silos[0] is the client's silo, which may pick itself */
     struct type_table *table; /* texts are borrowed from it; NULL: from the arena */
     struct arena arena;       /* unused with a table */
@@ -54,6 +55,10 @@ uint32_t found_slot(const qvt_find_request *request, uint32_t random);
 /* As found_answer, for a pick of this slot. own: the incarnation of a silo that may pick itself, or 0. */
 QVT_MUST_CHECK qvt_status found_pick(struct found_silos **out, struct type_table *table,
                                      const qvt_find_request *request, uint32_t slot, uint64_t own, qvt_error *error);
+
+/* As found_pick, among the spares of the table, which must have some. */
+QVT_MUST_CHECK qvt_status found_pick_spares(struct found_silos **out, struct type_table *table,
+                                            const qvt_find_request *request, uint32_t slot);
 
 /* Prepares the picks of all slots, and ignores the request's limit. The found has routes or verdicts. own: the
  * incarnation of this client's silo, or 0. INVALID_ARGUMENT, NO_MEMORY. */

@@ -1,7 +1,10 @@
 /* Answers picks from the snapshot.
  *
  * For each pick that was asked before, the snapshot has the routes of all slots. A repeated pick copies the route of
- * its slot into the result. Any other pick makes the route of its one slot from the type's table. */
+ * its slot into the result. Any other pick makes the route of its one slot from the type's table.
+ *
+ * If all silos of a route are silent, the pick takes the route among the spares (spares.h), unless these are silent
+ * too. */
 #include "client/lib/cache/pick.h"
 
 #include "base/check.h"
@@ -19,6 +22,19 @@ static bool may_activate(const qvt_client *client)
 
 /* ---- prepared picks ---- */
 
+__attribute__((noinline)) static void avoid_silent_silos(qvt_client *client, const struct found_silos *found,
+                                                         uint32_t slot, struct route *route)
+{
+    if (silence_order_route(&client->silences, found->silos, route) || found->spare_routes == NULL) {
+        return;
+    }
+
+    struct route spare = found->spare_routes[slot];
+    if (silence_order_route(&client->silences, found->silos, &spare)) {
+        *route = spare;
+    }
+}
+
 static void take_route(qvt_client *client, const struct found_silos *found, uint32_t slot, uint32_t limit,
                        qvt_find_result *result)
 {
@@ -29,7 +45,7 @@ static void take_route(qvt_client *client, const struct found_silos *found, uint
     }
 
     if (silence_is_known(&client->silences)) {
-        silence_order_route(&client->silences, found->silos, route);
+        avoid_silent_silos(client, found, slot, route);
     }
     if (limit > 0 && limit < route->count) {
         route->count = (uint8_t)limit;
@@ -95,6 +111,26 @@ __attribute__((flatten)) qvt_find_result *pick_prepared(qvt_client *client, cons
 
 /* ---- picks from the table of a type ---- */
 
+/* Replaces the route in *found by that among the spares, if the route is silent and the spares are not. Without memory,
+ * the route stays. */
+static void prefer_answering_spares(qvt_client *client, struct found_silos **found, const qvt_find_request *request,
+                                    uint32_t slot)
+{
+    struct type_table *table = (*found)->table;
+    struct found_silos *spares;
+    if (table->spares == NULL || !silence_covers(&client->silences, *found) ||
+        found_pick_spares(&spares, table, request, slot) != QVT_OK) {
+        return;
+    }
+
+    if (spares->count == 0 || silence_covers(&client->silences, spares)) {
+        found_unref(spares);
+    } else {
+        found_unref(*found);
+        *found = spares;
+    }
+}
+
 /* The thread has a reader, because it has borrowed the table. INVALID_ARGUMENT or NO_MEMORY; *out is then NULL. */
 static qvt_status pick_from_table(qvt_find_result **out, qvt_client *client, struct type_table *table,
                                   const qvt_find_request *request, const qvt_answer *answer, qvt_error *error)
@@ -107,6 +143,8 @@ static qvt_status pick_from_table(qvt_find_result **out, qvt_client *client, str
 
     *out = NULL;
     QVT_TRY(found_pick(&found, table, &wider, slot, own, error));
+    prefer_answering_spares(client, &found, &wider, slot);
+
     QVT_TRY(result_new(out, found, answer));
     if (found->verdicts != NULL) {
         take_holder(client, found, slot, find_has_text(request->actor_id), *out);
@@ -171,4 +209,18 @@ qvt_find_result *pick_in_place_of_tracker(qvt_client *client, const qvt_find_req
     }
     type_table_unref(table);
     return result;
+}
+
+void pick_replace_if_silent(qvt_client *client, const qvt_find_request *request, qvt_find_result **result)
+{
+    const struct found_silos *found = atomic_load(&(*result)->found);
+    if ((*result)->has_home || client->is_leaving || !silence_covers(&client->silences, found)) {
+        return;
+    }
+
+    qvt_find_result *other = pick_in_place_of_tracker(client, request, &qvt_find_result_answer(*result)->position);
+    if (other != NULL) {
+        qvt_find_result_free(*result);
+        *result = other;
+    }
 }

@@ -27,4 +27,8 @@ bool pick_may_miss_self(qvt_client *client, const qvt_find_request *request, con
 qvt_find_result *pick_in_place_of_tracker(qvt_client *client, const qvt_find_request *request,
                                           const qvt_position *seen);
 
+/* The tracker does not pick spares. So if all silos of its answer are silent, this replaces *result by the snapshot's
+ * answer. If the snapshot is not ready, *result stays, and a later pick gets the spares. Loop thread. */
+void pick_replace_if_silent(qvt_client *client, const qvt_find_request *request, qvt_find_result **result);
+
 #endif

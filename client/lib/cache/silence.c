@@ -2,50 +2,85 @@
 
 #include <stdlib.h>
 
+#include "base/check.h"
+#include "base/wire.h"
 #include "client/lib/core/client.h"
 #include "client/lib/cache/found.h"
 #include "client/lib/cache/result.h"
 
-/* How long a silence counts. */
-#define LASTS_US 10000000
+_Static_assert(SILENCES_MAX <= 64, "silences.unreported has one bit for each entry");
+
+static bool lasts_at(const struct silence *silence, int64_t now_us)
+{
+    return now_us < atomic_load(&silence->since_us) + atomic_load(&silence->length_us);
+}
 
 /* ---- recording ---- */
 
-/* The entry of this silo, or else the oldest entry. */
-static struct silence *entry_for(struct silences *silences, uint64_t incarnation)
+/* The entry of this silo, or else the oldest entry. *since_us gets the value by which the entry was chosen. */
+static struct silence *entry_for(struct silences *silences, uint64_t incarnation, int64_t *since_us)
 {
-    struct silence *found = &silences->list[0];
-    for (size_t i = 0; i < SILENCES_MAX; i++) {
-        if (atomic_load(&silences->list[i].incarnation) == incarnation) {
-            return &silences->list[i];
+    struct silence *oldest = &silences->list[0];
+    *since_us = INT64_MAX;
+    for (struct silence *each = silences->list; each < silences->list + SILENCES_MAX; each++) {
+        const int64_t each_us = atomic_load(&each->since_us);
+        if (atomic_load(&each->incarnation) == incarnation) {
+            *since_us = each_us;
+            return each;
         }
-        if (atomic_load(&silences->list[i].until_us) < atomic_load(&found->until_us)) {
-            found = &silences->list[i];
+        if (each_us < *since_us) {
+            *since_us = each_us;
+            oldest = each;
         }
     }
-    return found;
+    return oldest;
 }
 
-void silence_record(struct silences *silences, uint64_t incarnation)
+bool silence_record(struct silences *silences, uint64_t incarnation, int64_t now_us)
 {
-    const int64_t until_us = monotonic_us() + LASTS_US;
     struct silence *silence;
-    int64_t before_us;
+    int64_t since_us;
     do {
-        silence = entry_for(silences, incarnation);
-        before_us = atomic_load(&silence->until_us);
-    } while (!atomic_compare_exchange_weak(&silence->until_us, &before_us, until_us));
-    atomic_store(&silence->incarnation, incarnation);
+        silence = entry_for(silences, incarnation, &since_us);
+    } while (!atomic_compare_exchange_weak(&silence->since_us, &since_us, now_us));
 
-    before_us = atomic_load(&silences->until_us);
+    int64_t last_us = 0;
+    if (atomic_exchange(&silence->incarnation, incarnation) == incarnation) {
+        last_us = atomic_load(&silence->length_us);
+    }
+    const int64_t length_us = silence_next_us(last_us, now_us - since_us);
+    atomic_store(&silence->length_us, length_us);
+
+    const int64_t until_us = now_us + length_us;
+    int64_t before_us = atomic_load(&silences->until_us);
     while (before_us < until_us && !atomic_compare_exchange_weak(&silences->until_us, &before_us, until_us)) {}
+
+    return atomic_fetch_or(&silences->unreported, UINT64_C(1) << (silence - silences->list)) == 0;
 }
 
 void qvt_client_note_silence(qvt_client *client, uint64_t incarnation)
 {
-    if (incarnation != 0) {
-        silence_record(&client->silences, incarnation);
+    if (incarnation != 0 && !client_is_foreign(client) &&
+        silence_record(&client->silences, incarnation, monotonic_us())) {
+        client_demand_wake(&client->cache.demand);
     }
+}
+
+/* ---- reporting ---- */
+
+qvt_status silence_encode(struct silences *silences, struct buf *out)
+{
+    const uint64_t unreported = atomic_exchange(&silences->unreported, 0);
+    const int64_t now_us = monotonic_us();
+
+    for (size_t i = 0; i < SILENCES_MAX; i++) {
+        const bool is_news = (unreported >> i & 1) != 0;
+        const uint32_t field = is_news ? WATCH_REQUEST_FIELD_SILENT : WATCH_REQUEST_FIELD_STILL_SILENT;
+        if (lasts_at(&silences->list[i], now_us)) {
+            QVT_TRY(wire_put_varint(out, field, atomic_load(&silences->list[i].incarnation)));
+        }
+    }
+    return QVT_OK;
 }
 
 /* ---- reading ---- */
@@ -71,8 +106,8 @@ static struct silent_silos read_silent_silos(struct silences *silences)
         return silent;
     }
 
-    for (size_t i = 0; i < SILENCES_MAX; i++) {
-        if (atomic_load(&silences->list[i].until_us) > now_us) {
+    for (size_t i = 0; i < SILENCES_MAX && atomic_load(&silences->list[i].since_us) != 0; i++) {
+        if (lasts_at(&silences->list[i], now_us)) {
             silent.incarnations[silent.count++] = atomic_load(&silences->list[i].incarnation);
         }
     }
@@ -87,6 +122,17 @@ static bool is_silent(const struct silent_silos *silent, const qvt_found_silo *s
         }
     }
     return false;
+}
+
+bool silence_covers(struct silences *silences, const struct found_silos *found)
+{
+    const struct silent_silos silent = read_silent_silos(silences);
+    for (size_t i = 0; i < found->count; i++) {
+        if (!is_silent(&silent, &found->silos[i])) {
+            return false;
+        }
+    }
+    return found->count > 0;
 }
 
 uint32_t silence_limit(struct silences *silences, const qvt_find_request *request)
@@ -167,7 +213,7 @@ qvt_status silence_order(struct silences *silences, uint32_t limit, qvt_find_res
     return status;
 }
 
-void silence_order_route(struct silences *silences, const qvt_found_silo *silos, struct route *route)
+bool silence_order_route(struct silences *silences, const qvt_found_silo *silos, struct route *route)
 {
     const struct silent_silos silent = read_silent_silos(silences);
     const struct route before = *route;
@@ -180,4 +226,5 @@ void silence_order_route(struct silences *silences, const qvt_found_silo *silos,
             }
         }
     }
+    return count > 0 && !is_silent(&silent, &silos[route->silos[0]]);
 }

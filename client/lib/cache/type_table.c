@@ -228,6 +228,7 @@ void type_table_unref(struct type_table *table)
     }
     rollout_state_unref(table->state);
     free(table->slots);
+    free(table->spares);
     free(table->groups);
     free(table);
 }

@@ -55,6 +55,7 @@ struct type_table {
     struct retired_object retired;
     const char *actor_type;
     struct placement_candidate *candidates;
+    struct placement_candidate *spares; /* the candidates again, but only spares are active (spares.h); may be NULL */
     struct type_host *hosts;
     uint32_t count;
     struct placement_rules rules;

@@ -217,6 +217,7 @@ static const struct bind_row service_rows[] = {
     {SERVICE_FIELD_ROLLOUT, MEMBER(struct watched_service, UINT64, rollout)},
     {SERVICE_FIELD_TARGET, MEMBER(struct watched_service, FIXED64, target)},
     {SERVICE_FIELD_SLOT_ORDER, MEMBER(struct watched_service, UINT64, slot_order)},
+    {SERVICE_FIELD_TWO_WAY_ROLLOUT, MEMBER(struct watched_service, UINT64, two_way_rollout)},
 };
 const struct bind_table service_fields = {TABLE(struct watched_service, service_rows)};
 

@@ -24,6 +24,7 @@ struct watched_service {
     uint64_t rollout;
     uint64_t target;
     uint64_t slot_order;
+    uint64_t two_way_rollout;
 };
 
 /* What proxies need of a Rollout. */

@@ -522,6 +522,15 @@ static void add_moved_users(struct table *table, const rollout_message *rollout)
     }
 }
 
+static bool has_compared_calls(const rollout_message *rollout)
+{
+    if (rollout->decision == NULL) {
+        return false;
+    }
+    const enum finding_basis basis = finding_kind_of((int)rollout->decision->verdict)->basis;
+    return basis != FINDING_NONE && basis != FINDING_BY_CALLERS;
+}
+
 enum exit_code rollout_show_status(const rollout_answer *answer, const char *actor_type)
 {
     const rollout_message *rollout = answer->rollout;
@@ -533,8 +542,7 @@ enum exit_code rollout_show_status(const rollout_answer *answer, const char *act
     table_add_pair(&table, words.actors, answer->effect);
     if (answer->progress != NULL) {
         add_progress(&table, answer);
-    } else if (rollout->decision != NULL && finding_kind_of((int)rollout->decision->verdict)->basis != FINDING_NONE &&
-               (int)rollout->decision->verdict != VERDICT_FINDS_NO_VERSION) {
+    } else if (has_compared_calls(rollout)) {
         add_comparison(&table, rollout, rollout->decision);
         if (!finding_counts_votes(rollout->decision)) {
             table_add(&table, "  counted");

@@ -14,8 +14,10 @@ static const struct finding_kind KINDS[] = {
     [VERDICT_STOPPED] = {"STOPPED", FINDING_NONE, "", ""},
     [VERDICT_ANSWERS_DIFFER] = {"ANSWERS_DIFFER", FINDING_WITHOUT_NUMBERS, "get other answers",
                                 "the target version gives other answers than the current one"},
-    [VERDICT_FINDS_NO_VERSION] = {"FINDS_NO_VERSION", FINDING_WITHOUT_NUMBERS, "find no silo more often",
+    [VERDICT_FINDS_NO_VERSION] = {"FINDS_NO_VERSION", FINDING_BY_CALLERS, "find no silo more often",
                                   "the silos of the target ask for a version that no silo has"},
+    [VERDICT_UNREACHABLE] = {"UNREACHABLE", FINDING_BY_CALLERS, "get no answer more often",
+                             "callers get no answer from the silos of the target"},
 };
 _Static_assert(sizeof KINDS / sizeof KINDS[0] == VERDICT_ARRAY_SIZE, "each Verdict needs a row in KINDS");
 _Static_assert(VERDICT_ARRAY_SIZE <= 32, "a set of findings has one bit for each Verdict");

@@ -13,6 +13,7 @@ enum finding_basis {
     FINDING_BY_FAILED_CALLS,
     FINDING_BY_SLOW_CALLS,
     FINDING_BY_CRASHES,
+    FINDING_BY_CALLERS, /* no calls were compared, and the rollout's reason describes the finding */
     FINDING_WITHOUT_NUMBERS
 };
 

@@ -67,10 +67,12 @@ static bool find_flagged_type(const struct rollout_plan_input *question, unsigne
 static bool find_fault(const struct rollout_plan_input *question, struct rollout_plan *plan)
 {
     static const enum rollout_flag faults[] = {ROLLOUT_FINDS_NO_VERSION, ROLLOUT_OUTVOTED, ROLLOUT_WORSE,
-                                               ROLLOUT_CRASHES};
+                                               ROLLOUT_CRASHES, ROLLOUT_UNREACHABLE};
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
         if (find_flagged_type(question, faults[i], plan)) {
-            plan->next = question->rolls_back ? ROLLOUT_ROLLS_BACK : ROLLOUT_FREEZES;
+            /* The network may be at fault, and that is no reason to strand the states that the target has saved. */
+            const bool needs_operator = faults[i] == ROLLOUT_UNREACHABLE && question->one_way;
+            plan->next = question->rolls_back && !needs_operator ? ROLLOUT_ROLLS_BACK : ROLLOUT_FREEZES;
             plan->objection = faults[i];
             return true;
         }
@@ -123,6 +125,9 @@ static enum rollout_wait find_wait(const struct rollout_plan_input *question, bo
     }
     if (question->is_starting) {
         return ROLLOUT_WAITS_FOR_START;
+    }
+    if (question->has_complaints) {
+        return ROLLOUT_WAITS_FOR_ANSWERS;
     }
     if (!question->has_passed && question->left_us > 0) {
         return ROLLOUT_WAITS_FOR_TIME;

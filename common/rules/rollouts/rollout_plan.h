@@ -49,6 +49,7 @@ enum rollout_flag {
     ROLLOUT_OUTVOTED = 512,     /* there is a finding about its votes */
     ROLLOUT_QUESTIONED = 1024,  /* the same, but the change may be meant */
     ROLLOUT_FINDS_NO_VERSION = 2048, /* its silos have asked in vain for a version; only the first type has this flag */
+    ROLLOUT_UNREACHABLE = 4096,      /* callers get no answer from it; only the first type has this flag */
 };
 
 /* One actor type of the rollout. */
@@ -74,6 +75,7 @@ struct rollout_plan_input {
     bool lacks_type;            /* the target lacks an actor type that callers still use */
     bool bars_callers;          /* callers need a build that cannot read what the target saves */
     bool misses_version;        /* the target's silos ask for a version that no silo has */
+    bool has_complaints;        /* rules/guard/complaints.h */
     bool shares_address;        /* calls for the target may reach another build */
     bool lacks_votes;           /* the step still waits for the votes of a busy endpoint */
     bool awaits_earlier_users;  /* rules/rollouts/earlier_wait.h */
@@ -105,7 +107,7 @@ enum rollout_wait {
     ROLLOUT_WAITS_FOR_VERSION,     /* the target misses a version, which soon is a finding */
     ROLLOUT_WAITS_FOR_FRESH_CALLS, /* there is a suspicion */
     ROLLOUT_WAITS_FOR_RECOVERY,    /* both versions are harmed */
-    ROLLOUT_WAITS_FOR_ANSWERS,     /* the target is silent */
+    ROLLOUT_WAITS_FOR_ANSWERS,     /* the target is silent, or callers complain */
     ROLLOUT_WAITS_FOR_CALLERS,     /* the end of the rollout would cut callers off */
     ROLLOUT_WAITS_FOR_COMPARISON,
     ROLLOUT_WAITS_FOR_VOTES,         /* this wait ends by itself */

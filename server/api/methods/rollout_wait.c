@@ -197,16 +197,23 @@ static const char *list_causes_of_silence(const rollout_message *rollout, const 
         return "its requests hang, or no user reaches this build";
     }
     if (view->evidence->types[view->plan.type].lacks_actor_id && !rollout->proxied) {
-        return "its calls hang, its actors stay on the old silos, or its silos do not report their calls. Some callers "
-               "give no actor id, so their finds list the current build first. Let them give one, or pick";
+        return "callers cannot reach it, its calls hang, its actors stay on the old silos, or its silos do not report "
+               "their calls. Some callers give no actor id, so their finds list the current build first. Let them give "
+               "one, or pick";
     }
-    return "its calls hang, its actors stay on the old silos, no caller gets this version, or its silos do not report "
-           "their calls";
+    return "callers cannot reach it, its calls hang, its actors stay on the old silos, no caller gets this version, or "
+           "its silos do not report their calls";
 }
 
 static void describe_silence(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target, const rollout_message *rollout,
                              const struct rollout_view *view)
 {
+    if (view->question.has_complaints) {
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "answers: %s must serve some calls, because %s", target,
+                    view->evidence->complaints.text);
+        return;
+    }
+
     const rollout_type_message *type = rollout->actor_types[view->plan.type];
     utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "answers: \"%s\" is silent at %s", UTF8_SHORT_TEXT(type->actor_type),
                 target);

@@ -212,7 +212,7 @@ static void report_wait(const struct examined_rollout *subject, const struct rol
     } else if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS) {
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_LACKS_SILOS, SEVERITY_WARNING);
         problems_add(subject->problems, &problem, "%s waits for %s", subject->title, wait);
-    } else if (plan->waits_for == ROLLOUT_WAITS_FOR_RECOVERY) {
+    } else if (plan->waits_for == ROLLOUT_WAITS_FOR_RECOVERY || plan->waits_for == ROLLOUT_WAITS_FOR_ANSWERS) {
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_SUSPECTED, SEVERITY_WARNING);
         problems_add(subject->problems, &problem, "%s waits for %s", subject->title, wait);
     }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "rules/range.h"
+#include "rules/silence.h"
 #include "server/api/answer.h"
 #include "server/api/find/demand.h"
 #include "server/api/handlers.h"
@@ -64,8 +65,13 @@ static qvt_status check_count(const Quark__Version__V1__DemandCount *finds, qvt_
     return QVT_OK;
 }
 
-static qvt_status check_counts(const watch_request *request, qvt_error *error)
+static qvt_status check_reports(const watch_request *request, qvt_error *error)
 {
+    if (request->n_silent + request->n_still_silent > SILENCES_MAX) {
+        return qvt_error_field(error, "silent", "%zu silos together with still_silent: a request has at most %u",
+                               request->n_silent + request->n_still_silent, SILENCES_MAX);
+    }
+
     for (size_t i = 0; i < request->n_counts; i++) {
         QVT_TRY(check_count(request->counts[i], error));
     }
@@ -88,6 +94,9 @@ static void update_watcher(struct watcher *watcher, const watch_request *request
     if (request->acknowledged != NULL) {
         struct position position = answer_read_position(request->acknowledged);
         watcher_acknowledge(watcher, &position);
+    }
+    if (request->n_silent + request->n_still_silent > 0) {
+        watcher_report_silences(watcher, request);
     }
 }
 
@@ -116,7 +125,7 @@ static void begin_watch(struct api *api, qvt_rpc_server_call *call, const watch_
         query.resume_after = &resume_after;
     }
 
-    if (check_counts(request, &error) != QVT_OK || watcher_new(&watcher, api, &query, &sink, &error) != QVT_OK) {
+    if (check_reports(request, &error) != QVT_OK || watcher_new(&watcher, api, &query, &sink, &error) != QVT_OK) {
         answer_fail(qvt_rpc_server_call_unary(call), &error);
         return;
     }
@@ -144,7 +153,7 @@ static qvt_status check_later(const watch_request *request, qvt_error *error)
         return qvt_error_set(error, QVT_INVALID_ARGUMENT, NULL,
                              "only the first request of a watch names cluster, filter, record_kinds and resume_after");
     }
-    return check_counts(request, error);
+    return check_reports(request, error);
 }
 
 static void on_message(void *self, qvt_rpc_server_call *call, const watch_request *request)

@@ -12,6 +12,9 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/utf8.h"
+#include "rules/validate.h"
+#include "server/control/guard/silences.h"
 #include "server/identity/authorizer.h"
 #include "server/mirror/rollouts/service.h"
 #include "server/record/silo_view.h"
@@ -48,6 +51,7 @@ struct watcher {
     bool was_sent_age;      /* its last progress message said that the store is unreachable */
     uint64_t sent_revision; /* the last change that it was sent, or the end of the last walk */
     uint64_t acknowledged;  /* the last change that it has applied */
+    struct complaint_limit complaints;
 };
 
 static struct mirror *watcher_mirror(const struct watcher *watcher)
@@ -595,6 +599,33 @@ void api_drain(struct api *api)
 struct cluster *watcher_cluster(const struct watcher *watcher)
 {
     return watcher->cluster;
+}
+
+static bool may_report_calls(const void *data, const struct mirror_silo *silo)
+{
+    const struct watcher *watcher = data;
+    const struct authorizer *authorizer = watcher->api->options.authorizer;
+    if (authorizer == NULL) {
+        return true;
+    }
+
+    char silo_id[SILO_ID_MAX + 1];
+    (void)utf8_format(silo_id, sizeof silo_id, "%.*s", (int)silo->id.len, (const char *)silo->id.data);
+    struct authorizer_offer offer = {
+        .silo_id = silo_id, .service = silo_view_build(silo).service, .team = silo_view_team_name(silo)};
+
+    for (qvt_slice rest = silo->versions; silo_view_next_type(&rest, &offer.actor_type);) {
+        if (authorizer_may_report_calls(authorizer, watcher->caller, watcher->cluster->name, &offer)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void watcher_report_silences(struct watcher *watcher, const Quark__Version__V1__WatchRequest *request)
+{
+    const struct silence_reporter reporter = {&watcher->complaints, may_report_calls, watcher};
+    silences_count(controller_calls(watcher->cluster->controller), &reporter, request);
 }
 
 void watcher_answers_finds(struct watcher *watcher)

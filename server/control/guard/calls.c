@@ -63,7 +63,7 @@ static const struct mirror *mirror_of(const struct calls *calls)
 
 /* ---- the exchange between trackers ---- */
 
-enum { TYPE_FIELDS = COUNTED_STEP_FIELD_PINS + 1 };
+enum { TYPE_FIELDS = COUNTED_STEP_FIELD_SILENT_SILO + 1 };
 
 static uint32_t basis_points_of(const struct calls *calls, const struct calls_of_type *type)
 {
@@ -92,6 +92,9 @@ static void encode_type(const struct calls *calls, const struct calls_of_type *t
     encode_sides(encoder, COUNTED_STEP_FIELD_DOUBTED_TARGET, COUNTED_STEP_FIELD_DOUBTED_CURRENT, &type->own.doubted);
     encode_sides(encoder, COUNTED_STEP_FIELD_FRESH_TARGET, COUNTED_STEP_FIELD_FRESH_CURRENT, &type->own.fresh);
     encode_uint(encoder, COUNTED_STEP_FIELD_PINS, type->own.has_pins);
+    encode_uint(encoder, COUNTED_STEP_FIELD_TRUSTED_COMPLAINTS, type->own_complaints.trusted);
+    encode_uint(encoder, COUNTED_STEP_FIELD_UNTRUSTED_COMPLAINTS, type->own_complaints.untrusted);
+    encode_uint(encoder, COUNTED_STEP_FIELD_SILENT_SILO, type->own_complaints.silo);
     encode_end(encoder, CALLS_FIELD_TYPES, offset);
 }
 
@@ -124,6 +127,17 @@ static bool is_same_step(const struct calls *calls, const struct calls_of_type *
            fields[COUNTED_STEP_FIELD_STEP].value == step->step;
 }
 
+/* Complaints count whatever the other tracker's step is, so that none is lost when a step ends. */
+static void merge_complaints(struct calls_of_type *type, const struct wire_field *fields)
+{
+    const struct complaint_counts complaints = {.trusted = fields[COUNTED_STEP_FIELD_TRUSTED_COMPLAINTS].value,
+                                                .untrusted = fields[COUNTED_STEP_FIELD_UNTRUSTED_COMPLAINTS].value,
+                                                .silo = fields[COUNTED_STEP_FIELD_SILENT_SILO].value};
+    if ((int64_t)fields[COUNTED_STEP_FIELD_STARTED_AT_US].value == type->step->started_at_us) {
+        complaints_join(&type->others_complaints, &complaints);
+    }
+}
+
 static void merge_type(struct calls *calls, qvt_slice message)
 {
     struct wire_field fields[TYPE_FIELDS];
@@ -133,7 +147,12 @@ static void merge_type(struct calls *calls, qvt_slice message)
 
     struct calls_of_type *type =
         find_type(calls, fields[COUNTED_STEP_FIELD_ROLLOUT].value, fields[COUNTED_STEP_FIELD_ACTOR_TYPE].bytes);
-    if (type == NULL || !is_same_step(calls, type, fields)) {
+    if (type == NULL) {
+        return;
+    }
+
+    merge_complaints(type, fields);
+    if (!is_same_step(calls, type, fields)) {
         return;
     }
 
@@ -158,6 +177,7 @@ static void merge_calls(void *data, const struct store_value *values, size_t cou
     size_t cursor = 0;
     while ((type = table_next(&calls->types, &cursor)) != NULL) {
         type->others = (struct verdict_counts){.interval_us = 0};
+        type->others_complaints = (struct complaint_counts){.silo = 0};
     }
 
     for (size_t i = 0; i < count; i++) {
@@ -217,10 +237,8 @@ int64_t calls_deadline_us(const struct calls *calls)
 
 /* ---- counting ---- */
 
-/* Returns the counts that the silo's calls of this type belong to, and the silo's side. NULL: no open rollout compares
- * these calls. */
-static struct calls_of_type *find_compared_type(const struct calls *calls, const struct mirror_silo *silo,
-                                                qvt_slice actor_type, enum side *side)
+struct calls_of_type *calls_compared_type(const struct calls *calls, const struct mirror_silo *silo,
+                                          qvt_slice actor_type, enum side *side)
 {
     struct rollout_place place = {.rollout = NULL};
     if (calls->types.count > 0) {
@@ -238,7 +256,7 @@ static void count_method_votes(struct calls *calls, const struct mirror_silo *si
                                const Quark__Version__V1__CallCount *count, struct comparison_calls *compared)
 {
     enum side side;
-    const struct calls_of_type *type = find_compared_type(calls, silo, qvt_slice_text(count->actor_type), &side);
+    const struct calls_of_type *type = calls_compared_type(calls, silo, qvt_slice_text(count->actor_type), &side);
     if (type != NULL && type->step->ballot != NULL) {
         struct ballot *ballot = type->step->ballot;
         const struct votes_report from = {.type = type->index, .side = side, .has_pins = type->own.has_pins};
@@ -252,7 +270,7 @@ static void count_method_votes(struct calls *calls, const struct mirror_silo *si
 static void count_for_rollout(struct calls *calls, const struct mirror_silo *silo, qvt_slice actor_type,
                               struct verdict_report *report)
 {
-    struct calls_of_type *type = find_compared_type(calls, silo, actor_type, &report->side);
+    struct calls_of_type *type = calls_compared_type(calls, silo, actor_type, &report->side);
     if (type != NULL) {
         verdict_count(&type->own, report, type->step->cold, type->suspected_us);
         calls->has_changed = true;

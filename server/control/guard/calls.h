@@ -3,6 +3,7 @@
 #ifndef QVT_SERVER_CONTROL_GUARD_CALLS_H
 #define QVT_SERVER_CONTROL_GUARD_CALLS_H
 
+#include "rules/guard/complaints.h"
 #include "server/mirror/mirror.h"
 #include "server/record/table.h"
 #include "server/store/store.h"
@@ -29,6 +30,7 @@ struct calls_of_type {
     int64_t suspected_us;         /* as for verdict_count */
     struct verdict_counts own;    /* what this tracker has counted */
     struct verdict_counts others; /* what the other trackers have counted */
+    struct complaint_counts own_complaints, others_complaints; /* of all steps */
 };
 
 /* Everything that the guard counts for one cluster. */
@@ -53,6 +55,11 @@ int64_t calls_deadline_us(const struct calls *calls);
  * calls->types (table_reserve). */
 void calls_add_type(struct calls *calls, struct calls_of_type *type);
 void calls_remove_type(struct calls *calls, const struct calls_of_type *type);
+
+/* Returns the counts that the silo's calls of this type belong to, and the silo's side. NULL: no open rollout compares
+ * these calls. */
+struct calls_of_type *calls_compared_type(const struct calls *calls, const struct mirror_silo *silo,
+                                          qvt_slice actor_type, enum side *side);
 
 /* Counts the calls in a heartbeat that the tracker has answered. Calls of a type count only if the silo offers the type
  * at this version. The calls that proxies have seen are added; `proxies` may be NULL. Returns whether the silo's

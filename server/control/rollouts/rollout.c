@@ -19,6 +19,7 @@
 #include "server/control/rollouts/earlier_wait.h"
 #include "server/control/rollouts/reach.h"
 #include "server/control/guard/fallback.h"
+#include "server/control/guard/silences.h"
 #include "server/control/guard/starting.h"
 
 /* measure_view must be called at least this often. Much longer gaps count as an outage of the tracker. */
@@ -55,6 +56,7 @@ struct rollout_measure {
     struct calls_step step;
     struct ballot ballot;
     struct old_silo_usage earlier;
+    struct complaint_memory complaints;
     struct rollout_evidence evidence;
     bool time_runs;
     bool may_step;            /* replica_may_step when the clock last advanced */
@@ -145,6 +147,7 @@ static void begin_step(struct rollout_measure *measure, bool restores_calls)
     const rollout_message *rollout = rollout_of(measure);
     measure->step.step = rollout->step;
     measure->step_began_us = measure->counted_us;
+    complaints_begin_step(&measure->complaints);
 
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         struct measured_type *type = &measure->types[i];
@@ -433,8 +436,12 @@ static void judge_type(struct rollout_measure *measure, size_t index)
         .baseline_us = record->baseline == NULL ? 0 : duration_us(record->baseline->time),
         .step_us = measure->evidence.time_us,
     };
-    measure->evidence.types[index] =
-        (struct rollout_type_evidence){.calls = counts.step, .verdict = verdict_make(&type->memory, &input)};
+    measure->evidence.types[index] = (struct rollout_type_evidence){
+        .calls = counts.step,
+        .verdict = verdict_make(&type->memory, &input),
+        .has_answered[SIDE_TARGET] = type->past.steps.target.ok + counts.step.target.ok > 0,
+        .has_answered[SIDE_CURRENT] = type->past.baseline.ok + type->past.steps.current.ok + counts.step.current.ok > 0,
+    };
     if (measure->evidence.types[index].verdict.is_harmed) {
         measure->evidence.types[index].failing = proxies_failing_endpoint(measure->proxies, record->actor_type);
     }
@@ -445,16 +452,19 @@ static void judge_type(struct rollout_measure *measure, size_t index)
     }
 }
 
-/* After an operator has resumed the rollout, a missing version does not stop this step again. */
+/* After an operator has resumed the rollout, the same kind of finding does not stop this step again. */
+static bool is_accepted(const rollout_message *rollout, enum comparison_verdict finding)
+{
+    return (rollout_findings(rollout, NULL) & 1u << finding) != 0 && (int)rollout->state != ROLLOUT_STATE_FROZEN;
+}
+
 static void look_for_missing_version(struct rollout_measure *measure, const rollout_message *rollout)
 {
     struct rollout_callers *out = &measure->evidence.callers;
     const bool has_missed = out->missing[0] != '\0';
-    const bool is_accepted = (rollout_findings(rollout, NULL) & 1u << COMPARISON_FINDS_NO_VERSION) != 0 &&
-                             (int)rollout->state != ROLLOUT_STATE_FROZEN;
 
     out->missing[0] = '\0';
-    if (!is_accepted && callers_doubt(measure->callers) == NULL) {
+    if (!is_accepted(rollout, COMPARISON_FINDS_NO_VERSION) && callers_doubt(measure->callers) == NULL) {
         missing_versions_find(out->missing, measure->missing, mirror_of(measure), measure->callers->demand, rollout);
     }
 
@@ -472,10 +482,42 @@ static void judge_callers(struct rollout_measure *measure, const rollout_message
     const bool is_ending = rollout_next_basis_points(rollout) == 0 && evidence->time_us >= rollout_step_us(rollout);
     look_for_missing_version(measure, rollout);
     reach_judge(evidence, measure->callers, rollout, is_ending);
+    if (is_ending) {
+        reach_await_first_answer(evidence, measure->callers, rollout, measure->counted_us - measure->step_began_us);
+    }
 
     evidence->callers.barred[0] = '\0';
     if (is_ending) {
         cut_off_by_floors(evidence->callers.barred, measure->callers, rollout);
+    }
+}
+
+static void judge_complaints(struct rollout_measure *measure, const rollout_message *rollout)
+{
+    struct complaint_input input = {
+        .now_us = measure->counted_us,
+        .lacks_reports = measure->evidence.lacks_reports || !exchange_knows_others(&measure->calls->exchange),
+        .is_excused =
+            is_accepted(rollout, COMPARISON_UNREACHABLE) || !measure->has_silos || rollout_basis_points(rollout) == 0,
+    };
+
+    int64_t interval_us = USUAL_INTERVAL_US;
+    for (size_t i = 0; i < rollout->n_actor_types; i++) {
+        const struct calls_of_type *calls = &measure->types[i].calls;
+        const struct rollout_type_evidence *type = &measure->evidence.types[i];
+        complaints_join(&input.sums.complaints, &calls->others_complaints);
+        complaints_join(&input.sums.complaints, &calls->own_complaints);
+        input.sums.target_ok += type->calls.target.ok;
+        input.sums.current_ok += type->calls.current.ok;
+        input.reports_calls |= type->has_answered[SIDE_TARGET] || type->has_answered[SIDE_CURRENT];
+        interval_us = longer_of(interval_us, longer_of(calls->own.interval_us, calls->others.interval_us));
+    }
+    input.settle_us = interval_us + 2 * EXCHANGE_EVERY_US;
+
+    struct rollout_complaints *out = &measure->evidence.complaints;
+    *out = (struct rollout_complaints){.verdict = complaints_judge(&measure->complaints, &input)};
+    if (out->verdict != COMPLAINTS_NONE) {
+        silences_describe(out->text, mirror_of(measure), input.sums.complaints.silo);
     }
 }
 
@@ -560,6 +602,7 @@ static const struct rollout_evidence *measure_evidence(struct rollout_measure *m
     }
     if (rollout_has_service(rollout)) {
         judge_callers(measure, rollout);
+        judge_complaints(measure, rollout);
     }
     judge_fallback(measure);
     judge_votes(measure, needs_newest);

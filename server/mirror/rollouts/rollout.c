@@ -463,6 +463,7 @@ static struct rollout_plan_input make_question(const rollout_message *rollout, c
         .lacks_type = evidence != NULL && evidence->lacked_type.len > 0,
         .bars_callers = evidence != NULL && evidence->callers.barred[0] != '\0',
         .misses_version = evidence != NULL && evidence->callers.missing[0] != '\0',
+        .has_complaints = evidence != NULL && evidence->complaints.verdict != COMPLAINTS_NONE,
         .awaits_earlier_users = evidence != NULL && evidence->earlier.holds_step,
         .is_asking = finding_asks_operator(rollout),
         .one_way = rollout->one_way != 0,
@@ -555,6 +556,9 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct mirror *mir
         if (evidence->callers.has_missed_for_long) {
             view->types[0].flags |= ROLLOUT_FINDS_NO_VERSION;
         }
+        if (evidence->complaints.verdict == COMPLAINTS_STOP) {
+            view->types[0].flags |= ROLLOUT_UNREACHABLE;
+        }
         mark_votes(view, rollout, &evidence->votes);
         view->needs_update |= evidence->is_proxied && !rollout->proxied;
         view->needs_update |= (int)evidence->earlier.state != (int)rollout->earlier_users;
@@ -567,7 +571,7 @@ qvt_status rollout_view_init(struct rollout_view *view, const struct mirror *mir
     view->at_shared_address = rollout_find_shared_address(mirror, rollout);
     view->question.shares_address = view->at_shared_address.other != NULL;
     view->plan = rollout_plan_make(&view->question);
-    if (view->plan.waits_for == ROLLOUT_WAITS_FOR_ANSWERS) {
+    if (view->plan.waits_for == ROLLOUT_WAITS_FOR_ANSWERS && !view->question.has_complaints) {
         const char *silent_type = rollout->actor_types[view->plan.type]->actor_type;
         view->staying = rollout_find_staying(mirror, rollout, qvt_slice_text(silent_type));
     }

@@ -4,6 +4,7 @@
 
 #include "quark/version/v1/upgrade.pb-c.h"
 #include "qvt/error.h"
+#include "rules/guard/complaints.h"
 #include "rules/guard/crashes.h"
 #include "rules/guard/endpoint.h"
 #include "rules/guard/verdict.h"
@@ -174,8 +175,9 @@ comparison_message *rollout_comparison_make(struct rollout_comparison *room, con
 struct rollout_type_evidence {
     struct comparison_sides calls; /* the calls of the running step */
     struct verdict verdict;
-    bool lacks_actor_id;          /* the target is silent, and some of its callers give no actor id */
-    struct endpoint_name failing; /* if both versions are harmed, the endpoint that fails most; empty: not known */
+    bool has_answered[SIDE_COUNT]; /* the build has reported a good call, in this step or before */
+    bool lacks_actor_id;           /* the target is silent, and some of its callers give no actor id */
+    struct endpoint_name failing;  /* if both versions are harmed, the endpoint that fails most; empty: not known */
 };
 
 struct rollout_votes {
@@ -205,6 +207,14 @@ struct rollout_callers {
     bool is_unreached;                 /* callers are known, and none of them can get the target */
 };
 
+enum { ROLLOUT_COMPLAINT_MAX = 512 };
+
+/* What the complaints of callers mean for the rollout of a service. */
+struct rollout_complaints {
+    enum complaint_verdict verdict;
+    char text[ROLLOUT_COMPLAINT_MAX]; /* names a silent silo for people; empty with COMPLAINTS_NONE */
+};
+
 /* What a tracker has measured in the step that runs. */
 struct rollout_evidence {
     int64_t time_us;        /* how much of the step's time has run */
@@ -217,6 +227,7 @@ struct rollout_evidence {
     bool holds_steps;       /* the tracker takes no steps, because the store may have lost a decision */
     bool is_proxied;
     struct rollout_callers callers;
+    struct rollout_complaints complaints;
     struct rollout_starting starting;
     struct rollout_votes votes;
     struct earlier_wait earlier;

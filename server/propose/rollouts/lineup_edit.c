@@ -216,11 +216,24 @@ static enum proto_rollout_stage stage_of(const rollout_message *open)
     return gives_all ? ROLLOUT_STAGE_LAST_STEP : ROLLOUT_STAGE_CANARY;
 }
 
+/* The value of Service.two_way_rollout. `open` may be NULL. */
+static uint64_t two_way_number_of(const rollout_message *open)
+{
+    return open == NULL || open->one_way ? 0 : open->number;
+}
+
+/* Whether the record says the truth about its open rollout, which may be NULL. */
+static bool describes_rollout(const service_message *service, const rollout_message *open)
+{
+    return service_stage(service) == stage_of(open) && service->two_way_rollout == two_way_number_of(open);
+}
+
 qvt_status draft_put_service(struct draft *draft, service_message *service, const rollout_message *open)
 {
     static char no_etag[1];
     service->stage = (Quark__Version__V1__RolloutStage)stage_of(open);
     service->stage_etag = open == NULL ? no_etag : draft->etag;
+    service->two_way_rollout = two_way_number_of(open);
     return draft_replace_message(draft, RECORD_KIND_SERVICE, RECORD_FIELD_SERVICE, qvt_slice_text(service->name),
                                  &service->base);
 }
@@ -295,7 +308,7 @@ static qvt_status put_service(struct lineup_edit *edit, enum lineup_put when)
     service.size = size;
     service.settling = lineup->is_settling;
     service.skip = service_skip(&service, edit->draft->now_us);
-    if (when != LINEUP_PUT_ALWAYS && stage_of(edit->open) == service_stage(&edit->service) &&
+    if (when != LINEUP_PUT_ALWAYS && describes_rollout(&edit->service, edit->open) &&
         !has_changed(&service, &edit->service, when == LINEUP_PUT_CHANGES)) {
         return QVT_OK;
     }

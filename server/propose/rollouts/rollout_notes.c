@@ -503,6 +503,12 @@ qvt_status rollout_record_objection(struct rollout_draft *edit, const struct rol
         finding.verdict = COMPARISON_FINDS_NO_VERSION;
         return rollout_record_finding(edit, plan->type, &finding);
     }
+    if (plan->objection == ROLLOUT_UNREACHABLE) {
+        finding.verdict = COMPARISON_UNREACHABLE;
+        QVT_TRY(rollout_record_finding(edit, plan->type, &finding));
+        edit->rollout->reason = draft_text(edit->draft, qvt_slice_text(view->evidence->complaints.text));
+        return edit->rollout->reason == NULL ? QVT_NO_MEMORY : QVT_OK;
+    }
     if (plan->objection == ROLLOUT_CRASHES) {
         finding.verdict = COMPARISON_CRASHES;
     }

@@ -143,7 +143,8 @@ class Rollouts(harness.TestCase):
         harness.until(lambda: self.report(0) or not self.metric("rollout_suspected")["Order 2.0.0"])
         harness.until(lambda: self.report(900) or "Order 2.0.0 FROZEN" in self.metric("rollout_state"))
         self.assertEqual({"Order 2.0.0 FAILS_MORE": 1, "Order 2.0.0 SLOWER": 0, "Order 2.0.0 CRASHES": 0,
-                          "Order 2.0.0 ANSWERS_DIFFER": 0, "Order 2.0.0 FINDS_NO_VERSION": 0}, self.metric("rollout_findings"))
+                          "Order 2.0.0 ANSWERS_DIFFER": 0, "Order 2.0.0 FINDS_NO_VERSION": 0,
+                          "Order 2.0.0 UNREACHABLE": 0}, self.metric("rollout_findings"))
         line = ["Order", "2.0.0", "FAILS_MORE"]
         self.assertEqual([line, line], self.lines("suspicion raised", "type", "version", "kind"))
         self.assertEqual([line], self.lines("suspicion cleared", "type", "version", "kind"))

@@ -13,7 +13,8 @@ from redis_harness import harness, until  # noqa: E402
 from votes_case import VotesCase, step  # noqa: E402
 
 ADVANCE = "`qvtctl rollout advance Order --cluster default`"
-GUESS = ('answers: "Order" is silent at build new, although calls were to be expected. Possible causes: its calls hang, '
+GUESS = ('answers: "Order" is silent at build new, although calls were to be expected. Possible causes: '
+         "callers cannot reach it, its calls hang, "
          "its actors stay on the old silos, no caller gets this version, or its silos do not report their calls; "
          f"{ADVANCE} ends the step without these answers")
 

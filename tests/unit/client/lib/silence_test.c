@@ -202,9 +202,9 @@ static void silo_that_is_noted_often_displaces_no_other(void)
     static const uint64_t incarnations[] = {1, 2, 3};
     struct silences silences = {0};
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
-    silence_record(&silences, 1);
+    silence_record(&silences, 1, monotonic_us());
     for (size_t i = 0; i < 2 * SILENCES_MAX; i++) {
-        silence_record(&silences, 2);
+        silence_record(&silences, 2, monotonic_us());
     }
     qvt_find_result *result = result_of(incarnations, 3);
     EXPECT_EQUAL(silence_order(&silences, 0, &result), QVT_OK);

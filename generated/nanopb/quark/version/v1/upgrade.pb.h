@@ -67,7 +67,9 @@ typedef enum _quark_version_v1_Verdict {
     /* The target refuses, redirects or empties answers that the current version gives. The comparison's `votes` has the numbers. */
     quark_version_v1_Verdict_VERDICT_ANSWERS_DIFFER = 6,
     /* The silos of the target ask for a version that no silo has. The rollout's `reason` names it. */
-    quark_version_v1_Verdict_VERDICT_FINDS_NO_VERSION = 7
+    quark_version_v1_Verdict_VERDICT_FINDS_NO_VERSION = 7,
+    /* Callers get no answer from the target, and its silos count no good call. The rollout's `reason` names a silo and its address. */
+    quark_version_v1_Verdict_VERDICT_UNREACHABLE = 8
 } quark_version_v1_Verdict;
 
 /* What a user has got from an endpoint. */
@@ -172,6 +174,9 @@ typedef struct _quark_version_v1_Service {
     /* The `etag` that the record got when `stage` was written. An older tracker copies both fields unchanged when it writes the record, so
  another `etag` shows that the stage may be out of date. */
     pb_callback_t stage_etag;
+    /* Equals `rollout` if that rollout is not one-way. A caller that gets no answer from the target may then call a proven build.
+ It is a number, because an older tracker copies it unchanged when it starts the next rollout. */
+    uint64_t two_way_rollout;
     /* Output only: the revision of the record's last change. */
     uint64_t mod_revision;
     /* Output only: pass it as `if_match` to write only if nobody changed the record since. */
@@ -666,8 +671,8 @@ extern "C" {
 #define _quark_version_v1_BadVersionAction_ARRAYSIZE ((quark_version_v1_BadVersionAction)(quark_version_v1_BadVersionAction_BAD_VERSION_ACTION_ROLL_BACK+1))
 
 #define _quark_version_v1_Verdict_MIN quark_version_v1_Verdict_VERDICT_UNSPECIFIED
-#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_FINDS_NO_VERSION
-#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_FINDS_NO_VERSION+1))
+#define _quark_version_v1_Verdict_MAX quark_version_v1_Verdict_VERDICT_UNREACHABLE
+#define _quark_version_v1_Verdict_ARRAYSIZE ((quark_version_v1_Verdict)(quark_version_v1_Verdict_VERDICT_UNREACHABLE+1))
 
 #define _quark_version_v1_VoteKind_MIN quark_version_v1_VoteKind_VOTE_KIND_UNSPECIFIED
 #define _quark_version_v1_VoteKind_MAX quark_version_v1_VoteKind_VOTE_KIND_NOT_REDIRECTED
@@ -718,7 +723,7 @@ extern "C" {
 /* Initializer values for message structs */
 #define quark_version_v1_Build_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_default, 0, false, quark_version_v1_Crashes_init_default, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_default       {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_default, _quark_version_v1_RolloutStage_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_Service_init_default    {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_default, _quark_version_v1_RolloutStage_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_default, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_default {0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}, 0, 0, 0}
@@ -738,7 +743,7 @@ extern "C" {
 #define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, false, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, _quark_version_v1_RolloutStage_MIN, {{NULL}, NULL}, 0, {{NULL}, NULL}}
+#define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, _quark_version_v1_RolloutStage_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_ActorTypeState_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Timestamp_init_zero, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_RolloutStep_init_zero   {0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}, 0, 0, 0}
@@ -775,6 +780,7 @@ extern "C" {
 #define quark_version_v1_Service_skip_tag        11
 #define quark_version_v1_Service_stage_tag       12
 #define quark_version_v1_Service_stage_etag_tag  13
+#define quark_version_v1_Service_two_way_rollout_tag 14
 #define quark_version_v1_Service_mod_revision_tag 19
 #define quark_version_v1_Service_etag_tag        20
 #define quark_version_v1_ActorTypeState_actor_type_tag 1
@@ -1006,6 +1012,7 @@ X(a, CALLBACK, REPEATED, MESSAGE,  replaced_at,      10) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  skip,             11) \
 X(a, STATIC,   SINGULAR, UENUM,    stage,            12) \
 X(a, CALLBACK, SINGULAR, STRING,   stage_etag,       13) \
+X(a, STATIC,   SINGULAR, UINT64,   two_way_rollout,  14) \
 X(a, STATIC,   SINGULAR, UINT64,   mod_revision,     19) \
 X(a, CALLBACK, SINGULAR, STRING,   etag,             20)
 #define quark_version_v1_Service_CALLBACK pb_default_field_callback

@@ -2101,6 +2101,11 @@ typedef struct _quark_version_v1_WatchRequest {
     pb_callback_t record_kinds;
     /* First request only: the process answers finds from what the watch delivers. Drains wait until it has acknowledged them. */
     bool answers_finds;
+    /* The incarnations of the silos that have not answered a call of this process since the last report. If such a silo runs the target
+ of a service's rollout, the report holds the step, and may stop the rollout. */
+    pb_callback_t silent;
+    /* The incarnations from earlier reports that the process still avoids. At most 64 together with `silent`. */
+    pb_callback_t still_silent;
 } quark_version_v1_WatchRequest;
 
 typedef struct _quark_version_v1_WatchReset {
@@ -2723,7 +2728,7 @@ extern "C" {
 #define quark_version_v1_ListAuditEntriesRequest_init_default {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0, {{NULL}, NULL}, 0, 0, 0}
-#define quark_version_v1_WatchRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, false, quark_version_v1_Position_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_WatchRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, false, quark_version_v1_Position_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_WatchResponse_init_default {false, quark_version_v1_Position_init_default, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_default}}
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
@@ -2865,7 +2870,7 @@ extern "C" {
 #define quark_version_v1_ListAuditEntriesRequest_init_zero {{{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_ListAuditEntriesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DemandCount_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, false, 0, false, 0, {{NULL}, NULL}, 0, 0, 0}
-#define quark_version_v1_WatchRequest_init_zero  {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_WatchRequest_init_zero  {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_WatchResponse_init_zero {false, quark_version_v1_Position_init_zero, {{NULL}, NULL}, 0, {quark_version_v1_WatchReset_init_zero}}
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
 #define quark_version_v1_WatchEnd_init_zero      {0}
@@ -3637,6 +3642,8 @@ extern "C" {
 #define quark_version_v1_WatchRequest_counts_tag 8
 #define quark_version_v1_WatchRequest_record_kinds_tag 9
 #define quark_version_v1_WatchRequest_answers_finds_tag 10
+#define quark_version_v1_WatchRequest_silent_tag 11
+#define quark_version_v1_WatchRequest_still_silent_tag 12
 #define quark_version_v1_WatchReset_position_tag 1
 #define quark_version_v1_WatchProgress_age_tag   1
 #define quark_version_v1_WatchResponse_position_tag 1
@@ -5276,7 +5283,9 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  resume_after,      6) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  acknowledged,      7) \
 X(a, CALLBACK, REPEATED, MESSAGE,  counts,            8) \
 X(a, CALLBACK, REPEATED, UENUM,    record_kinds,      9) \
-X(a, STATIC,   SINGULAR, BOOL,     answers_finds,    10)
+X(a, STATIC,   SINGULAR, BOOL,     answers_finds,    10) \
+X(a, CALLBACK, REPEATED, UINT64,   silent,           11) \
+X(a, CALLBACK, REPEATED, UINT64,   still_silent,     12)
 #define quark_version_v1_WatchRequest_CALLBACK pb_default_field_callback
 #define quark_version_v1_WatchRequest_DEFAULT NULL
 #define quark_version_v1_WatchRequest_resume_after_MSGTYPE quark_version_v1_Position

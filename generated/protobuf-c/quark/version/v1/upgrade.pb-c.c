@@ -1204,7 +1204,7 @@ const ProtobufCMessageDescriptor quark__version__v1__skip__descriptor =
   (ProtobufCMessageInit) quark__version__v1__skip__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__service__field_descriptors[15] =
+static const ProtobufCFieldDescriptor quark__version__v1__service__field_descriptors[16] =
 {
   {
     "name",
@@ -1363,6 +1363,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__service__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "two_way_rollout",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Service, two_way_rollout),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "mod_revision",
     19,
     PROTOBUF_C_LABEL_NONE,
@@ -1390,8 +1402,8 @@ static const ProtobufCFieldDescriptor quark__version__v1__service__field_descrip
 static const unsigned quark__version__v1__service__field_indices_by_name[] = {
   1,   /* field[1] = builds */
   7,   /* field[7] = created_at */
-  14,   /* field[14] = etag */
-  13,   /* field[13] = mod_revision */
+  15,   /* field[15] = etag */
+  14,   /* field[14] = mod_revision */
   0,   /* field[0] = name */
   9,   /* field[9] = replaced_at */
   2,   /* field[2] = rollout */
@@ -1403,12 +1415,13 @@ static const unsigned quark__version__v1__service__field_indices_by_name[] = {
   12,   /* field[12] = stage_etag */
   3,   /* field[3] = target */
   6,   /* field[6] = team */
+  13,   /* field[13] = two_way_rollout */
 };
 static const ProtobufCIntRange quark__version__v1__service__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 19, 13 },
-  { 0, 15 }
+  { 19, 14 },
+  { 0, 16 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__service__descriptor =
 {
@@ -1418,7 +1431,7 @@ const ProtobufCMessageDescriptor quark__version__v1__service__descriptor =
   "Quark__Version__V1__Service",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Service),
-  15,
+  16,
   quark__version__v1__service__field_descriptors,
   quark__version__v1__service__field_indices_by_name,
   2,  quark__version__v1__service__number_ranges,
@@ -4185,7 +4198,7 @@ const ProtobufCEnumDescriptor quark__version__v1__bad_version_action__descriptor
   quark__version__v1__bad_version_action__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[8] =
+static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_number[9] =
 {
   { "VERDICT_UNSPECIFIED", "QUARK__VERSION__V1__VERDICT__VERDICT_UNSPECIFIED", 0 },
   { "VERDICT_NOT_WORSE", "QUARK__VERSION__V1__VERDICT__VERDICT_NOT_WORSE", 1 },
@@ -4195,11 +4208,12 @@ static const ProtobufCEnumValue quark__version__v1__verdict__enum_values_by_numb
   { "VERDICT_STOPPED", "QUARK__VERSION__V1__VERDICT__VERDICT_STOPPED", 5 },
   { "VERDICT_ANSWERS_DIFFER", "QUARK__VERSION__V1__VERDICT__VERDICT_ANSWERS_DIFFER", 6 },
   { "VERDICT_FINDS_NO_VERSION", "QUARK__VERSION__V1__VERDICT__VERDICT_FINDS_NO_VERSION", 7 },
+  { "VERDICT_UNREACHABLE", "QUARK__VERSION__V1__VERDICT__VERDICT_UNREACHABLE", 8 },
 };
 static const ProtobufCIntRange quark__version__v1__verdict__value_ranges[] = {
-{0, 0},{0, 8}
+{0, 0},{0, 9}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[8] =
+static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by_name[9] =
 {
   { "VERDICT_ANSWERS_DIFFER", 6 },
   { "VERDICT_CRASHES", 4 },
@@ -4208,6 +4222,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__verdict__enum_values_by
   { "VERDICT_NOT_WORSE", 1 },
   { "VERDICT_SLOWER", 3 },
   { "VERDICT_STOPPED", 5 },
+  { "VERDICT_UNREACHABLE", 8 },
   { "VERDICT_UNSPECIFIED", 0 },
 };
 const ProtobufCEnumDescriptor quark__version__v1__verdict__descriptor =
@@ -4217,9 +4232,9 @@ const ProtobufCEnumDescriptor quark__version__v1__verdict__descriptor =
   "Verdict",
   "Quark__Version__V1__Verdict",
   "quark.version.v1",
-  8,
+  9,
   quark__version__v1__verdict__enum_values_by_number,
-  8,
+  9,
   quark__version__v1__verdict__enum_values_by_name,
   1,
   quark__version__v1__verdict__value_ranges,

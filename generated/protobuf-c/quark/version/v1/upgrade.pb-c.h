@@ -130,7 +130,11 @@ typedef enum _Quark__Version__V1__Verdict {
   /*
    * The silos of the target ask for a version that no silo has. The rollout's `reason` names it.
    */
-  QUARK__VERSION__V1__VERDICT__VERDICT_FINDS_NO_VERSION = 7
+  QUARK__VERSION__V1__VERDICT__VERDICT_FINDS_NO_VERSION = 7,
+  /*
+   * Callers get no answer from the target, and its silos count no good call. The rollout's `reason` names a silo and its address.
+   */
+  QUARK__VERSION__V1__VERDICT__VERDICT_UNREACHABLE = 8
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__VERDICT)
 } Quark__Version__V1__Verdict;
 /*
@@ -399,6 +403,11 @@ struct  Quark__Version__V1__Service
    */
   char *stage_etag;
   /*
+   * Equals `rollout` if that rollout is not one-way. A caller that gets no answer from the target may then call a proven build.
+   * It is a number, because an older tracker copies it unchanged when it starts the next rollout.
+   */
+  uint64_t two_way_rollout;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -409,7 +418,7 @@ struct  Quark__Version__V1__Service
 };
 #define QUARK__VERSION__V1__SERVICE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__service__descriptor) \
-    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0,NULL, NULL, QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0,NULL, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0, 0,NULL, NULL, QUARK__VERSION__V1__ROLLOUT_STAGE__ROLLOUT_STAGE_UNSPECIFIED, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /*

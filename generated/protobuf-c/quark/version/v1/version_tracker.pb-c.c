@@ -19268,7 +19268,7 @@ const ProtobufCMessageDescriptor quark__version__v1__demand_count__descriptor =
   (ProtobufCMessageInit) quark__version__v1__demand_count__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__watch_request__field_descriptors[10] =
+static const ProtobufCFieldDescriptor quark__version__v1__watch_request__field_descriptors[12] =
 {
   {
     "cluster",
@@ -19390,6 +19390,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__watch_request__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "silent",
+    11,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Quark__Version__V1__WatchRequest, n_silent),
+    offsetof(Quark__Version__V1__WatchRequest, silent),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "still_silent",
+    12,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Quark__Version__V1__WatchRequest, n_still_silent),
+    offsetof(Quark__Version__V1__WatchRequest, still_silent),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__watch_request__field_indices_by_name[] = {
   6,   /* field[6] = acknowledged */
@@ -19400,13 +19424,15 @@ static const unsigned quark__version__v1__watch_request__field_indices_by_name[]
   7,   /* field[7] = counts */
   8,   /* field[8] = record_kinds */
   5,   /* field[5] = resume_after */
+  10,   /* field[10] = silent */
   4,   /* field[4] = silo_id_prefixes */
   2,   /* field[2] = silo_ids */
+  11,   /* field[11] = still_silent */
 };
 static const ProtobufCIntRange quark__version__v1__watch_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 10 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__watch_request__descriptor =
 {
@@ -19416,7 +19442,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_request__descriptor =
   "Quark__Version__V1__WatchRequest",
   "quark.version.v1",
   sizeof(Quark__Version__V1__WatchRequest),
-  10,
+  12,
   quark__version__v1__watch_request__field_descriptors,
   quark__version__v1__watch_request__field_indices_by_name,
   1,  quark__version__v1__watch_request__number_ranges,

@@ -3881,10 +3881,21 @@ struct  Quark__Version__V1__WatchRequest
    * First request only: the process answers finds from what the watch delivers. Drains wait until it has acknowledged them.
    */
   protobuf_c_boolean answers_finds;
+  /*
+   * The incarnations of the silos that have not answered a call of this process since the last report. If such a silo runs the target
+   * of a service's rollout, the report holds the step, and may stop the rollout.
+   */
+  size_t n_silent;
+  uint64_t *silent;
+  /*
+   * The incarnations from earlier reports that the process still avoids. At most 64 together with `silent`.
+   */
+  size_t n_still_silent;
+  uint64_t *still_silent;
 };
 #define QUARK__VERSION__V1__WATCH_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__watch_request__descriptor) \
-    , (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0,NULL, NULL, NULL, 0,NULL, 0,NULL, 0 }
+    , (char *)protobuf_c_empty_string, 0,NULL, 0,NULL, 0,NULL, 0,NULL, NULL, NULL, 0,NULL, 0,NULL, 0, 0,NULL, 0,NULL }
 
 
 typedef enum {

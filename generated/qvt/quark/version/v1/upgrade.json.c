@@ -46,6 +46,7 @@ static const struct json_field quark_version_v1_service_fields[] = {
     {"skip", ",\"skip\":", &quark_version_v1_skip_json_type, NULL},
     {"stage", ",\"stage\":", NULL, NULL},
     {"stageEtag", ",\"stageEtag\":", NULL, NULL},
+    {"twoWayRollout", ",\"twoWayRollout\":", NULL, NULL},
     {"modRevision", ",\"modRevision\":", NULL, NULL},
     {"etag", ",\"etag\":", NULL, NULL},
 };

@@ -1391,6 +1391,8 @@ static const struct json_field quark_version_v1_watch_request_fields[] = {
     {"counts", ",\"counts\":", &quark_version_v1_demand_count_json_type, NULL},
     {"recordKinds", ",\"recordKinds\":", NULL, NULL},
     {"answersFinds", ",\"answersFinds\":", NULL, NULL},
+    {"silent", ",\"silent\":", NULL, NULL},
+    {"stillSilent", ",\"stillSilent\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_watch_request_json_type = {
     &quark__version__v1__watch_request__descriptor, quark_version_v1_watch_request_fields, false, NULL, NULL};

@@ -1,0 +1,151 @@
+#include "rules/guard/complaints.h"
+
+#include "base/minmax.h"
+#include "rules/silence.h"
+
+#define SECOND_US INT64_C(1000000)
+
+/* A caller's complaints about one silo count once in this time, so that its retries do not lengthen the wait. The time
+ * is shorter than a silence, so that the first try after a silence counts. Test: retries_of_a_caller_count_once. */
+#define ADMIT_EVERY_US (SILENCE_FIRST_US - 2 * SECOND_US)
+
+/* A silo may count a call as good although its answer was lost. So one good call does not end a complaint. Test:
+ * calls_whose_answers_were_lost_do_not_end_the_wait. */
+#define CALLS_PER_COMPLAINT 2
+
+/* Untrusted callers can make the step wait for at most so many calls, however many watches they open. Test:
+ * untrusted_callers_cannot_pile_up_a_long_wait. */
+#define UNTRUSTED_CALLS_MAX 100
+
+/* A complaint must be repeated so much later, so that neither a slow call nor a silo that listens late stops a rollout.
+ * Test: early_repeat_only_holds_the_step. */
+#define REPEAT_AFTER_US (20 * SECOND_US)
+
+/* Silos that report no calls cannot end the wait, so it ends after this time. Test:
+ * wait_ends_by_itself_only_if_silos_report_no_calls. */
+#define WAIT_WITHOUT_REPORTS_US (120 * SECOND_US)
+
+/* ---- counting ---- */
+
+bool complaints_admit(struct complaint_limit *limit, uint64_t incarnation, int64_t now_us)
+{
+    if (now_us >= limit->until_us) {
+        *limit = (struct complaint_limit){.until_us = now_us + ADMIT_EVERY_US};
+    }
+
+    /* The divisor is a prime, because incarnations may differ by round numbers. */
+    const uint64_t bit = UINT64_C(1) << incarnation % 61;
+    const bool is_first = (limit->silos & bit) == 0;
+    limit->silos |= bit;
+    return is_first;
+}
+
+void complaints_join(struct complaint_counts *sum, const struct complaint_counts *more)
+{
+    sum->trusted += more->trusted;
+    sum->untrusted += more->untrusted;
+    if (more->silo != 0) {
+        sum->silo = more->silo;
+    }
+}
+
+/* ---- judging ---- */
+
+/* A sum shrinks when the counts of another tracker expire. */
+static uint64_t growth_of(uint64_t now, uint64_t before)
+{
+    return now - min_u64(now, before);
+}
+
+static struct complaint_sums sums_since(const struct complaint_sums *now, const struct complaint_sums *before)
+{
+    return (struct complaint_sums){
+        .complaints.trusted = growth_of(now->complaints.trusted, before->complaints.trusted),
+        .complaints.untrusted = growth_of(now->complaints.untrusted, before->complaints.untrusted),
+        .target_ok = growth_of(now->target_ok, before->target_ok),
+        .current_ok = growth_of(now->current_ok, before->current_ok),
+    };
+}
+
+/* Whether all calls from before that moment are in the sums, so that further calls are newer. */
+static bool has_settled(const struct complaint_input *input, int64_t moment_us)
+{
+    return input->now_us - moment_us >= input->settle_us;
+}
+
+static void update_owed_calls(struct complaint_memory *memory, const struct complaint_input *input,
+                              const struct complaint_sums *news)
+{
+    if (memory->owed_calls == 0) {
+        memory->opened_us = input->now_us;
+    }
+
+    const uint64_t room = growth_of(UNTRUSTED_CALLS_MAX, memory->owed_calls);
+    memory->owed_calls += min_u64(CALLS_PER_COMPLAINT * news->complaints.untrusted, room);
+    memory->owed_calls += CALLS_PER_COMPLAINT * news->complaints.trusted;
+
+    if (has_settled(input, memory->opened_us)) {
+        memory->owed_calls -= min_u64(memory->owed_calls, news->target_ok);
+    }
+}
+
+static void update_stage(struct complaint_memory *memory, const struct complaint_input *input,
+                         const struct complaint_sums *news)
+{
+    if (news->target_ok > 0) {
+        memory->stage = COMPLAINT_NOT_MADE;
+        return;
+    }
+    memory->has_current_answered |= news->current_ok > 0 && has_settled(input, memory->made_us);
+
+    switch (memory->stage) {
+    case COMPLAINT_NOT_MADE:
+        if (news->complaints.trusted > 0) {
+            memory->stage = COMPLAINT_MADE;
+            memory->made_us = input->now_us;
+            memory->has_current_answered = false;
+        }
+        break;
+    case COMPLAINT_MADE:
+        if (news->complaints.trusted > 0 && input->now_us - memory->made_us >= REPEAT_AFTER_US) {
+            memory->stage = COMPLAINT_REPEATED;
+            memory->repeated_us = input->now_us;
+        }
+        break;
+    case COMPLAINT_REPEATED:
+        /* Neither build has answered, or the target's answers may be missing. Only another repeat can show more. */
+        if (input->lacks_reports || (has_settled(input, memory->repeated_us) && !memory->has_current_answered)) {
+            memory->stage = COMPLAINT_MADE;
+        }
+        break;
+    }
+}
+
+void complaints_begin_step(struct complaint_memory *memory)
+{
+    memory->seen.target_ok = 0;
+    memory->seen.current_ok = 0;
+}
+
+enum complaint_verdict complaints_judge(struct complaint_memory *memory, const struct complaint_input *input)
+{
+    if (input->is_excused) {
+        *memory = (struct complaint_memory){.seen = input->sums};
+        return COMPLAINTS_NONE;
+    }
+
+    const struct complaint_sums news = sums_since(&input->sums, &memory->seen);
+    memory->seen = input->sums;
+    update_owed_calls(memory, input, &news);
+    update_stage(memory, input, &news);
+
+    if (memory->stage == COMPLAINT_REPEATED && has_settled(input, memory->repeated_us)) {
+        return COMPLAINTS_STOP;
+    }
+
+    const bool waits_in_vain = !input->reports_calls && input->now_us - memory->opened_us >= WAIT_WITHOUT_REPORTS_US;
+    if (memory->owed_calls == 0 || waits_in_vain) {
+        return COMPLAINTS_NONE;
+    }
+    return COMPLAINTS_HOLD;
+}

@@ -1,0 +1,124 @@
+#include "server/control/guard/silences.h"
+
+#include "base/check.h"
+#include "base/utf8.h"
+#include "rules/silence.h"
+#include "server/mirror/homes/homes.h"
+#include "server/mirror/rollouts/rollout_silos.h"
+
+/* One silent silo of the current build may just have crashed. So many show that the caller itself is cut off. */
+#define CUT_OFF_SILOS 2u
+
+/* A silent silo that an open rollout compares. */
+struct silent_silo {
+    const struct mirror_silo *silo;
+    struct calls_of_type *type; /* the first of its types that the rollout has */
+    enum side side;
+    bool is_news; /* the caller has tried it since its last report */
+};
+
+struct silent_silos {
+    struct silent_silo list[SILENCES_MAX];
+    size_t count;
+};
+
+/* A silo may well be silent while it starts or stops, or if it misses its heartbeats. */
+static bool should_answer(const struct mirror_silo *silo)
+{
+    return silo != NULL && silo->status == SILO_STATUS_ACTIVE && !silo->suspect &&
+           silo->scheduling != SCHEDULING_DRAINING;
+}
+
+static void add_silent_silo(struct silent_silos *silos, const struct calls *calls, uint64_t incarnation, bool is_news)
+{
+    struct silent_silo silent = {.silo = mirror_silo_with(replica_mirror(calls->exchange.replica), incarnation),
+                                 .is_news = is_news};
+    if (!should_answer(silent.silo)) {
+        return;
+    }
+
+    qvt_slice rest = silent.silo->versions, actor_type;
+    while (silent.type == NULL && silo_view_next_type(&rest, &actor_type)) {
+        silent.type = calls_compared_type(calls, silent.silo, actor_type, &silent.side);
+    }
+    if (silent.type != NULL) {
+        QVT_ASSERT(silos->count < SILENCES_MAX);
+        silos->list[silos->count++] = silent;
+    }
+}
+
+/* Whether the caller also gets no answer from two silos of the rollout's current build, or from its only one. */
+static bool is_cut_off(const struct calls *calls, const struct silent_silos *silos, const struct calls_step *step)
+{
+    const struct calls_of_type *type = NULL;
+    uint32_t count = 0;
+    for (size_t i = 0; i < silos->count; i++) {
+        if (silos->list[i].side == SIDE_CURRENT && silos->list[i].type->step == step) {
+            type = silos->list[i].type;
+            count++;
+        }
+    }
+    if (type == NULL) {
+        return false;
+    }
+
+    const struct mirror *mirror = replica_mirror(calls->exchange.replica);
+    const rollout_message *rollout = image_message(mirror_rollout(mirror, step->rollout));
+    const struct version_facts current =
+        rollout_side_facts(mirror, rollout, rollout->actor_types[type->index], ROLLOUT_SIDE_CURRENT);
+    return count >= min_u32(CUT_OFF_SILOS, current.silos.eligible);
+}
+
+/* An earlier silence is no repeat of a complaint, so it can only hold the step. */
+static void count_complaint(struct calls *calls, const struct silence_reporter *reporter,
+                            const struct silent_silo *silent)
+{
+    struct complaint_counts *counts = &silent->type->own_complaints;
+    if (!complaints_admit(reporter->limit, silent->silo->incarnation, store_monotonic_us(calls->exchange.store))) {
+        return;
+    }
+
+    if (silent->is_news && reporter->is_trusted(reporter->data, silent->silo)) {
+        counts->trusted++;
+    } else {
+        counts->untrusted++;
+    }
+    counts->silo = silent->silo->incarnation;
+    calls->has_changed = true;
+}
+
+void silences_count(struct calls *calls, const struct silence_reporter *reporter,
+                    const Quark__Version__V1__WatchRequest *request)
+{
+    if (calls->types.count == 0) {
+        return;
+    }
+
+    struct silent_silos silos = {.count = 0};
+    for (size_t i = 0; i < request->n_silent; i++) {
+        add_silent_silo(&silos, calls, request->silent[i], true);
+    }
+    for (size_t i = 0; i < request->n_still_silent; i++) {
+        add_silent_silo(&silos, calls, request->still_silent[i], false);
+    }
+
+    /* On a new watch, the earlier silences count too, because a tracker that has restarted has forgotten them. */
+    const bool is_new_watch = reporter->limit->until_us == 0;
+    for (const struct silent_silo *silent = silos.list; silent < silos.list + silos.count; silent++) {
+        if (silent->side == SIDE_TARGET && (silent->is_news || is_new_watch) &&
+            !is_cut_off(calls, &silos, silent->type->step)) {
+            count_complaint(calls, reporter, silent);
+        }
+    }
+}
+
+void silences_describe(char out[ROLLOUT_COMPLAINT_MAX], const struct mirror *mirror, uint64_t incarnation)
+{
+    (void)utf8_format(out, ROLLOUT_COMPLAINT_MAX, "callers get no answer from its silos");
+
+    const struct mirror_silo *silo = mirror_silo_with(mirror, incarnation);
+    if (silo != NULL) {
+        (void)utf8_append(out, ROLLOUT_COMPLAINT_MAX, ", such as \"%s\" at %s port %u", UTF8_SHORT(silo->id),
+                          UTF8_SHORT(silo->address), (unsigned)silo->port);
+    }
+}

@@ -1,0 +1,24 @@
+/* Turns the silent silos that a caller reports into complaints (rules/guard/complaints.h). */
+#ifndef QVT_SERVER_CONTROL_GUARD_SILENCES_H
+#define QVT_SERVER_CONTROL_GUARD_SILENCES_H
+
+#include "server/mirror/rollouts/rollout.h"
+#include "server/control/guard/calls.h"
+
+/* Who reports. */
+struct silence_reporter {
+    struct complaint_limit *limit; /* it lasts as long as the caller's watch */
+    /* Whether the caller's complaints about this silo may stop a rollout. */
+    bool (*is_trusted)(const void *data, const struct mirror_silo *silo);
+    const void *data;
+};
+
+/* Counts a complaint for each silent silo that runs the target of a rollout and should answer. It counts none
+ * if the caller gets no answer from the current build either. The request has at most SILENCES_MAX silos. */
+void silences_count(struct calls *calls, const struct silence_reporter *reporter,
+                    const Quark__Version__V1__WatchRequest *request);
+
+/* Says for people that callers complain, and names the silo with this incarnation if it is still on record. */
+void silences_describe(char out[ROLLOUT_COMPLAINT_MAX], const struct mirror *mirror, uint64_t incarnation);
+
+#endif
