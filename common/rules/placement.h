@@ -73,6 +73,7 @@ struct placement_candidate {
     bool has_fingerprint;
     bool suspect;
     bool unhealthy;
+    bool is_displaced; /* see rules/address.h. Only homes need this, because other finds drop all DRAINING silos */
     enum proto_silo_status status;
     enum proto_scheduling scheduling;
 };

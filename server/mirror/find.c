@@ -11,6 +11,7 @@
  * mirror_candidates makes one candidate for each silo. mirror_groups is for large clusters: it makes one candidate
  * for each group of silos that differ only in their ids. Nothing here allocates memory or fails. */
 #include "base/check.h"
+#include "rules/address.h"
 #include "server/mirror/many.h"
 #include "server/mirror/state.h"
 
@@ -30,6 +31,7 @@ struct placement_candidate silo_candidate(const struct mirror_silo *silo, const 
         .has_schema = version->has_schema,
         .suspect = silo->suspect,
         .unhealthy = silo->unhealthy,
+        .is_displaced = address_is_displaced(silo->scheduling, silo->displaced_by),
         .status = silo->status,
         .scheduling = silo->scheduling,
     };

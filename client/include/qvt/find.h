@@ -70,7 +70,7 @@ typedef enum qvt_empty_reason {
     QVT_EMPTY_ALL_STAGED,
     QVT_EMPTY_ALL_DEAD,
     QVT_EMPTY_NONE_ELIGIBLE,
-    QVT_EMPTY_NO_HOME /* no living silo holds the slot of the actor now */
+    QVT_EMPTY_NO_HOME /* no living silo holds the actor's slot now, or another silo has taken the holder's address */
 } qvt_empty_reason;
 
 /* The rule that ruled out a silo. */

@@ -59,6 +59,7 @@ typedef struct qvt_silo_info {
     uint32_t peer_port;           /* where other silos send it actors; 0: it has no types with homes */
     const char *peer_certificate; /* other silos recognise the silo by this certificate */
     const char *service;          /* "": it names none */
+    const char *displaced_by;     /* the silo that registered at this address after the last heartbeat; "": none */
 } qvt_silo_info;
 
 /* A policy: which versions serve which callers, for one actor type or for the whole cluster. */

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text_hash.h"
 #include "client/lib/codec/pack.h"
+#include "rules/address.h"
 #include "rules/rollouts/build_key.h"
 
 /* ---- lists of versions ---- */
@@ -174,6 +175,7 @@ qvt_status cached_silo_new(struct cached_silo **out, struct version_pool *pool, 
         .suspect = info->suspect,
         .unhealthy = info->unhealthy,
     };
+    silo->is_displaced = address_is_displaced(silo->scheduling, qvt_slice_text(info->displaced_by));
     atomic_init(&silo->refs, 1);
 
     if (version_list_get(&silo->versions, pool, info->versions, info->version_count) != QVT_OK) {

@@ -52,6 +52,7 @@ struct cached_silo {
     enum proto_scheduling scheduling;
     bool suspect;
     bool unhealthy;
+    bool is_displaced; /* see rules/address.h */
 };
 
 /* Copies the silo. The copy has one reference. NO_MEMORY. */

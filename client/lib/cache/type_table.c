@@ -117,6 +117,7 @@ static void add_member(struct type_table *table, const struct type_member *membe
         .has_schema = version->has_state_schema,
         .suspect = silo->suspect,
         .unhealthy = silo->unhealthy,
+        .is_displaced = silo->is_displaced,
         .status = silo->status,
         .scheduling = silo->scheduling,
     };

@@ -45,9 +45,8 @@ struct local_entry {
     uint64_t incarnation; /* the two members below are from its heartbeats */
     uint32_t fit;         /* renewals in a row with a good score */
     struct health health; /* the health that the silo last reported */
-    /* As in the tracker's record, for the rules of rules/address.h: */
-    char displaced_by[FACTS_SILO_ID_MAX + 1];  /* "": nobody */
-    enum proto_scheduling operator_scheduling; /* its scheduling before it was displaced */
+
+    enum proto_scheduling operator_scheduling; /* its scheduling before it was displaced (rules/address.h) */
 };
 
 /* One silo before and after a change. */

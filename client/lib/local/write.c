@@ -7,7 +7,6 @@
  *
  * A request that breaks a rule gets the same error as from qvtd. After NO_MEMORY the change may have been committed
  * without an answer. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -24,7 +23,7 @@
 static bool is_displaced(const struct local_entry *entry)
 {
     return address_is_displaced((enum proto_scheduling)entry->silo->info.scheduling,
-                                qvt_slice_text(entry->displaced_by));
+                                qvt_slice_text(entry->silo->info.displaced_by));
 }
 
 /* Describes the silo for rules/incarnation.h, as if it were not displaced. entry is NULL if there is no record. */
@@ -198,20 +197,17 @@ static qvt_status commit_registration(struct local_request *request, const qvt_s
     }
 
     if (displaced == NULL) {
-        QVT_TRY(commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, NULL));
-    } else {
-        const struct local_silo *silo = displaced->silo;
-        qvt_silo_info other = silo->info;
-        other.scheduling = QVT_SCHEDULING_DRAINING;
-        other.suspect = true;
-        const struct local_new_record next = {&other, silo->instance_id};
-        displaced->operator_scheduling = incarnation_of(displaced).operator_scheduling;
-        snprintf(displaced->displaced_by, sizeof displaced->displaced_by, "%s", info->silo_id);
-        QVT_TRY(commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, &next));
+        return commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, NULL);
     }
 
-    local_cluster_find(cluster, info->silo_id)->displaced_by[0] = '\0';
-    return QVT_OK;
+    qvt_silo_info other = displaced->silo->info;
+    other.scheduling = QVT_SCHEDULING_DRAINING;
+    other.suspect = true;
+    other.displaced_by = info->silo_id;
+    displaced->operator_scheduling = incarnation_of(displaced).operator_scheduling;
+
+    const struct local_new_record next = {&other, displaced->silo->instance_id};
+    return commit(request, QVT_CHANGE_SILO_REGISTERED, info, instance_id, &next);
 }
 
 static qvt_status offer_again(struct local_request *request, struct local_entry *entry, const struct local_silo **silo)
@@ -220,9 +216,8 @@ static qvt_status offer_again(struct local_request *request, struct local_entry 
     const struct local_new_record next = {&info, entry->silo->instance_id};
     info.scheduling = (qvt_scheduling)address_scheduling_after(entry->operator_scheduling);
     info.suspect = false;
-    QVT_TRY(local_cluster_put(request->cluster, QVT_CHANGE_SILO_UPDATED, &next, 1, silo));
-    entry->displaced_by[0] = '\0';
-    return QVT_OK;
+    info.displaced_by = "";
+    return local_cluster_put(request->cluster, QVT_CHANGE_SILO_UPDATED, &next, 1, silo);
 }
 
 static bool read_instance(pb_istream_t *stream, const pb_field_t *field, void **arg)
@@ -317,7 +312,7 @@ qvt_status local_update(struct local_request *request)
     if (strcmp(path, "scheduling") == 0) {
         info.scheduling = (qvt_scheduling)message.silo.scheduling;
         info.suspect = info.suspect && !is_displaced(entry);
-        entry->displaced_by[0] = '\0';
+        info.displaced_by = "";
     } else {
         info.status = (qvt_silo_status)message.silo.status;
         QVT_TRY(incarnation_check_status(incarnation_of(entry), qvt_slice_text(silo_id),

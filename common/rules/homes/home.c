@@ -141,7 +141,7 @@ bool home_block_read(qvt_slice block, struct home_slot slots[HOME_BLOCK_SLOTS])
 
 enum proto_empty_reason home_judge(const struct placement_question *question, const struct placement_candidate *holder)
 {
-    if (holder == NULL || holder->status == SILO_STATUS_DEAD) {
+    if (holder == NULL || holder->status == SILO_STATUS_DEAD || holder->is_displaced) {
         return EMPTY_REASON_NO_HOME;
     }
 

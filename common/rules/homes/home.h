@@ -83,7 +83,10 @@ bool home_block_read(qvt_slice block, struct home_slot slots[HOME_BLOCK_SLOTS]);
 
 /* Why a find does not get the holder of the actor's slot; UNSPECIFIED if it gets it. A holder serves until it has
  * released the slot, so its scheduling does not matter. holder is NULL if no silo on record has the slot's
- * incarnation. */
+ * incarnation.
+ *
+ * A displaced holder gives NO_HOME, because calls to its address would reach another silo. It keeps the slot, because
+ * it may still live. */
 enum proto_empty_reason home_judge(const struct placement_question *question, const struct placement_candidate *holder);
 
 #endif

@@ -5,6 +5,15 @@
 #include "server/mirror/many.h"
 #include "server/api/find/response.h"
 
+/* Why home_judge has ruled the holder out. A displaced silo has the same reason as in a find without homes. */
+static enum proto_drop_reason drop_reason_of(const struct placement_candidate *holder)
+{
+    if (holder->status == SILO_STATUS_DEAD) {
+        return DROP_REASON_DEAD;
+    }
+    return holder->is_displaced ? DROP_REASON_DRAINING : DROP_REASON_VERSION;
+}
+
 qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
                      const struct placement_question *question, qvt_error *error)
 {
@@ -36,8 +45,7 @@ qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatible
     if (is_known && empty == EMPTY_REASON_UNSPECIFIED) {
         find_encode_chosen(&read->encoder, silo, version);
     } else if (is_known && request->explain) {
-        find_encode_dropped(&read->encoder, silo, version,
-                            empty == EMPTY_REASON_NO_HOME ? DROP_REASON_DEAD : DROP_REASON_VERSION);
+        find_encode_dropped(&read->encoder, silo, version, drop_reason_of(&candidate));
     }
 
     if (request->actor_id[0] != '\0') {

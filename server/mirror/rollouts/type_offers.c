@@ -34,6 +34,7 @@ static void add_offer(struct type_offers *offers, const struct mirror *mirror, c
         silo_candidate(&set->members[0]->view, entry->version, set_build(mirror, set));
     candidate.status = SILO_STATUS_ACTIVE;
     candidate.scheduling = SCHEDULING_SCHEDULABLE;
+    candidate.is_displaced = false;
 
     offers->list[offers->count++] = (struct type_offer){.candidate = candidate,
                                                         .version = entry->version->shown.text,

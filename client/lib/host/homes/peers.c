@@ -149,7 +149,7 @@ void peers_give_back(void *data, const qvt_returned_message *message, uint64_t h
     struct type_host host = {NULL, NULL};
     pthread_mutex_lock(&homes->peers_lock);
     const struct peer *peer = peers_find(homes, holder);
-    if (peer != NULL) {
+    if (peer != NULL && !peer->cached->is_displaced) {
         host.silo = cached_silo_ref(peer->cached);
     }
     pthread_mutex_unlock(&homes->peers_lock);
