@@ -279,6 +279,30 @@ bool api_is_writable(const struct api *api)
     return api_ready(api, NULL) == QVT_OK && refuses_until_us(api) == 0 && is_store_reachable(api);
 }
 
+static void count_holders(struct holder_counts *holders, const struct mirror *mirror)
+{
+    const struct mirror_silo *silo = mirror_silo_after(mirror, qvt_slice_make(NULL, 0));
+    for (; silo != NULL; silo = mirror_silo_next(silo)) {
+        if (silo->homed == HOMED_NOT || !silo_lives(silo) || silo->suspect) {
+            continue;
+        }
+
+        holders->living++;
+        if (silo->scheduling == SCHEDULING_DRAINING || silo->status == SILO_STATUS_SHUTTING_DOWN) {
+            holders->leaving++;
+        }
+    }
+}
+
+struct holder_counts api_count_holders(const struct api *api)
+{
+    struct holder_counts holders = {.living = 0};
+    for (size_t i = 0; i < api->cluster_count; i++) {
+        count_holders(&holders, replica_mirror(api->clusters[i]->replica));
+    }
+    return holders;
+}
+
 static bool is_warming_up(const qvt_error *error)
 {
     return error->reason != NULL && strcmp(error->reason, "WARMING_UP") == 0;

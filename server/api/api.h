@@ -14,6 +14,7 @@
 #include "qvt/rpc/server.h"
 #include "quark/version/v1/version_tracker.server.h"
 #include "rules/drains/drain.h"
+#include "rules/homes/holder_wait.h"
 #include "rules/limits.h"
 #include "rules/rollouts/rollout_plan.h"
 #include "server/mirror/homes/homes.h"
@@ -79,6 +80,9 @@ QVT_MUST_CHECK qvt_status api_ready(const struct api *api, qvt_error *error);
 
 /* Whether writes can succeed: the API is ready, and the store accepts them for at least one cluster. */
 bool api_is_writable(const struct api *api);
+
+/* Counts the silos with homes in all clusters. Suspect silos do not count, because they have probably ended. */
+struct holder_counts api_count_holders(const struct api *api);
 
 /* Does the work that is due: appends, expiry, messages to watchers. */
 void api_turn(struct api *api);

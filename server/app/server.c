@@ -3,7 +3,8 @@
  * The start opens the store, then the API, then the listeners. The server is ready when all records are loaded.
  * SIGHUP, or a change of the files, reads credentials and certificates again.
  *
- * After SIGTERM or SIGINT, health checks fail, but everything is served for --lame-duck or until the next signal.
+ * After SIGTERM or SIGINT, health checks fail, but everything is served for --lame-duck, and while silos with homes
+ * are leaving (rules/homes/holder_wait.h). The next signal ends this time.
  * Then the server closes the listeners, ends the watches, gives open calls --drain-grace to end, and closes the
  * API and the store. Each step begins when the one before is done.
  *
@@ -32,7 +33,7 @@
 #include "server/app/start_wait.h"
 #include "server/app/systemd.h"
 
-enum { DRAIN_CHECK_MS = 10, SIGNALS = 3 };
+enum { DRAIN_CHECK_MS = 10, LAME_DUCK_CHECK_MS = 100, SIGNALS = 3 };
 
 static const int SIGNAL_NUMBERS[SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
 
@@ -57,6 +58,8 @@ struct server {
     struct health_port health_port;
     struct gateway *gateway;
     qvt_rpc_tls *tls; /* NULL: cleartext */
+    uint64_t signalled_ms; /* when the stop signal came */
+    struct holder_wait holder_wait;
     uint64_t drain_until_ms;
     char grpc_address[LISTENING_ADDRESS_MAX];
     int held_port; /* the socket that reserves the gRPC port; -1: the port is open, or not reserved yet */
@@ -242,22 +245,32 @@ static void drain_as_asked(struct server *server)
     drain(server);
 }
 
-static void on_lame_duck_over(uv_timer_t *timer)
+static bool must_serve_on(struct server *server)
 {
-    drain_as_asked(timer->data);
+    const uint64_t waited_ms = uv_now(&server->loop) - server->signalled_ms;
+    const bool awaits_holders = holder_wait_goes_on(&server->holder_wait, api_count_holders(server->api), waited_ms);
+    return awaits_holders || waited_ms < server->settings->lame_duck_ms;
+}
+
+static void on_lame_duck_timer(uv_timer_t *timer)
+{
+    if (!must_serve_on(timer->data)) {
+        drain_as_asked(timer->data);
+    }
 }
 
 /* Load balancers learn that the tracker stops while it still serves. */
 static void begin_lame_duck(struct server *server)
 {
     log_write(server->log, LOG_INFO, "leaving", log_int("signal", server->signal),
-              log_uint("lame_duck_ms", server->settings->lame_duck_ms));
-    systemd_notify("STOPPING=1", "serving on while load balancers turn to others");
+              log_uint("lame_duck_ms", server->settings->lame_duck_ms),
+              log_uint("silos_with_homes", server->holder_wait.living));
+    systemd_notify("STOPPING=1", "serving on while load balancers turn to others and silos leave");
 
     server->leaving = true;
     gateway_leave(server->gateway);
     update_health(server);
-    uv_timer_start(&server->drain_timer, on_lame_duck_over, server->settings->lame_duck_ms, 0);
+    uv_timer_start(&server->drain_timer, on_lame_duck_timer, LAME_DUCK_CHECK_MS, LAME_DUCK_CHECK_MS);
 }
 
 static void fail(struct server *server, const qvt_error *error)
@@ -332,7 +345,8 @@ static void on_signal(uv_signal_t *handle, int number)
     }
 
     server->signal = number;
-    if (server->settings->lame_duck_ms > 0 && server->ready && !server->leaving) {
+    server->signalled_ms = uv_now(&server->loop);
+    if (server->ready && !server->leaving && must_serve_on(server)) {
         begin_lame_duck(server);
     } else {
         drain_as_asked(server);
