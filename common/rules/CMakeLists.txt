@@ -22,6 +22,7 @@ qvt_library(qvt_rules
         validate.c
         watch_names.c
         drains/drain.c
+        homes/announcement.c
         homes/home.c
         homes/home_joins.c
         homes/home_links.c

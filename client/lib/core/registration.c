@@ -332,6 +332,7 @@ static void finish_write(struct registration *registration, const qvt_error *err
 {
     struct write *write = registration->current;
     uv_timer_stop(&registration->patience);
+    uv_timer_stop(&registration->reconnect_timer);
 
     if (error->status == QVT_OK) {
         apply_write(registration, write);
@@ -417,6 +418,25 @@ static void on_last_reports(struct registration *registration, const qvt_error *
     }
 }
 
+#define LEAVING_RECONNECT_MS 400
+
+static void on_reconnect_timer(uv_timer_t *timer)
+{
+    const struct registration *registration = timer->data;
+    reconnect_end_pause(registration->client);
+}
+
+/* A leaving silo with homes waits only seconds for a tracker. With the channel's growing pauses, it would miss a
+ * tracker that restarts in that time. */
+static void reconnect_often_if_leaving(struct registration *registration, const struct write *write)
+{
+    const bool is_leaving =
+        write->kind == WRITE_UNREGISTER || (write->kind == WRITE_PHASE && write->phase >= QVT_PHASE_DRAINING);
+    if (is_leaving && registration->client->homes != NULL) {
+        uv_timer_start(&registration->reconnect_timer, on_reconnect_timer, LEAVING_RECONNECT_MS, LEAVING_RECONNECT_MS);
+    }
+}
+
 static void begin_write(struct registration *registration, struct write *write)
 {
     qvt_error error;
@@ -425,6 +445,7 @@ static void begin_write(struct registration *registration, struct write *write)
     if (write->versions != NULL && registration->silo != NULL) {
         version_set_complete(write->versions, registration->silo);
     }
+    reconnect_often_if_leaving(registration, write);
 
     if (!must_send(registration, write, &error)) {
         finish_write(registration, &error);
@@ -493,6 +514,8 @@ void registration_init(struct registration *registration, qvt_client *client)
     write_queue_init(&registration->queue, &client->loop.uv);
     uv_timer_init(&client->loop.uv, &registration->patience);
     registration->patience.data = registration;
+    uv_timer_init(&client->loop.uv, &registration->reconnect_timer);
+    registration->reconnect_timer.data = registration;
 
     entropy_fill(entropy_system(), registration->instance_id, sizeof registration->instance_id);
     lease_init(&registration->lease, registration);
@@ -533,6 +556,7 @@ void registration_close(struct registration *registration)
     lease_close(&registration->lease);
     write_queue_close(&registration->queue);
     uv_close((uv_handle_t *)&registration->patience, NULL);
+    uv_close((uv_handle_t *)&registration->reconnect_timer, NULL);
 }
 
 void registration_deinit(struct registration *registration)

@@ -57,6 +57,7 @@ struct registration {
     bool is_repeating;     /* registration_repeat began the recovery, so the silo need not be lost */
     bool is_stopped;
     uv_timer_t patience; /* limits the wait for a registration after registration_stop */
+    uv_timer_t reconnect_timer; /* runs during the writes of a leaving silo with homes */
 };
 
 /* Whether trackers give the silo claims. They do if it has a service. */

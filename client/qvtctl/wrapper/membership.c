@@ -23,6 +23,7 @@ enum event_kind {
     EVENT_DRAIN_TIME,
     EVENT_LEASE,
     EVENT_ANNOUNCED,
+    EVENT_REPEATED,
     EVENT_SUPERSEDED,
     EVENT_LEFT
 };
@@ -92,6 +93,11 @@ static void on_silo_state(void *data, qvt_silo_state state, const qvt_error *why
 static void on_announced(void *data, const qvt_error *error)
 {
     send_event(data, EVENT_ANNOUNCED, error->status == QVT_OK);
+}
+
+static void on_repeated(void *data, const qvt_error *error)
+{
+    send_event(data, EVENT_REPEATED, error->status == QVT_OK);
 }
 
 /* --- on the wrapper's thread --- */
@@ -174,6 +180,22 @@ void membership_drain(struct membership *membership)
     }
 }
 
+void membership_repeat_drain(struct membership *membership, int64_t now_ms)
+{
+    struct announcement *announcement = &membership->state.repeated_drain;
+    membership->state.is_drain_unconfirmed |= announcement_has_failed(announcement, now_ms);
+    if (!announcement_is_due(announcement, now_ms)) {
+        return;
+    }
+
+    qvt_client *client = qvt_silo_client(membership->silo);
+    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
+    call.timeout_ms = announcement_begin(announcement, membership->client.default_timeout_ms, now_ms);
+    if (qvt_client_enter_phase_async(client, QVT_PHASE_DRAINING, &call, on_repeated, membership) != QVT_OK) {
+        announcement_end(announcement, false);
+    }
+}
+
 static bool is_no_drain(qvt_drain_phase phase)
 {
     return phase == QVT_DRAIN_NONE || phase == QVT_DRAIN_CANCELLED;
@@ -187,6 +209,7 @@ static void apply_event(struct membership *membership, struct event event)
     case EVENT_LEASE: state->has_lease = event.value; break;
     case EVENT_SUPERSEDED: state->is_superseded = true; break;
     case EVENT_LEFT: state->has_left = true; break;
+    case EVENT_REPEATED: announcement_end(&state->repeated_drain, event.value); break;
     case EVENT_DRAIN:
         state->drain = is_no_drain((qvt_drain_phase)event.value) ? QVT_DRAIN_NONE : (qvt_drain_phase)event.value;
         if (state->drain == QVT_DRAIN_NONE && state->wants_drain && !state->is_leaving) {

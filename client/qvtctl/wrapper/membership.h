@@ -8,6 +8,7 @@
 #include "qvt/homes.h"
 #include "client/lib/host/life/detached.h"
 #include "client/qvtctl/wrapper/slots_file.h"
+#include "rules/homes/announcement.h"
 
 struct membership_options {
     qvt_client_options client;
@@ -33,11 +34,12 @@ struct membership_state {
     bool has_lease;
     uint32_t renewals;         /* how often the lease had been renewed at the last membership_send_heartbeat */
     bool wants_drain;          /* the wrapper has asked for a drain */
-    bool is_drain_unconfirmed; /* no tracker has accepted that drain */
+    bool is_drain_unconfirmed; /* no tracker has accepted that drain, or none confirms it any more */
     bool is_leaving;           /* the wrapper has begun to unregister the silo */
     bool is_unhealthy;         /* heartbeats report the worst health */
     bool is_superseded;
     bool has_left; /* the silo has left; it does so by itself if it is refused or superseded */
+    struct announcement repeated_drain;
 };
 
 struct membership {
@@ -70,6 +72,10 @@ void membership_open_gate(struct membership *membership);
 /* Asks the tracker to drain the silo. Asks again if somebody cancels that drain. A second call asks only if no tracker
  * has accepted the first request. */
 void membership_drain(struct membership *membership);
+
+/* Repeats the request of membership_drain if that is due, and sets is_drain_unconfirmed if no tracker has confirmed it
+ * for --timeout. Call it several times a second. The silo must have joined. */
+void membership_repeat_drain(struct membership *membership, int64_t now_ms);
 
 /* Begins to unregister the silo. Gates no longer hold it up. */
 void membership_leave(struct membership *membership, bool has_crashed);

@@ -342,10 +342,26 @@ static void advance_moves(struct silo_drain *drain, enum handover_save save)
 
 /* ---- the drain ---- */
 
+/* A stopping silo with homes must notice soon that its tracker is gone, so that it has time to save. But a state that
+ * only --give exports is lost unless it moves. Such a silo waits for a tracker as long as it has its lease. */
+static bool must_repeat_drain(const struct silo_drain *drain)
+{
+    if (drain->membership->life.homes == NULL || !is_stopping(drain) || stops_without_drain(drain)) {
+        return false;
+    }
+
+    const struct handover *handover = drain->options->handover;
+    const bool gives_state = handover != NULL && handover->give != NULL;
+    return !gives_state || drain->save->text != NULL;
+}
+
 void silo_drain_advance(struct silo_drain *drain, struct program_facts program, int64_t now_ms)
 {
     drain->program = program;
     drain->now_ms = now_ms;
+    if (must_repeat_drain(drain)) {
+        membership_repeat_drain(drain->membership, now_ms);
+    }
 
     const struct handover *handover = drain->options->handover;
     const struct drain_view view = view_drain(drain);

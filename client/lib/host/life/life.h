@@ -13,6 +13,7 @@
 #include "base/table.h"
 #include "client/lib/host/modules.h"
 #include "client/lib/codec/silo_copy.h"
+#include "rules/homes/announcement.h"
 
 /* What the callback thread does. */
 enum callback_task { TASK_NONE, TASK_WARM_UP, TASK_PROGRESS, TASK_EMPTY, TASK_RETURN, TASK_END };
@@ -44,6 +45,7 @@ struct qvt_silo {
     _Atomic(int) drain_phase;     /* qvt_drain_phase, as the tracker says */
     atomic_uint answers;          /* how many of the announcements the tracker has answered */
     _Atomic(qvt_status) answered; /* the status of the last answer */
+    atomic_bool is_refused;       /* that answer is final, or says that the tracker does not know the silo */
     _Atomic(int) phase;
     pthread_mutex_t lock; /* guards what follows */
     pthread_cond_t changed;
@@ -66,6 +68,7 @@ struct qvt_silo {
     unsigned announcements;      /* how many phases the silo has announced to the tracker while leaving */
     int64_t looked_us;           /* when it last looked for a predecessor */
     uint32_t predecessor_ttl_ms; /* the lease time of the process that had the silo id; 0: there was none */
+    struct announcement drain_announcement;
     /* The callback thread: */
     pthread_t callback_thread;
     bool has_callback_thread;

@@ -6,7 +6,8 @@
  *
  * An attempt that fails is logged and repeated after a pause. A refusal ends the silo only while it registers. The silo
  * also ends if another process takes its id. Leaving takes no longer than deadline_ms, even if the tracker or the
- * application does not answer. A second signal shortens it. */
+ * application does not answer. A second signal shortens it. If no tracker answers, the silo does not wait for moves
+ * (rules/homes/announcement.h). */
 #include <string.h>
 
 #include "base/minmax.h"
@@ -18,6 +19,8 @@
 #include "client/lib/core/tracker_error.h"
 #include "client/lib/host/homes/homes.h"
 #include "client/lib/host/life/life.h"
+
+#define ATTEMPT_MS 5000u
 
 /* Sleeps until something happens. False: it is later than until_us, by the monotonic clock. */
 static bool sleep_until(struct qvt_silo *silo, int64_t until_us)
@@ -106,6 +109,70 @@ static bool await_predecessor(struct qvt_silo *silo)
     return monotonic_us() >= until_us;
 }
 
+/* --- announcements of a silo that leaves --- */
+
+/* A silo with homes waits so long for a tracker before it saves its actors. A tracker can restart in this time, and most
+ * of the 10 s until Docker kills the silo are left. */
+#define HOMES_PATIENCE_MS 3000u
+
+static uint32_t left_ms(const qvt_silo *silo)
+{
+    int64_t left_us = silo->deadline_us - monotonic_us();
+    return (uint32_t)longer_of(left_us / 1000, 1);
+}
+
+static void on_answer(void *data, const qvt_error *error)
+{
+    qvt_silo *silo = data;
+    atomic_store(&silo->answered, error->status);
+    atomic_store(&silo->is_refused, refusal_is_final(error) || error->status == QVT_NOT_FOUND);
+    atomic_fetch_add(&silo->answers, 1);
+    sem_post(&silo->wake);
+}
+
+/* Tells the tracker that the silo enters the phase; ENDED unregisters it. False: the call could not begin. */
+static bool announce(qvt_silo *silo, qvt_phase phase, uint32_t timeout_ms)
+{
+    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
+    call.timeout_ms = min_u32(timeout_ms, left_ms(silo));
+
+    qvt_status status;
+    if (phase == QVT_PHASE_ENDED) {
+        status = qvt_client_unregister_async(silo->client, &call, on_answer, silo);
+    } else {
+        status = qvt_client_enter_phase_async(silo->client, phase, &call, on_answer, silo);
+    }
+    if (status != QVT_OK) {
+        return false;
+    }
+
+    silo->announcements++;
+    return true;
+}
+
+static bool announce_drain(qvt_silo *silo, int64_t now_ms)
+{
+    const uint32_t patience_ms = silo->homes != NULL ? HOMES_PATIENCE_MS : ATTEMPT_MS;
+    return announce(silo, QVT_PHASE_DRAINING, announcement_begin(&silo->drain_announcement, patience_ms, now_ms));
+}
+
+/* Repeats the announcement of the drain if that is due. False: the tracker has refused it, or is gone. */
+static bool keep_announcing(qvt_silo *silo)
+{
+    const int64_t now_ms = monotonic_us() / 1000;
+    if (atomic_load(&silo->answers) == silo->announcements) {
+        announcement_end(&silo->drain_announcement, atomic_load(&silo->answered) == QVT_OK);
+    }
+    if (atomic_load(&silo->is_refused) || announcement_has_failed(&silo->drain_announcement, now_ms)) {
+        return false;
+    }
+
+    if (announcement_is_due(&silo->drain_announcement, now_ms)) {
+        return announce_drain(silo, now_ms);
+    }
+    return true;
+}
+
 /* --- homed actors --- */
 
 #define LOOK_EVERY_US 5000
@@ -137,16 +204,14 @@ static bool is_lease_ending(struct qvt_silo *silo, const struct host_counts *cou
 
 static bool expects_moves(struct qvt_silo *silo)
 {
-    const bool is_refused =
-        atomic_load(&silo->answers) == silo->announcements && atomic_load(&silo->answered) != QVT_OK;
     const struct host_counts counts = host_count(silo->homes->host);
-    return !is_refused && !is_lease_ending(silo, &counts) && !atomic_load(&silo->is_superseded) &&
+    return !is_lease_ending(silo, &counts) && !atomic_load(&silo->is_superseded) &&
            (counts.report.moving_slots > 0 || peers_have_taker(silo->homes, silo->copy));
 }
 
 static void await_moves(struct qvt_silo *silo, int64_t until_us)
 {
-    while (expects_moves(silo) && wait_a_moment(silo, until_us)) {}
+    while (expects_moves(silo) && wait_a_moment(silo, until_us) && keep_announcing(silo)) {}
 }
 
 /* Waits while the slots move to other silos, at most until that moment. Then the actors that are left are saved and
@@ -258,7 +323,6 @@ static void stop_following_drain(struct qvt_silo *silo)
 /* --- joining and serving --- */
 
 #define PAUSE_FIRST_MS 1000u
-#define ATTEMPT_MS 5000u
 /* A tenth of the time for leaving is kept for unregistering, but no more than this. */
 #define FAREWELL_MAX_MS 1000u
 
@@ -460,40 +524,6 @@ static void serve(qvt_silo *silo)
 
 /* --- leaving --- */
 
-static uint32_t left_ms(const qvt_silo *silo)
-{
-    int64_t left_us = silo->deadline_us - monotonic_us();
-    return (uint32_t)shorter_of(longer_of(left_us / 1000, 1), ATTEMPT_MS);
-}
-
-static void on_answer(void *data, const qvt_error *error)
-{
-    qvt_silo *silo = data;
-    atomic_store(&silo->answered, error->status);
-    atomic_fetch_add(&silo->answers, 1);
-    sem_post(&silo->wake);
-}
-
-/* Tells the tracker that the silo enters the phase; ENDED unregisters it. False: the call could not begin. */
-static bool announce(qvt_silo *silo, qvt_phase phase)
-{
-    qvt_call_options call = QVT_CALL_OPTIONS_INIT;
-    call.timeout_ms = left_ms(silo);
-
-    qvt_status status;
-    if (phase == QVT_PHASE_ENDED) {
-        status = qvt_client_unregister_async(silo->client, &call, on_answer, silo);
-    } else {
-        status = qvt_client_enter_phase_async(silo->client, phase, &call, on_answer, silo);
-    }
-    if (status != QVT_OK) {
-        return false;
-    }
-
-    silo->announcements++;
-    return true;
-}
-
 /* Waits for the answer, but no longer than until the deadline or a second signal. Answers come in the order of the
  * questions. was_hurried: that signal had come before the question. */
 static bool await_answer(qvt_silo *silo, bool was_hurried)
@@ -509,7 +539,7 @@ static bool await_answer(qvt_silo *silo, bool was_hurried)
 static bool announce_and_wait(qvt_silo *silo, qvt_phase phase)
 {
     const bool was_hurried = atomic_load(&silo->is_hurried);
-    return announce(silo, phase) && await_answer(silo, was_hurried);
+    return announce(silo, phase, ATTEMPT_MS) && await_answer(silo, was_hurried);
 }
 
 /* Waits until the callback thread is free. False: the time is over, or a second signal came. */
@@ -563,7 +593,7 @@ static void leave(qvt_silo *silo)
     const bool was_hurried = atomic_load(&silo->is_hurried);
     bool is_announced = false;
     if (!atomic_load(&silo->is_superseded) && announces_leaving(silo)) {
-        is_announced = announce(silo, QVT_PHASE_DRAINING);
+        is_announced = announce_drain(silo, monotonic_us() / 1000);
     }
 
     /* Half of the time is kept for saving the actors that cannot move. */
