@@ -57,7 +57,7 @@ struct server {
     struct standard_services standard;
     struct health_port health_port;
     struct gateway *gateway;
-    qvt_rpc_tls *tls; /* NULL: cleartext */
+    qvt_rpc_tls *tls;      /* NULL: cleartext */
     uint64_t signalled_ms; /* when the stop signal came */
     struct holder_wait holder_wait;
     uint64_t drain_until_ms;

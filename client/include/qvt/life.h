@@ -5,6 +5,9 @@
  *   any --superseded--> DRAINING --every actor deactivated--> ENDED
  *   all of it within deadline_ms from the signal; a second signal ends it at once
  *
+ * After SIGTERM, the silo does not wait until the answers that callers have kept expire (cache_ttl_ms). If such callers
+ * do not retry on another silo, drain the silo first.
+ *
  * If somebody else drains the silo, for example with `qvtctl silo drain`, the library deactivates every actor too, once
  * no caller should call the silo any more. The silo then tells the tracker that it is empty, and stays registered:
  *

@@ -56,7 +56,7 @@ struct registration {
     bool is_recovering;    /* recovery waits or is under way */
     bool is_repeating;     /* registration_repeat began the recovery, so the silo need not be lost */
     bool is_stopped;
-    uv_timer_t patience; /* limits the wait for a registration after registration_stop */
+    uv_timer_t patience;        /* limits the wait for a registration after registration_stop */
     uv_timer_t reconnect_timer; /* runs during the writes of a leaving silo with homes */
 };
 

@@ -28,7 +28,8 @@ typedef enum _quark_version_v1_EmptyReason {
     quark_version_v1_EmptyReason_EMPTY_REASON_ALL_STAGED = 4,
     quark_version_v1_EmptyReason_EMPTY_REASON_ALL_DEAD = 5,
     quark_version_v1_EmptyReason_EMPTY_REASON_NONE_ELIGIBLE = 6,
-    /* The type has homes, and no living silo holds the slot of the actor now. */
+    /* The type has homes, and no living silo holds the slot of the actor now, or another silo has taken the holder's address
+ (`displaced_by`). */
     quark_version_v1_EmptyReason_EMPTY_REASON_NO_HOME = 7
 } quark_version_v1_EmptyReason;
 

@@ -184,7 +184,8 @@ typedef enum _Quark__Version__V1__EmptyReason {
   QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_ALL_DEAD = 5,
   QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_NONE_ELIGIBLE = 6,
   /*
-   * The type has homes, and no living silo holds the slot of the actor now.
+   * The type has homes, and no living silo holds the slot of the actor now, or another silo has taken the holder's address
+   * (`displaced_by`).
    */
   QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_NO_HOME = 7
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__EMPTY_REASON)
