@@ -164,6 +164,48 @@ class HomesCase(harness.TestCase):
 
 
 class OnEveryStore:
+    def begin_to_stop_with_a_holder(self):
+        """Signals the tracker, and returns it with a silo that drains."""
+        server = self.tracker(lease_s=60)
+        silo = self.silo(server, "a")
+        silo.schedule(pb.SCHEDULING_DRAINING)
+        server.process.terminate()
+        until(lambda: "silos_with_homes=1" in server.log())
+        return server, silo
+
+    def test_a_stopping_tracker_serves_until_a_leaving_holder_has_unregistered(self):
+        server, silo = self.begin_to_stop_with_a_holder()
+        time.sleep(1.5)  # longer than the wait for silos that do not leave
+        silo.unregister(homes_ended=True)
+        until(lambda: "grace_ms=" in server.log(), 4, what="the end of the wait")
+
+    def test_a_second_signal_ends_the_wait_for_holders(self):
+        server, _ = self.begin_to_stop_with_a_holder()
+        server.process.terminate()
+        until(lambda: "grace_ms=" in server.log(), 4, what="the end of the wait")
+
+    def test_a_displaced_holder_keeps_its_slots_and_gets_no_calls_until_its_next_heartbeat(self):
+        server = self.tracker(lease_s=60)
+        create(server)
+        silo = self.silo(server, "a")
+        self.settle([silo], a=1024)
+        silo.silence()
+
+        def empty_reasons():
+            routes = server.stub().GetRoutes(pb.GetRoutesRequest(actor_type=TYPE))
+            return {answer.empty_reason for answer in (find(server), find(server, pick=True), *routes.slots)}
+
+        self.assertEqual({pb.EMPTY_REASON_UNSPECIFIED}, empty_reasons())
+
+        other = pb.SiloInfo(silo_id="other", address=silo.info.address, port=silo.info.port)
+        server.stub().RegisterSilo(pb.RegisterSiloRequest(silo=other))
+        self.assertEqual({pb.EMPTY_REASON_NO_HOME}, empty_reasons())
+        self.assertEqual([pb.DROP_REASON_DRAINING], [one.reason for one in find(server, explain=True).dropped])
+        self.assertEqual({"a": 1024}, shares(server))
+
+        server.stub().Heartbeat(pb.HeartbeatRequest(silo_id=silo.id, incarnation=silo.incarnation))
+        self.assertEqual({pb.EMPTY_REASON_UNSPECIFIED}, empty_reasons())
+
     def test_slots_follow_silos_that_come_drain_leave_and_die(self):
         first_lease_end = time.monotonic() + LEASE_S
         server = self.tracker()

@@ -400,6 +400,22 @@ class Signals(RunTestCase):
         wrapper.signal(signal.SIGTERM)
         self.assertEqual((128 + signal.SIGTERM, True), (wrapper.exit_code(), self.file("saved").exists()))
 
+    def test_silo_with_homes_saves_soon_if_the_tracker_ends_during_its_drain(self):
+        self.ctl("cluster", "create", "default")
+        flags = ("--homed", "--on-drain", "test -e may-save && touch saved", "--ttl", "30s")
+        words = self.words(*flags, "--slots-file", "slots")
+        words[words.index("--timeout") + 1] = "1s"
+        wrapper = Wrapper(self, [*words, "--", "sh", "-c", OBEDIENT], {})
+        harness.until(lambda: json.loads(self.file("slots").read_text())["slots"].get("Order"))
+        self.start_active(*flags, silo="b")
+
+        wrapper.signal(signal.SIGTERM)
+        harness.until(self.drain_phase)
+        self.server.kill()
+        self.write("may-save", "")
+        harness.until(lambda: has_ended(wrapper.program), 10, what="the program's end, long before that of the lease")
+        self.assertTrue(self.file("saved").exists())
+
     def test_other_signals_pass_through_and_orphans_are_reaped(self):
         wrapper = self.start()
         wrapper.ask("trap 'touch hung-up' HUP; echo")

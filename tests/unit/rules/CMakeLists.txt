@@ -7,7 +7,7 @@ foreach(path IN ITEMS
         placement_sort placement_walk position range routes semver watch_names
         drains/drain
         guard/comparison guard/crashes guard/fallback guard/verdict
-        homes/home_load homes/home_pace homes/home_plan
+        homes/announcement homes/holder_wait homes/home_load homes/home_pace homes/home_plan
         rollouts/build_key rollouts/builds rollouts/placement_builds rollouts/placement_rollout rollouts/readiness
         rollouts/rollout rollouts/rollout_plan rollouts/shares)
     cmake_path(GET path FILENAME module)

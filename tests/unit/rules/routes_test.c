@@ -140,6 +140,21 @@ static void a_slot_with_a_home_is_routed_only_to_its_living_holder(void)
     free(routes);
 }
 
+static void a_displaced_holder_gets_no_route_but_a_suspect_one_that_drains_does(void)
+{
+    static struct route_home homes[ROLLOUT_SLOTS] = {{0, false}, {1, false}};
+    given_silos();
+    silos[0].scheduling = silos[1].scheduling = SCHEDULING_DRAINING;
+    silos[0].suspect = silos[1].suspect = true;
+    silos[0].is_displaced = true;
+
+    struct routes *routes = route(2, NULL, homes);
+    EXPECT_EQUAL(routes->slots[0].count, 0);
+    EXPECT_EQUAL(routes->slots[0].empty, EMPTY_REASON_NO_HOME);
+    EXPECT_EQUAL(routes->slots[1].count, 1);
+    free(routes);
+}
+
 static void the_pick_of_a_slot_is_its_route(void)
 {
     static const uint32_t counts[] = {0, 1, 3, 8, 9, 100, 1100};
@@ -178,4 +193,5 @@ SUITE_MAIN("rules/routes", SUITE_CASE(the_pick_of_a_slot_is_its_route), SUITE_CA
            SUITE_CASE(the_order_of_the_candidates_does_not_matter),
            SUITE_CASE(an_unhealthy_silo_is_last_in_every_route),
            SUITE_CASE(each_slot_of_a_rollout_has_silos_of_its_version_however_many_there_are),
-           SUITE_CASE(a_slot_with_a_home_is_routed_only_to_its_living_holder))
+           SUITE_CASE(a_slot_with_a_home_is_routed_only_to_its_living_holder),
+           SUITE_CASE(a_displaced_holder_gets_no_route_but_a_suspect_one_that_drains_does))

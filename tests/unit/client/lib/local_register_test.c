@@ -60,6 +60,7 @@ static void a_newcomer_displaces_the_silo_at_its_address_until_its_next_heartbea
     const qvt_silo_info *old = &local_cluster_find(cluster, "old")->silo->info;
     EXPECT_EQUAL(old->scheduling, QVT_SCHEDULING_DRAINING);
     CU_ASSERT(old->suspect);
+    EXPECT_TEXT(old->displaced_by, "new");
     EXPECT_EQUAL(old->mod_revision, 2);
 
     heartbeat(cluster, "new");
@@ -69,6 +70,7 @@ static void a_newcomer_displaces_the_silo_at_its_address_until_its_next_heartbea
     old = &local_cluster_find(cluster, "old")->silo->info;
     EXPECT_EQUAL(old->scheduling, QVT_SCHEDULING_SCHEDULABLE);
     CU_ASSERT_FALSE(old->suspect);
+    EXPECT_TEXT(old->displaced_by, "");
     EXPECT_EQUAL(local_cluster_find(cluster, "new")->silo->info.scheduling, QVT_SCHEDULING_SCHEDULABLE);
     local_cluster_close(cluster);
 }
