@@ -86,8 +86,8 @@ const struct command command_release_compose = {
     .argument = "SERVICE",
     .summary = "Start a changed Compose service beside the old one, and remove the loser",
     .details = "Use it in place of `docker compose up -d SERVICE`. A changed image or setting is a new build.\n"
-               "The migrations in `depends_on` run first. Another service must run `qvtctl agent compose`\n"
-               "for SERVICE, or SERVICE runs the wrapper and has `QVT_BUILD:` in its environment.\n",
+               "The migrations in `depends_on` run first. If SERVICE registers itself, with libqvt or the wrapper,\n"
+               "it needs `QVT_BUILD:` in its environment. Otherwise another service must run `qvtctl agent compose`.\n",
     .flags = compose_flags,
     .options_size = sizeof(struct compose),
     .run = run_compose_release,

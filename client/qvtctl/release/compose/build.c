@@ -1,6 +1,6 @@
 /* A build is an image with the settings of its service.
  *
- * With the wrapper, the release hashes the settings, and Compose passes the result to new containers as QVT_BUILD.
+ * Without an agent, the release hashes the settings, and Compose passes the result to new containers as QVT_BUILD.
  * Trackers have stored these names, so the hash must not change. The agent takes Compose's own hash from a label. The
  * release reads that label from a sample container, so that both find the same name with each version of Compose. */
 #include <inttypes.h>
@@ -139,7 +139,7 @@ enum outcome build_align_image(const struct compose *self, const struct document
 
 /* ---- the name of the build ---- */
 
-static void name_for_wrapper(struct compose *self)
+static void name_without_agent(struct compose *self)
 {
     const struct document_node *configs = document_find(self->file, "configs");
     uint64_t hash = hash_text(self->image_id, hash_settings(self->service, 0, true));
@@ -155,7 +155,7 @@ enum outcome build_identify(struct compose *self)
 {
     OUTCOME_TRY(find_image(self));
     if (self->agent == NULL) {
-        name_for_wrapper(self);
+        name_without_agent(self);
         return OUTCOME_OK;
     }
 

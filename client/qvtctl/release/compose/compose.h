@@ -14,7 +14,7 @@ struct container {
     const char *id;
     const char *name;
     const char *image_id;
-    const char *build;  /* "": it runs the wrapper without QVT_BUILD */
+    const char *build;  /* "": it registers itself, but has no QVT_BUILD */
     const char *status; /* Docker's word, such as "created", "running", "restarting" or "exited" */
     const char *health; /* "starting", "healthy" or "unhealthy"; "": it has no check */
     const char *exit_code;
@@ -41,7 +41,7 @@ struct compose {
     struct tool plain_compose; /* has only the profiles that the user has chosen */
     const struct document_node *file;
     const struct document_node *service;
-    const struct document_node *agent; /* the agent's service; NULL: the containers run the wrapper */
+    const struct document_node *agent; /* the agent's service; NULL: the containers register themselves */
 
     const char *image_id;
     char build[COMPOSE_BUILD_SIZE];
@@ -79,7 +79,10 @@ void file_set_build(const char *build);
 /* NULL: the file has no such service. */
 const struct document_node *file_find_service(const struct compose *self, const char *name);
 
-/* Whether the wrapper or an agent registers the service's containers. */
+/* Whether the service's command line has `qvtctl silo run`. */
+bool file_runs_wrapper(const struct document_node *service);
+
+/* Whether the service's containers register themselves, or an agent registers them. */
 bool file_is_guarded(const struct compose *self, const struct document_node *service);
 
 /* Whether the service is a tracker, a proxy or an agent. */

@@ -65,10 +65,15 @@ static bool runs_words(const struct document_node *service, const char *const *w
     return *words == NULL;
 }
 
-static bool has_wrapper(const struct document_node *service)
+bool file_runs_wrapper(const struct document_node *service)
 {
-    return document_find(service, "environment QVT_BUILD") != NULL ||
-           runs_words(service, WORDS("qvtctl", "silo", "run"));
+    return runs_words(service, WORDS("qvtctl", "silo", "run"));
+}
+
+/* Whether each container registers its own silo, with the wrapper or with a library such as libqvt. */
+static bool registers_itself(const struct document_node *service)
+{
+    return document_find(service, "environment QVT_BUILD") != NULL || file_runs_wrapper(service);
 }
 
 static const struct document_node *find_agent(const struct compose *self, const struct document_node *service)
@@ -83,7 +88,7 @@ static const struct document_node *find_agent(const struct compose *self, const 
 
 bool file_is_guarded(const struct compose *self, const struct document_node *service)
 {
-    return has_wrapper(service) || find_agent(self, service) != NULL;
+    return registers_itself(service) || find_agent(self, service) != NULL;
 }
 
 bool file_is_part_of_qvt(const struct document_node *service)
@@ -128,7 +133,8 @@ static const char *find_fault(const struct compose *self)
         return "has a container_name, which two containers cannot share";
     }
     if (has_fixed_port(service)) {
-        return "publishes a port, which two containers cannot share; let the proxy publish it";
+        return "publishes a port, which two containers cannot share; let the proxy publish it, or call the silos "
+               "from a container on their network";
     }
     if (has_fixed_address(service)) {
         return "has an ipv4_address or ipv6_address, which two containers cannot share; give it to the proxy";
@@ -233,10 +239,12 @@ static enum outcome check_service(const struct compose *self)
 {
     const char *name = self->service->key;
     if (!file_is_guarded(self, self->service)) {
-        return failure_add(self->release.failure, OUTCOME_BAD_USAGE,
-                           "no service of the file runs `qvtctl agent compose %s:PORT`; without the agent, %s needs "
-                           "the wrapper, and `QVT_BUILD:` without a value in its environment",
-                           name, name);
+        return failure_add(
+            self->release.failure, OUTCOME_BAD_USAGE,
+            "service %s needs `QVT_BUILD:` without a value in its environment if its program registers itself, as with "
+            "libqvt; "
+            "any other program needs `qvtctl silo run` too, or a service that runs `qvtctl agent compose %s:PORT`",
+            name, name);
     }
 
     const char *fault = find_fault(self);
@@ -342,7 +350,7 @@ enum outcome file_open(struct compose *self)
         return failure_add(self->release.failure, OUTCOME_NOT_FOUND, "the Compose file has no service '%s'", name);
     }
 
-    if (has_wrapper(self->service)) {
+    if (registers_itself(self->service)) {
         file_set_build(NO_BUILD_YET);
     } else {
         self->agent = find_agent(self, self->service);

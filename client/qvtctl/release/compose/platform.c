@@ -261,7 +261,7 @@ static enum outcome remove_surplus(struct compose *self, struct containers *all)
         all->items[i].is_marked = is_own && own > find_scale(self);
     }
 
-    /* The wrapper drains when it gets the signal. */
+    /* A silo that registers itself drains when it gets the signal. */
     if (self->agent != NULL) {
         OUTCOME_TRY(agent_drain_marked(self, all));
     }
@@ -290,7 +290,13 @@ static bool has_seen_requests(const rollout_message *rollout)
 static void warn_of_bypass(const struct compose *self)
 {
     const rollout_answer *answer = self->release.observed.answer;
-    if (self->is_untried && answer != NULL && !has_seen_requests(answer->rollout)) {
+    if (!self->is_untried || answer == NULL) {
+        return;
+    }
+
+    /* Callers reach a silo with libqvt directly. */
+    const bool has_proxy = self->agent != NULL || file_runs_wrapper(self->service) || answer->rollout->proxied;
+    if (has_proxy && !has_seen_requests(answer->rollout)) {
         report_notice(
             "warning: the proxy has reported no visitor's request during the rollout, so traffic may bypass it; "
             "if the site had visitors, let Traefik, nginx and other callers use the proxy in place of %s",
