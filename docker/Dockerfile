@@ -11,13 +11,15 @@ RUN apt-get update \
     && tools/packaging/packages.sh build | xargs apt-get install -y -q --no-install-recommends
 COPY . .
 RUN cmake -G Ninja -S . -B /build -DQVT_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr \
-    && cmake --build /build --target qvtd qvtctl hello_silo example_silo \
+    && cmake --build /build --target qvtd qvtctl hello_silo example_silo orders_silo orders_caller \
     && mkdir -p /image/usr/bin /qvtctl/usr/bin /qvtctl/usr/share/doc /silo/usr/bin /silo/usr/lib \
     && install -D -m 0644 docker/compose.qvt.yaml /image/usr/share/qvt/compose.qvt.yaml \
     && strip -o /image/usr/bin/qvtd /build/bin/qvtd \
     && tools/packaging/static.sh /build /qvtctl/usr/bin/qvtctl /qvtctl/usr/share/doc/qvtctl.licences \
     && strip -o /silo/usr/bin/hello_silo /build/bin/hello_silo \
     && strip -o /silo/usr/bin/example_silo /build/bin/example_silo \
+    && strip -o /silo/usr/bin/orders_silo /build/bin/orders_silo \
+    && strip -o /silo/usr/bin/orders_caller /build/bin/orders_caller \
     && strip -o /silo/usr/lib/libqvt.so.0 /build/lib/libqvt.so.0
 
 # What every image of qvt has: the libraries, a user without rights, no package lists.
@@ -55,6 +57,21 @@ HEALTHCHECK --interval=5s --timeout=3s --start-period=60s --retries=3 \
     CMD env -i /usr/bin/qvtctl health --endpoint "$QVT_HEALTH_LISTEN" --timeout 2s
 ENTRYPOINT ["qvtd"]
 
+# The examples, with qvtctl for probes and hooks: docker build --target silo
+FROM run AS silo
+COPY --from=build /qvtctl /
+COPY --from=build /silo /
+ENTRYPOINT ["hello_silo"]
+
+# gcc, CMake, make and pkg-config, with libqvt in /usr/local: docker build --target sdk
+# examples/orders/Dockerfile compiles a program in this image.
+FROM build AS sdk
+WORKDIR /
+RUN cmake /build -DQVT_PROGRAMS=OFF -DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib \
+    && cmake --build /build --target install/strip \
+    && ldconfig \
+    && rm -rf /source /build /image /qvtctl /silo
+
 # qvtctl, curl and jq, for scripts: docker build --target tools
 FROM run AS tools
 USER root
@@ -74,12 +91,6 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* /var/log/* /var/cache/*
 USER 10070:10070
 COPY examples/any /examples/any
-
-# The examples, with qvtctl for probes and hooks: docker build --target silo
-FROM run AS silo
-COPY --from=build /qvtctl /
-COPY --from=build /silo /
-ENTRYPOINT ["hello_silo"]
 
 # The default target. Docker's legacy builder makes all stages before its target, so the server comes first above.
 FROM server

@@ -1,0 +1,43 @@
+# A tracker, three silos and a caller. Run this in examples/orders, and end it with Ctrl-C:
+#
+#   docker compose -p qvt-orders up --build        then: curl localhost:7080/v1/actor-types/OrderActor/compatible-silos
+#
+# This file compiles the example together with qvt, so it works only in qvt's repository. For a copy or for your own
+# program, take the Dockerfile beside it, and the Compose file of docs/tasks/compose-silos.md.
+x-build: &build
+  context: ../..
+  dockerfile: docker/Dockerfile
+  args:
+    BASE: ${QVT_BASE:-debian:bookworm-slim}
+
+services:
+  qvtd:
+    build: {<<: *build, target: server}
+    image: qvt:${QVT_TAG:-latest}
+    # The tracker asks for no token, so its ports are published on loopback only.
+    command: --insecure
+    ports:
+      - "127.0.0.1:${QVT_GRPC_PORT:-7070}:7070"
+      - "127.0.0.1:${QVT_HTTP_PORT:-7080}:7080"
+    volumes: ["tracker:/var/lib/qvt"]
+
+  orders:
+    build: {<<: *build, target: silo}
+    image: qvt-silo:${QVT_TAG:-latest}
+    entrypoint: orders_silo
+    scale: 3
+    environment: {QVT_ENDPOINTS: "qvtd:7070", QVT_SERVICE: orders}
+    depends_on: [qvtd]
+    stop_grace_period: 90s
+
+  caller:
+    image: qvt-silo:${QVT_TAG:-latest}
+    pull_policy: never
+    entrypoint: orders_caller
+    # The caller has no handler for SIGTERM, so it would ignore that signal as process 1.
+    init: true
+    environment: {QVT_ENDPOINTS: "qvtd:7070"}
+    depends_on: [orders]
+
+volumes:
+  tracker:
