@@ -34,6 +34,7 @@ build_all() {
     QVT_BASE=$(docker/base.sh)
     build server qvt
     build silo qvt-silo
+    build sdk qvt-sdk
     build tools qvt-tools
     build any qvt-any
     docker build -q -t "qvt-redis:$QVT_TAG" --build-arg BASE="$QVT_BASE" "${proxies[@]}" docker/redis >/dev/null
@@ -174,11 +175,11 @@ soak)
     /usr/bin/python3 -B tests/docker/kubernetes_rollout_soak.py
     ;;
 soak-compose)
-    run_compose_tests tests/docker/compose_soak.py
+    run_compose_tests tests/docker/{compose_soak,silos_soak}.py
     ;;
 all-compose)
     logs=$logs/all-compose
-    run_compose_tests tests/docker/{compose_soak,test_habits,test_release,test_agent}.py
+    run_compose_tests tests/docker/{compose_soak,silos_soak,test_habits,test_release,test_agent,test_silos}.py
     ;;
 *)
     echo "usage: $0 build|test|soak|soak-compose|all-compose" >&2

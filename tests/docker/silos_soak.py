@@ -1,0 +1,184 @@
+#!/usr/bin/python3
+"""The long stories of C silos with Compose. They begin with the project of docs/tasks/compose-silos.md.
+
+The caller's own log says which calls were answered. `./dev soak compose` runs the stories on two engines.
+"""
+
+import re
+import shutil
+import subprocess
+import sys
+import time
+import unittest
+from pathlib import Path
+
+import test_silos
+from project import ROOT, docker, until
+from test_silos import PAGE, RELEASE, Recipe, manual, page_section
+
+sys.path.insert(0, str(ROOT / "examples/actors"))
+
+import journal  # noqa: E402
+
+COUNTERS = 100
+ALL = "docker compose --profile released"
+START = f"docker compose up -d qvtd && {RELEASE} && docker compose up -d"
+
+
+def release_command(version):
+    return (f"docker build -t orders:{version} --build-arg VERSION={version} . && "
+            f"echo ORDERS_VERSION={version} >.env && {RELEASE}")
+
+
+class PageOnRedisWithoutCMake(test_silos.Page):
+    def adapt_project(self):
+        self.write("compose.override.yaml", manual.block(PAGE, "yaml", "redis-server"))
+        cmake = re.search("RUN cmake.*", (self.orders / "Dockerfile").read_text())[0]
+        self.replace("Dockerfile", cmake, manual.block(PAGE, "dockerfile", "pkg-config"))
+
+    def tearDown(self):
+        self.assertGreater(int(docker("exec", *self.containers("redis"), "redis-cli", "dbsize").stdout), 0)
+        super().tearDown()
+
+
+class Orders(Recipe):
+    def test_scaling_and_a_return_to_the_old_build_lose_no_call(self):
+        self.follow(page_section("3. Start 1.0"))
+        self.follow(page_section("4. Release 1.1"))
+        self.expect_no_lost_call("a good release")
+
+        for old, new in (3, 5), (5, 2):
+            self.replace("compose.yaml", f"scale: {old}", f"scale: {new}")
+            self.succeed(RELEASE)
+            self.assertEqual(new, len(self.containers()))
+            self.expect_no_lost_call(f"scaling from {old} to {new}")
+
+        self.assertIn("takes no steps", self.succeed(f"echo ORDERS_VERSION=1.0.0 >.env && {RELEASE}"))
+        self.expect_no_lost_call("the return to 1.0")
+
+    def test_a_build_with_a_wrong_address_is_rolled_back_and_loses_no_call(self):
+        self.follow(page_section("3. Start 1.0"))
+        self.succeed("./qvtctl policy set --mode backward")
+        good = self.containers()
+
+        self.replace("silo.c", "who.address = host_name", 'who.address = "127.0.0.1"')
+        began = time.monotonic()
+        code, output = self.type(release_command("1.1.0"))
+        self.assertEqual(21, code, output)
+        self.assertRegex(output, r"rolled back: .*127\.0\.0\.1")
+        self.assertEqual(good, self.containers())
+        self.expect_no_lost_call(f"a wrong address, whose release took {time.monotonic() - began:.0f} s")
+
+    def test_a_release_without_calls_does_not_warn_of_a_proxy(self):
+        self.succeed(f"docker compose up -d qvtd && {RELEASE} && ./qvtctl policy set orders --steps 100%:1s")
+
+        self.replace("compose.yaml", "scale: 3", 'scale: 3\n    labels: {revision: "2"}')
+        output = self.succeed(RELEASE)
+        self.assertIn("COMPLETED", output)
+        self.assertNotIn("proxy", output)
+
+
+class Homes(Recipe):
+    """The programs are those of examples/actors, changed as the page says. The caller logs each acknowledgement."""
+
+    def adapt_project(self):
+        for source in (ROOT / "examples/actors").glob("*.[ch]"):
+            shutil.copy(source, self.orders)
+        self.replace("host.c", 'who.address = "127.0.0.1"', "who.address = silo_id")
+        self.replace("callers.c", "INADDR_LOOPBACK", "INADDR_ANY")
+        self.replace("sender.c", "#include <poll.h>", '#include "calls.c"')
+        self.replace("sender.c", "inet_pton(AF_INET, silo->address, &there.sin_addr) != 1",
+                     "!resolve(silo->address, silo->port, &there)")
+        self.replace("sender.c", "acknowledged = number;", "acknowledged = number; fputs(text, stdout); fflush(stdout);")
+
+        self.write("CMakeLists.txt", """
+            cmake_minimum_required(VERSION 3.25)
+            project(counters C)
+            find_package(qvt REQUIRED)
+            link_libraries(qvt::qvt sqlite3)
+            add_executable(silo host.c callers.c counter.c storage.c)
+            add_executable(caller sender.c)
+        """)
+        self.replace("Dockerfile", "zlib1g", "zlib1g libsqlite3-0")
+        self.replace("Dockerfile", "USER", manual.block(PAGE, "dockerfile", "/state") + "USER")
+        self.replace("Dockerfile", 'CMD ["silo"]', "CMD exec silo $(hostname) 1.0.0 /state/actors.db /tmp/silo.lock")
+        self.replace("compose.yaml", "scale: 3", 'scale: 3\n    volumes: ["state:/state"]')
+        self.replace("compose.yaml", "\nvolumes:", "\nvolumes:\n  state:")
+
+        # Each start of the caller is another sender, with a log of its own.
+        self.logs = Path(self.folder, "senders")
+        self.logs.mkdir()
+        self.logs.chmod(0o777)
+        caller = f"sender=$$(ls /logs | wc -l); exec caller $$sender {COUNTERS} 5 >/logs/$$sender"
+        self.replace("compose.yaml", "command: caller",
+                     f"command: [sh, -c, '{caller}']\n    stdin_open: true\n    volumes: ['{self.logs}:/logs']")
+
+    def acknowledgements(self):
+        """(count, sender, number, actor) of each message that a silo has acknowledged."""
+        text = "".join(log.read_text() for log in sorted(self.logs.iterdir()))
+        return re.findall(r"ok (\d+) Counter (\d+) (\d+) (\S+)\n", text)
+
+    def wait_for_all_counters(self):
+        earlier = len(self.acknowledgements())
+        until(lambda: len({actor for *_, actor in self.acknowledgements()[earlier:]}) == COUNTERS, "answers of all counters")
+
+    def interrupt(self, command):
+        """Each silo must save all its actors. All counters must answer within a minute of the command's start."""
+        logs = [subprocess.Popen(["docker", "logs", "--follow", "--tail", "0", silo], stdout=subprocess.PIPE,
+                                 stderr=subprocess.STDOUT, text=True) for silo in self.containers()]
+        began = time.monotonic()
+        self.succeed(command)
+        self.wait_for_all_counters()
+        took_s = time.monotonic() - began
+
+        for log in logs:
+            log.terminate()
+            self.assertIn("not saved 0\n", log.communicate()[0], command)
+        self.assertLess(took_s, 60, command)
+        print(f"all counters answered {took_s:.0f} s after the start of `{command}`", flush=True)
+
+    def expect_no_lost_state(self):
+        self.succeed(f"{ALL} stop && docker cp {self.containers().pop()}:/state .")
+        database = self.orders / "state/actors.db"
+        counted, acknowledged = journal.counted_numbers(database), self.acknowledgements()
+        for _, sender, number, actor in acknowledged:
+            self.assertIn(int(number), counted[("Counter", actor), int(sender)], f"{actor} of sender {sender}")
+
+        # A sender may have ended before it read its last acknowledgements, so the journal names its last messages.
+        last = [f"Counter {sender} {max(numbers)} {actor}" for ((_, actor), sender), numbers in counted.items()]
+        verdict = journal.check(database, last)
+        self.assertTrue(verdict.is_clean(), verdict)
+        print(f"{len(acknowledged)} acknowledgements; {verdict}", flush=True)
+
+    def stop_in_all_ways(self):
+        self.succeed(START)
+        self.wait_for_all_counters()
+
+        self.interrupt(f"{ALL} stop && {ALL} start")
+        self.interrupt(f"{ALL} restart")
+        self.interrupt(f"{ALL} down && {START}")
+        self.interrupt(f"{ALL} down && {ALL} up -d")
+        self.expect_no_lost_state()
+
+    def test_stop_restart_and_down_lose_no_state(self):
+        self.stop_in_all_ways()
+
+    def test_without_depends_on_they_lose_no_state_either(self):
+        self.replace("compose.yaml", "depends_on: [qvtd]", "")
+        self.stop_in_all_ways()
+
+    def test_a_release_moves_the_actors_between_containers(self):
+        self.succeed(f"{START} && ./qvtctl policy set orders --steps 25%:5s,100%:5s")
+        self.wait_for_all_counters()
+
+        self.replace("compose.yaml", "scale: 3", 'scale: 3\n    labels: {revision: "2"}')
+        self.assertIn("COMPLETED", self.succeed(RELEASE))
+        self.wait_for_all_counters()
+        self.expect_no_lost_state()
+
+        arrivals = re.findall(r"actors: arrived (\d+)", self.succeed("docker compose logs orders"))
+        self.assertGreaterEqual(sum(map(int, arrivals)), COUNTERS)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
