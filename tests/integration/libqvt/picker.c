@@ -1,7 +1,9 @@
 /* Picks the silos for each actor id on stdin, and prints their ids. The id `-` stands for none. If the result has a home,
  * the line ends with `home`.
- * usage: picker ENDPOINT ACTOR-TYPE VERSION cached|uncached|linearizable */
+ * The word `!INCARNATION` notes a silence instead.
+ * usage: picker ENDPOINT ACTOR-TYPE VERSION cached|uncached|linearizable|explained */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "qvt/qvt.h"
@@ -45,7 +47,14 @@ int main(int argc, char **argv)
     request.actor_type = argv[2];
     request.version = argv[3];
     request.linearizable = strcmp(argv[4], "linearizable") == 0;
+    request.explain = strcmp(argv[4], "explained") == 0;
+
+    setvbuf(stdout, NULL, _IOLBF, 0);
     while (scanf("%255s", id) == 1) {
+        if (id[0] == '!') {
+            qvt_client_note_silence(client, strtoull(id + 1, NULL, 10));
+            continue;
+        }
         request.actor_id = strcmp(id, "-") == 0 ? NULL : id;
         pick(client, &request);
     }

@@ -95,6 +95,46 @@ class Picks(homes_case.HomesCase):
         register(server, "west", "1.1.0", service="west")
         self.assertEqual({"east", "west"}, {route[0] for route in self.expect_routes(server)})
 
+    def begin_last_step(self):
+        server = self.serve(harness.LONG_LEASES)
+        register(server, "old", service="carts", build_id="1")
+        harness.until(lambda: qvtctl(server, "services").get("services"))
+        qvtctl(server, "policy", "set", "--steps=100%:1h")
+        for silo_id in ("new-1", "new-2"):
+            register(server, silo_id, service="carts", build_id="2")
+        return server
+
+    def start_picker(self, server, way):
+        """Returns a function that notes the given silos as silent, and then picks."""
+        process = subprocess.Popen([PICKER, server.grpc, "Cart", "", way], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                   text=True)
+        self.addCleanup(process.communicate)
+
+        def pick_after(*silent):
+            notes = ["!" + server.curl("GET", f"/v1/silos/{silo_id}").json["silo"]["incarnation"] for silo_id in silent]
+            print(*notes, "alice", file=process.stdin, flush=True)
+            return process.stdout.readline().split()
+
+        return pick_after
+
+    def test_the_old_build_stands_in_while_only_the_new_one_is_silent(self):
+        server = self.begin_last_step()
+        for way in ("cached", "explained", "uncached", "linearizable"):
+            with self.subTest(way):
+                pick_after = self.start_picker(server, way)
+                self.assertEqual(["new-2", "new-1"], pick_after("new-1"))
+                harness.until(lambda: pick_after("new-1", "new-2") == ["old"], what="the snapshot")
+                self.assertEqual([["old"]] * 20, [pick_after("new-1", "new-2") for _ in range(20)])
+                self.assertCountEqual(["new-1", "new-2"], pick_after("old"))
+
+    def test_the_old_build_stands_in_until_the_rollout_becomes_one_way(self):
+        server = self.begin_last_step()
+        pick_after = self.start_picker(server, "cached")
+        harness.until(lambda: pick_after("new-1", "new-2") == ["old"])
+
+        qvtctl(server, "rollout", "start", "carts", "2", "--one-way")
+        harness.until(lambda: sorted(pick_after("new-1", "new-2")) == ["new-1", "new-2"])
+
     def test_picks_among_very_many_silos(self):
         server = self.serve(harness.LONG_LEASES)
         for number in range(2100):

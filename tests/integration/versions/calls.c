@@ -29,7 +29,7 @@ static struct answer lost(const char *why)
 static int exchange(int link, const qvt_found_silo *silo, const struct call *call, struct answer *answer)
 {
     struct sockaddr_in there = {.sin_family = AF_INET, .sin_port = htons((uint16_t)silo->port)};
-    there.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    there.sin_addr.s_addr = inet_addr(silo->address);
     if (connect(link, (struct sockaddr *)&there, sizeof there) != 0 || send(link, call, sizeof *call, 0) < 0) {
         return errno;
     }

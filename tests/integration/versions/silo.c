@@ -3,6 +3,7 @@
  *   id=ID hosts=TYPE version=VERSION  who it is
  *   homes                             the type has homes
  *   uncounted                         the silo reports no calls to the tracker
+ *   address=ADDRESS                   the silo registers this address, although it listens on 127.0.0.1
  *   fault_file=FILE                   each call fails while this file exists
  *
  * With the options of calls.h, the silo is a caller too. It then makes one call for each call from outside. With
@@ -162,6 +163,9 @@ static qvt_status start_silo(uint16_t port)
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     who.silo_id = options_text("id");
     who.address = "127.0.0.1";
+    if (options_has("address")) {
+        who.address = options_text("address");
+    }
     who.port = port;
     who.versions = &version;
     who.version_count = 1;

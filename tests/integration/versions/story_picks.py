@@ -1,7 +1,7 @@
 """Which silo a pick gives to a call."""
 
 from imports import until
-from stage import Story
+from stage import ROLLED_BACK, Story
 
 # The caller pauses for 100 ms after each call, and a lease has 15 s.
 CALLS_IN_A_LEASE = 150
@@ -16,6 +16,15 @@ class Main(Story):
         billing.next_answers(600)
         for silo in silos:
             self.assertGreater(billing.served_by(silo.name), 100, silo.name)
+        self.assert_no_call_lost()
+
+    def test_a_build_with_a_wrong_address_is_rolled_back_and_loses_no_call(self):
+        self.begin("backward")
+        self.release_first("orders")
+        self.start_caller("billing", "Order", "1.0.0")
+
+        self.options["address"] = "127.0.0.2"
+        self.assertIn("at 127.0.0.2 port", self.release("orders", "1.1.0", code=ROLLED_BACK))
         self.assert_no_call_lost()
 
 
@@ -41,6 +50,26 @@ class Others(Story):
     def test_many_picks_without_an_actor_id_leave_no_build_silent(self):
         """The guard calls a build silent only if it expected 200 calls in one step."""
         self.release_without_actor_ids(every_ms=20, calls=300)
+
+    def begin_unreachable_release(self, **options):
+        self.begin("backward", **options)
+        self.release_first("orders")
+        billing = self.start_caller("billing", "Order", "1.0.0")
+        self.options["address"] = "127.0.0.2"
+        return billing, self.begin_release("orders", "1.1.0")
+
+    def test_a_build_with_homes_and_a_wrong_address_is_rolled_back(self):
+        billing, release = self.begin_unreachable_release(steps="25%:20s,100%:5s", homes=True)
+        self.assertIn("callers get no answer", release.end(ROLLED_BACK))
+        self.assert_served_by(billing, "orders-1.0.0")
+
+    def test_a_restart_of_the_tracker_lets_no_unreachable_build_pass(self):
+        _, release = self.begin_unreachable_release()
+        until(lambda: "callers get no answer" in release.output, what="a complaint")
+
+        self.tracker.restart(crash=True, same_ports=True)
+        release.end(ROLLED_BACK)
+        self.assert_no_call_lost()
 
     def calls_lost_to_a_killed_silo(self, **options):
         self.begin("strict")

@@ -6,7 +6,7 @@ foreach(path IN ITEMS
         address etag health incarnation limits placement placement_combine placement_match placement_rules
         placement_sort placement_walk position range routes semver watch_names
         drains/drain
-        guard/comparison guard/crashes guard/fallback guard/verdict
+        guard/comparison guard/complaints guard/crashes guard/fallback guard/verdict
         homes/announcement homes/holder_wait homes/home_load homes/home_pace homes/home_plan
         rollouts/build_key rollouts/builds rollouts/placement_builds rollouts/placement_rollout rollouts/readiness
         rollouts/rollout rollouts/rollout_plan rollouts/shares)

@@ -58,6 +58,13 @@ static void hear_count(qvt_slice count)
              number_of(count, DEMAND_COUNT_FIELD_WITHOUT_ACTOR) ? " without actor" : "");
 }
 
+static void hear_silence(const struct wire_field *field)
+{
+    const size_t len = strlen(heard);
+    const char *word = field->number == WATCH_REQUEST_FIELD_SILENT ? "silent" : "still";
+    snprintf(heard + len, sizeof heard - len, "[%s %u]", word, (unsigned)field->value);
+}
+
 static void hear_find(qvt_slice request)
 {
     snprintf(last_find, sizeof last_find, "%.*s/%.*s", TEXT(request, FIND_COMPATIBLE_SILOS_REQUEST_FIELD_CALLER),
@@ -84,6 +91,9 @@ static void serve_watch(struct fake_call *call)
     }
 
     for (qvt_slice rest = call->request; wire_next(&rest, &field);) {
+        if (field.number == WATCH_REQUEST_FIELD_SILENT || field.number == WATCH_REQUEST_FIELD_STILL_SILENT) {
+            hear_silence(&field);
+        }
         if (field.number != WATCH_REQUEST_FIELD_COUNTS) {
             continue;
         }
@@ -341,6 +351,20 @@ static void silo_that_has_unregistered_does_not_look_like_another_caller(void)
     qvt_client_free(client);
 }
 
+static void silence_is_reported_within_a_second_and_only_once_as_news(void)
+{
+    qvt_client *client = connect_and_watch();
+    qvt_client_note_silence(client, 7);
+    qvt_client_note_silence(client, 7);
+    EXPECT_TEXT(hear_for(SECOND_MS), "[silent 7]");
+
+    qvt_client_note_silence(client, 8);
+    EXPECT_TEXT(hear_for(SECOND_MS), "[still 7][silent 8]");
+    CU_ASSERT_FALSE(has(hear_for(MINUTE_MS), "silent"));
+    CU_ASSERT_FALSE(has(hear_for(MINUTE_MS), "still"));
+    qvt_client_free(client);
+}
+
 SUITE_MAIN("client/lib/demand", SUITE_CASE(new_question_is_reported_within_a_second),
            SUITE_CASE(only_plain_finds_without_an_id_are_without_actor),
            SUITE_CASE(question_is_repeated_after_the_cache_has_forgotten_it),
@@ -353,4 +377,5 @@ SUITE_MAIN("client/lib/demand", SUITE_CASE(new_question_is_reported_within_a_sec
            SUITE_CASE(finds_of_a_silo_carry_its_id_whatever_their_caller),
            SUITE_CASE(find_during_the_registration_carries_the_id),
            SUITE_CASE(earlier_question_is_repeated_with_the_id_of_the_new_silo),
-           SUITE_CASE(silo_that_has_unregistered_does_not_look_like_another_caller))
+           SUITE_CASE(silo_that_has_unregistered_does_not_look_like_another_caller),
+           SUITE_CASE(silence_is_reported_within_a_second_and_only_once_as_news))

@@ -338,6 +338,43 @@ static void invalid_picks_are_refused_like_finds(void)
     end(NULL);
 }
 
+static void keep_result(void *data, qvt_find_result *result, const qvt_error *error)
+{
+    _Atomic(qvt_find_result *) *kept = data;
+    if (error->status != QVT_OK) {
+        abort();
+    }
+    atomic_store(kept, result);
+}
+
+static void callback_form_picks_the_same_silos(void)
+{
+    begin(SILOS);
+    for (int without_cache = 0; without_cache <= 1; without_cache++) {
+        qvt_client *client = connect_as(NULL, without_cache);
+        for (unsigned actor = 0; actor < ACTORS; actor++) {
+            char id[16];
+            snprintf(id, sizeof id, "order-%u", actor);
+            const qvt_find_request request = asking(id);
+
+            _Atomic(qvt_find_result *) result = NULL;
+            EXPECT_EQUAL_FATAL(qvt_client_pick_async(client, &request, NULL, keep_result, &result), QVT_OK);
+            while (atomic_load(&result) == NULL) {
+                sched_yield();
+            }
+
+            EXPECT_EQUAL(qvt_find_result_count(result), ROUTE_SILOS_MAX);
+            EXPECT_EQUAL(qvt_find_result_silo(result, 0)->silo_id[0], picked(client, request)[0]);
+            qvt_find_result_free(result);
+        }
+
+        const qvt_find_request without_size = {.actor_type = "Order"};
+        EXPECT_EQUAL(qvt_client_pick_async(client, &without_size, NULL, keep_result, NULL), QVT_INVALID_ARGUMENT);
+        qvt_client_free(client);
+    }
+    end(NULL);
+}
+
 SUITE_MAIN("client/pick", SUITE_CASE(tracker_table_and_prepared_picks_all_give_the_route),
            SUITE_CASE(limit_cuts_the_route_and_explain_lists_the_rest),
            SUITE_CASE(picks_without_an_actor_spread_and_finds_keep_their_order),
@@ -345,4 +382,4 @@ SUITE_MAIN("client/pick", SUITE_CASE(tracker_table_and_prepared_picks_all_give_t
            SUITE_CASE(results_outlive_their_client),
            SUITE_CASE(compatible_draining_silo_picks_itself_until_it_is_empty),
            SUITE_CASE(draining_silo_picks_another_one_if_there_is_one),
-           SUITE_CASE(invalid_picks_are_refused_like_finds))
+           SUITE_CASE(invalid_picks_are_refused_like_finds), SUITE_CASE(callback_form_picks_the_same_silos))

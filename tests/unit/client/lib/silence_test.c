@@ -265,9 +265,42 @@ static void finds_go_on_while_silos_change_and_are_silent(void)
     end(silos);
 }
 
+static void repeated_silence_lasts_twice_as_long_up_to_80_s(void)
+{
+    static const struct {
+        int64_t at_s, length_s;
+    } ROWS[] = {{1, 10}, {5, 10}, {16, 20}, {17, 20}, {40, 40}, {90, 80}, {200, 80}, {500, 10}};
+    struct silences silences = {0};
+
+    FOR_EACH_ROW(i, ROWS) {
+        silence_record(&silences, 7, ROWS[i].at_s * 1000000);
+        EXPECT_EQUAL(atomic_load(&silences.until_us), (ROWS[i].at_s + ROWS[i].length_s) * 1000000);
+    }
+}
+
+static void long_silences_make_room_for_a_whole_new_route(void)
+{
+    static const uint64_t route[ROUTE_SILOS_MAX] = {101, 102, 103, 104, 105, 106, 107, 108};
+    struct silences silences = {0};
+    const int64_t now_us = monotonic_us();
+    for (uint64_t incarnation = 1; incarnation <= SILENCES_MAX; incarnation++) {
+        silence_record(&silences, incarnation, now_us);
+        silence_record(&silences, incarnation, now_us + SILENCE_FIRST_US);
+    }
+
+    for (size_t i = 0; i < ROUTE_SILOS_MAX; i++) {
+        silence_record(&silences, route[i], now_us + SILENCE_FIRST_US + 1);
+    }
+    qvt_find_result *result = result_of(route, ROUTE_SILOS_MAX);
+    CU_ASSERT_TRUE(silence_covers(&silences, atomic_load(&result->found)));
+    qvt_find_result_free(result);
+}
+
 SUITE_MAIN("client/silence", SUITE_CASE(silent_silo_comes_last_in_finds_from_the_snapshot),
            SUITE_CASE(silent_silo_comes_last_in_finds_that_ask_the_tracker),
            SUITE_CASE(new_process_of_a_silent_silo_is_not_silent),
            SUITE_CASE(silent_silo_gets_its_place_back_after_the_timeout),
            SUITE_CASE(finds_go_on_while_silos_change_and_are_silent),
-           SUITE_CASE(silo_that_is_noted_often_displaces_no_other))
+           SUITE_CASE(silo_that_is_noted_often_displaces_no_other),
+           SUITE_CASE(repeated_silence_lasts_twice_as_long_up_to_80_s),
+           SUITE_CASE(long_silences_make_room_for_a_whole_new_route))

@@ -110,6 +110,14 @@ static void findings_stop_the_rollout_before_the_step_is_over(void)
 {
     static const struct row ROWS[] = {
         {"worse", {RUNNING(500, 2500), .left_us = 9}, {SILOS(6, 4, 2), .flags = ROLLOUT_WORSE}, STOPS(FREEZES)},
+        {"unreachable",
+         {RUNNING(500, 2500), .rolls_back = true},
+         {SILOS(6, 4, 2), .flags = ROLLOUT_UNREACHABLE},
+         STOPS(ROLLS_BACK)},
+        {"unreachable and one-way",
+         {RUNNING(500, 2500), .rolls_back = true, .one_way = true},
+         {SILOS(6, 4, 2), .flags = ROLLOUT_UNREACHABLE},
+         STOPS(FREEZES)},
         {"crashes",
          {RUNNING(500, 2500), .rolls_back = true},
          {SILOS(6, 4, 0), .flags = ROLLOUT_CRASHES},
