@@ -98,7 +98,7 @@ typedef enum _quark_version_v1_ProblemKind {
     quark_version_v1_ProblemKind_PROBLEM_KIND_ROLLOUT_NEEDS_APPROVAL = 6,
     /* A service or actor type: the target of its rollout has too few silos. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_ROLLOUT_LACKS_SILOS = 7,
-    /* A service or actor type: calls speak against the target, and its rollout waits for fresh ones. */
+    /* A service or actor type: calls speak against the target, or it gives no answers. Its rollout waits for fresh calls. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_ROLLOUT_SUSPECTED = 8,
     /* A service or actor type: an operator paused its rollout. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_ROLLOUT_PAUSED = 9,
@@ -216,7 +216,7 @@ typedef enum _quark_version_v1_RolloutWait {
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_FRESH_CALLS = 7,
     /* Both versions fail far more often than before the rollout. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_RECOVERY = 8,
-    /* The target reports no calls, although calls were to be expected. */
+    /* The target reports no calls, although calls were to be expected. Or callers have got no answer from it. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_ANSWERS = 9,
     /* Callers still use an actor type that the target lacks, or they need a build that cannot read the target's states. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_CALLERS = 10,

@@ -302,7 +302,7 @@ typedef enum _Quark__Version__V1__ProblemKind {
    */
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ROLLOUT_LACKS_SILOS = 7,
   /*
-   * A service or actor type: calls speak against the target, and its rollout waits for fresh ones.
+   * A service or actor type: calls speak against the target, or it gives no answers. Its rollout waits for fresh calls.
    */
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ROLLOUT_SUSPECTED = 8,
   /*
@@ -528,7 +528,7 @@ typedef enum _Quark__Version__V1__RolloutWait {
    */
   QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_RECOVERY = 8,
   /*
-   * The target reports no calls, although calls were to be expected.
+   * The target reports no calls, although calls were to be expected. Or callers have got no answer from it.
    */
   QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_ANSWERS = 9,
   /*
