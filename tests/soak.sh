@@ -16,7 +16,7 @@ long        the other long tests: the guard's worlds, demos, floods, drains, and
 clang       the analyzer for all files, and the unit tests compiled by clang
 arm64       a cross build, and some suites under qemu-user
 debian12    the README's first commands in a bare Debian 12; needs root
-releases    programs and data of the four oldest releases beside today's
+releases    programs and data of the five oldest releases beside today's
 redis       the tests of Redis, on Valkey and Redis 8
 haproxy     the tests of the proxy, on the HAProxy of Debian 13 and of Debian experimental
 dotnet      long upgrades and scenes of Orleans, and the oldest Orleans that qvt supports
@@ -127,7 +127,7 @@ soak_debian12() {
 soak_releases() {
     local release
     require build-release build release
-    for release in de8478f ca7bfb4 98141e6 d63d2b7; do
+    for release in 59506a1 de8478f ca7bfb4 98141e6 d63d2b7; do
         check "before-$release" test_optimised "before/test_$release.py"
     done
 }

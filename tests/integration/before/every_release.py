@@ -150,7 +150,7 @@ class Libraries:
         register_build(server, "more", "good")
         until(lambda: set(finds.read_line().split()) == {"found", "good", "more"})
 
-    def test_a_tracker_of_before_gives_the_library_todays_picks_and_qvtctl_none(self):
+    def test_a_tracker_of_before_gives_the_library_todays_picks_and_qvtctl_only_its_own(self):
         picker = f"{self.folder}/picker"
         headers = [f"-I{harness.ROOT}/{part}/include" for part in ("common/base", "client")]
         libraries = [f"-L{TODAY}/lib", "-lqvt", f"-Wl,-rpath,{TODAY}/lib"]
@@ -166,8 +166,11 @@ class Libraries:
 
         for way in ("cached", "uncached", "linearizable"):
             self.assertEqual(picks(today, "uncached"), picks(before, way))
-        with self.assertRaisesRegex(AssertionError, "too old for --pick"):
-            qvtctl(TODAY, before, "find", "Order", "--pick")
+        if self.has_picks:
+            self.assertEqual(3, len(qvtctl(TODAY, before, "find", "Order", "--pick")["silos"]))
+        else:
+            with self.assertRaisesRegex(AssertionError, "too old for --pick"):
+                qvtctl(TODAY, before, "find", "Order", "--pick")
 
     def test_libraries_export_all_that_they_exported(self):
         def exported(build, name):

@@ -60,6 +60,7 @@ def scheduling(server, silo_id):
 
 class Case(harness.TestCase):
     before = None  # the build of the earlier release
+    has_picks = False  # whether its tracker answers picks
     sharing_flags = ()  # what today's tracker needs to share a Redis with that release
 
     @property
