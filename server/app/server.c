@@ -22,6 +22,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/descriptors.h"
+#include "base/minmax.h"
 #include "rpc/call/runtime.h"
 #include "server/app/driver.h"
 #include "server/app/entropy_pool.h"
@@ -33,7 +34,7 @@
 #include "server/app/start_wait.h"
 #include "server/app/systemd.h"
 
-enum { DRAIN_CHECK_MS = 10, LAME_DUCK_CHECK_MS = 100, SIGNALS = 3 };
+enum { DRAIN_CHECK_MS = 10, LAME_DUCK_CHECK_MS = 100, GRACE_LEFT_MIN_MS = 1000, SIGNALS = 3 };
 
 static const int SIGNAL_NUMBERS[SIGNALS] = {SIGTERM, SIGINT, SIGHUP};
 
@@ -201,7 +202,7 @@ static void on_grpc_closed(void *data)
     server->grpc_closed = true;
 }
 
-static void drain(struct server *server)
+static void drain(struct server *server, uint32_t grace_ms)
 {
     if (server->draining) {
         return;
@@ -209,13 +210,13 @@ static void drain(struct server *server)
 
     server->draining = server->leaving = true;
     systemd_notify("STOPPING=1", "letting open calls end");
-    server->drain_until_ms = uv_now(&server->loop) + server->settings->drain_grace_ms;
+    server->drain_until_ms = uv_now(&server->loop) + grace_ms;
 
     if (server->gateway != NULL) {
         gateway_drain(server->gateway);
     }
     standard_drain(&server->standard);
-    health_port_close(&server->health_port, server->settings->drain_grace_ms);
+    health_port_close(&server->health_port, grace_ms);
 
     /* Clients first learn that the connection takes no new calls. So they connect elsewhere when their streams end. */
     if (server->grpc == NULL) {
@@ -223,12 +224,21 @@ static void drain(struct server *server)
     } else {
         qvt_error error;
         (void)api_refuse_stopping(&error);
-        qvt_rpc_server_shutdown(server->grpc, server->settings->drain_grace_ms, on_grpc_closed, server);
+        qvt_rpc_server_shutdown(server->grpc, grace_ms, on_grpc_closed, server);
         qvt_rpc_server_end_streams(server->grpc, &error);
     }
 
     api_drain(server->api);
     uv_timer_start(&server->drain_timer, on_drain_timer, 0, DRAIN_CHECK_MS);
+}
+
+/* Supervisors allow --lame-duck plus --drain-grace. So the wait for silos with homes uses up a part of the grace. */
+static uint32_t grace_left_ms(const struct server *server)
+{
+    const struct settings *settings = server->settings;
+    const int64_t waited_ms = (int64_t)(uv_now(&server->loop) - server->signalled_ms);
+    const int64_t left_ms = (int64_t)settings->lame_duck_ms + settings->drain_grace_ms - waited_ms;
+    return (uint32_t)shorter_of(longer_of(left_ms, GRACE_LEFT_MIN_MS), settings->drain_grace_ms);
 }
 
 /* libuv does nothing else while signals keep coming, so a flood of them would hold the drain up. */
@@ -240,9 +250,9 @@ static void drain_as_asked(struct server *server)
         return;
     }
 
-    log_write(server->log, LOG_INFO, "draining", log_int("signal", server->signal),
-              log_uint("grace_ms", server->settings->drain_grace_ms));
-    drain(server);
+    const uint32_t grace_ms = grace_left_ms(server);
+    log_write(server->log, LOG_INFO, "draining", log_int("signal", server->signal), log_uint("grace_ms", grace_ms));
+    drain(server, grace_ms);
 }
 
 static bool must_serve_on(struct server *server)
@@ -276,7 +286,7 @@ static void begin_lame_duck(struct server *server)
 static void fail(struct server *server, const qvt_error *error)
 {
     *server->error = *error;
-    drain(server);
+    drain(server, server->settings->drain_grace_ms);
 }
 
 /* ---- reload ---- */

@@ -166,7 +166,7 @@ class HomesCase(harness.TestCase):
 class OnEveryStore:
     def begin_to_stop_with_a_holder(self):
         """Signals the tracker, and returns it with a silo that drains."""
-        server = self.tracker(lease_s=60)
+        server = self.tracker("--drain-grace=2s", lease_s=60)
         silo = self.silo(server, "a")
         silo.schedule(pb.SCHEDULING_DRAINING)
         server.process.terminate()
@@ -178,6 +178,7 @@ class OnEveryStore:
         time.sleep(1.5)  # longer than the wait for silos that do not leave
         silo.unregister(homes_ended=True)
         until(lambda: "grace_ms=" in server.log(), 4, what="the end of the wait")
+        self.assertIn("grace_ms=1000\n", server.log(), "the wait has used up all of the grace that it may")
 
     def test_a_second_signal_ends_the_wait_for_holders(self):
         server, _ = self.begin_to_stop_with_a_holder()
