@@ -53,8 +53,10 @@ test-oldest) UseOldestOrleans=true run_tests 'Length!=slow&Length!=soak' ;;
 test-slow) run_tests Length=slow ;;
 only) run_tests "$(printf 'FullyQualifiedName=%s\n' "${@:2}" | paste -sd'|')" ;;
 soak)
-    # The scenes would build the earlier release by themselves, but a test waits only three minutes for a program.
-    "$root/tests/dotnet/Scenes/build_earlier.sh" >/dev/null
+    # The scenes would build the earlier releases by themselves, but a test waits only three minutes for a program.
+    for release in 9fef7d2 e2b8fc9; do
+        "$root/tests/dotnet/Scenes/build_earlier.sh" "$release" >/dev/null
+    done
     run_tests Length=soak
     ;;
 build-example) build "$root/examples/dotnet" ;;

@@ -3,8 +3,12 @@ using System.Runtime.Loader;
 
 namespace Tests.Scenes;
 
-/// <summary>Builds the tracker and the packages of qvt 0.5.0 from the repository's history.</summary>
-public sealed class EarlierRelease : IAsyncLifetime
+public sealed class Release050() : EarlierRelease("e2b8fc9");
+
+public sealed class Release060() : EarlierRelease("9fef7d2");
+
+/// <summary>Builds the tracker and the packages of an earlier release from the repository's history.</summary>
+public abstract class EarlierRelease(string commit) : IAsyncLifetime
 {
     private const string Package = "Quark.Version.Orleans";
 
@@ -15,7 +19,7 @@ public sealed class EarlierRelease : IAsyncLifetime
     public async Task InitializeAsync()
     {
         // The script prints the folder of the programs. The other lines are from the compilers.
-        string printed = await Child.RunAsync($"{Places.Root}/tests/dotnet/Scenes/build_earlier.sh");
+        string printed = await Child.RunAsync($"{Places.Root}/tests/dotnet/Scenes/build_earlier.sh", commit);
         string programs = printed.Split('\n').Single(Directory.Exists);
         Qvtd = $"{programs}/bin/qvtd";
 

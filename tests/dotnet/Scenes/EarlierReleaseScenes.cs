@@ -2,9 +2,16 @@ using Quark.Version.V1;
 
 namespace Tests.Scenes;
 
-/// <summary>Today's package works with the tracker of 0.5.0, and beside silos with the package of 0.5.0.</summary>
 [Trait("Length", "soak"), Collection("alone")]
-public sealed class EarlierReleaseScenes(EarlierRelease earlier, ITestOutputHelper output) : Scene(output), IClassFixture<EarlierRelease>
+public sealed class EarlierReleaseScenes050(Release050 earlier, ITestOutputHelper output)
+    : EarlierReleaseScenes(earlier, output), IClassFixture<Release050>;
+
+[Trait("Length", "soak"), Collection("alone")]
+public sealed class EarlierReleaseScenes060(Release060 earlier, ITestOutputHelper output)
+    : EarlierReleaseScenes(earlier, output), IClassFixture<Release060>;
+
+/// <summary>Today's package works with the tracker of an earlier release, and beside silos with the package of that release.</summary>
+public abstract class EarlierReleaseScenes(EarlierRelease earlier, ITestOutputHelper output) : Scene(output)
 {
     private Child? earlierTracker;
 
