@@ -21,6 +21,7 @@ sys.path.insert(0, str(ROOT / "examples/actors"))
 import journal  # noqa: E402
 
 COUNTERS = 100
+REDIS_FILE = manual.block(PAGE, "yaml", "redis-server")
 ALL = "docker compose --profile released"
 START = f"docker compose up -d qvtd && {RELEASE} && docker compose up -d"
 
@@ -32,7 +33,7 @@ def release_command(version):
 
 class PageOnRedisWithoutCMake(test_silos.Page):
     def adapt_project(self):
-        self.write("compose.override.yaml", manual.block(PAGE, "yaml", "redis-server"))
+        self.write("compose.override.yaml", REDIS_FILE)
         cmake = re.search("RUN cmake.*", (self.orders / "Dockerfile").read_text())[0]
         self.replace("Dockerfile", cmake, manual.block(PAGE, "dockerfile", "pkg-config"))
 
@@ -165,6 +166,10 @@ class Homes(Recipe):
 
     def test_without_depends_on_they_lose_no_state_either(self):
         self.replace("compose.yaml", "depends_on: [qvtd]", "")
+        self.stop_in_all_ways()
+
+    def test_on_redis_they_lose_no_state_either(self):
+        self.write("compose.override.yaml", REDIS_FILE)
         self.stop_in_all_ways()
 
     def test_a_release_moves_the_actors_between_containers(self):
