@@ -21,7 +21,7 @@ redis       the tests of Redis, on Valkey and Redis 8
 haproxy     the tests of the proxy, on the HAProxy of Debian 13 and of Debian experimental
 dotnet      long upgrades and scenes of Orleans, and the oldest Orleans that qvt supports
 kubernetes  long releases with the controllers of Kubernetes
-compose     long releases with Docker Compose, on the machine's engine and on that of Debian 13
+compose     long releases of web services and C silos with Compose, on the machine's engine and on that of Debian 13
 systemd     releases, reboots and power cuts on an emulated host; needs root
 programs    good and bad releases of Tomcat, Django, Gitea and a Vite app (./dev bench programs)
 TEXT

@@ -102,7 +102,8 @@ class Homes(Recipe):
         """)
         self.replace("Dockerfile", "zlib1g", "zlib1g libsqlite3-0")
         self.replace("Dockerfile", "USER", manual.block(PAGE, "dockerfile", "/state") + "USER")
-        self.replace("Dockerfile", 'CMD ["silo"]', "CMD exec silo $(hostname) 1.0.0 /state/actors.db /tmp/silo.lock")
+        self.replace("Dockerfile", 'CMD ["silo"]',
+                     "CMD exec silo $(hostname) 1.0.0 /state/actors.db /state/$(hostname).lock")
         self.replace("compose.yaml", "scale: 3", 'scale: 3\n    volumes: ["state:/state"]')
         self.replace("compose.yaml", "\nvolumes:", "\nvolumes:\n  state:")
 
