@@ -494,11 +494,14 @@ static void judge_callers(struct rollout_measure *measure, const rollout_message
 
 static void judge_complaints(struct rollout_measure *measure, const rollout_message *rollout)
 {
+    /* After a loss of data, the target only seems to have no silos, until they have registered again. */
+    const bool is_target_gone = !measure->has_silos && !measure->evidence.holds_steps;
     struct complaint_input input = {
         .now_us = measure->counted_us,
-        .lacks_reports = measure->evidence.lacks_reports || !exchange_knows_others(&measure->calls->exchange),
+        .lacks_reports =
+            measure->evidence.lacks_reports || !measure->has_silos || !exchange_knows_others(&measure->calls->exchange),
         .is_excused =
-            is_accepted(rollout, COMPARISON_UNREACHABLE) || !measure->has_silos || rollout_basis_points(rollout) == 0,
+            is_accepted(rollout, COMPARISON_UNREACHABLE) || is_target_gone || rollout_basis_points(rollout) == 0,
     };
 
     int64_t interval_us = USUAL_INTERVAL_US;
