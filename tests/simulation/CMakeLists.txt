@@ -5,8 +5,9 @@ qvt_library(simulation_host SOURCES ${host} INCLUDE "${CMAKE_SOURCE_DIR}/client/
 
 qvt_library(simulation_world
     SOURCES admin.c asker.c build_judge.c call.c caller.c chunks.c decision_judge.c deployment.c faults.c follower.c
-        homed_silo.c homes_judge.c judge.c link.c need_judge.c operator.c pipeline.c release.c release_judge.c releaser.c
-        server.c service_judge.c silo.c team.c timeline.c tracker.c upgrade_ask.c upgrade_judge.c world.c
+        homed_silo.c homes_judge.c judge.c link.c need_judge.c operator.c pipeline.c reach_judge.c release.c
+        release_judge.c releaser.c sender.c server.c service_judge.c silence_list.c silo.c team.c timeline.c tracker.c
+        upgrade_ask.c upgrade_judge.c world.c
     LINK qvt_api qvt_store qvt_propose simulation_host qvt_base)
 
 # Some stories under the sanitizers; their mass is run without.
@@ -161,6 +162,29 @@ qvt_mutant(new_build_is_proven common/rules/rollouts/builds.c
 qvt_mutant(only_one_service_judged common/rules/placement.c
     "build->service != judged &&"
     "judged == NULL &&" --services)
+
+# The same for builds that callers cannot reach.
+qvt_mutant(first_answer_not_awaited server/control/rollouts/reach.c
+    "type->verdict.is_silent = true"
+    "(void)type" --services)
+qvt_mutant(complaint_holds_nothing common/rules/guard/complaints.c
+    "return COMPLAINTS_HOLD"
+    "return COMPLAINTS_NONE" --services)
+qvt_mutant(complaint_never_stops common/rules/guard/complaints.c
+    "return COMPLAINTS_STOP"
+    "return COMPLAINTS_HOLD" --services)
+qvt_mutant(answers_do_not_prevent_stop common/rules/guard/complaints.c
+    "if (news->target_ok > 0) {"
+    "if (false) {" --services)
+qvt_mutant(one_complaint_stops common/rules/guard/complaints.c
+    "return COMPLAINTS_HOLD"
+    "return COMPLAINTS_STOP" --services)
+qvt_mutant(complaint_holds_for_ever common/rules/guard/complaints.c
+    "min_u64(memory->owed_calls, news->target_ok)"
+    "0" --services)
+qvt_mutant(loss_ends_complaints server/control/rollouts/rollout.c
+    "!measure->has_silos && !measure->evidence.holds_steps"
+    "!measure->has_silos" --services)
 
 # The same for stories with callers.
 qvt_mutant(needed_build_drains server/propose/drains/drain.c

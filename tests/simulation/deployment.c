@@ -127,6 +127,12 @@ void pod_serve(struct pod *pod, double share, double failure_rate, bool is_slow)
     counted->buckets[is_slow ? SLOW_BUCKET : FAST_BUCKET] += calls;
 }
 
+void pod_answer_calls(struct pod *pod, uint64_t calls)
+{
+    pod->silo.counted.ok += calls;
+    pod->silo.counted.buckets[FAST_BUCKET] += calls;
+}
+
 /* A pod stays as it is while no tracker answers. */
 static void on_probed(void *data, const struct ask *ask, const struct reply *reply)
 {

@@ -65,6 +65,9 @@ struct silo *deployment_pick_victim(struct deployment *deployment);
 /* The pod answers this part of the calls of one turn. Failures are spread evenly, so chance never makes a good version look bad. */
 void pod_serve(struct pod *pod, double share, double failure_rate, bool is_slow);
 
+/* The pod answers so many calls, quickly and without a failure. */
+void pod_answer_calls(struct pod *pod, uint64_t calls);
+
 /* The pod gets this part of the calls of one turn, and does not answer them. Returns how many they are. */
 uint64_t pod_take_calls(struct pod *pod, double share);
 

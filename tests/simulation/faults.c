@@ -156,6 +156,11 @@ static void harm_silo(struct world *world)
 
 static void harm_follower(struct world *world)
 {
+    if (world->has_senders && dice_mille(&world->fault_dice, 100)) {
+        senders_cut_one_off(&world->senders);
+        return;
+    }
+
     struct follower *follower = &world->followers[dice_roll(&world->fault_dice, world->follower_count)];
     if (dice_mille(&world->fault_dice, 600)) {
         if (follower->tracker != NULL) {

@@ -148,6 +148,7 @@ static void run_connect(struct event *event)
         follower_cut(follower);
         return;
     }
+    follower->watches++;
     if (follower->answers_finds) {
         watcher_answers_finds(follower->watcher);
         watcher_acknowledge(follower->watcher, &follower->position);

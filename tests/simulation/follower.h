@@ -26,6 +26,7 @@ struct follower {
     char name[8];
     struct tracker *tracker; /* connected to; NULL: not */
     struct watcher *watcher; /* NULL: the server has not begun, or has ended it */
+    uint64_t watches;        /* how many it has begun */
     struct list packets;     /* on their way, in order */
     size_t packet_count;
     int64_t last_arrival_us;

@@ -22,7 +22,7 @@ static struct {
     uint64_t changes, acknowledged, refused, uncertain, expired, watched, resets, reads, steps, drained, called,
         retirable, homed_calls, arrivals, load_moves, blamed, good, bad, completed, put_back, unguarded, started,
         replaced, found, rejected, overflows, by_hand, uncompared, claimed, release_drains, cancelled, let_go, excused,
-        left, kept;
+        left, kept, unreachable, stopped;
 } total;
 
 static bool read_number(const char *text, uint64_t *out)
@@ -100,6 +100,9 @@ static void add_services(const struct world *world)
     total.overflows += world->services.overflows;
     total.found += world->services.found;
     total.claimed += world->services.claimed;
+    total.unreachable += world->reach.unreachable;
+    total.stopped += world->reach.stopped;
+    total.excused += world->reach.excused;
     for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
         total.by_hand += world->teams[i].has_started_by_hand;
         total.unguarded += world->services.cases[i].was_forgotten;
@@ -148,6 +151,9 @@ static void print_totals(const struct run_plan *plan)
         printf("%" PRIu64 " rollouts started, %" PRIu64 " completed, %" PRIu64 " builds rejected, %" PRIu64
                " rejections put back, %" PRIu64 " turns with an overflow, %" PRIu64 " finds checked\n",
                total.started, total.completed, total.rejected, total.put_back, total.overflows, total.found);
+        printf("%" PRIu64 " builds were unreachable, trackers stopped %" PRIu64 " rollouts for that, %" PRIu64
+               " completed by an exception\n",
+               total.unreachable, total.stopped, total.excused);
         printf("%" PRIu64 " services needed a start by hand, %" PRIu64 " were forgotten, %" PRIu64
                " bad builds completed without a comparison, %" PRIu64 " rejections came back with silos\n",
                total.by_hand, total.unguarded, total.uncompared, total.claimed);

@@ -80,6 +80,12 @@ static void check_stop(struct service_judge *judge, const struct team *team, con
     const bool is_for_crashes = rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_CRASHES;
     const bool is_by_operator =
         world_request_number(change->request_id) != 0 && image_kind(change->puts[0]) != RECORD_KIND_SILO;
+
+    if (!is_by_operator && rollout->decision != NULL && (int)rollout->decision->verdict == COMPARISON_UNREACHABLE) {
+        reach_judge_stop(&judge->world->reach, team, build);
+        known->may_be_rejected[build] = true;
+    }
+
     known->may_be_rejected[build] |=
         is_by_operator || (is_for_crashes ? known->was_harmed[build] : team->shows_flaw[build]);
     if (!known->may_be_rejected[build]) {
@@ -110,6 +116,7 @@ static void check_completion(struct service_judge *judge, const struct team *tea
     struct service_case *known = case_of(judge, team);
     judge->completed++;
     known->was_proven[build] = true;
+    reach_judge_completion(&judge->world->reach, team, rollout);
     if (team->flawed_steps[build] == TEAM_NEVER || known->was_forgotten || team->asked_to_skip[build]) {
         return;
     }
@@ -286,17 +293,17 @@ struct service_tally {
     uint32_t allowed; /* the slots that the step gives them */
 };
 
-static void add_member(struct roster *roster, qvt_slice id, unsigned build)
+static void add_member(struct roster *roster, qvt_slice id, uint64_t incarnation, unsigned build)
 {
     struct roster_silo *member = &roster->members[roster->count++];
     QVT_ASSERT(id.len <= sizeof member->id);
-    *member = (struct roster_silo){.id_len = id.len, .build = build};
+    *member = (struct roster_silo){.id_len = id.len, .incarnation = incarnation, .build = build};
     memcpy(member->id, id.data, id.len);
     roster->silos[build]++;
 }
 
-/* The team's eligible silos now. Reading them is slow, so the judge does that only after a change. */
-static const struct roster *roster_of(struct service_judge *judge, const struct team *team)
+/* Reading the silos is slow, so the judge does that only after a change. */
+const struct roster *service_judge_roster(struct service_judge *judge, const struct team *team)
 {
     const struct truth *truth = &judge->world->server.primary;
     struct roster *roster = &case_of(judge, team)->roster;
@@ -312,7 +319,7 @@ static const struct roster *roster_of(struct service_judge *judge, const struct 
         }
         roster->running[build]++;
         if (silo->status == SILO_STATUS_ACTIVE && silo->scheduling == SCHEDULING_SCHEDULABLE && !silo->suspect) {
-            add_member(roster, image_key(truth->records[i]), build);
+            add_member(roster, image_key(truth->records[i]), silo->incarnation, build);
         }
     }
     return roster;
@@ -368,7 +375,7 @@ static const char *check_shares(struct service_judge *judge, const struct team *
     const service_message *service = team_service(team);
     const rollout_message *rollout = team_rollout(team);
     struct service_tally tallies[TRUSTS] = {{0, 0, 0, 0}};
-    const struct roster *roster = roster_of(judge, team);
+    const struct roster *roster = service_judge_roster(judge, team);
     const uint32_t *silos = roster->silos, all = roster->count;
     uint32_t slots = 0;
     uint32_t size = service == NULL ? 0 : service->size;
@@ -459,7 +466,7 @@ static void check_answer(struct service_judge *judge, const struct team *team, c
 {
     const unsigned holder =
         holder_of(team_service(team), rollout_slot(qvt_slice_text(ask->key), qvt_slice_text(ask->actor_id)));
-    const struct roster *roster = roster_of(judge, team);
+    const struct roster *roster = service_judge_roster(judge, team);
     const uint32_t *silos = roster->silos;
     uint32_t right = 0, wrong = 0;
     struct wire_field field;

@@ -19,6 +19,7 @@ struct roster {
     struct roster_silo {
         char id[16];
         size_t id_len;
+        uint64_t incarnation;
         unsigned build;
     } members[SERVER_RECORDS];
 };
@@ -50,6 +51,9 @@ struct service_judge {
     uint64_t found;
     uint64_t claimed; /* rejections that a service had from claims when it had settled */
 };
+
+/* The team's eligible silos now. They are borrowed until the store changes. */
+const struct roster *service_judge_roster(struct service_judge *judge, const struct team *team);
 
 /* A fault is about to hit the pod, or the deployment deletes it while there are faults. */
 void service_judge_pod_harmed(struct service_judge *judge, const struct pod *pod);

@@ -19,6 +19,9 @@ enum {
     DRAIN_MS = 20000
 };
 
+/* After the faults, a team rolls an unreachable build back if no tracker has stopped it in this time. */
+#define PATIENCE_US (REACH_JUDGE_STOP_US + INT64_C(20000000))
+
 static int64_t now(const struct team *team)
 {
     return team->world->timeline.now_us;
@@ -222,10 +225,24 @@ static void drain_silo(struct team *team)
 
 static void deploy_new_build(struct team *team, uint32_t flawed_step)
 {
-    if (team->builds < TEAM_BUILDS) {
-        team->flawed_steps[team->builds] = flawed_step;
-        team->shows_flaw[team->builds] = flawed_step == 0;
-        team_deploy(team, team->builds++);
+    if (team->builds == TEAM_BUILDS) {
+        return;
+    }
+
+    const unsigned build = team->builds++;
+    team->flawed_steps[build] = team->world->has_senders ? TEAM_NEVER : flawed_step;
+    team->shows_flaw[build] = team->flawed_steps[build] == 0;
+    team->unreachable_steps[build] = team->world->has_senders ? flawed_step : TEAM_NEVER;
+    team_deploy(team, build);
+}
+
+void team_deploy_bad_build(struct team *team)
+{
+    struct dice *dice = &team->world->dice;
+    if (team->world->has_senders && dice_mille(dice, 300)) {
+        deploy_new_build(team, 0);
+    } else {
+        deploy_new_build(team, dice_roll(dice, UPGRADE_ASK_STEPS));
     }
 }
 
@@ -237,8 +254,10 @@ static void release_something(struct team *team)
                                                           : dice_between(dice, 40000000, 100000000));
     if (roll < 3 && team->builds > 1) {
         team_deploy(team, dice_roll(dice, team->builds));
+    } else if (roll < 7) {
+        deploy_new_build(team, TEAM_NEVER);
     } else {
-        deploy_new_build(team, roll < 7 ? TEAM_NEVER : dice_roll(dice, UPGRADE_ASK_STEPS));
+        team_deploy_bad_build(team);
     }
 }
 
@@ -268,6 +287,8 @@ static void follow_release(struct team *team, const service_message *service)
     }
     if (state == ROLLOUT_STATE_PAUSED || state == ROLLOUT_STATE_FROZEN) {
         control(team, rollout, state == ROLLOUT_STATE_PAUSED ? ACTION(RESUME) : ACTION(ROLL_BACK));
+    } else if (team->world->has_senders && now(team) - team->reached_us > PATIENCE_US) {
+        control(team, rollout, ACTION(ROLL_BACK));
     } else if (team_standing(service, team->deployment.minor) == STANDING_REJECTED) {
         team_deploy(team, team_current(service));
         if (dice_mille(dice, 500)) {
@@ -312,6 +333,29 @@ static void act(struct team *team)
 
 /* ---- turns ---- */
 
+/* A build becomes unreachable in its step. If it becomes current all the same, the team repairs the network. */
+static void update_reach(struct team *team, const rollout_message *rollout)
+{
+    const service_message *service = team_service(team);
+    if (service != NULL) {
+        team->unreachable_steps[team_current(service)] = TEAM_NEVER;
+        team->is_unreachable[team_current(service)] = false;
+    }
+
+    for (unsigned build = 0; build < team->builds; build++) {
+        const bool is_target = rollout != NULL && target_of(rollout) == build;
+        const uint32_t step = is_target ? rollout->step : 0;
+        if (step >= team->unreachable_steps[build] && !team->is_unreachable[build]) {
+            world_trace(team->world, "build %c of %s is unreachable", 'a' + build, team->service);
+            team->is_unreachable[build] = true;
+        }
+    }
+
+    if (!team->world->calm || rollout == NULL || !team->is_unreachable[target_of(rollout)]) {
+        team->reached_us = now(team);
+    }
+}
+
 static void run_turn(struct event *event)
 {
     struct team *team = (struct team *)(void *)((char *)event - offsetof(struct team, turn));
@@ -319,7 +363,15 @@ static void run_turn(struct event *event)
     if (rollout != NULL) {
         team->shows_flaw[target_of(rollout)] |= rollout->step >= team->flawed_steps[target_of(rollout)];
     }
-    serve_calls(team);
+
+    if (team->world->has_senders) {
+        update_reach(team, rollout);
+        senders_turn(&team->world->senders, team);
+        reach_judge_turn(&team->world->reach, team);
+    } else {
+        serve_calls(team);
+    }
+
     if (team->world->has_services) {
         find_actor(team);
     }
@@ -360,6 +412,7 @@ void team_init(struct team *team, struct world *world, unsigned index)
                           .service = index == 0 ? "orders" : "carts",
                           .builds = 1,
                           .flawed_steps = {TEAM_NEVER},
+                          .unreachable_steps = {TEAM_NEVER},
                           .deploys_us = INT64_MAX,
                           .turn = {.index = EVENT_NONE, .run = run_turn}};
     team->step_ms = 10000 + dice_roll(dice, 4000);

@@ -23,6 +23,8 @@ struct team {
     unsigned builds;                    /* how many it has made */
     uint32_t flawed_steps[TEAM_BUILDS]; /* from this step of its rollout on, the build fails half of its calls */
     bool shows_flaw[TEAM_BUILDS];
+    uint32_t unreachable_steps[TEAM_BUILDS]; /* from this step on, no call arrives at the build */
+    bool is_unreachable[TEAM_BUILDS];
     bool asked_to_reject[TEAM_BUILDS];
     bool asked_to_skip[TEAM_BUILDS];
     uint32_t step_ms;
@@ -33,6 +35,7 @@ struct team {
     int64_t acts_us;       /* it does nothing before */
     int64_t deploys_us;    /* its next release; INT64_MAX: the standby does not have the service yet */
     int64_t waits_us;      /* since when its build has been without a rollout that it needs */
+    int64_t reached_us;    /* when it last had no unreachable target, or faults still went on */
     int64_t applied_us;    /* when it last changed the image */
     bool is_applied_again; /* that change was an undo, or came before the last release was over */
     struct event turn;
@@ -47,6 +50,9 @@ const struct team *team_of(const struct world *world, qvt_slice service);
 
 /* Changes the image of its deployment. */
 void team_deploy(struct team *team, unsigned build);
+
+/* Deploys a new build that is bad from any step on. In a story with senders, it is unreachable. */
+void team_deploy_bad_build(struct team *team);
 
 /* The team does nothing any more, and its pods only keep their leases. */
 void team_end(struct team *team);

@@ -35,6 +35,7 @@
 
 #define PEACEFUL_SEEDS 8u  /* one of so many stories with homes has no faults */
 #define AUTOMATIC_SEEDS 3u /* one of so many releases has its steps in the policy */
+#define SENDER_SEEDS 3u    /* one of so many stories of services has senders and unreachable builds */
 
 enum { ETAG_FIELD = 20 };
 
@@ -214,9 +215,10 @@ static void begin(struct world *world, uint64_t seed, enum story story, bool tra
     world->has_homes = story == STORY_HOMES;
     world->has_release = story == STORY_RELEASE;
     world->has_services = story == STORY_SERVICES;
+    world->has_senders = world->has_services && seed % SENDER_SEEDS == 0;
     world->has_callers = story == STORY_CALLERS;
     world->has_teams = world->has_services || world->has_callers;
-    world->needs.world = world;
+    world->needs.world = world->reach.world = world;
     world->releases.world = world->decisions.world = world->builds.world = world->services.world = world;
     dice_init(&world->dice, seed);
     dice_init(&world->fault_dice, entropy_u64(&world->dice.entropy));
@@ -392,6 +394,20 @@ static void tell_of_release(struct world *world, bool is_automatic)
     release_end(&world->release);
 }
 
+static void finish_releases(struct world *world)
+{
+    const struct team *teams = world->teams;
+    const int64_t until_us = world->timeline.now_us + SERVICES_END_US;
+    do {
+        run_until(world, world->timeline.now_us + CALM_US);
+    } while (world->broken[0] == '\0' && !(team_is_done(&teams[0]) && team_is_done(&teams[1])) &&
+             world->timeline.now_us < until_us);
+
+    for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
+        service_judge_end(&world->services, &teams[i]);
+    }
+}
+
 static void tell_of_services(struct world *world)
 {
     struct team *teams = world->teams;
@@ -399,15 +415,22 @@ static void tell_of_services(struct world *world)
     world->limits.gone_after_us = GONE_US;
     team_init(&teams[0], world, 0);
     team_init(&teams[1], world, 1);
+    if (world->has_senders) {
+        senders_init(&world->senders, world);
+    }
     populate(world);
+
     run_until(world, world->begin_us + SERVICES_US);
     faults_end(&world->faults);
-    do {
-        run_until(world, world->timeline.now_us + CALM_US);
-    } while (world->broken[0] == '\0' && !(team_is_done(&teams[0]) && team_is_done(&teams[1])) &&
-             world->timeline.now_us < world->begin_us + SERVICES_US + SERVICES_END_US);
+    finish_releases(world);
+
+    /* No fault can excuse the trackers in this last release. */
+    if (world->has_senders) {
+        team_deploy_bad_build(&teams[dice_roll(&world->dice, SERVICE_JUDGE_TEAMS)]);
+        finish_releases(world);
+    }
+
     for (unsigned i = 0; i < SERVICE_JUDGE_TEAMS; i++) {
-        service_judge_end(&world->services, &teams[i]);
         team_end(&teams[i]);
     }
 }

@@ -16,8 +16,10 @@
 #include "tests/simulation/need_judge.h"
 #include "tests/simulation/operator.h"
 #include "tests/simulation/pipeline.h"
+#include "tests/simulation/reach_judge.h"
 #include "tests/simulation/release.h"
 #include "tests/simulation/release_judge.h"
+#include "tests/simulation/sender.h"
 #include "tests/simulation/service_judge.h"
 #include "tests/simulation/silo.h"
 #include "tests/simulation/upgrade_judge.h"
@@ -44,6 +46,7 @@ struct world {
     struct decision_judge decisions;
     struct build_judge builds;
     struct service_judge services;
+    struct reach_judge reach;
     struct need_judge needs;
     struct cluster_limits limits;
     unsigned tracker_count;
@@ -63,6 +66,7 @@ struct world {
     struct team teams[SERVICE_JUDGE_TEAMS];
     struct pipeline pipelines[SERVICE_JUDGE_TEAMS];
     struct askers askers;
+    struct senders senders;
     struct faults faults;
     int64_t begin_us;
     int64_t quiet_until_us;           /* silos and admins rest before */
@@ -76,6 +80,7 @@ struct world {
     bool has_release;       /* it has the pods of a deployment instead of silos */
     bool has_teams;         /* it has the pods of two teams instead of silos */
     bool has_services;      /* their services share an actor type, and the story is about their builds */
+    bool has_senders;       /* senders make the calls of these services, and bad builds are unreachable */
     bool has_callers;       /* callers ask their services for versions */
     bool loses_data;        /* the store fails over and is emptied */
     bool deletes;           /* admins delete the cluster */

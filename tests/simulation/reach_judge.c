@@ -1,0 +1,133 @@
+#include "tests/simulation/reach_judge.h"
+
+#include "tests/simulation/world.h"
+
+#define BROKEN(judge, ...) world_broken((judge)->world, __VA_ARGS__)
+
+/* A caller with a watch has complained after this time, and all trackers know it. No step is shorter. */
+enum { COMPLAIN_US = 10000000 };
+
+static int64_t now(const struct reach_judge *judge)
+{
+    return judge->world->timeline.now_us;
+}
+
+static struct reach_case *case_of(struct reach_judge *judge, const struct team *team)
+{
+    return &judge->cases[team - judge->world->teams];
+}
+
+void reach_judge_answered(struct reach_judge *judge, const struct team *team, unsigned build)
+{
+    case_of(judge, team)->has_answered[build] = true;
+}
+
+/* Rule: no tracker stops a good build as UNREACHABLE. */
+void reach_judge_stop(struct reach_judge *judge, const struct team *team, unsigned build)
+{
+    judge->stopped++;
+    if (!case_of(judge, team)->was_unreachable[build]) {
+        BROKEN(judge, "a tracker stops the good build %c of %s as unreachable", 'a' + build, team->service);
+    }
+}
+
+/* ---- completion ---- */
+
+/* Whether the sender avoids two silos of the current build, or its only one. */
+static bool seems_cut_off(const struct sender *sender, const struct team *team)
+{
+    const service_message *service = team_service(team);
+    if (service == NULL) {
+        return false;
+    }
+
+    const struct roster *roster = service_judge_roster(&team->world->services, team);
+    const unsigned current = team_current(service);
+    uint32_t avoided = 0;
+    for (const struct roster_silo *silo = roster->members; silo < roster->members + roster->count; silo++) {
+        avoided += silo->build == current && silence_list_has(&sender->silences, silo->incarnation);
+    }
+    return avoided >= 2 || (avoided == 1 && roster->silos[current] == 1);
+}
+
+static bool has_working_watch(const struct follower *follower)
+{
+    return follower->watcher != NULL && tracker_listens(follower->tracker) && !follower->tracker->link.cut;
+}
+
+/* A sender that was cut off tries the target again only when its silences are over. */
+static void update_witnesses(struct reach_judge *judge, const struct team *team)
+{
+    const struct senders *senders = &judge->world->senders;
+    for (unsigned i = 0; i < senders->count; i++) {
+        int64_t *from_us = &case_of(judge, team)->witness_from_us[i];
+        if (seems_cut_off(&senders->list[i], team)) {
+            *from_us = now(judge) + SILENCE_LONGEST_US;
+        } else if (!has_working_watch(senders->list[i].silences.follower)) {
+            *from_us = later_of(*from_us, now(judge) + COMPLAIN_US);
+        }
+    }
+}
+
+/* Whether some sender has had the time and the means to complain. */
+static bool has_witness(struct reach_judge *judge, const struct team *team)
+{
+    const struct senders *senders = &judge->world->senders;
+    for (unsigned i = 0; senders->note_silences && i < senders->count; i++) {
+        if (case_of(judge, team)->witness_from_us[i] <= now(judge)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Rule: an unreachable build does not complete, unless the team lets it skip. If the build has answered before,
+ * only a complaint can show that it is unreachable. */
+void reach_judge_completion(struct reach_judge *judge, const struct team *team, const rollout_message *rollout)
+{
+    const unsigned build = ask_build_number(rollout->target_build->build_id);
+    if (!team->is_unreachable[build] || rollout->skipped) {
+        return;
+    }
+
+    if (case_of(judge, team)->has_answered[build] && !has_witness(judge, team)) {
+        judge->excused++;
+    } else {
+        BROKEN(judge, "the unreachable build %c of %s completes", 'a' + build, team->service);
+    }
+}
+
+/* ---- the time until the stop ---- */
+
+/* Whether callers complain about the target of a running rollout, the current build answers, and nothing else is wrong. */
+static bool must_stop_target(const struct reach_judge *judge, const struct team *team)
+{
+    const rollout_message *rollout = team_rollout(team);
+    if (!judge->world->calm || !judge->world->senders.note_silences || rollout == NULL ||
+        (int)rollout->state != ROLLOUT_STATE_RUNNING) {
+        return false;
+    }
+
+    const unsigned target = ask_build_number(rollout->target_build->build_id);
+    const unsigned current = ask_build_number(rollout->from_build->build_id);
+    return team->is_unreachable[target] && deployment_running(&team->deployment, target) > 0 &&
+           deployment_running(&team->deployment, current) > 0;
+}
+
+/* Rule: if callers complain and nothing else is wrong, a tracker stops an unreachable build in time. */
+void reach_judge_turn(struct reach_judge *judge, const struct team *team)
+{
+    struct reach_case *known = case_of(judge, team);
+    for (unsigned build = 0; build < team->builds; build++) {
+        judge->unreachable += team->is_unreachable[build] && !known->was_unreachable[build];
+        known->was_unreachable[build] |= team->is_unreachable[build];
+    }
+
+    update_witnesses(judge, team);
+
+    if (!must_stop_target(judge, team)) {
+        known->excused_us = now(judge);
+    } else if (now(judge) - known->excused_us > REACH_JUDGE_STOP_US) {
+        BROKEN(judge, "callers complain, and no tracker stops the unreachable build of %s", team->service);
+    }
+}

@@ -1,0 +1,186 @@
+#include "tests/simulation/sender.h"
+
+#include "rules/routes.h"
+#include "tests/simulation/world.h"
+
+enum { TRIES_MAX = 5, QUIET_PAUSE_US = 1000000 };
+
+/* On a busy service, each call stands for so many. */
+enum { BUSY_CALLS = 300 };
+
+/* The rank grows by this odd number with each call. It is close to 0.618 of all slots, so even a small share gets its
+ * calls at regular times. */
+#define RANK_STRIDE (ROLLOUT_SLOTS * 618u / 1000u | 1u)
+
+static int64_t now(const struct senders *senders)
+{
+    return senders->world->timeline.now_us;
+}
+
+/* ---- picks ---- */
+
+/* Sets of builds have a bit for each number. */
+struct pick_builds {
+    uint32_t holders; /* the build that has the slot */
+    uint32_t spares;
+};
+
+static struct pick_builds find_builds(const service_message *service, uint32_t rank)
+{
+    struct pick_builds builds = {0, 0};
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        const build_message *build = service->builds[i];
+        const uint32_t bit = 1u << ask_build_number(build->build_id);
+        if (rank - build->first_rank < build->slots) {
+            builds.holders |= bit;
+        }
+        if ((int)build->standing == STANDING_PROVEN && build->key != service->target) {
+            builds.spares |= bit;
+        }
+    }
+    return builds;
+}
+
+/* The first silo of the slot's route that is not silent, or else its first silo. NULL: the builds have no silo. */
+static const struct roster_silo *pick_among(const struct sender *sender, const struct roster *roster, uint32_t builds,
+                                            uint32_t rank)
+{
+    const struct roster_silo *silos[SERVER_RECORDS];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        if ((builds >> roster->members[i].build & 1u) != 0) {
+            silos[count++] = &roster->members[i];
+        }
+    }
+    if (count == 0) {
+        return NULL;
+    }
+
+    for (uint32_t i = 0; i < ROUTE_SILOS_MAX; i++) {
+        const struct roster_silo *silo = silos[(rank + i) % count];
+        if (!silence_list_has(&sender->silences, silo->incarnation)) {
+            return silo;
+        }
+    }
+    return silos[rank % count];
+}
+
+/* NULL: there is no silo. */
+static const struct roster_silo *pick_silo(const struct sender *sender, const struct team *team, uint32_t rank)
+{
+    const struct roster *roster = service_judge_roster(&team->world->services, team);
+    const struct pick_builds builds = find_builds(team_service(team), rank);
+    const struct roster_silo *silo = pick_among(sender, roster, builds.holders, rank);
+    if (silo == NULL || !silence_list_has(&sender->silences, silo->incarnation)) {
+        return silo;
+    }
+
+    const struct roster_silo *spare = pick_among(sender, roster, builds.spares, rank);
+    if (spare == NULL || silence_list_has(&sender->silences, spare->incarnation)) {
+        return silo;
+    }
+    return spare;
+}
+
+/* ---- calls ---- */
+
+/* NULL: the silo's build is unreachable, or its process has ended or is stopped. */
+static struct pod *find_answering_pod(struct team *team, const struct roster_silo *silo)
+{
+    if (team->is_unreachable[silo->build]) {
+        return NULL;
+    }
+
+    for (struct pod *pod = team->deployment.pods; pod < team->deployment.pods + DEPLOYMENT_PODS; pod++) {
+        if (pod->exists && pod->silo.state != SILO_DOWN && pod->silo.stopped_us <= team->world->timeline.now_us &&
+            qvt_slice_equal(qvt_slice_text(pod->silo.id), qvt_slice_make(silo->id, silo->id_len))) {
+            return pod;
+        }
+    }
+    return NULL;
+}
+
+static void plan_next_call(const struct senders *senders, struct sender_call *call, bool is_quiet)
+{
+    *call = (struct sender_call){.rank = (call->rank + RANK_STRIDE) % ROLLOUT_SLOTS};
+    if (is_quiet) {
+        call->acts_us = now(senders) + (int64_t)senders->count * QUIET_PAUSE_US;
+    }
+}
+
+static void try_call(struct senders *senders, struct sender *sender, struct team *team)
+{
+    struct world *world = senders->world;
+    struct sender_call *call = &sender->calls[team - world->teams];
+    const bool is_quiet = senders->is_quiet[team - world->teams];
+    const struct roster_silo *silo = pick_silo(sender, team, call->rank);
+    if (silo == NULL || call->tries == TRIES_MAX) {
+        plan_next_call(senders, call, is_quiet);
+        return;
+    }
+
+    struct pod *pod = find_answering_pod(team, silo);
+    const bool is_cut_off = now(senders) < sender->cut_off_until_us && !world->calm;
+    if (pod == NULL || is_cut_off) {
+        world_trace(world, "caller %s gets no answer from %.*s, of build %c of %s", sender->silences.follower->name,
+                    (int)silo->id_len, silo->id, 'a' + silo->build, team->service);
+        call->tries++;
+        call->waits_for = silo->incarnation;
+        call->acts_us = now(senders) + senders->timeout_us;
+        return;
+    }
+
+    pod_answer_calls(pod, is_quiet ? 1 : BUSY_CALLS);
+    reach_judge_answered(&world->reach, team, silo->build);
+    plan_next_call(senders, call, is_quiet);
+}
+
+void senders_turn(struct senders *senders, struct team *team)
+{
+    for (struct sender *sender = senders->list; sender < senders->list + senders->count; sender++) {
+        struct sender_call *call = &sender->calls[team - senders->world->teams];
+        silence_list_turn(&sender->silences);
+        if (now(senders) < call->acts_us) {
+            continue;
+        }
+
+        if (call->waits_for != 0 && senders->note_silences) {
+            silence_list_note(&sender->silences, call->waits_for);
+        }
+        try_call(senders, sender, team);
+    }
+}
+
+void senders_cut_one_off(struct senders *senders)
+{
+    struct dice *dice = &senders->world->fault_dice;
+    struct sender *sender = &senders->list[dice_roll(dice, senders->count)];
+    const int64_t length_us = dice_between(dice, 2000000, 70000000);
+
+    sender->cut_off_until_us = now(senders) + length_us;
+    world_trace(senders->world, "caller %s is cut off for %lld ms", sender->silences.follower->name,
+                (long long)length_us / 1000);
+}
+
+void senders_init(struct senders *senders, struct world *world)
+{
+    struct dice *dice = &world->dice;
+    *senders = (struct senders){.world = world};
+    senders->count = world->follower_count = 1 + dice_roll(dice, SENDERS);
+    senders->note_silences = dice_mille(dice, 750);
+    senders->timeout_us = dice_mille(dice, 500) ? 0 : 2000000;
+    world_trace(world, "%u callers wait %lld ms for an answer, and report %s", senders->count,
+                (long long)senders->timeout_us / 1000, senders->note_silences ? "silences" : "nothing");
+
+    for (unsigned team = 0; team < SERVICE_JUDGE_TEAMS; team++) {
+        senders->is_quiet[team] = dice_mille(dice, 600);
+        world_trace(world, "%s is %s", world->teams[team].service, senders->is_quiet[team] ? "quiet" : "busy");
+    }
+
+    for (unsigned i = 0; i < senders->count; i++) {
+        silence_list_init(&senders->list[i].silences, &world->followers[i]);
+        for (unsigned team = 0; team < SERVICE_JUDGE_TEAMS; team++) {
+            senders->list[i].calls[team].rank = dice_roll(dice, ROLLOUT_SLOTS);
+        }
+    }
+}

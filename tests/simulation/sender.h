@@ -1,0 +1,43 @@
+/* Callers that send each call to a silo of a service, and may get no answer. They pick silos as libqvt does: they avoid
+ * silent silos, and take a proven build while all silos of a route are silent. They read the silos from the store. */
+#ifndef QVT_TESTS_SIMULATION_SENDER_H
+#define QVT_TESTS_SIMULATION_SENDER_H
+
+#include "tests/simulation/service_judge.h"
+#include "tests/simulation/silence_list.h"
+
+#define SENDERS 3u
+
+/* A sender makes one call of a service at a time. */
+struct sender_call {
+    uint32_t rank;      /* of the actor's slot */
+    unsigned tries;     /* that got no answer */
+    uint64_t waits_for; /* the incarnation that does not answer; 0: none */
+    int64_t acts_us;    /* the sender waits until then */
+};
+
+struct sender {
+    struct silence_list silences;
+    struct sender_call calls[SERVICE_JUDGE_TEAMS];
+    int64_t cut_off_until_us; /* it reaches the trackers, but no silo */
+};
+
+struct senders {
+    struct world *world;
+    struct sender list[SENDERS]; /* each has the follower of its index */
+    unsigned count;
+    bool note_silences;                 /* otherwise they avoid no silo and report nothing */
+    bool is_quiet[SERVICE_JUDGE_TEAMS]; /* the service gets about one call a second */
+    int64_t timeout_us;                 /* how long they wait for an answer; 0: connections are refused at once */
+};
+
+/* Call it before the world makes its followers, because it sets their number. */
+void senders_init(struct senders *senders, struct world *world);
+
+/* Makes the calls of the team's service that are due. Call it several times a second. */
+void senders_turn(struct senders *senders, struct team *team);
+
+/* A fault: any sender reaches no silo for a while. */
+void senders_cut_one_off(struct senders *senders);
+
+#endif

@@ -1,0 +1,123 @@
+#include "tests/simulation/silence_list.h"
+
+#include "tests/simulation/world.h"
+
+enum { SOON_US = 250000, REPEAT_US = 10000000 };
+
+static int64_t now(const struct silence_list *list)
+{
+    return list->follower->world->timeline.now_us;
+}
+
+static bool lasts(const struct silence_list *list, const struct noted_silence *entry)
+{
+    return now(list) < entry->since_us + entry->length_us;
+}
+
+/* ---- noting ---- */
+
+/* The entry of this silo, or else the oldest entry. */
+static struct noted_silence *entry_for(struct silence_list *list, uint64_t incarnation)
+{
+    struct noted_silence *oldest = list->entries;
+    for (struct noted_silence *entry = list->entries; entry < list->entries + SILENCES_MAX; entry++) {
+        if (entry->incarnation == incarnation) {
+            return entry;
+        }
+        if (entry->since_us < oldest->since_us) {
+            oldest = entry;
+        }
+    }
+    return oldest;
+}
+
+void silence_list_note(struct silence_list *list, uint64_t incarnation)
+{
+    struct noted_silence *entry = entry_for(list, incarnation);
+    const int64_t last_us = entry->incarnation == incarnation ? entry->length_us : 0;
+    const int64_t length_us = silence_next_us(last_us, now(list) - entry->since_us);
+
+    *entry = (struct noted_silence){.incarnation = incarnation, .since_us = now(list), .length_us = length_us};
+    list->reports_us = earlier_of(list->reports_us, now(list) + SOON_US);
+}
+
+bool silence_list_has(const struct silence_list *list, uint64_t incarnation)
+{
+    for (const struct noted_silence *entry = list->entries; entry < list->entries + SILENCES_MAX; entry++) {
+        if (entry->incarnation == incarnation) {
+            return lasts(list, entry);
+        }
+    }
+    return false;
+}
+
+/* ---- reporting ---- */
+
+/* A report is lost if its watch has ended. A stopped tracker reads it when it wakes. */
+static void run_arrival(struct event *event)
+{
+    struct silence_list *list = (struct silence_list *)(void *)((char *)event - offsetof(struct silence_list, arrival));
+    struct follower *follower = list->follower;
+    if (follower->watcher == NULL || follower->watches != list->report.watch) {
+        return;
+    }
+    if (!tracker_listens(follower->tracker)) {
+        timeline_set(&follower->world->timeline, event, follower->tracker->link.stopped_us);
+        return;
+    }
+
+    Quark__Version__V1__WatchRequest request;
+    quark__version__v1__watch_request__init(&request);
+    request.silent = list->report.silent;
+    request.n_silent = list->report.silent_count;
+    request.still_silent = list->report.still_silent;
+    request.n_still_silent = list->report.still_silent_count;
+
+    world_trace(follower->world, "caller %s reports %zu new and %zu earlier silences to %s", follower->name,
+                request.n_silent, request.n_still_silent, follower->tracker->name);
+    watcher_report_silences(follower->watcher, &request);
+}
+
+static void make_report(struct silence_list *list)
+{
+    struct silence_report *report = &list->report;
+    *report = (struct silence_report){.watch = list->follower->watches};
+
+    for (struct noted_silence *entry = list->entries; entry < list->entries + SILENCES_MAX; entry++) {
+        if (!lasts(list, entry)) {
+            continue;
+        }
+        if (entry->is_reported) {
+            report->still_silent[report->still_silent_count++] = entry->incarnation;
+        } else {
+            report->silent[report->silent_count++] = entry->incarnation;
+        }
+        entry->is_reported = true;
+    }
+}
+
+void silence_list_turn(struct silence_list *list)
+{
+    const struct follower *follower = list->follower;
+    if (follower->watcher == NULL || list->arrival.index != EVENT_NONE) {
+        return;
+    }
+    if (follower->watches != list->report.watch) {
+        list->reports_us = earlier_of(list->reports_us, now(list) + SOON_US);
+    }
+    if (now(list) < list->reports_us) {
+        return;
+    }
+
+    make_report(list);
+    list->reports_us = now(list) + REPEAT_US;
+    if (list->report.silent_count + list->report.still_silent_count > 0) {
+        timeline_set(&follower->world->timeline, &list->arrival,
+                     now(list) + world_delay_us(follower->world, follower->tracker->index));
+    }
+}
+
+void silence_list_init(struct silence_list *list, struct follower *follower)
+{
+    *list = (struct silence_list){.follower = follower, .arrival = {.index = EVENT_NONE, .run = run_arrival}};
+}
