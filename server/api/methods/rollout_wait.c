@@ -340,6 +340,7 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
 {
     const qvt_slice owner = qvt_slice_text(find_frozen_words(rollout, view).owner);
     const struct advice advance = {"rollout advance", .arguments = {owner}};
+    const struct advice rollback = {"rollout rollback", .arguments = {owner}};
     const struct advice status = {"rollout status", .arguments = {owner}};
     const struct advice drain = {"silo drain", .arguments = {view->staying.silo_id}};
     const struct advice resume_expiry = {.words = "expiry resume"};
@@ -352,6 +353,9 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
     case ROLLOUT_WAITS_FOR_ANSWERS:
         if (view->staying.silo_id.len > 0) {
             advice_append_within(encoder, "; ", &drain, cluster, " moves them");
+        }
+        if (view->question.has_complaints && !rollout->one_way) {
+            advice_append_within(encoder, "; if the build is at fault, run ", &rollback, cluster, "");
         }
         advice_append_within(encoder, "; ", &advance, cluster, " ends the step without these answers");
         break;

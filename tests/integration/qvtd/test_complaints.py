@@ -98,7 +98,8 @@ class Complaints(redis_harness.TestCase):
         callers = (*untrusted, "admin", "team", "proxy")
         for who in callers:
             self.open_rollout(who)
-        self.ask("POST", "rollouts", {"rollout": {"actorTypes": [{"actorType": "admin"}], "targetVersion": "new", "oneWay": True}})
+        one_way = {"actorTypes": [{"actorType": "admin"}], "targetVersion": "new", "oneWay": True}
+        self.ask("POST", "rollouts", {"rollout": one_way})
         watches = {who: self.watch(who)[0] for who in callers}
 
         def complain(*services):
@@ -115,7 +116,7 @@ class Complaints(redis_harness.TestCase):
         rollout = self.rollout("team")["rollout"]
         self.assertEqual("VERDICT_UNREACHABLE", rollout["decision"]["verdict"])
         self.assertIn('"team-new-2" at team-new-2.test port 7', rollout["reason"])
-        self.assertIn("reader-new-2.test port 7", str(self.ask("GET", "status")["problems"]))
+        self.assertRegex(str(self.ask("GET", "status")["problems"]), "reader-new-2.test port 7; .*rollout rollback reader")
 
         self.ask("POST", "actor-types/admin/rollout", {"action": "ROLLOUT_ACTION_RESUME"})
         until(lambda: complain("admin") or self.wait("admin") == TIME)
