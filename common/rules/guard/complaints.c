@@ -84,7 +84,8 @@ static void update_owed_calls(struct complaint_memory *memory, const struct comp
     memory->owed_calls += min_u64(CALLS_PER_COMPLAINT * news->complaints.untrusted, room);
     memory->owed_calls += CALLS_PER_COMPLAINT * news->complaints.trusted;
 
-    if (has_settled(input, memory->opened_us)) {
+    /* While reports are missing, the sums may grow by old calls. */
+    if (has_settled(input, memory->opened_us) && !input->lacks_reports) {
         memory->owed_calls -= min_u64(memory->owed_calls, news->target_ok);
     }
 }

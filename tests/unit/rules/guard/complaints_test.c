@@ -117,12 +117,13 @@ static void outage_of_both_builds_stops_nothing(void)
     EXPECT_EQUAL(complain_and_wait_s(SETTLE_S), COMPLAINTS_STOP);
 }
 
-static void missing_reports_do_not_show_that_the_target_is_silent(void)
+static void nothing_is_decided_while_reports_are_missing(void)
 {
     begin();
     input.lacks_reports = true;
     EXPECT_EQUAL(complain_and_wait_s(20), COMPLAINTS_HOLD);
     EXPECT_EQUAL(complain_and_wait_s(100), COMPLAINTS_HOLD);
+    EXPECT_EQUAL(answer(1000), COMPLAINTS_HOLD);
 }
 
 static void untrusted_callers_cannot_pile_up_a_long_wait(void)
@@ -177,8 +178,7 @@ SUITE_MAIN("rules/complaints", SUITE_CASE(retries_of_a_caller_count_once),
            SUITE_CASE(calls_from_before_the_complaint_do_not_end_the_wait),
            SUITE_CASE(repeat_stops_the_rollout_when_the_calls_are_counted),
            SUITE_CASE(early_repeat_only_holds_the_step), SUITE_CASE(one_good_call_of_the_target_prevents_the_stop),
-           SUITE_CASE(outage_of_both_builds_stops_nothing),
-           SUITE_CASE(missing_reports_do_not_show_that_the_target_is_silent),
+           SUITE_CASE(outage_of_both_builds_stops_nothing), SUITE_CASE(nothing_is_decided_while_reports_are_missing),
            SUITE_CASE(untrusted_callers_cannot_pile_up_a_long_wait),
            SUITE_CASE(wait_ends_by_itself_only_if_silos_report_no_calls),
            SUITE_CASE(complaint_stays_open_in_the_next_step),
