@@ -66,6 +66,22 @@ static void describe_served(const rollout_message *rollout, char *out, size_t si
     }
 }
 
+static bool has_skipped_steps(const struct release *release)
+{
+    return release->observed.answer != NULL && release->observed.answer->rollout->skipped;
+}
+
+static const char *explain_lack_of_requests(const struct release *release)
+{
+    if (release->observed.answer != NULL && release->observed.answer->rollout->unreached) {
+        return "it is untested, because no known caller could get it during its rollout";
+    }
+    if (release->trial == NULL && has_skipped_steps(release)) {
+        return "that is normal, because its rollout skipped the steps";
+    }
+    return trial_describe_absence(release);
+}
+
 static void describe_evidence(struct release *release, char out[SUCCESS_TEXT_MAX])
 {
     /* Without a rollout, as for a first build, the tracker has counted nothing. */
@@ -81,14 +97,9 @@ static void describe_evidence(struct release *release, char out[SUCCESS_TEXT_MAX
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has passed %s, and is current", trial);
     } else if (served[0] != '\0') {
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has passed with %s, and is current", served);
-    } else if (release->observed.answer != NULL && release->observed.answer->rollout->unreached) {
-        (void)utf8_format(
-            out, SUCCESS_TEXT_MAX,
-            "has served no request that the guard could judge, but is current; it is untested, because no "
-            "known caller could get it during its rollout");
     } else {
         (void)utf8_format(out, SUCCESS_TEXT_MAX, "has served no request that the guard could judge, but is current; %s",
-                          trial_describe_absence(release));
+                          explain_lack_of_requests(release));
     }
 }
 
@@ -113,7 +124,7 @@ static void append_unseen_types(const rollout_message *rollout, char out[SUCCESS
 void success_describe(struct release *release, char out[SUCCESS_TEXT_MAX])
 {
     describe_evidence(release, out);
-    if (release->observed.answer != NULL) {
+    if (release->observed.answer != NULL && !has_skipped_steps(release)) {
         append_unseen_types(release->observed.answer->rollout, out);
     }
 }
