@@ -54,11 +54,23 @@ class Orders(Recipe):
             self.assertEqual(new, len(self.containers()))
             self.expect_no_lost_call(f"scaling from {old} to {new}")
 
-        self.assertIn("takes no steps", self.succeed(f"echo ORDERS_VERSION=1.0.0 >.env && {RELEASE}"))
+        output = self.succeed(f"echo ORDERS_VERSION=1.0.0 >.env && {RELEASE}")
+        self.assertIn("takes no steps", output)
+        self.assertNotRegex(output, "not seen|web site")
         self.expect_no_lost_call("the return to 1.0")
 
     def test_a_build_with_a_wrong_address_is_rolled_back_and_loses_no_call(self):
         self.follow(page_section("3. Start 1.0"))
+        self.expect_rollback_of_a_wrong_address()
+
+    def test_the_callers_token_stops_a_build_with_a_wrong_address(self):
+        self.write("compose.override.yaml", manual.block(PAGE, "yaml", "QVT_AUTH_FILE"))
+        self.follow(page_section("With tokens"))
+        self.succeed(START)
+        self.assertIn("TOKEN_MISSING", self.succeed("curl -sS localhost:7080/v1/silos"))
+        self.expect_rollback_of_a_wrong_address()
+
+    def expect_rollback_of_a_wrong_address(self):
         self.succeed("./qvtctl policy set --mode backward")
         good = self.containers()
 
