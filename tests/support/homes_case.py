@@ -173,17 +173,22 @@ class OnEveryStore:
         until(lambda: "silos_with_homes=1" in server.log())
         return server, silo
 
+    def expect_end_of_wait(self, server):
+        """Also waits for the exit, because the clean-up's signal would kill a process that has closed its handlers."""
+        until(lambda: "grace_ms=" in server.log(), 4, what="the end of the wait")
+        self.assertEqual(0, server.process.wait(harness.STOP_TIMEOUT_S), server.log())
+
     def test_a_stopping_tracker_serves_until_a_leaving_holder_has_unregistered(self):
         server, silo = self.begin_to_stop_with_a_holder()
         time.sleep(1.5)  # longer than the wait for silos that do not leave
         silo.unregister(homes_ended=True)
-        until(lambda: "grace_ms=" in server.log(), 4, what="the end of the wait")
+        self.expect_end_of_wait(server)
         self.assertIn("grace_ms=1000\n", server.log(), "the wait has used up all of the grace that it may")
 
     def test_a_second_signal_ends_the_wait_for_holders(self):
         server, _ = self.begin_to_stop_with_a_holder()
         server.process.terminate()
-        until(lambda: "grace_ms=" in server.log(), 4, what="the end of the wait")
+        self.expect_end_of_wait(server)
 
     def test_a_displaced_holder_keeps_its_slots_and_gets_no_calls_until_its_next_heartbeat(self):
         server = self.tracker(lease_s=60)
