@@ -333,7 +333,8 @@ static void act(struct team *team)
 
 /* ---- turns ---- */
 
-/* A build becomes unreachable in its step. If it becomes current all the same, the team repairs the network. */
+/* Makes a build unreachable when its rollout reaches the step in unreachable_steps. If such a build still becomes
+ * current, the team repairs the network. */
 static void update_reach(struct team *team, const rollout_message *rollout)
 {
     const service_message *service = team_service(team);

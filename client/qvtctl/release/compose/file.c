@@ -242,8 +242,8 @@ static enum outcome check_service(const struct compose *self)
         return failure_add(
             self->release.failure, OUTCOME_BAD_USAGE,
             "service %s needs `QVT_BUILD:` without a value in its environment if its program registers itself, as with "
-            "libqvt; "
-            "any other program needs `qvtctl silo run` too, or a service that runs `qvtctl agent compose %s:PORT`",
+            "libqvt; any other program needs `qvtctl silo run` too, or a service that runs "
+            "`qvtctl agent compose %s:PORT`",
             name, name);
     }
 
