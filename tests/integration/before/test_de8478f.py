@@ -76,8 +76,8 @@ class Services(Case):
             self.assertEqual("NOT_READY", tracker.curl("GET", "/v1/silos/bad/ready").reason)
 
     def services(self, server):
-        """The JSON of the earlier tracker lacks the stage. Today's tracker may write the record anew to add it."""
-        left_out = ("stage", "stageEtag", "etag", "modRevision")
+        """The JSON of the earlier tracker lacks the stage and twoWayRollout. Today's tracker may add them to the record."""
+        left_out = ("stage", "stageEtag", "twoWayRollout", "etag", "modRevision")
         return [{name: value for name, value in service.items() if name not in left_out}
                 for service in get(server, "services")["services"]]
 
