@@ -37,6 +37,7 @@ struct demand_asker {
     bool is_look;      /* a person only looks */
     bool is_served;    /* the finds are calls that silos of the build have served; they belong to no single silo */
     bool is_verified;  /* the credential may register the silo */
+    bool is_reader;    /* the credential's role is no higher than a reader's; never true with is_verified */
     qvt_slice name;    /* a silo id or the name of a program; empty: the caller gave no name */
     qvt_slice silo_id; /* the silo whose process asks, if `name` is not its id; empty: none */
 };
