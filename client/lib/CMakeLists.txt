@@ -12,6 +12,7 @@ qvt_library(qvt_client
         cache/find.c
         cache/found.c
         cache/lookup.c
+        cache/own_calls.c
         cache/pick.c
         cache/readers.c
         cache/result.c

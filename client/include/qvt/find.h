@@ -144,7 +144,8 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_client_find(qvt_find_result **out, qvt_cli
  * one's states. For this, the client keeps a snapshot of the type from then on, even with without_cache.
  *
  * If the route is empty, a draining silo picks itself. It does so only if it is compatible, the type has no homes, and
- * the silo may still activate actors.
+ * the silo has not begun to deactivate its actors. Free the result only after the call, because a silo from
+ * qvt_silo_start then waits for that call (qvt_silo_may_activate).
  *
  * A repeated pick takes no lock and allocates nothing. If the tracker is too old for picks, the call waits for the
  * client's snapshot of the type, even with without_cache. UNIMPLEMENTED: such a tracker also refuses the watch. */

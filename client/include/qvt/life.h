@@ -129,7 +129,10 @@ QVT_API bool qvt_silo_may_deliver(const qvt_silo *silo);
 
 /* Whether a call may activate an actor that is not active here. False while the silo is emptied, and whenever
  * qvt_silo_may_deliver is false. Refuse the call then: the caller finds another silo. Takes no lock and makes no system
- * call. */
+ * call.
+ *
+ * If somebody drains a silo that uses qvt_client_pick, the silo first finishes its calls to itself, for 0.5 to 2 s. In
+ * that time, this is true only while you hold a result in which the silo has picked itself. */
 QVT_API bool qvt_silo_may_activate(const qvt_silo *silo);
 
 /* Tells the silo to end, as SIGTERM does, and does not wait. Any thread, callback and signal handler. */

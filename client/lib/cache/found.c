@@ -215,16 +215,20 @@ static qvt_status place_route(struct found_silos **out, struct type_table *table
     scratch.is_other_version =
         routes_pick(question, candidates, table->count, scratch.order, scratch.drops, &scratch.chosen, &scratch.empty);
 
+    uint32_t self = table->count;
     if (scratch.chosen == 0) {
-        const uint32_t self = find_draining_self(table, question, own);
-        if (self < table->count) {
-            scratch.order[scratch.chosen++] = self;
-            scratch.drops[self] = DROP_REASON_UNSPECIFIED;
-            scratch.empty = EMPTY_REASON_UNSPECIFIED;
-        }
+        self = find_draining_self(table, question, own);
+    }
+    if (self < table->count) {
+        scratch.order[scratch.chosen++] = self;
+        scratch.drops[self] = DROP_REASON_UNSPECIFIED;
+        scratch.empty = EMPTY_REASON_UNSPECIFIED;
     }
 
     const qvt_status status = build(out, table, &scratch, explain);
+    if (status == QVT_OK) {
+        (*out)->has_own_silo = self < table->count;
+    }
     free(scratch.order);
     return status;
 }

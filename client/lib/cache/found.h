@@ -29,7 +29,7 @@ struct found_silos {
      * result copies one of them. */
     const struct route *routes;
     const struct route *spare_routes; /* the same among the table's spares; NULL: it has none */
-    bool has_own_silo;        /* the routes are empty, and silos[0] is the client's silo, which may pick itself */
+    bool has_own_silo;        /* no other silo serves, and silos[0] is the client's silo, which may pick itself */
     struct type_table *table; /* texts are borrowed from it; NULL: from the arena */
     struct arena arena;       /* unused with a table */
     struct found_silos *base; /* the found that this one borrows from; may be NULL */

@@ -9,13 +9,14 @@
 
 #include "base/check.h"
 #include "client/lib/cache/lookup.h"
+#include "client/lib/cache/own_calls.h"
 #include "client/lib/core/client.h"
 
-/* Whether the client's silo may activate actors. */
-static bool may_activate(const qvt_client *client)
+/* Whether the client's silo would still serve a call of its own. */
+static bool may_pick_self(const qvt_client *client)
 {
-    if (client->life.may_activate != NULL) {
-        return client->life.may_activate(client->life.silo);
+    if (client->life.may_pick_self != NULL) {
+        return client->life.may_pick_self(client->life.silo);
     }
     return !facts_is_empty(&client->facts) && !lease_must_empty(atomic_load(&client->registration.lease.drain_phase));
 }
@@ -40,8 +41,9 @@ static void take_route(qvt_client *client, const struct found_silos *found, uint
 {
     struct route *route = &result->route;
     *route = found->routes[slot];
-    if (found->has_own_silo && may_activate(client)) {
+    if (found->has_own_silo && may_pick_self(client)) {
         *route = (struct route){.count = 1};
+        result->own_calls = own_calls_begin(client->life.own_calls);
     }
 
     if (silence_is_known(&client->silences)) {
@@ -139,7 +141,7 @@ static qvt_status pick_from_table(qvt_find_result **out, qvt_client *client, str
     qvt_find_request wider = *request;
     wider.limit = silence_limit(&client->silences, request);
     const uint32_t slot = found_slot(request, reader_random(reader_of_thread()));
-    const uint64_t own = may_activate(client) ? atomic_load(&client->cache.incarnation) : 0;
+    const uint64_t own = may_pick_self(client) ? atomic_load(&client->cache.incarnation) : 0;
 
     *out = NULL;
     QVT_TRY(found_pick(&found, table, &wider, slot, own, error));
@@ -150,7 +152,13 @@ static qvt_status pick_from_table(qvt_find_result **out, qvt_client *client, str
         take_holder(client, found, slot, find_has_text(request->actor_id), *out);
         return QVT_OK;
     }
-    return silence_order(&client->silences, request->limit, out);
+
+    const bool is_own_call = found->has_own_silo;
+    QVT_TRY(silence_order(&client->silences, request->limit, out));
+    if (is_own_call) {
+        (*out)->own_calls = own_calls_begin(client->life.own_calls);
+    }
+    return QVT_OK;
 }
 
 bool pick_cached(qvt_client *client, const qvt_find_request *request, qvt_find_result **out, qvt_error *error)
@@ -161,6 +169,7 @@ bool pick_cached(qvt_client *client, const qvt_find_request *request, qvt_find_r
         return true;
     }
 
+    atomic_store(&client->has_picked, true);
     struct type_table *table = cache_table_for(&client->cache, request, QUERY_PICK, &answer);
     if (table == NULL) {
         return false;
@@ -182,7 +191,7 @@ bool pick_may_miss_self(qvt_client *client, const qvt_find_request *request, con
 {
     char version[SEMVER_TEXT_MAX + 1];
     const qvt_empty_reason reason = qvt_find_result_empty_reason(result);
-    return (reason == QVT_EMPTY_ALL_DRAINING || reason == QVT_EMPTY_NONE_ELIGIBLE) && may_activate(client) &&
+    return (reason == QVT_EMPTY_ALL_DRAINING || reason == QVT_EMPTY_NONE_ELIGIBLE) && may_pick_self(client) &&
            facts_local_version(&client->facts, request->actor_type, version, sizeof version) == QVT_OK;
 }
 

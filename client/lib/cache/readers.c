@@ -97,6 +97,7 @@ static struct reader *new_reader(void)
     for (size_t i = 0; i < READER_HOLDS; i++) {
         atomic_init(&reader->holds[i].found, NULL);
         atomic_init(&reader->holds[i].answer, NULL);
+        reader->holds[i].own_calls = NULL;
         reader->holds[i].is_hold = true;
         reader->holds[i].is_undecided = false;
     }

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "client/lib/cache/found.h"
+#include "client/lib/cache/own_calls.h"
 
 /* A result that is not a hold of a reader. It has its own copy of the qvt_answer. */
 struct own_result {
@@ -20,6 +21,7 @@ qvt_status result_new(qvt_find_result **out, struct found_silos *found, const qv
     }
 
     own->answer = *answer;
+    own->result.own_calls = NULL;
     own->result.is_hold = false;
     own->result.has_home = false;
     own->result.is_undecided = false;
@@ -120,6 +122,12 @@ void qvt_find_result_free(qvt_find_result *result)
     if (result == NULL) {
         return;
     }
+
+    if (result->own_calls != NULL) {
+        own_calls_unref(result->own_calls);
+        result->own_calls = NULL;
+    }
+
     if (result->is_hold) {
         reader_give_back(result);
     } else {

@@ -11,12 +11,14 @@
 #include "rules/routes.h"
 
 struct found_silos;
+struct own_calls;
 
 /* Invariant: a hold is free exactly while found is NULL. */
 struct qvt_find_result {
     _Atomic(struct found_silos *) found;
     _Atomic(const qvt_answer *) answer;
-    bool is_hold; /* it is part of a reader; constant */
+    struct own_calls *own_calls; /* a reference, if a draining silo has picked itself; otherwise NULL */
+    bool is_hold;                /* it is part of a reader; constant */
     bool has_home;
     bool is_undecided; /* it is a tracker's answer to a pick that only the snapshot can decide; never in a hold */
     uint32_t holder;   /* the index among the found's silos, if it has verdicts */

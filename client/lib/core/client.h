@@ -46,9 +46,11 @@ struct qvt_client {
     struct cache cache;
     struct hooks *homes; /* NULL: its silo has no homed types */
     struct {
-        bool (*may_activate)(const struct qvt_silo *silo); /* NULL: the application has registered its silo itself */
+        bool (*may_pick_self)(const struct qvt_silo *silo); /* NULL: the application has registered its silo itself */
         const struct qvt_silo *silo;
-    } life; /* qvt_silo_start sets it before anybody else gets the client */
+        struct own_calls *own_calls; /* borrowed from the silo */
+    } life;                          /* qvt_silo_start sets it before anybody else gets the client */
+    atomic_bool has_picked;          /* the application uses picks, so its silo may call itself */
     struct job beginning;
     uint32_t forks; /* the fork_count when the client was made */
     struct silences silences;

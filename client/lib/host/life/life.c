@@ -135,8 +135,20 @@ static qvt_status copy_silo(qvt_silo *silo, qvt_error *error)
     return status;
 }
 
+/* Whether the silo may deliver calls, and has not begun to empty itself. */
+static bool keeps_actors(const qvt_silo *silo)
+{
+    qvt_phase phase = qvt_silo_phase(silo);
+    return (phase == QVT_PHASE_ACTIVE || phase == QVT_PHASE_JOINING) && qvt_silo_may_deliver(silo);
+}
+
 static qvt_status make_client(qvt_silo *silo, qvt_error *error)
 {
+    silo->own_calls = own_calls_new();
+    if (silo->own_calls == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "no memory for a silo");
+    }
+
     silo->user = (qvt_client_options)QVT_CLIENT_OPTIONS_INIT;
     QVT_TRY(options_read(&silo->user, sizeof silo->user, silo->options.client, "qvt_client_options", error));
 
@@ -150,7 +162,8 @@ static qvt_status make_client(qvt_silo *silo, qvt_error *error)
     options.data = silo;
 
     QVT_TRY(qvt_client_new(&silo->client, &options, error));
-    silo->client->life.may_activate = qvt_silo_may_activate;
+    silo->client->life.may_pick_self = keeps_actors;
+    silo->client->life.own_calls = silo->own_calls;
     silo->client->life.silo = silo;
     qvt_client_set_activity(silo->client, silo->options.activity);
     return QVT_OK;
@@ -208,6 +221,7 @@ void life_destroy(struct qvt_silo *silo)
     }
 
     homes_free(silo->homes);
+    own_calls_unref(silo->own_calls);
     callback_thread_forget_actors(silo);
     silo_copy_free(silo->copy);
     pthread_cond_destroy(&silo->changed);
@@ -420,8 +434,10 @@ bool qvt_silo_may_deliver(const qvt_silo *silo)
 
 bool qvt_silo_may_activate(const qvt_silo *silo)
 {
-    qvt_phase phase = qvt_silo_phase(silo);
-    return (phase == QVT_PHASE_ACTIVE || phase == QVT_PHASE_JOINING) && qvt_silo_may_deliver(silo);
+    if (atomic_load(&silo->is_finishing_calls) && !own_calls_are_open(silo->own_calls)) {
+        return false;
+    }
+    return keeps_actors(silo);
 }
 
 qvt_status qvt_silo_post(qvt_silo *silo, const char *actor_type, const char *actor_id, qvt_slice bytes, void *context)

@@ -11,6 +11,7 @@
 
 #include "qvt/life.h"
 #include "base/table.h"
+#include "client/lib/cache/own_calls.h"
 #include "client/lib/host/modules.h"
 #include "client/lib/codec/silo_copy.h"
 #include "rules/homes/announcement.h"
@@ -20,7 +21,7 @@ enum callback_task { TASK_NONE, TASK_WARM_UP, TASK_PROGRESS, TASK_EMPTY, TASK_RE
 
 /* How far the silo follows a drain that somebody else began.
  *
- *   WORKING --callers know--> EMPTYING --every actor deactivated--> EMPTIED
+ *   WORKING --callers know, own calls have ended--> EMPTYING --every actor deactivated--> EMPTIED
  *   EMPTYING, EMPTIED --the drain is cancelled--> RETURNING --nothing under way--> WORKING */
 enum life_drain { LIFE_WORKING, LIFE_EMPTYING, LIFE_EMPTIED, LIFE_RETURNING };
 
@@ -30,14 +31,16 @@ struct qvt_silo {
     struct silo_copy *copy;
     qvt_client *client;
     struct homes *homes; /* NULL: it has no homed types */
-    bool joins_active;   /* as detached_program.is_serving */
+    struct own_calls *own_calls;
+    bool joins_active; /* as detached_program.is_serving */
     struct module_listener modules;
     pthread_t thread;
     sem_t wake; /* posted when something below changes; also by signal handlers */
     pid_t pid;  /* the process whose signals the silo handles */
     atomic_bool is_stopping;
     atomic_bool is_signalled;
-    atomic_bool is_hurried; /* a second signal came, so the silo waits for no actor any more */
+    atomic_bool is_hurried;         /* a second signal came, so the silo waits for no actor any more */
+    atomic_bool is_finishing_calls; /* the silo is about to empty itself, and activates actors only for its own calls */
     atomic_bool is_superseded;
     atomic_bool is_lease_lost;
     atomic_bool is_alone; /* no other process of the silo id delivers, or that does not matter */

@@ -29,6 +29,11 @@ static bool sleep_until(struct qvt_silo *silo, int64_t until_us)
     return portable_sem_wait_until(&silo->wake, &until);
 }
 
+static bool is_over(const qvt_silo *silo)
+{
+    return atomic_load(&silo->is_stopping) || atomic_load(&silo->is_superseded);
+}
+
 /* Enters the phase, and tells the application. The callback thread must be free. */
 static void enter_phase(struct qvt_silo *silo, qvt_phase phase)
 {
@@ -265,6 +270,43 @@ static void begin_drain_step(struct qvt_silo *silo, enum life_drain drain, enum 
     (void)callback_thread_begin(silo, task);
 }
 
+/* Work that is under way gets so long to make its next call, or to repeat one that another silo has refused. */
+#define OWN_CALLS_QUIET_US 500000
+/* A silo that never stops calling itself delays its drain by so much. */
+#define OWN_CALLS_MAX_US 2000000
+
+/* Waits until the silo has stopped calling itself. A stop of the silo, or a cancelled drain, ends the wait. */
+static void await_own_calls(struct qvt_silo *silo)
+{
+    const int64_t latest_us = monotonic_us() + OWN_CALLS_MAX_US;
+    int64_t quiet_us = monotonic_us() + OWN_CALLS_QUIET_US;
+
+    while (must_be_empty(silo) && !is_over(silo) && wait_a_moment(silo, latest_us)) {
+        if (own_calls_poll(silo->own_calls)) {
+            quiet_us = monotonic_us() + OWN_CALLS_QUIET_US;
+        } else if (monotonic_us() >= quiet_us) {
+            return;
+        }
+    }
+}
+
+/* The tracker has waited for all callers but the silo itself, which picks itself if no other silo is left. So the silo
+ * first refuses new work, and lets the work that is under way finish its calls. */
+static void begin_emptying(struct qvt_silo *silo)
+{
+    if (atomic_load(&silo->client->has_picked)) {
+        atomic_store(&silo->is_finishing_calls, true);
+        await_own_calls(silo);
+    }
+
+    if (must_be_empty(silo)) {
+        call_off(silo, false);
+        enter_phase(silo, QVT_PHASE_DRAINING);
+        begin_drain_step(silo, LIFE_EMPTYING, TASK_EMPTY);
+    }
+    atomic_store(&silo->is_finishing_calls, false);
+}
+
 /* The callback thread is free. False: there is nothing to do now. */
 static bool run_drain_step(struct qvt_silo *silo)
 {
@@ -272,9 +314,7 @@ static bool run_drain_step(struct qvt_silo *silo)
     switch (silo->drain) {
     case LIFE_WORKING:
         if (must) {
-            call_off(silo, false);
-            enter_phase(silo, QVT_PHASE_DRAINING);
-            begin_drain_step(silo, LIFE_EMPTYING, TASK_EMPTY);
+            begin_emptying(silo);
         }
         return must;
     case LIFE_EMPTYING:
@@ -335,11 +375,6 @@ static void settle(qvt_silo *silo, const qvt_error *error)
     }
     pthread_cond_broadcast(&silo->changed);
     pthread_mutex_unlock(&silo->lock);
-}
-
-static bool is_over(const qvt_silo *silo)
-{
-    return atomic_load(&silo->is_stopping) || atomic_load(&silo->is_superseded);
 }
 
 /* The pause doubles up to reconnect_max_ms. After a call that ran out of time it starts over, because that call was a

@@ -5,6 +5,8 @@
 #include "qvt/life.h"
 #include "tests/support/suite.h"
 #include "tests/unit/client/lib/tracker.h"
+#include "tests/unit/client/lib/virtual_time.h"
+#include "tests/unit/client/lib/watch_answers.h"
 
 enum { ACTORS = 3 };
 
@@ -226,7 +228,111 @@ static void silo_that_is_stopped_after_a_cancelled_drain_saves_the_remaining_act
     end(&scene);
 }
 
+/* ---- the last silo of a version calls itself ---- */
+
+static void serve_watch(struct fake_call *call)
+{
+    if (call->is_first) {
+        answer_watch_reset(&call->answer, STORE_ID, 5);
+        answer_watch_draining_self(&call->more[0], "1.0.0");
+        answer_watch_end(&call->more[1], STORE_ID, 5);
+    }
+}
+
+/* Begins a call of the silo to itself. A pick with `explain` is never prepared, so it takes another way. */
+static qvt_find_result *pick_self(const struct scene *scene, bool explain)
+{
+    qvt_find_request request = QVT_FIND_REQUEST_INIT;
+    request.actor_type = "Order";
+    request.version = "1.0.0";
+    request.explain = explain;
+
+    qvt_find_result *call = NULL;
+    EXPECT_EQUAL_FATAL(qvt_client_pick(&call, qvt_silo_client(scene->silo), &request, NULL), QVT_OK);
+    EXPECT_EQUAL(qvt_find_result_count(call), 1);
+    return call;
+}
+
+static void begin_as_last_silo(struct scene *scene)
+{
+    begin(scene, false);
+    pthread_mutex_lock(&tracker.lock);
+    tracker.serve_watch = serve_watch;
+    pthread_mutex_unlock(&tracker.lock);
+
+    qvt_find_result_free(pick_self(scene, false));
+    tell(QVT_DRAIN_ANNOUNCED);
+}
+
+static void call_to_itself_is_served_before_the_silo_empties(void)
+{
+    for (int explain = 0; explain <= 1; explain++) {
+        struct scene scene;
+        begin_as_last_silo(&scene);
+        qvt_find_result *call = pick_self(&scene, explain);
+
+        tell(QVT_DRAIN_UNREACHABLE);
+        virtual_time_sleep(700);
+        CU_ASSERT_TRUE(qvt_silo_may_activate(scene.silo));
+        EXPECT_EQUAL(qvt_silo_phase(scene.silo), QVT_PHASE_ACTIVE);
+
+        qvt_find_result_free(call);
+        CU_ASSERT_FALSE(qvt_silo_may_activate(scene.silo));
+        await_text(order, "0 1 2 ");
+        end(&scene);
+    }
+}
+
+static void work_under_way_may_call_the_silo_after_it_refuses_new_work(void)
+{
+    struct scene scene;
+    begin_as_last_silo(&scene);
+    tell(QVT_DRAIN_UNREACHABLE);
+    CU_ASSERT_FALSE(qvt_silo_may_activate(scene.silo));
+
+    for (int i = 0; i < 3; i++) {
+        qvt_find_result *call = pick_self(&scene, false);
+        CU_ASSERT_TRUE(qvt_silo_may_activate(scene.silo));
+        qvt_find_result_free(call);
+        virtual_time_sleep(300);
+    }
+    end(&scene);
+}
+
+static void call_that_never_ends_does_not_hold_the_drain(void)
+{
+    struct scene scene;
+    begin_as_last_silo(&scene);
+    qvt_find_result *call = pick_self(&scene, false);
+
+    tell(QVT_DRAIN_UNREACHABLE);
+    await_text(order, "0 1 2 ");
+    CU_ASSERT_FALSE(qvt_silo_may_activate(scene.silo));
+
+    end(&scene);
+    qvt_find_result_free(call);
+}
+
+static void drain_that_is_cancelled_during_a_call_deactivates_no_actor(void)
+{
+    struct scene scene;
+    begin_as_last_silo(&scene);
+    qvt_find_result *call = pick_self(&scene, false);
+
+    tell(QVT_DRAIN_UNREACHABLE);
+    tell(QVT_DRAIN_NONE);
+    qvt_find_result_free(call);
+
+    CU_ASSERT_TRUE(qvt_silo_may_activate(scene.silo));
+    end(&scene);
+    EXPECT_TEXT(phases, "JADS");
+}
+
 SUITE_MAIN("client/drain", SUITE_CASE(drained_silo_empties_itself_and_stays_registered),
            SUITE_CASE(cancelled_drain_makes_the_silo_active_again),
            SUITE_CASE(silo_that_is_stopped_while_it_drains_saves_its_actors_and_unregisters),
-           SUITE_CASE(silo_that_is_stopped_after_a_cancelled_drain_saves_the_remaining_actors))
+           SUITE_CASE(silo_that_is_stopped_after_a_cancelled_drain_saves_the_remaining_actors),
+           SUITE_CASE(call_to_itself_is_served_before_the_silo_empties),
+           SUITE_CASE(work_under_way_may_call_the_silo_after_it_refuses_new_work),
+           SUITE_CASE(call_that_never_ends_does_not_hold_the_drain),
+           SUITE_CASE(drain_that_is_cancelled_during_a_call_deactivates_no_actor))

@@ -240,6 +240,18 @@ void answer_watch_host(struct buf *out, const char *silo_id, const char *version
     finish(out, &response, quark_version_v1_WatchResponse_record_tag);
 }
 
+void answer_watch_draining_self(struct buf *out, const char *version)
+{
+    qvt_actor_version type = {.actor_type = "Order", .version = version};
+    struct encode_versions versions = {&type, 1, NULL};
+    watch_response response = nothing;
+    fill_host(&response.event.record, "silo-1", &versions);
+
+    response.event.record.value.silo.incarnation = 42;
+    response.event.record.value.silo.scheduling = quark_version_v1_Scheduling_SCHEDULING_DRAINING;
+    finish(out, &response, quark_version_v1_WatchResponse_record_tag);
+}
+
 void answer_watch_host_change(struct buf *out, const char *store_id, uint64_t revision, const char *silo_id,
                               const char *version)
 {

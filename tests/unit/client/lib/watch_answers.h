@@ -16,6 +16,9 @@ void answer_watch_host(struct buf *out, const char *silo_id, const char *version
 void answer_watch_host_change(struct buf *out, const char *store_id, uint64_t revision, const char *silo_id,
                               const char *version);
 
+/* The client's own silo, silo-1, which drains and has Order at the version. */
+void answer_watch_draining_self(struct buf *out, const char *version);
+
 /* What the tracker remembers of an actor type: half of the actors belong to the target of rollout 7, 1.5.0 was rolled back,
  * and the state floor is 3. */
 void answer_watch_state(struct buf *out, const char *actor_type, const char *current, const char *target);
