@@ -1,6 +1,6 @@
 // The policy in force for an actor type or a service, and where each of its fields comes from.
 import { askFor } from './answers.js';
-import { policyNamed, serviceNamed } from './cluster.js';
+import { policyNamed, serviceNamed, silos } from './cluster.js';
 import { h } from './dom.js';
 import { number, percent, stepsText, words } from './format.js';
 import { badge, card, command, table, whenAnswered } from './parts.js';
@@ -56,6 +56,12 @@ const rolloutRows = (name, { rollout, inherits }) => ROLLOUT_KEYS.map(({ key, la
   sourceOf(name, one => one?.rollout && (text(one.rollout) || one.rollout.zeroKeys?.split(',').includes(key)),
     inherits || key === 'steps' || !policyNamed(name)?.rollout)]);
 
+/** Finds read only the policy of their actor type and the default, so a service's own mode has no effect. @param {string} name */
+const ignoresMode = name => sets(policyNamed(name), 'mode') && silos().some(silo => silo.service === name)
+  && !silos().some(silo => Object.hasOwn(silo.actorTypeVersions, name));
+
+const ignoredMode = () => ['ignored', h('div.muted', {}, 'A mode has no effect on a service. Set it for its actor types.')];
+
 /** @param {string} type @returns {Answer<Message<'GetPolicyResponse'>>} */
 export const askPolicy = type => askFor('actor-types', type, 'policy');
 
@@ -63,5 +69,6 @@ export const askPolicy = type => askFor('actor-types', type, 'policy');
 export const policyCard = (type, isHomed) => card('Policy in force',
   whenAnswered(askPolicy(type), ({ policy }) => policy && table('Policy in force', ['Field', 'Value', 'Comes from'], [...FIELDS
     .filter(({ field, text }) => text(policy) && (isHomed || field !== 'balance'))
-    .map(({ field, label, text }) => [label, text(policy), sourceOf(type, one => sets(one, field))]), ...rolloutRows(type, policy)])),
+    .map(({ field, label, text }) => [label, field === 'mode' && ignoresMode(type) ? ignoredMode() : text(policy),
+      sourceOf(type, one => sets(one, field))]), ...rolloutRows(type, policy)])),
   command('policy get', [type]));

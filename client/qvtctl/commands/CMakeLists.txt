@@ -25,6 +25,7 @@ target_sources(qvtctl_parts PRIVATE
     route.c
     selection.c
     service.c
+    service_mode.c
     silo_register.c
     silo_run.c
     silo_show.c

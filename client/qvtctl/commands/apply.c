@@ -8,6 +8,7 @@
 #include "client/qvtctl/commands/policy_diff.h"
 #include "client/qvtctl/commands/policy_file.h"
 #include "client/qvtctl/commands/policy_sources.h"
+#include "client/qvtctl/commands/service_mode.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
@@ -87,6 +88,7 @@ static enum exit_code send_file(struct session *session, const struct invocation
     }
 
     /* The report begins with the policies of the request, in their order. */
+    struct service_lookup lookup = {.session = session};
     for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
         if (!invocation->settings->json) {
             show_policy(invocation->memory, applied->policies[i], request->dry_run);
@@ -95,6 +97,7 @@ static enum exit_code send_file(struct session *session, const struct invocation
             /* An unchanged policy keeps its single line, because scripts look for other lines to find changes. */
             policy_show_inherited(invocation->memory, invocation->settings->json || applied->policies[i]->after == NULL,
                                   request->policies[i], policy_after(before, applied->policies[i]), general);
+            service_mode_warn(&lookup, policy_after(before, applied->policies[i]));
         }
     }
 

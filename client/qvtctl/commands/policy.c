@@ -13,16 +13,21 @@
 #include "client/qvtctl/commands/policy_diff.h"
 #include "client/qvtctl/commands/policy_file.h"
 #include "client/qvtctl/commands/policy_sources.h"
+#include "client/qvtctl/commands/service_mode.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/guard/endpoint.h"
 #include "rules/placement_rules.h"
 
-static void add_policy(struct table *table, const policy_message *policy)
+static void add_policy(struct table *table, const policy_message *policy, struct service_lookup *lookup)
 {
     char room[12];
     bool has_min_ready = policy->_min_ready_case != QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET;
     table_add(table, policy->actor_type[0] != '\0' ? policy->actor_type : "(default)");
-    table_add_format(table, "%s%s", show_mode(policy, room), show_no_older(policy));
+    if (lookup != NULL && service_mode_is_ignored(lookup, policy)) {
+        table_add(table, SERVICE_MODE_IGNORED);
+    } else {
+        table_add_format(table, "%s%s", show_mode(policy, room), show_no_older(policy));
+    }
     table_add(table, show_selector(policy, room));
     table_add(table, policy->range);
 
@@ -84,8 +89,10 @@ static void add_rollout(struct table *table, const policy_message *policy, const
     arena_deinit(&memory);
 }
 
-/* The last two columns are there only if a policy has steps, because scripts may count on the others. */
-static enum exit_code show(policy_message *const *policies, size_t count, const policy_message *general)
+/* The last two columns are there only if a policy has steps, because scripts may count on the others. If lookup is
+ * NULL, each mode is shown as it is stored. */
+static enum exit_code show(policy_message *const *policies, size_t count, const policy_message *general,
+                           struct service_lookup *lookup)
 {
     static const char *const header[] = {"TYPE",      "MODE", "SELECTOR", "RANGE",         "RAMP",
                                          "MIN-READY", "ETAG", "STEPS",    "ON-BAD-VERSION"};
@@ -98,7 +105,7 @@ static enum exit_code show(policy_message *const *policies, size_t count, const 
     table_add_header(&table, header);
 
     for (size_t i = 0; i < count; i++) {
-        add_policy(&table, policies[i]);
+        add_policy(&table, policies[i], lookup);
         if (has_steps) {
             add_rollout(&table, policies[i], general);
         }
@@ -109,13 +116,13 @@ static enum exit_code show(policy_message *const *policies, size_t count, const 
 static enum exit_code show_policy_list(const void *message)
 {
     const Quark__Version__V1__ListPoliciesResponse *answer = message;
-    return show(answer->policies, answer->n_policies, policy_find(answer, ""));
+    return show(answer->policies, answer->n_policies, policy_find(answer, ""), NULL);
 }
 
 static enum exit_code show_one_policy(const void *message)
 {
     const Quark__Version__V1__GetPolicyResponse *answer = message;
-    return show(&answer->policy, answer->policy != NULL ? 1 : 0, NULL);
+    return show(&answer->policy, answer->policy != NULL ? 1 : 0, NULL, NULL);
 }
 
 /* `apply` lets a policy inherit unless its file forbids it. So an export must say which policies do not. */
@@ -141,12 +148,33 @@ static enum exit_code export_policies(struct session *session, const struct invo
     return code == EXIT_DONE && session->settings->fail_empty && list->n_policies == 0 ? EXIT_NOT_FOUND : code;
 }
 
+static enum exit_code list_policies(struct session *session, const struct invocation *invocation)
+{
+    const policy_list *list = ask_tracker(session, &invocation->command->rpc, invocation->request);
+    if (list == NULL) {
+        return ask_report(session);
+    }
+    if (list->n_policies == 0) {
+        return ask_finish(session, &invocation->command->rpc, list);
+    }
+
+    struct service_lookup lookup = {.session = session};
+    return show(list->policies, list->n_policies, policy_find(list, ""), &lookup);
+}
+
 static enum exit_code run_list(const struct invocation *invocation)
 {
-    if (invocation->settings->json && !invocation->settings->watch) {
-        return session_run(invocation, export_policies);
+    if (invocation->settings->watch) {
+        return ask(invocation->settings, &invocation->command->rpc, invocation->request);
     }
-    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
+    return session_run(invocation, invocation->settings->json ? export_policies : list_policies);
+}
+
+/* A mode that a service only inherits is not ignored, because its actor types inherit it too. */
+static bool ignores_own_mode(struct service_lookup *lookup, const policy_message *in_force)
+{
+    return service_mode_is_ignored(lookup, in_force) &&
+           service_mode_is_ignored(lookup, policy_find(policy_ask_list(lookup->session), in_force->actor_type));
 }
 
 static enum exit_code send_get(struct session *session, const struct invocation *invocation)
@@ -158,9 +186,14 @@ static enum exit_code send_get(struct session *session, const struct invocation 
     }
 
     mark_for_export(answer->policy);
-    if (session->settings->json || table_columns() == TABLE_PLAIN || answer->policy == NULL ||
-        (session->lacks_cluster && output_is_terminal())) {
+    if (session->settings->json || answer->policy == NULL || (session->lacks_cluster && output_is_terminal())) {
         return ask_show(session, &invocation->command->rpc, answer);
+    }
+
+    struct service_lookup lookup = {.session = session};
+    const bool ignores_mode = ignores_own_mode(&lookup, answer->policy);
+    if (table_columns() == TABLE_PLAIN) {
+        return show(&answer->policy, 1, NULL, ignores_mode ? &lookup : NULL);
     }
 
     const policy_list *list = policy_ask_list(session);
@@ -180,7 +213,8 @@ static enum exit_code send_get(struct session *session, const struct invocation 
     const bool is_service =
         is_default || answer->policy->service[0] != '\0' || (services != NULL && services->n_services > 0);
     return policy_show_sources(invocation->memory, *answer->policy,
-                               is_default ? NULL : policy_find(list, request->name), policy_find(list, ""), is_service);
+                               is_default ? NULL : policy_find(list, request->name), policy_find(list, ""), is_service,
+                               ignores_mode);
 }
 
 static enum exit_code run_get(const struct invocation *invocation)
@@ -249,15 +283,17 @@ static enum exit_code replace(struct session *session, const struct invocation *
     }
 
     const policy_message *general = policy_find(before, "");
+    struct service_lookup lookup = {.session = session};
     enum exit_code code;
     if (session->settings->json) {
         code = ask_show(session, rpc, answer);
     } else {
-        code = show(&answer->policy, answer->policy != NULL ? 1 : 0, general);
+        code = show(&answer->policy, answer->policy != NULL ? 1 : 0, general, &lookup);
     }
 
     policy_show_inherited(invocation->memory, session->settings->json, request->policy, answer->policy, general);
     warn_of_resets(invocation->memory, policy_find(before, request->actor_type), request->policy);
+    service_mode_warn(&lookup, answer->policy);
     return code;
 }
 
@@ -346,6 +382,7 @@ const struct command command_policy_set = {
                "built in.\n"
                "The output names each inherited key. An explicit false or 0 overrides, as in --keep-current=false.\n"
                "A warning names each key that was set before and is left out now.\n"
+               "A mode has no effect on a service. Set it for the service's actor types, or as the cluster's default.\n"
                "example: qvtctl policy set Order --mode backward --why 'additive changes only'\n",
     .refuses_empty_names = true,
     .flags = set_flags,

@@ -7,6 +7,7 @@
 #include "client/qvtctl/cli/output/table.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/policy_diff.h"
+#include "client/qvtctl/commands/service_mode.h"
 
 const policy_list *policy_ask_list(struct session *session)
 {
@@ -67,7 +68,7 @@ static const char *source_suffix(const char *key, enum setting_source source, bo
 }
 
 enum exit_code policy_show_sources(struct arena *memory, policy_message in_force, const policy_message *own,
-                                   const policy_message *general, bool is_service)
+                                   const policy_message *general, bool is_service, bool ignores_mode)
 {
     static const char *const header[] = {"KEY", "VALUE", "FROM"};
     static const char *const sources[] = {
@@ -86,7 +87,9 @@ enum exit_code policy_show_sources(struct arena *memory, policy_message in_force
     for (size_t i = 0; i < count; i++) {
         const enum setting_source source = source_of(&keys[i], own, general);
         table_add(&table, keys[i].field);
-        if (values[i].after != NULL) {
+        if (ignores_mode && strcmp(keys[i].field, "mode") == 0) {
+            table_add(&table, SERVICE_MODE_IGNORED);
+        } else if (values[i].after != NULL) {
             table_add(&table, values[i].after);
         } else {
             table_add(&table, values[i].is_switch ? "false" : "");

@@ -14,9 +14,10 @@ const policy_list *policy_ask_list(struct session *session);
 /* NULL: the list is NULL, or has no such policy. */
 const policy_message *policy_find(const policy_list *list, const char *name);
 
-/* Prints a table of all keys with their values and sources. `in_force` is the answer of GetPolicy. */
+/* Prints a table of all keys with their values and sources. `in_force` is the answer of GetPolicy.
+ * ignores_mode: as service_mode_is_ignored says of `own`. */
 enum exit_code policy_show_sources(struct arena *memory, policy_message in_force, const policy_message *own,
-                                   const policy_message *general, bool is_service);
+                                   const policy_message *general, bool is_service, bool ignores_mode);
 
 /* Prints a line for each key that `stored` inherits, unless `only_warns`. Warns of each key that only `asked` would
  * inherit, which happens with an old tracker. Prints nothing if `stored` is NULL or the cluster's default. */

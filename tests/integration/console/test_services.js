@@ -42,6 +42,9 @@ scenes({
     await see(row(card(page, 'Builds'), `${OLD} current`), '20%');
     await see(row(page, `orders, ${OLD} to ${NEW}`), '80% of the actors are still on');
     assert.equal(await page.locator('.silo-tile.rejected').count(), 9);
+    await see(row(page, /^Mode strict/), 'built in');
+    await tracker.call('POST', 'policies', { policies: [{ service: 'orders', mode: 'COMPATIBILITY_MODE_BACKWARD' }] });
+    await see(row(page, /^Mode ignored/), 'no effect on a service');
     await inspect(page, 'service');
     await inspectOnPhone(page, 'service');
 

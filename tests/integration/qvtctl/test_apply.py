@@ -218,5 +218,46 @@ class PolicySet(ApplyCase):
         self.assertEqual({"minReady": 1}, self.policies()["Order"])
 
 
+class ModeOfAService(ApplyCase):
+    WARNING = ("qvtctl: warning: a mode has no effect on the service 'orders'; set it for each of its actor types "
+               "(Cart, Order), as in `qvtctl policy set Cart --mode backward`\n")
+
+    def setUp(self):
+        super().setUp()
+        for port, (service, *types) in enumerate([("orders", "Cart", "Order"), ("orders", "Cart", "Order"), ("web", "web")], 9000):
+            self.run_ok("silo", "register", f"silo-{port}", "--address", f"127.0.0.1:{port}", "--ttl", "5m",
+                        "--service", service, "--build", "b", *(f"--type={name}=1.1.0" for name in types))
+
+    def warnings(self, *words):
+        code, _, err = qvtctl(*words, "--endpoint", self.server.grpc)
+        self.assertEqual(DONE, code, err)
+        return err
+
+    def test_set_and_apply_warn_and_name_a_command_that_acts(self):
+        file = self.save("policies: [{service: orders, mode: backward}]")
+        for words in (["apply", "-f", file, "--dry-run"], ["apply", "-f", file], ["apply", "-f", file, "-o", "json"],
+                      ["policy", "set", "orders", "--mode", "backward"]):
+            self.assertEqual(self.WARNING, self.warnings(*words), words)
+        self.assertIn("--mode range --range '>=1 <3'`", self.warnings("policy", "set", "orders", "--range", ">=1 <3"))
+
+        self.run_ok(*self.WARNING.split("`")[1].split()[1:])
+        self.assertIn("silo-9000", self.run_ok("find", "Cart", "--version", "1.0.0"))
+
+    def test_tables_do_not_show_the_mode_but_json_keeps_it(self):
+        self.warnings("policy", "set", "orders", "--mode", "backward")
+
+        for words in (["list"], ["get", "orders"], ["get", "orders", "-o", "wide"]):
+            self.assertRegex(self.run_ok("policy", *words), r"(orders|mode) +\(ignored\) ")
+        self.assertIn("COMPATIBILITY_MODE_BACKWARD", self.run_ok("policy", "get", "orders", "-o", "json"))
+
+    def test_modes_that_may_act_get_no_warning(self):
+        for name in (["Order"], ["web"], ["unknown"], []):
+            self.assertEqual("", self.warnings("policy", "set", *name, "--mode", "backward"), name)
+        self.assertEqual("", self.warnings("policy", "set", "orders", "--min-ready", "1"))
+
+        self.assertNotIn("ignored", self.run_ok("policy", "list"))
+        self.assertIn("BACKWARD", self.run_ok("policy", "get", "orders"))
+
+
 if __name__ == "__main__":
     harness.main()
