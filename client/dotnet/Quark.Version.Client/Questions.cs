@@ -17,6 +17,9 @@ internal sealed class Questions(string cluster) : Interceptor
     private readonly Dictionary<string, List<DemandCount>> newestFirst = [];
     private readonly List<string> siloIds = [];
 
+    /// <summary>The silo of `qvtctl silo run`, if that has started this process. A silo with a lease of this client wins.</summary>
+    private readonly string wrapperId = Environment.GetEnvironmentVariable("QVT_SILO_ID") ?? "";
+
     public void AddSilo(string id)
     {
         lock (gate)
@@ -122,12 +125,18 @@ internal sealed class Questions(string cluster) : Interceptor
         (a.Version, a.Range, a.Mode, a.HasContractFingerprint, a.ContractFingerprint, a.HasNoOlder, a.NoOlder)
         == (b.Version, b.Range, b.Mode, b.HasContractFingerprint, b.ContractFingerprint, b.HasNoOlder, b.NoOlder);
 
-    /// <summary>Empty if the caller is the silo's id already, or if the client has no silo or several.</summary>
+    /// <summary>Empty if the caller is the silo's id already, or if the process has no silo or several.</summary>
     private string SiloIdBeside(string caller)
     {
         lock (gate)
         {
-            return siloIds is [string only] && only != caller ? only : "";
+            string id = siloIds switch
+            {
+                [] => wrapperId,
+                [string only] => only,
+                _ => "",
+            };
+            return id != caller ? id : "";
         }
     }
 }

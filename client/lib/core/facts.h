@@ -28,7 +28,8 @@ struct running_save {
 /* The ids of the client's silo. "": there is none. */
 struct silo_names {
     char registered[FACTS_SILO_ID_MAX + 1];
-    char wanted[FACTS_SILO_ID_MAX + 1]; /* the id of the last registration, even if that has not succeeded yet */
+    /* The id of the last registration, even if that has not succeeded yet. Without one, the id in QVT_SILO_ID. */
+    char wanted[FACTS_SILO_ID_MAX + 1];
 };
 
 /* Written by the loop thread (last_error, wanted_id, health and activity: by any thread), read by all, under a lock. */
@@ -41,13 +42,14 @@ struct facts {
     qvt_registration registration;
     const struct version_set *versions;    /* the registered silo's versions; NULL: no silo is registered */
     const char *silo_id;                   /* NULL if versions is NULL */
-    char wanted_id[FACTS_SILO_ID_MAX + 1]; /* as silo_names.wanted */
+    char wanted_id[FACTS_SILO_ID_MAX + 1]; /* from facts_want_silo_id */
     qvt_health health;                     /* heartbeats report it if has_health is set */
     bool has_health;
     atomic_bool is_empty;    /* to report: the silo drains and has no actors left */
     atomic_bool has_crashed; /* to report when the silo unregisters */
     struct list saves;       /* running_save.node, the oldest first */
     qvt_error last_error;
+    char wrapper_id[FACTS_SILO_ID_MAX + 1]; /* from QVT_SILO_ID; constant */
 };
 
 void facts_init(struct facts *facts);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/environment.h"
 #include "base/typos.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
@@ -11,6 +12,7 @@
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
@@ -193,6 +195,10 @@ static enum exit_code find(const struct invocation *invocation)
 {
     find_request *request = (void *)invocation->request;
     request->look = request->caller[0] == '\0';
+    if (!request->look) {
+        request->silo_id = request_copy_text(invocation->memory, environment_silo_id());
+    }
+
     if (invocation->settings->watch && !request->pick) {
         return ask(invocation->settings, &invocation->command->rpc, &request->base);
     }

@@ -476,6 +476,19 @@ class Signals(RunTestCase):
         self.becomes("ACTIVE")
 
 
+class Finds(RunTestCase):
+    def test_finds_of_the_program_count_for_its_silo(self):
+        wrapper = self.start_active(environment={"QVT_SILO_ID": "inherited"})
+        self.assertEqual("a", wrapper.ask("echo $QVT_SILO_ID"))
+
+        find = f"{QVTCTL} find Order --version 1.0.0 --endpoint {self.server.grpc} >/dev/null --caller"
+        self.assertEqual("0", wrapper.ask(f"{find} inside && QVT_SILO_ID= {find} outside; echo $?"))
+
+        _, check, _ = qvtctl("silo", "can-stop", "a", "--endpoint", self.server.grpc)
+        self.assertIn("outside", check)
+        self.assertNotIn("inside", check)
+
+
 class Drains(RunTestCase):
     def test_sigterm_drains_and_saves_before_the_program_gets_it(self):
         save = f"curl -s {self.server.url('/v1/silos/a/drain')} >saved && kill -0 $QVT_PROGRAM_PID"

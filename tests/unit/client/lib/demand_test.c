@@ -2,6 +2,7 @@
 #include "qvt/qvt.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <CUnit/CUnit.h>
@@ -312,6 +313,39 @@ static void finds_of_a_silo_carry_its_id_whatever_their_caller(void)
     qvt_client_free(client);
 }
 
+static void finds_carry_the_id_of_the_wrapper_unless_the_program_has_a_silo(void)
+{
+    setenv("QVT_SILO_ID", "wrapped", 1);
+    qvt_client *client = connect_and_watch();
+    unsetenv("QVT_SILO_ID");
+    EXPECT_TEXT(last_find, "-/wrapped");
+
+    qvt_find_request request = asking("4.0.0");
+    find(client, request);
+    EXPECT_TEXT(hear_for(SECOND_MS), "[Order 4.0.0 - wrapped 1]");
+
+    const qvt_silo_options silo = a_silo();
+    request.linearizable = true;
+    EXPECT_EQUAL_FATAL(qvt_client_register(client, &silo, NULL), QVT_OK);
+    find(client, request);
+    EXPECT_TEXT(last_find, "silo-1/-");
+
+    EXPECT_EQUAL_FATAL(qvt_client_unregister(client, NULL), QVT_OK);
+    find(client, request);
+    EXPECT_TEXT(last_find, "-/wrapped");
+    qvt_client_free(client);
+}
+
+static void wrapper_id_that_is_no_text_is_not_sent(void)
+{
+    setenv("QVT_SILO_ID", "\xff", 1);
+    qvt_client *client = connect_and_watch();
+    unsetenv("QVT_SILO_ID");
+
+    EXPECT_TEXT(last_find, "-/-");
+    qvt_client_free(client);
+}
+
 static void ignore_end(void *data, const qvt_error *error)
 {
     (void)data;
@@ -375,7 +409,8 @@ SUITE_MAIN("client/lib/demand", SUITE_CASE(new_question_is_reported_within_a_sec
            SUITE_CASE(linearizable_question_is_repeated_before_and_after_the_cache_watches),
            SUITE_CASE(invalid_question_is_never_reported),
            SUITE_CASE(finds_of_a_silo_carry_its_id_whatever_their_caller),
-           SUITE_CASE(find_during_the_registration_carries_the_id),
+           SUITE_CASE(finds_carry_the_id_of_the_wrapper_unless_the_program_has_a_silo),
+           SUITE_CASE(wrapper_id_that_is_no_text_is_not_sent), SUITE_CASE(find_during_the_registration_carries_the_id),
            SUITE_CASE(earlier_question_is_repeated_with_the_id_of_the_new_silo),
            SUITE_CASE(silo_that_has_unregistered_does_not_look_like_another_caller),
            SUITE_CASE(silence_is_reported_within_a_second_and_only_once_as_news))
