@@ -31,6 +31,7 @@ qvt_library(qvt_control
         rollouts/builds.c
         rollouts/cut_off.c
         rollouts/earlier_wait.c
+        rollouts/measure.c
         rollouts/missing_versions.c
         rollouts/reach.c
         rollouts/rollout.c

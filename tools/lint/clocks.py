@@ -84,7 +84,7 @@ ALLOWED = {
     ("server/control/guard/traffic.c", "read_time_us"): CHARTED,
     ("server/control/guard/recordings.c", "find_or_begin_recordings"): AGE,
     ("server/api/methods/traffic.c", "encode_period"): SHOWN,
-    ("server/control/rollouts/rollout.c", "join_late"): AGE,
+    ("server/control/rollouts/measure.c", "join_late"): AGE,
     ("server/control/guard/reports.c", "find_age_us"): AGE,
     ("server/control/rollouts/actor_type.c", "orphaned_left_us"): AGE,
     ("server/control/rollouts/actor_type.c", "look_at_shares"): AGE,
