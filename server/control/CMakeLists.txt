@@ -7,6 +7,8 @@ qvt_library(qvt_control
         drains/demand.c
         drains/demand_room.c
         drains/drain.c
+        drains/find_share.c
+        drains/missing_versions.c
         drains/needing_callers.c
         drains/needs.c
         drains/questions.c
@@ -32,7 +34,6 @@ qvt_library(qvt_control
         rollouts/cut_off.c
         rollouts/earlier_wait.c
         rollouts/measure.c
-        rollouts/missing_versions.c
         rollouts/reach.c
         rollouts/rollout.c
     LINK qvt_replica qvt_store qvt_propose qvt_rules qvt_messages qvt_base)

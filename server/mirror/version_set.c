@@ -451,6 +451,7 @@ static qvt_status new_set(struct version_index *index, const struct mirror_silo 
 {
     QVT_TRY(table_reserve(&index->sets, 1));
     QVT_TRY(table_reserve(&index->encoded_sets, 1));
+    QVT_TRY(table_reserve(&index->build_sets, 1));
     QVT_TRY(table_reserve(&index->families, 1));
 
     const struct silo_build build = silo_view_build(silo);
@@ -479,6 +480,7 @@ static qvt_status new_set(struct version_index *index, const struct mirror_silo 
     set->encoded_hash = hash_encoded_versions(silo);
     table_add(&index->sets, set->hash, set);
     table_add(&index->encoded_sets, set->encoded_hash, set);
+    table_add(&index->build_sets, set->build_key, set);
     join_family(index, set);
     *out = set;
     return QVT_OK;
@@ -489,6 +491,7 @@ static void free_set_if_unused(struct version_index *index, struct version_set *
     if (set->member_count + set->reserved == 0) {
         table_remove(&index->sets, set->hash, set);
         table_remove(&index->encoded_sets, set->encoded_hash, set);
+        table_remove(&index->build_sets, set->build_key, set);
         leave_family(index, set);
         free_set(index, set);
     }
@@ -599,6 +602,7 @@ void version_index_deinit(struct version_index *index)
     QVT_ASSERT(index->sets.count == 0 && index->types.count == 0 && index->versions.count == 0);
     table_deinit(&index->sets);
     table_deinit(&index->encoded_sets);
+    table_deinit(&index->build_sets);
     table_deinit(&index->types);
     table_deinit(&index->versions);
     table_deinit(&index->families);

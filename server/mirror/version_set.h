@@ -103,6 +103,7 @@ struct version_set {
 struct version_index {
     struct table sets;
     struct table encoded_sets; /* the same sets, by encoded_hash */
+    struct table build_sets;   /* the same sets, by build_key */
     struct table types;
     struct table versions;
     struct table families; /* one set of each family */

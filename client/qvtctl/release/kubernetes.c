@@ -325,6 +325,16 @@ static bool holds_pod(struct release *release, struct needed_wait *wait)
     return false;
 }
 
+static enum outcome check_not_stranded(struct release *release)
+{
+    const service_message *service = release->observed.service;
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        const char *build = build_name(service->builds[i]);
+        OUTCOME_TRY(needed_check_current(release, build, release_find_build(release, build).need));
+    }
+    return OUTCOME_OK;
+}
+
 /* `kubectl rollout status` would fail after a rollout that took longer than progressDeadlineSeconds. */
 static enum outcome wait_for_pods(struct kubernetes *self, bool is_current)
 {
@@ -347,6 +357,7 @@ static enum outcome wait_for_pods(struct kubernetes *self, bool is_current)
         const bool has_poll = release_poll_once(&self->release) == QVT_OK;
         if (has_poll) {
             lost_pins_collect(&self->release);
+            OUTCOME_TRY(check_not_stranded(&self->release));
         }
         if (is_complete(deployment) || (is_current && has_poll && holds_pod(&self->release, &wait))) {
             return OUTCOME_OK;
@@ -365,6 +376,7 @@ static enum outcome undo_when_unneeded(struct kubernetes *self)
     struct needed_wait wait = {.since_ms = 0};
     const need_message *need;
     while ((need = release_find_build(release, release->build).need) != NULL) {
+        OUTCOME_TRY(needed_check_current(release, release->build, need));
         if (needed_is_lasting(release, release->build, need, &wait)) {
             return OUTCOME_OK;
         }

@@ -18,4 +18,7 @@ void needed_announce(struct release *release);
 bool needed_is_lasting(const struct release *release, const char *build, const need_message *need,
                        struct needed_wait *wait);
 
+/* Fails the release if the build is needed because the current build is stranded. `need` may be NULL. */
+enum outcome needed_check_current(struct release *release, const char *build, const need_message *need);
+
 #endif

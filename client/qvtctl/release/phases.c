@@ -161,6 +161,16 @@ static enum outcome remove_rejected_build(struct release *release)
     return OUTCOME_ROLLED_BACK;
 }
 
+/* A stranded build is no standby: it would take an overflow, and fail these calls. */
+static enum outcome remove_stranded_build(struct release *release)
+{
+    if (release->is_stranded) {
+        release->keep = false;
+        (void)stop_and_finish(release, teardown_new_for_own_build(release), false);
+    }
+    return OUTCOME_FAILED;
+}
+
 /* If the rollout would cut callers off, the build is not to blame, and `rollout resume` would lose calls. */
 static enum outcome explain_freeze(struct release *release)
 {
@@ -188,6 +198,7 @@ static const struct phase {
     {OUTCOME_OK, trial_load_current_pages},
     {OUTCOME_OK, remove_old_builds},
     {OUTCOME_ROLLED_BACK, remove_rejected_build}, /* a rollback may also come while the old builds drain */
+    {OUTCOME_FAILED, remove_stranded_build},
     {OUTCOME_FROZEN, explain_freeze},
 };
 

@@ -160,9 +160,9 @@ enum outcome release_poll(struct release *release)
     return OUTCOME_OK;
 }
 
-static bool is_build_needed(const qvt_error *refusal)
+static bool has_reason(const qvt_error *refusal, const char *reason)
 {
-    return refusal->reason != NULL && strcmp(refusal->reason, "BUILD_NEEDED") == 0;
+    return refusal->reason != NULL && strcmp(refusal->reason, reason) == 0;
 }
 
 enum outcome release_write(struct release *release, const struct rpc *rpc, ProtobufCMessage *request)
@@ -172,8 +172,12 @@ enum outcome release_write(struct release *release, const struct rpc *rpc, Proto
     *(char **)request_field(&session->memory, request, "why").member = why;
 
     if (ask_tracker(session, rpc, request) != NULL || ask_found_silo_dead(&session->error) ||
-        is_build_needed(&session->error)) {
+        has_reason(&session->error, "BUILD_NEEDED")) {
         return OUTCOME_OK;
+    }
+    if (has_reason(&session->error, "FINDS_NO_VERSION")) {
+        release->is_stranded = true;
+        return failure_add(release->failure, OUTCOME_FAILED, "%s", session->error.message);
     }
     if (!release_may_retry(release)) {
         return release_fail_by_call(release);

@@ -76,6 +76,7 @@ struct release {
     struct lost_pins *lost_pins; /* NULL: the release has not inspected the service yet */
     enum build_checks checks;    /* for the release's own build */
     bool has_had_silo;           /* a poll has shown the release's own build */
+    bool is_stranded;            /* the tracker has refused to go back to that build, because it finds no version */
     bool has_printed_need;
     bool has_hinted_at_trial;
     bool has_printed_check_status[HTTP_STATUS_END];

@@ -12,9 +12,9 @@ struct teardown *teardown_new_for_other_builds(struct release *release);
 
 /* Stops each build when it has no share and has drained. The platform must have `stop`.
  *
- * A build that callers need keeps running, which is no failure. A build that cannot drain or stop keeps running too.
- * The outcome is then OUTCOME_FAILED, but the other builds still stop. If the release's own build stops being current
- * meanwhile, the outcome is OUTCOME_ROLLED_BACK or OUTCOME_REPLACED. */
+ * A build that callers need keeps running, which is no failure. A build also keeps running if it cannot drain or
+ * stop, or if the current build is stranded. The outcome is then OUTCOME_FAILED, but the other builds still stop. If the
+ * release's own build stops being current meanwhile, the outcome is OUTCOME_ROLLED_BACK or OUTCOME_REPLACED. */
 enum outcome teardown_run(struct teardown *teardown);
 
 /* Waits some seconds for the silos of the stopped builds to end, and warns of each build that still runs. */

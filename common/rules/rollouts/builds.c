@@ -293,6 +293,12 @@ void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us)
     }
 }
 
+void lineup_distrust_current(struct lineup *lineup, uint64_t key, int64_t now_us)
+{
+    set_standing(&lineup->builds[0], STANDING_UNTRIED, 0);
+    lineup_complete(lineup, key, now_us);
+}
+
 /* Moves a proven build before those that were current earlier than it. */
 static void sort_in_proven(struct lineup *lineup, const struct build *build, bool is_current)
 {

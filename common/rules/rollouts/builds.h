@@ -173,6 +173,9 @@ void lineup_mark_reverted(struct lineup *lineup, uint64_t key);
  * forgotten. */
 void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us);
 
+/* The proven build with this key becomes current again, and the current build waits for a first rollout. */
+void lineup_distrust_current(struct lineup *lineup, uint64_t key, int64_t now_us);
+
 /* Gives a build of a settling lineup the standing that a silo claims, unless a later decision is known. A rejection
  * wins a tie. While a lineup settles, left_us is the time of that decision, or 0 for a build without a claim. */
 void lineup_claim(struct lineup *lineup, struct build *build, enum proto_claimed claimed, int64_t decided_us);

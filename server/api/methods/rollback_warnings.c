@@ -44,7 +44,7 @@ static void find_moved_on(const struct rollback *rollback, const struct asked_qu
     }
 
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
-        if (demand_may_ask(caller, rollback->now_us) && !question_caller_has_died(rollback->mirror, caller) &&
+        if (question_caller_counts(rollback->mirror, caller, rollback->now_us) &&
             question_caller_build(rollback->mirror, caller) != rollback->rejected->key) {
             needing_callers_add(found, caller);
         }
@@ -81,23 +81,12 @@ static void find_stranded_callers(struct rollback *rollback, const struct asked_
     }
 }
 
-static bool is_of_service(const struct type_offers *offers, const struct mirror_service *service)
-{
-    for (uint32_t i = 0; i < offers->count; i++) {
-        const struct placement_build *build = offers->list[i].candidate.build;
-        if (build != NULL && build_service(build) == service) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The earlier build serves its own calls of the service's types. */
 static qvt_status search_type(struct rollback *rollback, const struct mirror_service *service,
                               const struct demand_type *type)
 {
     QVT_TRY(type_offers_read(&rollback->offers, rollback->mirror, type->name));
-    if (is_of_service(&rollback->offers, service)) {
+    if (type_offers_have_service(&rollback->offers, service)) {
         search_own_type(rollback, type);
         return QVT_OK;
     }
@@ -121,14 +110,6 @@ static void warn_of_need(struct encoder *encoder, uint32_t field, const struct c
     }
 }
 
-static bool has_silos(const struct mirror *mirror, const struct mirror_service *service, uint64_t key)
-{
-    struct lineup lineup;
-    mirror_read_lineup(&lineup, mirror, service->image);
-    const struct build *build = lineup_find(&lineup, key);
-    return build != NULL && build->silos.running > 0;
-}
-
 static void warn_of_callers(struct encoder *encoder, uint32_t field, const struct cluster *cluster,
                             const struct mirror_service *service, struct rollback *rollback, bool is_preview)
 {
@@ -137,7 +118,7 @@ static void warn_of_callers(struct encoder *encoder, uint32_t field, const struc
     struct demand *demand = finds_demand(cluster);
     rollback->mirror = replica_mirror(cluster->replica);
     rollback->now_us = demand_now_us(demand);
-    rollback->earlier_runs = has_silos(rollback->mirror, service, rollback->earlier->key);
+    rollback->earlier_runs = mirror_build_runs(rollback->mirror, rollback->earlier->key);
     if (is_preview) {
         warn_of_need(encoder, field, cluster, service, rollback);
     }

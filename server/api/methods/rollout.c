@@ -142,7 +142,8 @@ static void encode_progress(struct read *read, const rollout_message *rollout, c
 
 static void warn_of_missing_version(struct read *read, const rollout_message *rollout, qvt_slice actor_type)
 {
-    const struct demand_caller *caller = cut_off_find_caller(finds_demand(read->cluster), actor_type);
+    const struct demand_caller *caller =
+        cut_off_find_caller(replica_mirror(read->cluster->replica), finds_demand(read->cluster), actor_type);
     const struct advice versions = {"versions", .arguments = {actor_type}};
     struct encoder *encoder = &read->encoder;
 

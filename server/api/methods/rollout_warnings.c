@@ -99,6 +99,7 @@ static bool is_kept_out(const struct type_policy *barrier, const struct demand_q
 
 /* The questions of the last 10 minutes. */
 struct recent_demand {
+    const struct mirror *mirror;
     const struct demand *demand;
     int64_t now_us;
 };
@@ -127,11 +128,8 @@ static size_t read_callers(const struct type_policy *barrier, const struct recen
         }
         const struct demand_caller *caller = asked->list[i]->callers;
         for (; caller != NULL && count < CALLERS_READ; caller = caller->next) {
-            if (caller->who.name.len == 0 || caller->who.is_look) {
-                continue;
-            }
-            uint64_t finds = demand_finds(caller, demanded->now_us);
-            if (finds > 0) {
+            if (caller->who.name.len > 0 && question_caller_counts(demanded->mirror, caller, demanded->now_us)) {
+                const uint64_t finds = demand_finds(caller, demanded->now_us);
                 callers[count++] = (struct question_caller){.name = caller->who.name, .finds = finds};
             }
         }
@@ -421,7 +419,7 @@ static bool asks_for_more(const rollout_message *asked, const rollout_message *r
 void rollout_warn_of_start(struct encoder *encoder, uint32_t field, const struct mirror *mirror, struct demand *demand,
                            const rollout_message *asked, const rollout_message *rollout)
 {
-    const struct recent_demand demanded = {demand, demand_now_us(demand)};
+    const struct recent_demand demanded = {mirror, demand, demand_now_us(demand)};
     const char *first = asked->actor_types[0]->actor_type;
     if (rollout == NULL && mirror_service(mirror, qvt_slice_text(first)) == NULL &&
         mirror_candidate_count(mirror, qvt_slice_text(first)) == 0) {

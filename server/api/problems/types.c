@@ -53,7 +53,7 @@ static void report_closed_type(struct problems *problems, qvt_slice actor_type)
 /* If nobody has asked for a type, and its silos ended more than an hour ago, it was probably retired. */
 static void report_lost_type(struct problems *problems, struct demand *demand, qvt_slice actor_type)
 {
-    const bool is_missed = cut_off_find_caller(demand, actor_type) != NULL ||
+    const bool is_missed = cut_off_find_caller(problems->mirror, demand, actor_type) != NULL ||
                            problems_is_recent(problems, mirror_version_died_us(problems->mirror, actor_type, NULL));
     const struct problem problem =
         begin_problem(PROBLEM_KIND_TYPE_LOST, is_missed ? SEVERITY_CRITICAL : SEVERITY_NOTICE, "versions", actor_type);

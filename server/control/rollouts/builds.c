@@ -6,6 +6,7 @@
 #include "server/mirror/drains/drain.h"
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/rollouts/version_facts.h"
+#include "server/control/rollouts/reach.h"
 
 #define RETRY_US INT64_C(1000000)
 #define TICK_EVERY_US INT64_C(1000000)
@@ -246,17 +247,27 @@ static int64_t next_tick_us(const struct builds *builds)
     return later_of(builds->tick_us, builds->may_tick_us);
 }
 
-/* A new caller may need a build that a release drains. INT64_MAX: no caller is new. */
+/* INT64_MAX: no caller is new. */
 static int64_t next_callers_us(const struct builds *builds)
 {
     return builds->generation == builds->demand->generation ? INT64_MAX : builds->callers_us + CALLERS_PAUSE_US;
+}
+
+/* A new caller may need a build that a release drains, or may get a build that is untested. */
+static bool new_callers_matter(const struct mirror *mirror)
+{
+    const struct mirror_service *service = mirror_service_after(mirror, qvt_slice_make(NULL, 0));
+    while (service != NULL && reach_find_untested(mirror, service) == NULL) {
+        service = mirror_service_after(mirror, service->name);
+    }
+    return service != NULL || mirror_has_release_drains(mirror);
 }
 
 static void look_at_callers(struct builds *builds, int64_t now_us)
 {
     builds->generation = builds->demand->generation;
     builds->callers_us = now_us;
-    if (builds->due_us == INT64_MAX && mirror_has_release_drains(replica_mirror(builds->replica))) {
+    if (builds->due_us == INT64_MAX && new_callers_matter(replica_mirror(builds->replica))) {
         builds->due_us = now_us;
     }
 }

@@ -23,7 +23,8 @@ void cut_off_by_floors(char out[ROLLOUT_BARRED_MAX], struct callers *callers, co
 qvt_slice cut_off_lacked_type(const struct mirror *mirror, struct demand *demand, const struct traffic *traffic,
                               const rollout_message *rollout);
 
-/* A program that asked for the type in the last 10 minutes, or NULL. Borrowed as from demand_about. */
-const struct demand_caller *cut_off_find_caller(struct demand *demand, qvt_slice actor_type);
+/* A caller that asked for the type in the last 10 minutes, or NULL. Borrowed as from demand_about. */
+const struct demand_caller *cut_off_find_caller(const struct mirror *mirror, struct demand *demand,
+                                                qvt_slice actor_type);
 
 #endif

@@ -24,6 +24,9 @@
 #define NOTE_EVERY_MAX_US INT64_C(60000000)
 #define USUAL_INTERVAL_US INT64_C(5000000) /* between two reports of a silo */
 
+/* A version must be missing for so long before it is a finding. */
+#define MISSING_VERSION_US INT64_C(10000000)
+
 struct measured_type {
     struct calls_of_type calls;
     struct verdict_memory memory;
@@ -447,7 +450,14 @@ static void look_for_missing_version(struct rollout_measure *measure, const roll
 
     out->missing[0] = '\0';
     if (!is_accepted(rollout, COMPARISON_FINDS_NO_VERSION) && callers_doubt(measure->callers) == NULL) {
-        missing_versions_find(out->missing, measure->missing, mirror_of(measure), measure->callers->demand, rollout);
+        /* The target's questions from before the rollout belong to an earlier try. */
+        const struct missing_query query = {.mirror = mirror_of(measure),
+                                            .demand = measure->callers->demand,
+                                            .wall_us = demand_now_us(measure->callers->demand),
+                                            .key = rollout->target_build->key,
+                                            .other_key = rollout->from_build->key,
+                                            .since_us = timestamp_us(rollout->started_at)};
+        missing_versions_find(out->missing, measure->missing, &query);
     }
 
     if (!has_missed) {
@@ -457,12 +467,28 @@ static void look_for_missing_version(struct rollout_measure *measure, const roll
         out->missing[0] != '\0' && measure->counted_us - measure->missed_since_us >= MISSING_VERSION_US;
 }
 
+/* Only a deployment that checks readiness replaces its old silos. It may always replace half of them. */
+static uint32_t find_kept_basis_points(const struct rollout_measure *measure, const rollout_message *rollout)
+{
+    const struct mirror_service *service = mirror_service(mirror_of(measure), qvt_slice_text(rollout->service));
+    const uint32_t ahead = max_u32(rollout->steps[rollout->step]->basis_points, rollout_next_basis_points(rollout));
+    if (service == NULL || rollout->admitted == 0 || ahead <= ROLLOUT_BASIS_POINTS_ALL / 2) {
+        return 0;
+    }
+
+    const struct build_need need =
+        needs_of_build(callers_needs(measure->callers), service, 0, rollout->from_build->key);
+    return need_has_callers(need.cause) ? need.basis_points : 0;
+}
+
 /* Judges a service's rollout by the questions of callers. What only matters at its end is left out before. */
 static void judge_callers(struct rollout_measure *measure, const rollout_message *rollout)
 {
     struct rollout_evidence *evidence = &measure->evidence;
     const bool is_ending = rollout_next_basis_points(rollout) == 0 && evidence->time_us >= rollout_step_us(rollout);
     look_for_missing_version(measure, rollout);
+    evidence->callers.kept_basis_points = find_kept_basis_points(measure, rollout);
+
     reach_judge(evidence, measure->callers, rollout, is_ending);
     if (is_ending) {
         reach_await_first_answer(evidence, measure->callers, rollout, measure->counted_us - measure->step_began_us);
@@ -500,7 +526,8 @@ static void judge_complaints(struct rollout_measure *measure, const rollout_mess
     input.settle_us = interval_us + 2 * EXCHANGE_EVERY_US;
 
     struct rollout_complaints *out = &measure->evidence.complaints;
-    *out = (struct rollout_complaints){.verdict = complaints_judge(&measure->complaints, &input)};
+    *out = (struct rollout_complaints){.verdict = complaints_judge(&measure->complaints, &input),
+                                       .has_any = input.sums.complaints.trusted + input.sums.complaints.untrusted > 0};
     if (out->verdict != COMPLAINTS_NONE) {
         silences_describe(out->text, mirror_of(measure), input.sums.complaints.silo);
     }
@@ -584,8 +611,8 @@ const struct rollout_evidence *measure_evidence(struct rollout_measure *measure,
         judge_type(measure, i);
     }
     if (rollout_has_service(rollout)) {
-        judge_callers(measure, rollout);
         judge_complaints(measure, rollout);
+        judge_callers(measure, rollout);
     }
     judge_fallback(measure);
     judge_votes(measure, needs_newest);

@@ -5,7 +5,6 @@
 #include "server/mirror/rollouts/rollout.h"
 #include "server/control/guard/calls.h"
 #include "server/control/drains/callers.h"
-#include "server/control/rollouts/missing_versions.h"
 
 /* measure_view must be called at least this often. Much longer gaps count as an outage of the tracker. */
 #define MEASURE_EVERY_US INT64_C(1000000)

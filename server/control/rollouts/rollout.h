@@ -7,7 +7,6 @@
 #include "server/mirror/rollouts/rollout.h"
 #include "server/control/guard/calls.h"
 #include "server/control/drains/callers.h"
-#include "server/control/rollouts/missing_versions.h"
 
 struct rollouts {
     struct replica *replica;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "server/mirror/drains/drain.h"
 #include "server/mirror/homes/homes.h"
 #include "server/mirror/state.h"
 
@@ -102,11 +103,48 @@ qvt_status type_offers_read_holders(struct type_offers *offers, const struct mir
     return QVT_OK;
 }
 
+/* The tracker cancels a release's drain when callers need the silo. */
+static bool may_take_callers(const struct mirror *mirror, const struct mirror_silo *silo)
+{
+    if (!mirror_silo_drains(silo)) {
+        return silo_lives(silo) && silo->scheduling != SCHEDULING_CORDONED && silo->scheduling != SCHEDULING_DRAINING;
+    }
+
+    const struct mirror_drain drain = mirror_drain(mirror, silo->id);
+    return drain_belongs_to_release(&drain, silo);
+}
+
+static bool is_open(const struct mirror *mirror, const struct version_set *set)
+{
+    bool has_open_silo = set->silos.living > 0;
+    for (uint32_t i = 0; !has_open_silo && i < set->member_count; i++) {
+        has_open_silo = may_take_callers(mirror, &set->members[i]->view);
+    }
+    return has_open_silo;
+}
+
+static qvt_status read_open_offers(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type)
+{
+    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
+    QVT_TRY(begin_type(offers, mirror, actor_type, type));
+
+    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
+        if (type->sets[i].runs && is_open(mirror, type->sets[i].set)) {
+            add_offer(offers, mirror, &type->sets[i]);
+        }
+    }
+    return QVT_OK;
+}
+
 /* With a single offer, the slots need not be read. */
 qvt_status type_offers_read_serving(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type)
 {
+    if (!mirror_type_has_homes(mirror, actor_type)) {
+        return read_open_offers(offers, mirror, actor_type);
+    }
+
     QVT_TRY(type_offers_read(offers, mirror, actor_type));
-    if (!offers->has_homes || offers->count < 2) {
+    if (offers->count < 2) {
         return QVT_OK;
     }
 
@@ -121,6 +159,21 @@ void type_offers_deinit(struct type_offers *offers)
 {
     free(offers->list);
     *offers = (struct type_offers){.count = 0};
+}
+
+bool type_offer_has_service(const struct type_offer *offer, const struct mirror_service *service)
+{
+    return offer->candidate.build != NULL && build_service(offer->candidate.build) == service;
+}
+
+bool type_offers_have_service(const struct type_offers *offers, const struct mirror_service *service)
+{
+    for (uint32_t i = 0; i < offers->count; i++) {
+        if (type_offer_has_service(&offers->list[i], service)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool type_offer_serves(const struct type_offers *offers, const struct type_offer *offer,

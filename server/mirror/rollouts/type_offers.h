@@ -4,7 +4,7 @@
 #define QVT_SERVER_MIRROR_ROLLOUTS_TYPE_OFFERS_H
 
 #include "rules/rollouts/builds.h"
-#include "server/mirror/mirror.h"
+#include "server/mirror/rollouts/service.h"
 
 /* Borrowed until the next apply. */
 struct type_offer {
@@ -36,11 +36,16 @@ void type_offers_add_stopped(struct type_offers *offers, const struct mirror *mi
 QVT_MUST_CHECK qvt_status type_offers_read_holders(struct type_offers *offers, const struct mirror *mirror,
                                                    qvt_slice actor_type);
 
-/* Reads the offers that finds can get: those of the holders, or all if there are no holders. NO_MEMORY. */
+/* Reads the offers that finds can get. With homes, these are the offers of the holders, or all if there are no holders.
+ * Without homes, an offer is left out if an operator has cordoned or drained all its silos. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status type_offers_read_serving(struct type_offers *offers, const struct mirror *mirror,
                                                    qvt_slice actor_type);
 
 void type_offers_deinit(struct type_offers *offers);
+
+/* Whether the offer, or one of the offers, belongs to a build of the service. */
+bool type_offer_has_service(const struct type_offer *offer, const struct mirror_service *service);
+bool type_offers_have_service(const struct type_offers *offers, const struct mirror_service *service);
 
 /* Whether the offer's version can serve the question, whatever the shares are. */
 bool type_offer_serves(const struct type_offers *offers, const struct type_offer *offer,

@@ -375,6 +375,8 @@ typedef struct _quark_version_v1_RolloutType {
     pb_callback_t target_version;
     /* Output only: a silo belongs to the rollout only if it offers this type. */
     bool required;
+    /* Output only: the rollout completed, and fewer than one in 20 finds of this type could get its target. */
+    bool unreached;
 } quark_version_v1_RolloutType;
 
 /* One process of a silo that ended without leaving in order, or that ended by itself and came back. */
@@ -579,7 +581,7 @@ typedef struct _quark_version_v1_Rollout {
     google_protobuf_Duration drain_time;
     /* Output only: the rollout is frozen at its start, because callers would lose their silos. StartRollout checks that again. */
     bool cuts_off_callers;
-    /* Output only: the rollout completed, and none of the known callers could get its target. */
+    /* Output only: the rollout completed, and its target was out of reach for each type that had callers. */
     bool unreached;
     /* Output only: the most silos of the target that were ready at a time. Their successors get these places, also in a pause. */
     uint32_t admitted;
@@ -729,7 +731,7 @@ extern "C" {
 #define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_StepCalls_init_default  {0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default}
 #define quark_version_v1_Baseline_init_default   {false, quark_version_v1_CallSum_init_default, false, google_protobuf_Duration_init_default, 0}
-#define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}, 0}
+#define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_Tolerance_init_default  {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_default {0, 0, 0, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_ComparedEndpoint_init_default {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_default, false, quark_version_v1_VoteCounts_init_default, 0, 0, 0, 0, 0}
@@ -749,7 +751,7 @@ extern "C" {
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_StepCalls_init_zero     {0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero}
 #define quark_version_v1_Baseline_init_zero      {false, quark_version_v1_CallSum_init_zero, false, google_protobuf_Duration_init_zero, 0}
-#define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}, 0}
+#define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_Tolerance_init_zero     {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_zero    {0, 0, 0, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_ComparedEndpoint_init_zero {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_zero, false, quark_version_v1_VoteCounts_init_zero, 0, 0, 0, 0, 0}
@@ -859,6 +861,7 @@ extern "C" {
 #define quark_version_v1_RolloutType_suspicion_tag 6
 #define quark_version_v1_RolloutType_target_version_tag 7
 #define quark_version_v1_RolloutType_required_tag 8
+#define quark_version_v1_RolloutType_unreached_tag 9
 #define quark_version_v1_Crash_silo_id_tag       1
 #define quark_version_v1_Crash_time_tag          2
 #define quark_version_v1_Crashes_count_tag       1
@@ -1087,7 +1090,8 @@ X(a, STATIC,   OPTIONAL, MESSAGE,  baseline,          4) \
 X(a, CALLBACK, REPEATED, MESSAGE,  steps,             5) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  suspicion,         6) \
 X(a, CALLBACK, SINGULAR, STRING,   target_version,    7) \
-X(a, STATIC,   SINGULAR, BOOL,     required,          8)
+X(a, STATIC,   SINGULAR, BOOL,     required,          8) \
+X(a, STATIC,   SINGULAR, BOOL,     unreached,         9)
 #define quark_version_v1_RolloutType_CALLBACK pb_default_field_callback
 #define quark_version_v1_RolloutType_DEFAULT NULL
 #define quark_version_v1_RolloutType_baseline_MSGTYPE quark_version_v1_Baseline

@@ -1244,6 +1244,8 @@ typedef struct _quark_version_v1_BuildNeed {
     pb_callback_t why;
     /* The need is about to end by itself: its callers drain, or the tracker is about to know all callers. */
     bool brief;
+    /* The current build finds no version of an actor type that it calls, and this build finds one. `why` names that version. */
+    bool current_is_stranded;
 } quark_version_v1_BuildNeed;
 
 typedef struct _quark_version_v1_ListServicesResponse {
@@ -2672,7 +2674,7 @@ extern "C" {
 #define quark_version_v1_ResumeExpiryResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default}
 #define quark_version_v1_ListServicesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_NeedingCaller_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_BuildNeed_init_default  {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_BuildNeed_init_default  {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ListServicesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_default {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_default, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Rollout_init_default, {{NULL}, NULL}, 0}
@@ -2814,7 +2816,7 @@ extern "C" {
 #define quark_version_v1_ResumeExpiryResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero}
 #define quark_version_v1_ListServicesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_NeedingCaller_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
-#define quark_version_v1_BuildNeed_init_zero     {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0}
+#define quark_version_v1_BuildNeed_init_zero     {{{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_ListServicesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutRequest_init_zero {{{NULL}, NULL}, false, quark_version_v1_Rollout_init_zero, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_StartRolloutResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Rollout_init_zero, {{NULL}, NULL}, 0}
@@ -3267,6 +3269,7 @@ extern "C" {
 #define quark_version_v1_BuildNeed_callers_tag   4
 #define quark_version_v1_BuildNeed_why_tag       5
 #define quark_version_v1_BuildNeed_brief_tag     6
+#define quark_version_v1_BuildNeed_current_is_stranded_tag 7
 #define quark_version_v1_ListServicesResponse_position_tag 1
 #define quark_version_v1_ListServicesResponse_cache_ttl_tag 2
 #define quark_version_v1_ListServicesResponse_age_tag 3
@@ -4552,7 +4555,8 @@ X(a, STATIC,   SINGULAR, FIXED64,  key,               2) \
 X(a, STATIC,   SINGULAR, UINT32,   silos,             3) \
 X(a, CALLBACK, REPEATED, MESSAGE,  callers,           4) \
 X(a, CALLBACK, SINGULAR, STRING,   why,               5) \
-X(a, STATIC,   SINGULAR, BOOL,     brief,             6)
+X(a, STATIC,   SINGULAR, BOOL,     brief,             6) \
+X(a, STATIC,   SINGULAR, BOOL,     current_is_stranded,   7)
 #define quark_version_v1_BuildNeed_CALLBACK pb_default_field_callback
 #define quark_version_v1_BuildNeed_DEFAULT NULL
 #define quark_version_v1_BuildNeed_callers_MSGTYPE quark_version_v1_NeedingCaller

@@ -1954,7 +1954,7 @@ const ProtobufCMessageDescriptor quark__version__v1__baseline__descriptor =
   (ProtobufCMessageInit) quark__version__v1__baseline__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_descriptors[8] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_descriptors[9] =
 {
   {
     "actor_type",
@@ -2052,6 +2052,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "unreached",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutType, unreached),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__rollout_type__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
@@ -2062,11 +2074,12 @@ static const unsigned quark__version__v1__rollout_type__field_indices_by_name[] 
   4,   /* field[4] = steps */
   5,   /* field[5] = suspicion */
   6,   /* field[6] = target_version */
+  8,   /* field[8] = unreached */
 };
 static const ProtobufCIntRange quark__version__v1__rollout_type__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor =
 {
@@ -2076,7 +2089,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor =
   "Quark__Version__V1__RolloutType",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutType),
-  8,
+  9,
   quark__version__v1__rollout_type__field_descriptors,
   quark__version__v1__rollout_type__field_indices_by_name,
   1,  quark__version__v1__rollout_type__number_ranges,

@@ -628,10 +628,14 @@ struct  Quark__Version__V1__RolloutType
    * Output only: a silo belongs to the rollout only if it offers this type.
    */
   protobuf_c_boolean required;
+  /*
+   * Output only: the rollout completed, and fewer than one in 20 finds of this type could get its target.
+   */
+  protobuf_c_boolean unreached;
 };
 #define QUARK__VERSION__V1__ROLLOUT_TYPE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_type__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, NULL, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, NULL, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0 }
 
 
 /*
@@ -1110,7 +1114,7 @@ struct  Quark__Version__V1__Rollout
    */
   protobuf_c_boolean cuts_off_callers;
   /*
-   * Output only: the rollout completed, and none of the known callers could get its target.
+   * Output only: the rollout completed, and its target was out of reach for each type that had callers.
    */
   protobuf_c_boolean unreached;
   /*

@@ -12984,7 +12984,7 @@ const ProtobufCMessageDescriptor quark__version__v1__needing_caller__descriptor 
   (ProtobufCMessageInit) quark__version__v1__needing_caller__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__build_need__field_descriptors[6] =
+static const ProtobufCFieldDescriptor quark__version__v1__build_need__field_descriptors[7] =
 {
   {
     "service",
@@ -13058,10 +13058,23 @@ static const ProtobufCFieldDescriptor quark__version__v1__build_need__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "current_is_stranded",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__BuildNeed, current_is_stranded),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__build_need__field_indices_by_name[] = {
   5,   /* field[5] = brief */
   3,   /* field[3] = callers */
+  6,   /* field[6] = current_is_stranded */
   1,   /* field[1] = key */
   0,   /* field[0] = service */
   2,   /* field[2] = silos */
@@ -13070,7 +13083,7 @@ static const unsigned quark__version__v1__build_need__field_indices_by_name[] = 
 static const ProtobufCIntRange quark__version__v1__build_need__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__build_need__descriptor =
 {
@@ -13080,7 +13093,7 @@ const ProtobufCMessageDescriptor quark__version__v1__build_need__descriptor =
   "Quark__Version__V1__BuildNeed",
   "quark.version.v1",
   sizeof(Quark__Version__V1__BuildNeed),
-  6,
+  7,
   quark__version__v1__build_need__field_descriptors,
   quark__version__v1__build_need__field_indices_by_name,
   1,  quark__version__v1__build_need__number_ranges,

@@ -2338,10 +2338,14 @@ struct  Quark__Version__V1__BuildNeed
    * The need is about to end by itself: its callers drain, or the tracker is about to know all callers.
    */
   protobuf_c_boolean brief;
+  /*
+   * The current build finds no version of an actor type that it calls, and this build finds one. `why` names that version.
+   */
+  protobuf_c_boolean current_is_stranded;
 };
 #define QUARK__VERSION__V1__BUILD_NEED__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__build_need__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, 0, 0,NULL, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, 0, 0, 0,NULL, (char *)protobuf_c_empty_string, 0, 0 }
 
 
 struct  Quark__Version__V1__ListServicesResponse

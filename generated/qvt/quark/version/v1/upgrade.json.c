@@ -117,6 +117,7 @@ static const struct json_field quark_version_v1_rollout_type_fields[] = {
     {"suspicion", ",\"suspicion\":", &quark_version_v1_comparison_json_type, NULL},
     {"targetVersion", ",\"targetVersion\":", NULL, NULL},
     {"required", ",\"required\":", NULL, NULL},
+    {"unreached", ",\"unreached\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_type_json_type = {
     &quark__version__v1__rollout_type__descriptor, quark_version_v1_rollout_type_fields, false, NULL, NULL};

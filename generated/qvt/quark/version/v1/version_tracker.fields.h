@@ -858,6 +858,7 @@ enum {
     BUILD_NEED_FIELD_CALLERS = 4,
     BUILD_NEED_FIELD_WHY = 5,
     BUILD_NEED_FIELD_BRIEF = 6,
+    BUILD_NEED_FIELD_CURRENT_IS_STRANDED = 7,
 };
 
 /* quark.version.v1.ListServicesResponse */

@@ -730,6 +730,7 @@ static const struct json_field quark_version_v1_build_need_fields[] = {
     {"callers", ",\"callers\":", &quark_version_v1_needing_caller_json_type, NULL},
     {"why", ",\"why\":", NULL, NULL},
     {"brief", ",\"brief\":", NULL, NULL},
+    {"currentIsStranded", ",\"currentIsStranded\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_build_need_json_type = {
     &quark__version__v1__build_need__descriptor, quark_version_v1_build_need_fields, false, NULL, NULL};
