@@ -98,6 +98,7 @@ struct command {
     const struct flag *flags;
     size_t options_size; /* the size of the struct that has the flags' options; that struct starts zeroed */
     struct rpc rpc;
+    bool writes;                /* the command changes a cluster, although `rpc` has no method that does */
     const char *argument_field; /* what the argument sets in the request; NULL: nothing */
     int preset;                 /* for a `run` that several commands share */
     enum exit_code (*run)(const struct invocation *invocation); /* NULL: make the RPC, and show its answer */

@@ -380,6 +380,7 @@ const struct command command_silo_drain = {
     .flags = drain_flags,
     .options_size = sizeof(struct options),
     .rpc = SELECTION_RPC,
+    .writes = true,
     .preset = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING,
     .run = drain,
 };

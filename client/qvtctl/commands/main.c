@@ -164,14 +164,31 @@ static const char *find_fault(struct invocation *invocation, struct flag_parse *
     return NULL;
 }
 
+/* The method of `silo ready` is not marked as a read, but its user only asks a question. */
+static bool is_write(const struct command *command)
+{
+    const qvt_rpc_method *method = command->rpc.method;
+    const bool has_side_effects = method != NULL && method->idempotency != QVT_RPC_NO_SIDE_EFFECTS;
+    return command->writes || (has_side_effects && command != &command_silo_ready);
+}
+
+/* An empty --cluster means "default". If $QVT_CLUSTER names another cluster, a write would change the wrong one. */
+static bool refuses_empty_cluster(const struct invocation *invocation)
+{
+    const char *variable = invocation->settings->environment->cluster;
+    const bool names_another = variable != NULL && strcmp(variable, "default") != 0;
+    return invocation->command->refuses_empty_names || (is_write(invocation->command) && names_another);
+}
+
 /* Finds a name that a script has lost, because its variable is not set. NULL: there is none. */
 static const char *find_lost_name(const struct invocation *invocation, const struct flag_parse *parse)
 {
+    const bool has_empty_cluster = flags_is_given(parse, "--cluster") && invocation->settings->cluster[0] == '\0';
+    if (has_empty_cluster && refuses_empty_cluster(invocation)) {
+        return "--cluster is empty; name a cluster, or leave the flag out";
+    }
     if (!invocation->command->refuses_empty_names) {
         return NULL;
-    }
-    if (flags_is_given(parse, "--cluster") && invocation->settings->cluster[0] == '\0') {
-        return "--cluster is empty; name a cluster, or leave the flag out";
     }
 
     bool is_optional = invocation->command->argument[0] == '[';

@@ -58,6 +58,7 @@ const struct command command_release = {
         "example: qvtctl release orders 4be1c07 --start ./start.sh --stop ./stop.sh\n",
     .flags = shell_flags,
     .options_size = sizeof(struct shell),
+    .writes = true,
     .run = run_shell_release,
 };
 
@@ -90,6 +91,7 @@ const struct command command_release_compose = {
                "it needs `QVT_BUILD:` in its environment. Otherwise another service must run `qvtctl agent compose`.\n",
     .flags = compose_flags,
     .options_size = sizeof(struct compose),
+    .writes = true,
     .run = run_compose_release,
 };
 
@@ -115,5 +117,6 @@ const struct command command_release_kubernetes = {
     .details = "The pods need their label pod-template-hash in QVT_BUILD.\n",
     .flags = kubernetes_flags,
     .options_size = sizeof(struct kubernetes),
+    .writes = true,
     .run = run_kubernetes_release,
 };

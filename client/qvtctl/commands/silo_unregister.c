@@ -255,5 +255,6 @@ const struct command command_silo_unregister = {
     .flags = unregister_flags,
     .options_size = sizeof(struct unregister_options),
     .rpc = SELECTION_RPC,
+    .writes = true,
     .run = run_unregister,
 };

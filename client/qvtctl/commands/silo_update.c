@@ -1,10 +1,11 @@
 /* qvtctl silo update, cordon, stage and uncordon.
  *
  * An update of labels reads the silo first, and then writes with the etag that it read. If the silo changes in between,
- * the tracker refuses the write, and the exit code is 1. Cordon, stage and uncordon send one request for each selected
- * silo. */
+ * the tracker refuses the write, and the exit code is 1. Cordon, stage and uncordon send one update for each selected
+ * silo. Cordon and stage read the silo first, to see whether they cancel its drain. */
 #include <string.h>
 
+#include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/request.h"
@@ -16,6 +17,8 @@ typedef Quark__Version__V1__SiloInfo silo_info;
 typedef Quark__Version__V1__SiloInfo__LabelsEntry label_entry;
 typedef Quark__Version__V1__UpdateSiloRequest update_request;
 typedef Quark__Version__V1__UpdateSiloResponse update_answer;
+
+#define SCHEDULING(name) QUARK__VERSION__V1__SCHEDULING__SCHEDULING_##name
 
 static const struct flag update_flags[] = {
     {"--status", "joining|active|shutting_down|dead", "the new status; it only moves forward", .field = "silo.status"},
@@ -72,7 +75,7 @@ static update_answer *send_update(struct session *session, update_request *reque
 {
     bool only_ends_it = request->update_mask->n_paths == 1 &&
                         (request->silo->status == QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD ||
-                         request->silo->scheduling == QUARK__VERSION__V1__SCHEDULING__SCHEDULING_DRAINING);
+                         request->silo->scheduling == SCHEDULING(DRAINING));
     update_answer *answer = ask_tracker(session, &UPDATE, &request->base);
     if (answer != NULL || !only_ends_it || !ask_found_silo_dead(&session->error)) {
         return answer;
@@ -83,6 +86,39 @@ static update_answer *send_update(struct session *session, update_request *reque
         answer = (update_answer *)request_new_message(&session->memory, UPDATE.answer->descriptor);
         answer->position = got->position;
         answer->silo = got->silo;
+    }
+    return answer;
+}
+
+/* A silo whose address another silo has taken is DRAINING without a drain. A repeated --request-id gets its earlier
+ * answer, and changes nothing. */
+static bool has_cancelled_drain(const silo_info *before, const silo_info *after)
+{
+    const bool was_draining = before->scheduling == SCHEDULING(DRAINING) && before->displaced_by[0] == '\0';
+    const bool lives = after->status != QUARK__VERSION__V1__SILO_STATUS__SILO_STATUS_DEAD;
+    return was_draining && lives && after->scheduling != SCHEDULING(DRAINING) &&
+           after->mod_revision > before->mod_revision;
+}
+
+/* As send_update, but warns if a cordon or a stage has cancelled the silo's drain. */
+static update_answer *update_and_warn(struct session *session, update_request *request)
+{
+    const Quark__Version__V1__Scheduling scheduling = request->silo->scheduling;
+    if (scheduling != SCHEDULING(CORDONED) && scheduling != SCHEDULING(STAGED)) {
+        return send_update(session, request);
+    }
+
+    const Quark__Version__V1__GetSiloResponse *before = silo_ask(session, request->silo_id);
+    if (before == NULL && session_is_unreachable(session->error.status)) {
+        return NULL;
+    }
+
+    update_answer *answer = send_update(session, request);
+    if (before != NULL && answer != NULL && has_cancelled_drain(before->silo, answer->silo)) {
+        const char *silo_id = UTF8_WORD(qvt_slice_text(request->silo_id));
+        report_notice("warning: this has cancelled the drain of silo %s; to drain it again, run "
+                      "`qvtctl silo drain %s --wait%s%s`",
+                      silo_id, silo_id, request->cluster[0] != '\0' ? " --cluster " : "", request->cluster);
     }
     return answer;
 }
@@ -98,7 +134,7 @@ static enum exit_code update_silo(struct session *session, const struct invocati
         merge_labels(invocation->memory, request, before->silo);
     }
 
-    const update_answer *answer = send_update(session, request);
+    const update_answer *answer = update_and_warn(session, request);
     if (answer == NULL) {
         return ask_report(session);
     }
@@ -127,7 +163,7 @@ static update_answer *set_scheduling_of_silo(struct session *session, const stru
     request->if_match = command_or_empty(options->if_match);
     request->request_id = command_or_empty(options->request_id);
     *(int *)request_field(&session->memory, &request->base, "silo.scheduling").member = invocation->command->preset;
-    return send_update(session, request);
+    return update_and_warn(session, request);
 }
 
 /* The first failure ends the command. The list then has the silos that were changed before it. */
@@ -181,8 +217,8 @@ static const struct flag schedule_flags[] = {SELECTION_FLAGS, SELECTION_AUDIT_FL
 /* What cordon, stage and uncordon have in common. */
 #define SCHEDULES(value)                                                                                               \
     .argument = "[SILO-ID...]", .takes_more = true, .flags = schedule_flags,                                           \
-    .options_size = sizeof(struct selection_options), .rpc = SELECTION_RPC,                                            \
-    .preset = QUARK__VERSION__V1__SCHEDULING__SCHEDULING_##value, .run = schedule
+    .options_size = sizeof(struct selection_options), .rpc = SELECTION_RPC, .writes = true,                            \
+    .preset = SCHEDULING(value), .run = schedule
 
 const struct command command_silo_cordon = {
     .words = "silo cordon",

@@ -508,5 +508,6 @@ const struct command command_snapshot_restore = {
     .flags = restore_flags,
     .options_size = sizeof(struct restore_options),
     .rpc = {.request = &quark__version__v1__restore_snapshot_request__descriptor},
+    .writes = true,
     .run = run_restore,
 };

@@ -456,6 +456,7 @@ const struct command command_store_reset = {
     .refuses_empty_names = true,
     .flags = reset_flags,
     .options_size = sizeof(struct store_redis),
+    .writes = true,
     .run = run_reset,
 };
 
@@ -544,5 +545,6 @@ const struct command command_store_upgrade = {
                "Redis itself, as `qvtctl store inspect` reads from it.\n",
     .flags = upgrade_flags,
     .options_size = sizeof(struct store_redis),
+    .writes = true,
     .run = run_upgrade,
 };

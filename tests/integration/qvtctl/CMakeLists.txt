@@ -11,7 +11,7 @@ qvt_script_test(integration_qvtctl COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE
 
 qvtctl_tests(quick FILES homes)
 qvtctl_tests(FILES
-    unregister upgrades text people balance pipelines release guard pin_guard earlier_users services going_back problems
+    slips unregister upgrades text people balance pipelines release guard pin_guard earlier_users services going_back problems
     findings apply settings pins starting proxy_role proxy_listener route pin_cookie run sites)
 qvtctl_tests(slow FILES release_output endpoints choice testers proxy proxy_run any_program)
 qvtctl_tests(soak FILES idle_connections many_streams)
