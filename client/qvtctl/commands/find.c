@@ -142,9 +142,10 @@ static void suggest_versions(struct session *session, char *actor_type)
     char offered[256] = "";
     bool fits = true;
     for (size_t i = 0; fits && list != NULL && i < list->n_versions; i++) {
-        if (list->versions[i]->eligible_silos > 0) {
-            fits = utf8_append(offered, sizeof offered, "%s%s", offered[0] != '\0' ? ", " : "",
-                               list->versions[i]->version);
+        const Quark__Version__V1__ActorTypeVersion *version = list->versions[i];
+        if (version->silos > 0) {
+            fits = utf8_append(offered, sizeof offered, "%s%s%s", offered[0] != '\0' ? ", " : "", version->version,
+                               version->eligible_silos == 0 ? " (no eligible silo)" : "");
         }
     }
 
@@ -159,8 +160,11 @@ static void advise(struct session *session, char *actor_type, const find_respons
     fflush(stdout);
     if (answer->empty_reason == QUARK__VERSION__V1__EMPTY_REASON__EMPTY_REASON_UNKNOWN_TYPE) {
         suggest_type(session, actor_type);
-    } else if (answer->n_dropped == 0) {
-        suggest_versions(session, actor_type);
+        return;
+    }
+
+    suggest_versions(session, actor_type);
+    if (answer->n_dropped == 0) {
         report_hint("--explain shows why each silo is ruled out");
     }
 }

@@ -51,11 +51,24 @@ class EmptyCluster(Case):
     def test_otherwise_it_means_the_default(self):
         for line in "silo get a", "silo can-stop a", "silo ready a", "find Order", "versions", "status", "audit":
             with self.subTest(line):
-                self.assertEqual(DONE, self.type(f"{line} --cluster=", QVT_CLUSTER="staging")[0])
+                self.assertEqual(self.type(line)[0], self.type(f"{line} --cluster=", QVT_CLUSTER="staging")[0])
 
         for environment in {}, {"QVT_CLUSTER": ""}, {"QVT_CLUSTER": "default"}:
             with self.subTest(environment):
                 self.assertIn("CORDONED", self.type("silo cordon a --cluster=", **environment)[1])
+
+
+class EmptyFind(Case):
+    def test_it_names_the_living_versions(self):
+        self.register("dead", "Order=0.9.0")
+        self.register("cordoned", "Order=2.0.0")
+        self.run_ok("silo", "unregister", "dead")
+        self.run_ok("silo", "cordon", "cordoned")
+
+        for flag in "", "--explain":
+            code, out, err = self.type(f"find Order --version 0.9.0 {flag}")
+            self.assertEqual((DONE, "none: ALL_DEAD"), (code, out.splitlines()[0]))
+            self.assertEqual("qvtctl: silos offer 'Order' at 2.0.0 (no eligible silo), 1.0.0\n", err)
 
 
 if __name__ == "__main__":
