@@ -17,8 +17,11 @@ target_sources(qvtctl_parts PRIVATE
     homes.c
     policy.c
     policy_diff.c
+    policy_edit.c
     policy_file.c
+    policy_flags.c
     policy_sources.c
+    policy_write.c
     release.c
     rollout.c
     rollout_follow.c

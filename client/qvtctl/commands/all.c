@@ -24,6 +24,7 @@ const struct command *const commands[] = {
     &command_apply,
     &command_policy_list,
     &command_policy_get,
+    &command_policy_update,
     &command_policy_set,
     &command_policy_delete,
     &command_floor_get,

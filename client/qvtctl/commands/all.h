@@ -13,11 +13,11 @@ extern const struct command command_actor_locate, command_actor_move, command_ag
     command_rollout_skip, command_versions, command_release, command_release_compose, command_release_kubernetes;
 extern const struct command command_capabilities, command_cluster_create, command_cluster_delete, command_cluster_list,
     command_completion, command_expiry_resume, command_find, command_health, command_heartbeat, command_policy_delete,
-    command_policy_get, command_policy_list, command_policy_set, command_silo_cordon, command_silo_drain,
-    command_silo_get, command_silo_list, command_silo_register, command_silo_stage, command_silo_uncordon,
-    command_silo_unregister, command_silo_update, command_snapshot_restore, command_snapshot_save,
-    command_snapshot_show, command_status, command_store_inspect, command_store_reset, command_store_upgrade,
-    command_token_new, command_watch;
+    command_policy_get, command_policy_list, command_policy_set, command_policy_update, command_silo_cordon,
+    command_silo_drain, command_silo_get, command_silo_list, command_silo_register, command_silo_stage,
+    command_silo_uncordon, command_silo_unregister, command_silo_update, command_snapshot_restore,
+    command_snapshot_save, command_snapshot_show, command_status, command_store_inspect, command_store_reset,
+    command_store_upgrade, command_token_new, command_watch;
 
 /* All commands, in the order of the help. Those of one group stand together, and so do those with the same first word.
  * Among these, a command that has no second word comes last. */

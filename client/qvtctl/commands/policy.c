@@ -1,19 +1,13 @@
-/* qvtctl policy list, get, set and delete */
-#include <stdio.h>
-#include <string.h>
+/* qvtctl policy list and get, and the table of policies. */
+#include "client/qvtctl/commands/policy.h"
 
 #include "base/amount.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
-#include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
-#include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/cli/steps.h"
 #include "client/qvtctl/commands/all.h"
-#include "client/qvtctl/commands/policy_diff.h"
-#include "client/qvtctl/commands/policy_file.h"
 #include "client/qvtctl/commands/policy_sources.h"
-#include "client/qvtctl/commands/service_mode.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/guard/endpoint.h"
 #include "rules/placement_rules.h"
@@ -89,10 +83,9 @@ static void add_rollout(struct table *table, const policy_message *policy, const
     arena_deinit(&memory);
 }
 
-/* The last two columns are there only if a policy has steps, because scripts may count on the others. If lookup is
- * NULL, each mode is shown as it is stored. */
-static enum exit_code show(policy_message *const *policies, size_t count, const policy_message *general,
-                           struct service_lookup *lookup)
+/* The last two columns are there only if a policy has steps, because scripts may count on the others. */
+enum exit_code policy_show_table(policy_message *const *policies, size_t count, const policy_message *general,
+                                 struct service_lookup *lookup)
 {
     static const char *const header[] = {"TYPE",      "MODE", "SELECTOR", "RANGE",         "RAMP",
                                          "MIN-READY", "ETAG", "STEPS",    "ON-BAD-VERSION"};
@@ -116,13 +109,13 @@ static enum exit_code show(policy_message *const *policies, size_t count, const 
 static enum exit_code show_policy_list(const void *message)
 {
     const Quark__Version__V1__ListPoliciesResponse *answer = message;
-    return show(answer->policies, answer->n_policies, policy_find(answer, ""), NULL);
+    return policy_show_table(answer->policies, answer->n_policies, policy_find(answer, ""), NULL);
 }
 
 static enum exit_code show_one_policy(const void *message)
 {
     const Quark__Version__V1__GetPolicyResponse *answer = message;
-    return show(&answer->policy, answer->policy != NULL ? 1 : 0, NULL, NULL);
+    return policy_show_table(&answer->policy, answer->policy != NULL ? 1 : 0, NULL, NULL);
 }
 
 /* `apply` lets a policy inherit unless its file forbids it. So an export must say which policies do not. */
@@ -159,7 +152,7 @@ static enum exit_code list_policies(struct session *session, const struct invoca
     }
 
     struct service_lookup lookup = {.session = session};
-    return show(list->policies, list->n_policies, policy_find(list, ""), &lookup);
+    return policy_show_table(list->policies, list->n_policies, policy_find(list, ""), &lookup);
 }
 
 static enum exit_code run_list(const struct invocation *invocation)
@@ -193,7 +186,7 @@ static enum exit_code send_get(struct session *session, const struct invocation 
     struct service_lookup lookup = {.session = session};
     const bool ignores_mode = ignores_own_mode(&lookup, answer->policy);
     if (table_columns() == TABLE_PLAIN) {
-        return show(&answer->policy, 1, NULL, ignores_mode ? &lookup : NULL);
+        return policy_show_table(&answer->policy, 1, NULL, ignores_mode ? &lookup : NULL);
     }
 
     const policy_list *list = policy_ask_list(session);
@@ -222,138 +215,6 @@ static enum exit_code run_get(const struct invocation *invocation)
     return session_run(invocation, send_get);
 }
 
-static enum exit_code show_deleted_policy(const void *message)
-{
-    (void)message;
-    puts("deleted");
-    return EXIT_DONE;
-}
-
-struct set_options {
-    char *steps;
-    Google__Protobuf__Duration *step_time;
-};
-
-static enum exit_code read_steps(const struct invocation *invocation, policy_message *policy)
-{
-    const struct set_options *options = invocation->options;
-    qvt_error error;
-    if (options->steps == NULL) {
-        if (options->step_time != NULL) {
-            return report(EXIT_USAGE, "--step-time needs --steps");
-        }
-        return EXIT_DONE;
-    }
-
-    (void)request_field(invocation->memory, &policy->base, "rollout.on_bad_version");
-    Quark__Version__V1__RolloutPolicy *rollout = policy->rollout;
-    if (steps_read(invocation->memory, options->steps, &rollout->steps, &rollout->n_steps, &error) != QVT_OK) {
-        return report(EXIT_USAGE, "--steps: %s", error.message);
-    }
-    steps_fill_times(rollout->steps, rollout->n_steps, options->step_time);
-    return EXIT_DONE;
-}
-
-static void warn_of_resets(struct arena *memory, const policy_message *before, const policy_message *after)
-{
-    struct policy_difference *differences;
-    size_t count = policy_diff(memory, before, after, &differences);
-    for (size_t i = 0; i < count; i++) {
-        if (differences[i].after == NULL) {
-            report_notice("warning: %s was %s and is now reset, because `policy set` replaces the whole policy",
-                          differences[i].field, differences[i].before);
-        }
-    }
-}
-
-/* If the tracker refuses the list, the write is still tried: its own error says more. */
-static enum exit_code replace(struct session *session, const struct invocation *invocation)
-{
-    const Quark__Version__V1__SetPolicyRequest *request = (const void *)invocation->request;
-    session->has_checked_cluster = true; /* the write may create the cluster */
-    const policy_list *before = policy_ask_list(session);
-    if (session_is_unreachable(session->error.status)) {
-        return ask_report(session);
-    }
-
-    const struct rpc *rpc = &invocation->command->rpc;
-    const Quark__Version__V1__SetPolicyResponse *answer = ask_tracker(session, rpc, invocation->request);
-    if (answer == NULL) {
-        return ask_report(session);
-    }
-
-    const policy_message *general = policy_find(before, "");
-    struct service_lookup lookup = {.session = session};
-    enum exit_code code;
-    if (session->settings->json) {
-        code = ask_show(session, rpc, answer);
-    } else {
-        code = show(&answer->policy, answer->policy != NULL ? 1 : 0, general, &lookup);
-    }
-
-    policy_show_inherited(invocation->memory, session->settings->json, request->policy, answer->policy, general);
-    warn_of_resets(invocation->memory, policy_find(before, request->actor_type), request->policy);
-    service_mode_warn(&lookup, answer->policy);
-    return code;
-}
-
-static enum exit_code set(const struct invocation *invocation)
-{
-    const Quark__Version__V1__SetPolicyRequest *request = (const void *)invocation->request;
-    /* Without flags, the policy has only defaults, but it has to be there. */
-    (void)request_field(invocation->memory, invocation->request, "policy.mode");
-    policy_set_inherits(request->policy, true);
-
-    if (request->policy->ramp != NULL && request->policy->ramp->target_version[0] == '\0') {
-        return report(EXIT_USAGE, "--ramp-basis-points: of which version? give --ramp-version too");
-    }
-
-    const char *doubt = policy_doubt_name(request->actor_type);
-    if (doubt != NULL) {
-        report_notice("warning: '%s' %s", request->actor_type, doubt);
-    }
-
-    EXIT_TRY(read_steps(invocation, request->policy));
-    return session_run(invocation, replace);
-}
-
-static const struct flag set_flags[] = {
-    {"--mode", "strict|patch|minor|major|backward|range", "which versions serve a caller", .field = "policy.mode"},
-    {"--selector", "all|latest|minimum|closest", "which compatible silos are offered", .field = "policy.selector"},
-    {"--range", "RANGE", "the range for the mode range, if a request has none, such as ^2.1", .field = "policy.range"},
-    {"--ramp-version", "VERSION", "a new version whose pre-releases are offered like releases",
-     .field = "policy.ramp.target_version"},
-    {"--ramp-basis-points", "N", "the share of --ramp-version, in hundredths of a percent; 0: offer none",
-     .field = "policy.ramp.basis_points", .max = 10000},
-    {"--min-ready", "N", "how many eligible silos of a version are enough", .field = "policy.min_ready"},
-    {"--no-older", NULL, "never offer an older version than the caller's", .field = "policy.no_older"},
-    {"--other-contents", "warn|cordon|refuse",
-     "what happens to a silo that offers a version with another contract than other silos",
-     .field = "policy.other_contents"},
-    {"--balance", "load|count", "what the tracker evens out between the silos of a type with homes (load)",
-     .field = "policy.balance"},
-    {"--steps", "SHARE[:TIME][:approval],...", "roll each new version out in these steps, without `rollout start`",
-     OPTION(STRING, struct set_options, steps)},
-    {"--step-time", "DURATION", "how long each step takes at least (2m)",
-     OPTION(MESSAGE, struct set_options, step_time), .takes_no_time = true},
-    {"--require-comparison", NULL, "let each step wait until both versions had enough calls to be compared",
-     .field = "policy.rollout.require_comparison", .records_zero = true},
-    {"--on-bad-version", "freeze|roll_back", "what a finding does (roll_back for a service, else freeze)",
-     .field = "policy.rollout.on_bad_version"},
-    {"--keep-current", NULL, "no new silo is ready until its rollout is complete, so the old silos stay",
-     .field = "policy.rollout.keep_current", .records_zero = true},
-    {"--max-load", "FACTOR", "no silo gets more than this many times its even share of the actors (2)",
-     .field = "policy.rollout.max_load", .records_zero = true},
-    {"--tolerate-failures", "SHARE", "the target may fail so many more of its calls, such as 0.5%",
-     .field = "policy.rollout.tolerate.failures"},
-    {"--tolerate-latency", "DURATION", "a call that takes less is never slow, such as 50ms",
-     .field = "policy.rollout.tolerate.latency", .takes_no_time = true},
-    {"--tolerate-endpoint", "ENDPOINT", "the guard does not judge it, such as 'GET /old/*'; may be repeated",
-     .field = "policy.rollout.tolerate.endpoints"},
-    AUDIT_FLAGS,
-    {.name = NULL},
-};
-
 const struct command command_policy_list = {
     .words = "policy list",
     .argument = "",
@@ -371,35 +232,5 @@ const struct command command_policy_get = {
                "the cluster's default, or built in. In a pipe, it prints one row.\n",
     .rpc = {RPC(GET_POLICY, get_policy), NULL, show_one_policy},
     .run = run_get,
-    .argument_field = "actor_type",
-};
-
-const struct command command_policy_set = {
-    .words = "policy set",
-    .argument = "[TYPE or SERVICE]",
-    .summary = "Set the policy of an actor type or a service, or the cluster's default",
-    .details = "Replaces the whole policy. Each key that it leaves out comes from the cluster's default, or else is "
-               "built in.\n"
-               "The output names each inherited key. An explicit false or 0 overrides, as in --keep-current=false.\n"
-               "A warning names each key that was set before and is left out now.\n"
-               "A mode has no effect on a service. Set it for the service's actor types, or as the cluster's default.\n"
-               "example: qvtctl policy set Order --mode backward --why 'additive changes only'\n",
-    .refuses_empty_names = true,
-    .flags = set_flags,
-    .options_size = sizeof(struct set_options),
-    .rpc = {RPC(SET_POLICY, set_policy), NULL, NULL},
-    .argument_field = "actor_type",
-    .run = set,
-};
-
-const struct command command_policy_delete = {
-    .words = "policy delete",
-    .argument = "[TYPE or SERVICE]",
-    .summary = "Delete the policy of an actor type or a service, or the cluster's default",
-    .details = "The cluster's default then applies. If you delete the default, the built-in policy applies.\n"
-               "If the policy was not set, nothing changes, and the exit code is 0.\n",
-    .refuses_empty_names = true,
-    .flags = command_audit_flags,
-    .rpc = {RPC(DELETE_POLICY, delete_policy), NULL, show_deleted_policy},
     .argument_field = "actor_type",
 };

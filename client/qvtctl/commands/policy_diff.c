@@ -87,27 +87,39 @@ static bool is_setting(const char *path)
     return true;
 }
 
-static void compare(struct diff *diff, const struct json_message_type *type, const char *prefix,
+/* The two names of a key, as in struct policy_difference. */
+struct key_names {
+    const char *field;
+    const char *path;
+};
+
+static const char *join_names(struct diff *diff, const char *outer, const char *inner)
+{
+    char name[128];
+    (void)utf8_format(name, sizeof name, "%s%s%s", outer, outer[0] != '\0' ? "." : "", inner);
+    return keep_text(diff, name, strlen(name));
+}
+
+static void compare(struct diff *diff, const struct json_message_type *type, struct key_names outer,
                     const ProtobufCMessage *before, const ProtobufCMessage *after)
 {
     for (unsigned i = 0; i < type->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->descriptor->fields[i];
         const struct json_message_type *inner = type->fields[i].type;
-        char path[128];
-        (void)utf8_format(path, sizeof path, "%s%s%s", prefix, prefix[0] != '\0' ? "." : "", type->fields[i].name);
-        if (!is_setting(path)) {
+        const struct key_names names = {join_names(diff, outer.field, type->fields[i].name),
+                                        join_names(diff, outer.path, field->name)};
+        if (!is_setting(names.field)) {
             continue;
         }
 
         if (inner != NULL && inner->write_own == NULL && field->label != PROTOBUF_C_LABEL_REPEATED) {
-            compare(diff, inner, path, inner_message(before, field), inner_message(after, field));
+            compare(diff, inner, names, inner_message(before, field), inner_message(after, field));
             continue;
         }
 
         const char *old = show_value(diff, type, before, i), *now = show_value(diff, type, after, i);
         struct policy_difference *added = request_append(diff->memory, &diff->differences, &diff->count, sizeof *added);
-        *added = (struct policy_difference){keep_text(diff, path, strlen(path)), old, now,
-                                            field->type == PROTOBUF_C_TYPE_BOOL};
+        *added = (struct policy_difference){names.field, names.path, old, now, field->type == PROTOBUF_C_TYPE_BOOL};
     }
 }
 
@@ -115,7 +127,7 @@ size_t policy_keys(struct arena *memory, const Quark__Version__V1__Policy *befor
                    const Quark__Version__V1__Policy *after, struct policy_difference **out)
 {
     struct diff diff = {.memory = memory};
-    compare(&diff, &quark_version_v1_policy_json_type, "", (const ProtobufCMessage *)before,
+    compare(&diff, &quark_version_v1_policy_json_type, (struct key_names){"", ""}, (const ProtobufCMessage *)before,
             (const ProtobufCMessage *)after);
     *out = diff.differences;
     return diff.count;

@@ -7,6 +7,7 @@
 
 struct policy_difference {
     const char *field;  /* as files name it: "rollout.onBadVersion" */
+    const char *path;   /* as the contract names it: "rollout.on_bad_version" */
     const char *before; /* NULL: not set */
     const char *after;
     bool is_switch; /* its values are true and false */

@@ -13,6 +13,7 @@ qvtctl_tests(quick FILES homes)
 qvtctl_tests(FILES
     slips unregister upgrades text people balance pipelines release guard pin_guard earlier_users services going_back problems
     findings apply settings pins starting proxy_role proxy_listener route pin_cookie run sites)
+qvtctl_tests(FILES policy_update)
 qvtctl_tests(slow FILES release_output endpoints choice testers proxy proxy_run any_program)
 qvtctl_tests(soak FILES idle_connections many_streams)
 
