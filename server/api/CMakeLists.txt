@@ -23,6 +23,7 @@ qvt_library(qvt_api
         methods/actor_type.c
         methods/audit.c
         methods/capabilities.c
+        methods/change_check.c
         methods/cluster.c
         methods/drain.c
         methods/heartbeat.c

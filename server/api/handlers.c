@@ -97,6 +97,7 @@ const quark_version_v1_version_tracker_handlers *api_handlers(void)
         .set_state_floor = handle_set_state_floor,
         .list_versions = handle_list_versions,
         .check_stop = handle_check_stop,
+        .check_change = handle_check_change,
         .start_rollout = handle_start_rollout,
         .get_rollout = handle_get_rollout,
         .get_traffic = handle_get_traffic,

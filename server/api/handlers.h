@@ -43,6 +43,7 @@ API_HANDLER(handle_get_actor_type_state, GetActorTypeState);
 API_HANDLER(handle_set_state_floor, SetStateFloor);
 API_HANDLER(handle_list_versions, ListVersions);
 API_HANDLER(handle_check_stop, CheckStop);
+API_HANDLER(handle_check_change, CheckChange);
 API_HANDLER(handle_start_rollout, StartRollout);
 API_HANDLER(handle_get_rollout, GetRollout);
 API_HANDLER(handle_get_traffic, GetTraffic);

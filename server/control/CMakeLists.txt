@@ -33,6 +33,7 @@ qvt_library(qvt_control
         rollouts/builds.c
         rollouts/cut_off.c
         rollouts/earlier_wait.c
+        rollouts/harms.c
         rollouts/measure.c
         rollouts/reach.c
         rollouts/rollout.c

@@ -23,6 +23,7 @@ qvt_library(qvt_propose
         rollouts/caller_check.c
         rollouts/lineup_edit.c
         rollouts/owner.c
+        rollouts/preview.c
         rollouts/ready.c
         rollouts/rollout_audit.c
         rollouts/rollout.c

@@ -57,11 +57,18 @@ def after_changes(bench: Any, one: tracker.Tracker, load: crowd.Load) -> crowd.L
 
 def loads(bench: Any, one: tracker.Tracker, work: Path) -> Iterator[tuple[str, crowd.Load]]:
     messages = bench.messages
+    cordons = {"silo_ids": [silo_id(50, BUILDS[0], number) for number in range(SILOS_OF_BUILD)],
+               "scheduling": "SCHEDULING_CORDONED"}
     yield "the rollouts alone", lambda: time.sleep(3)
     for name, method, request in (
         ("the look of a release", "ListServices", messages.ListServicesRequest(name="s50", linearizable=True)),
         ("list all services", "ListServices", messages.ListServicesRequest()),
         ("the status", "GetClusterStatus", messages.GetClusterStatusRequest()),
+        ("check a harmless policy", "CheckChange",
+         messages.CheckChangeRequest(set_policy={"policy": {"mode": "COMPATIBILITY_MODE_MINOR"}})),
+        ("check a harmful policy", "CheckChange",
+         messages.CheckChangeRequest(set_policy={"policy": {"mode": "COMPATIBILITY_MODE_RANGE", "range": ">=9.0.0"}})),
+        ("check 50 cordons", "CheckChange", messages.CheckChangeRequest(set_scheduling=cordons)),
     ):
         yield name, after_changes(bench, one, crowd.calls(bench, one, work, method, [request]))
 

@@ -40,6 +40,7 @@ static void add_offer(struct type_offers *offers, const struct mirror *mirror, c
     offers->list[offers->count++] = (struct type_offer){.candidate = candidate,
                                                         .version = entry->version->shown.text,
                                                         .build_key = set->build_key,
+                                                        .set = set,
                                                         .silos = set->silos};
 }
 
@@ -123,27 +124,25 @@ static bool is_open(const struct mirror *mirror, const struct version_set *set)
     return has_open_silo;
 }
 
-static qvt_status read_open_offers(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type)
+static void drop_closed_offers(struct type_offers *offers, const struct mirror *mirror)
 {
-    const struct actor_type *type = version_index_type(&mirror->index, actor_type);
-    QVT_TRY(begin_type(offers, mirror, actor_type, type));
-
-    for (uint32_t i = 0; type != NULL && i < type->set_count; i++) {
-        if (type->sets[i].runs && is_open(mirror, type->sets[i].set)) {
-            add_offer(offers, mirror, &type->sets[i]);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < offers->count; i++) {
+        if (is_open(mirror, offers->list[i].set)) {
+            offers->list[kept++] = offers->list[i];
         }
     }
-    return QVT_OK;
+    offers->count = kept;
 }
 
 /* With a single offer, the slots need not be read. */
 qvt_status type_offers_read_serving(struct type_offers *offers, const struct mirror *mirror, qvt_slice actor_type)
 {
-    if (!mirror_type_has_homes(mirror, actor_type)) {
-        return read_open_offers(offers, mirror, actor_type);
-    }
-
     QVT_TRY(type_offers_read(offers, mirror, actor_type));
+    if (!offers->has_homes) {
+        drop_closed_offers(offers, mirror);
+        return QVT_OK;
+    }
     if (offers->count < 2) {
         return QVT_OK;
     }

@@ -11,7 +11,8 @@ struct type_offer {
     struct placement_candidate candidate; /* as if the silos were ACTIVE and SCHEDULABLE */
     qvt_slice version;
     uint64_t build_key;
-    struct build_silos silos; /* at least one is running, unless type_offers_add_stopped has added the offer */
+    const struct version_set *set; /* private to server/mirror and server/propose */
+    struct build_silos silos;      /* at least one is running, unless type_offers_add_stopped has added the offer */
 };
 
 /* Start from all zero. The memory is used again for the next type. */

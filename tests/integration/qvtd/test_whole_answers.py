@@ -61,6 +61,7 @@ REQUESTS = [
     ("CheckSiloReady", "GET", "/v1/silos/s1/ready", None),
     ("ListVersions", "GET", "/v1/versions", None),
     ("CheckStop", "POST", "/v1/stop-check", {"siloIds": ["s1"]}),
+    ("CheckChange", "POST", "/v1/change-check", {"releaseService": "web"}),
     ("GetDrain", "GET", "/v1/silos/s1/drain", None),
     ("DrainSilo", "POST", "/v1/silos/s1/drain", {}),
     ("ListDrains", "GET", "/v1/drains", None),

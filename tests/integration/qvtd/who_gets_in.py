@@ -55,6 +55,7 @@ ListServices            MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
 CheckSiloReady          MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
 ListVersions            MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
 CheckStop               MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
+CheckChange             MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
 GetDrain                MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
 ListDrains              MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C
 GetActorTypeState       MMMM    UUUU  RRRC   ...C    ...C  ...C      ...C

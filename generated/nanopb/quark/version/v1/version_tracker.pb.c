@@ -309,6 +309,18 @@ PB_BIND(quark_version_v1_StopCheckRow, quark_version_v1_StopCheckRow, AUTO)
 PB_BIND(quark_version_v1_CheckStopResponse, quark_version_v1_CheckStopResponse, AUTO)
 
 
+PB_BIND(quark_version_v1_AssumedScheduling, quark_version_v1_AssumedScheduling, AUTO)
+
+
+PB_BIND(quark_version_v1_CheckChangeRequest, quark_version_v1_CheckChangeRequest, 2)
+
+
+PB_BIND(quark_version_v1_Harm, quark_version_v1_Harm, AUTO)
+
+
+PB_BIND(quark_version_v1_CheckChangeResponse, quark_version_v1_CheckChangeResponse, AUTO)
+
+
 PB_BIND(quark_version_v1_DrainSiloRequest, quark_version_v1_DrainSiloRequest, AUTO)
 
 
@@ -430,6 +442,7 @@ PB_BIND(quark_version_v1_GetProxiesResponse, quark_version_v1_GetProxiesResponse
 
 
 PB_BIND(quark_version_v1_TesterCalls, quark_version_v1_TesterCalls, AUTO)
+
 
 
 

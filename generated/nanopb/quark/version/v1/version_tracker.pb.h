@@ -310,6 +310,20 @@ typedef enum _quark_version_v1_StopResult {
     quark_version_v1_StopResult_STOP_RESULT_BLOCKED = 3
 } quark_version_v1_StopResult;
 
+typedef enum _quark_version_v1_HarmKind {
+    quark_version_v1_HarmKind_HARM_KIND_UNSPECIFIED = 0,
+    /* Callers would lose their last silo. */
+    quark_version_v1_HarmKind_HARM_KIND_NO_SILO = 1,
+    /* Callers would get a build that was rejected, or that no rollout has given them. */
+    quark_version_v1_HarmKind_HARM_KIND_UNTRUSTED_BUILD = 2,
+    /* A rollout is open, and its policy would lose its approvals. That is no surprise if the user has named the steps. */
+    quark_version_v1_HarmKind_HARM_KIND_DROPS_APPROVAL = 3,
+    /* The same for `keep_current`. */
+    quark_version_v1_HarmKind_HARM_KIND_DROPS_KEEP_CURRENT = 4,
+    /* A new service would have the name of a running service or of one of its types, apart from letter case. */
+    quark_version_v1_HarmKind_HARM_KIND_SIMILAR_SERVICE = 5
+} quark_version_v1_HarmKind;
+
 /* Why slots moved. */
 typedef enum _quark_version_v1_MoveReason {
     quark_version_v1_MoveReason_MOVE_REASON_UNSPECIFIED = 0,
@@ -1694,6 +1708,31 @@ typedef struct _quark_version_v1_CheckStopResponse {
     pb_callback_t warnings;
 } quark_version_v1_CheckStopResponse;
 
+/* These silos would all get this scheduling. Unknown and DEAD ones are left out. There may be at most 1,000. */
+typedef struct _quark_version_v1_AssumedScheduling {
+    pb_callback_t silo_ids;
+    quark_version_v1_Scheduling scheduling;
+} quark_version_v1_AssumedScheduling;
+
+typedef struct _quark_version_v1_Harm {
+    quark_version_v1_HarmKind kind;
+    /* For people: one sentence in the present tense, without a full stop. It is true after the change, and names the callers. */
+    pb_callback_t text;
+    /* The service or actor type that is harmed. */
+    pb_callback_t subject;
+} quark_version_v1_Harm;
+
+typedef struct _quark_version_v1_CheckChangeResponse {
+    bool has_position;
+    quark_version_v1_Position position;
+    bool has_cache_ttl;
+    google_protobuf_Duration cache_ttl;
+    bool has_age;
+    google_protobuf_Duration age;
+    /* Empty: the tracker sees no harm. There are at most 20. */
+    pb_callback_t harms;
+} quark_version_v1_CheckChangeResponse;
+
 typedef struct _quark_version_v1_DrainSiloRequest {
     pb_callback_t cluster;
     pb_callback_t silo_id;
@@ -1831,6 +1870,24 @@ typedef struct _quark_version_v1_SetStateFloorRequest {
     pb_callback_t who;
     pb_callback_t why;
 } quark_version_v1_SetStateFloorRequest;
+
+typedef struct _quark_version_v1_CheckChangeRequest {
+    pb_callback_t cluster;
+    pb_size_t which_change;
+    union {
+        quark_version_v1_SetPolicyRequest set_policy;
+        quark_version_v1_DeletePolicyRequest delete_policy;
+        quark_version_v1_ApplyPoliciesRequest apply_policies;
+        quark_version_v1_RestoreSnapshotRequest restore_snapshot;
+        quark_version_v1_SetStateFloorRequest set_state_floor;
+        quark_version_v1_AssumedScheduling set_scheduling;
+        /* A release would start silos of the service with this name. */
+        pb_callback_t release_service;
+    } change;
+    bool has_min_position;
+    quark_version_v1_Position min_position;
+    bool linearizable;
+} quark_version_v1_CheckChangeRequest;
 
 typedef struct _quark_version_v1_SetStateFloorResponse {
     bool has_position;
@@ -2416,6 +2473,10 @@ extern "C" {
 #define _quark_version_v1_StopResult_MAX quark_version_v1_StopResult_STOP_RESULT_BLOCKED
 #define _quark_version_v1_StopResult_ARRAYSIZE ((quark_version_v1_StopResult)(quark_version_v1_StopResult_STOP_RESULT_BLOCKED+1))
 
+#define _quark_version_v1_HarmKind_MIN quark_version_v1_HarmKind_HARM_KIND_UNSPECIFIED
+#define _quark_version_v1_HarmKind_MAX quark_version_v1_HarmKind_HARM_KIND_SIMILAR_SERVICE
+#define _quark_version_v1_HarmKind_ARRAYSIZE ((quark_version_v1_HarmKind)(quark_version_v1_HarmKind_HARM_KIND_SIMILAR_SERVICE+1))
+
 #define _quark_version_v1_MoveReason_MIN quark_version_v1_MoveReason_MOVE_REASON_UNSPECIFIED
 #define _quark_version_v1_MoveReason_MAX quark_version_v1_MoveReason_MOVE_REASON_OPERATOR
 #define _quark_version_v1_MoveReason_ARRAYSIZE ((quark_version_v1_MoveReason)(quark_version_v1_MoveReason_MOVE_REASON_OPERATOR+1))
@@ -2551,6 +2612,12 @@ extern "C" {
 #define quark_version_v1_StopCheckRow_mode_ENUMTYPE quark_version_v1_CompatibilityMode
 
 #define quark_version_v1_CheckStopResponse_result_ENUMTYPE quark_version_v1_StopResult
+
+#define quark_version_v1_AssumedScheduling_scheduling_ENUMTYPE quark_version_v1_Scheduling
+
+
+#define quark_version_v1_Harm_kind_ENUMTYPE quark_version_v1_HarmKind
+
 
 #define quark_version_v1_DrainSiloRequest_pins_ENUMTYPE quark_version_v1_DrainPins
 
@@ -2704,6 +2771,10 @@ extern "C" {
 #define quark_version_v1_CheckStopRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_StopCheckRow_init_default {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_CheckStopResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}}
+#define quark_version_v1_AssumedScheduling_init_default {{{NULL}, NULL}, _quark_version_v1_Scheduling_MIN}
+#define quark_version_v1_CheckChangeRequest_init_default {{{NULL}, NULL}, 0, {quark_version_v1_SetPolicyRequest_init_default}, false, quark_version_v1_Position_init_default, 0}
+#define quark_version_v1_Harm_init_default       {_quark_version_v1_HarmKind_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_CheckChangeResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_default, _quark_version_v1_DrainPins_MIN, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, false, quark_version_v1_Drain_init_default, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetDrainRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
@@ -2846,6 +2917,10 @@ extern "C" {
 #define quark_version_v1_CheckStopRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_StopCheckRow_init_zero  {_quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, _quark_version_v1_CompatibilityMode_MIN, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_CheckStopResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}}
+#define quark_version_v1_AssumedScheduling_init_zero {{{NULL}, NULL}, _quark_version_v1_Scheduling_MIN}
+#define quark_version_v1_CheckChangeRequest_init_zero {{{NULL}, NULL}, 0, {quark_version_v1_SetPolicyRequest_init_zero}, false, quark_version_v1_Position_init_zero, 0}
+#define quark_version_v1_Harm_init_zero          {_quark_version_v1_HarmKind_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
+#define quark_version_v1_CheckChangeResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, false, google_protobuf_Duration_init_zero, _quark_version_v1_DrainPins_MIN, 0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_DrainSiloResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, false, quark_version_v1_Drain_init_zero, _quark_version_v1_StopResult_MIN, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_GetDrainRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
@@ -3459,6 +3534,15 @@ extern "C" {
 #define quark_version_v1_CheckStopResponse_rows_tag 5
 #define quark_version_v1_CheckStopResponse_counted_since_tag 6
 #define quark_version_v1_CheckStopResponse_warnings_tag 7
+#define quark_version_v1_AssumedScheduling_silo_ids_tag 1
+#define quark_version_v1_AssumedScheduling_scheduling_tag 2
+#define quark_version_v1_Harm_kind_tag           1
+#define quark_version_v1_Harm_text_tag           2
+#define quark_version_v1_Harm_subject_tag        3
+#define quark_version_v1_CheckChangeResponse_position_tag 1
+#define quark_version_v1_CheckChangeResponse_cache_ttl_tag 2
+#define quark_version_v1_CheckChangeResponse_age_tag 3
+#define quark_version_v1_CheckChangeResponse_harms_tag 4
 #define quark_version_v1_DrainSiloRequest_cluster_tag 1
 #define quark_version_v1_DrainSiloRequest_silo_id_tag 2
 #define quark_version_v1_DrainSiloRequest_careful_tag 3
@@ -3521,6 +3605,16 @@ extern "C" {
 #define quark_version_v1_SetStateFloorRequest_request_id_tag 12
 #define quark_version_v1_SetStateFloorRequest_who_tag 13
 #define quark_version_v1_SetStateFloorRequest_why_tag 14
+#define quark_version_v1_CheckChangeRequest_cluster_tag 1
+#define quark_version_v1_CheckChangeRequest_set_policy_tag 2
+#define quark_version_v1_CheckChangeRequest_delete_policy_tag 3
+#define quark_version_v1_CheckChangeRequest_apply_policies_tag 4
+#define quark_version_v1_CheckChangeRequest_restore_snapshot_tag 5
+#define quark_version_v1_CheckChangeRequest_set_state_floor_tag 6
+#define quark_version_v1_CheckChangeRequest_set_scheduling_tag 7
+#define quark_version_v1_CheckChangeRequest_release_service_tag 8
+#define quark_version_v1_CheckChangeRequest_min_position_tag 15
+#define quark_version_v1_CheckChangeRequest_linearizable_tag 16
 #define quark_version_v1_SetStateFloorResponse_position_tag 1
 #define quark_version_v1_SetStateFloorResponse_cache_ttl_tag 2
 #define quark_version_v1_SetStateFloorResponse_age_tag 3
@@ -4936,6 +5030,52 @@ X(a, CALLBACK, REPEATED, STRING,   warnings,          7)
 #define quark_version_v1_CheckStopResponse_rows_MSGTYPE quark_version_v1_StopCheckRow
 #define quark_version_v1_CheckStopResponse_counted_since_MSGTYPE google_protobuf_Timestamp
 
+#define quark_version_v1_AssumedScheduling_FIELDLIST(X, a) \
+X(a, CALLBACK, REPEATED, STRING,   silo_ids,          1) \
+X(a, STATIC,   SINGULAR, UENUM,    scheduling,        2)
+#define quark_version_v1_AssumedScheduling_CALLBACK pb_default_field_callback
+#define quark_version_v1_AssumedScheduling_DEFAULT NULL
+
+#define quark_version_v1_CheckChangeRequest_FIELDLIST(X, a) \
+X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
+X(a, STATIC,   ONEOF,    MESSAGE,  (change,set_policy,change.set_policy),   2) \
+X(a, STATIC,   ONEOF,    MESSAGE,  (change,delete_policy,change.delete_policy),   3) \
+X(a, STATIC,   ONEOF,    MESSAGE,  (change,apply_policies,change.apply_policies),   4) \
+X(a, STATIC,   ONEOF,    MESSAGE,  (change,restore_snapshot,change.restore_snapshot),   5) \
+X(a, STATIC,   ONEOF,    MESSAGE,  (change,set_state_floor,change.set_state_floor),   6) \
+X(a, STATIC,   ONEOF,    MESSAGE,  (change,set_scheduling,change.set_scheduling),   7) \
+X(a, CALLBACK, ONEOF,    STRING,   (change,release_service,change.release_service),   8) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  min_position,     15) \
+X(a, STATIC,   SINGULAR, BOOL,     linearizable,     16)
+#define quark_version_v1_CheckChangeRequest_CALLBACK pb_default_field_callback
+#define quark_version_v1_CheckChangeRequest_DEFAULT NULL
+#define quark_version_v1_CheckChangeRequest_change_set_policy_MSGTYPE quark_version_v1_SetPolicyRequest
+#define quark_version_v1_CheckChangeRequest_change_delete_policy_MSGTYPE quark_version_v1_DeletePolicyRequest
+#define quark_version_v1_CheckChangeRequest_change_apply_policies_MSGTYPE quark_version_v1_ApplyPoliciesRequest
+#define quark_version_v1_CheckChangeRequest_change_restore_snapshot_MSGTYPE quark_version_v1_RestoreSnapshotRequest
+#define quark_version_v1_CheckChangeRequest_change_set_state_floor_MSGTYPE quark_version_v1_SetStateFloorRequest
+#define quark_version_v1_CheckChangeRequest_change_set_scheduling_MSGTYPE quark_version_v1_AssumedScheduling
+#define quark_version_v1_CheckChangeRequest_min_position_MSGTYPE quark_version_v1_Position
+
+#define quark_version_v1_Harm_FIELDLIST(X, a) \
+X(a, STATIC,   SINGULAR, UENUM,    kind,              1) \
+X(a, CALLBACK, SINGULAR, STRING,   text,              2) \
+X(a, CALLBACK, SINGULAR, STRING,   subject,           3)
+#define quark_version_v1_Harm_CALLBACK pb_default_field_callback
+#define quark_version_v1_Harm_DEFAULT NULL
+
+#define quark_version_v1_CheckChangeResponse_FIELDLIST(X, a) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  position,          1) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  cache_ttl,         2) \
+X(a, STATIC,   OPTIONAL, MESSAGE,  age,               3) \
+X(a, CALLBACK, REPEATED, MESSAGE,  harms,             4)
+#define quark_version_v1_CheckChangeResponse_CALLBACK pb_default_field_callback
+#define quark_version_v1_CheckChangeResponse_DEFAULT NULL
+#define quark_version_v1_CheckChangeResponse_position_MSGTYPE quark_version_v1_Position
+#define quark_version_v1_CheckChangeResponse_cache_ttl_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_CheckChangeResponse_age_MSGTYPE google_protobuf_Duration
+#define quark_version_v1_CheckChangeResponse_harms_MSGTYPE quark_version_v1_Harm
+
 #define quark_version_v1_DrainSiloRequest_FIELDLIST(X, a) \
 X(a, CALLBACK, SINGULAR, STRING,   cluster,           1) \
 X(a, CALLBACK, SINGULAR, STRING,   silo_id,           2) \
@@ -5581,6 +5721,10 @@ extern const pb_msgdesc_t quark_version_v1_AssumedShare_msg;
 extern const pb_msgdesc_t quark_version_v1_CheckStopRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_StopCheckRow_msg;
 extern const pb_msgdesc_t quark_version_v1_CheckStopResponse_msg;
+extern const pb_msgdesc_t quark_version_v1_AssumedScheduling_msg;
+extern const pb_msgdesc_t quark_version_v1_CheckChangeRequest_msg;
+extern const pb_msgdesc_t quark_version_v1_Harm_msg;
+extern const pb_msgdesc_t quark_version_v1_CheckChangeResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_DrainSiloRequest_msg;
 extern const pb_msgdesc_t quark_version_v1_DrainSiloResponse_msg;
 extern const pb_msgdesc_t quark_version_v1_GetDrainRequest_msg;
@@ -5725,6 +5869,10 @@ extern const pb_msgdesc_t quark_version_v1_TesterCalls_msg;
 #define quark_version_v1_CheckStopRequest_fields &quark_version_v1_CheckStopRequest_msg
 #define quark_version_v1_StopCheckRow_fields &quark_version_v1_StopCheckRow_msg
 #define quark_version_v1_CheckStopResponse_fields &quark_version_v1_CheckStopResponse_msg
+#define quark_version_v1_AssumedScheduling_fields &quark_version_v1_AssumedScheduling_msg
+#define quark_version_v1_CheckChangeRequest_fields &quark_version_v1_CheckChangeRequest_msg
+#define quark_version_v1_Harm_fields &quark_version_v1_Harm_msg
+#define quark_version_v1_CheckChangeResponse_fields &quark_version_v1_CheckChangeResponse_msg
 #define quark_version_v1_DrainSiloRequest_fields &quark_version_v1_DrainSiloRequest_msg
 #define quark_version_v1_DrainSiloResponse_fields &quark_version_v1_DrainSiloResponse_msg
 #define quark_version_v1_GetDrainRequest_fields &quark_version_v1_GetDrainRequest_msg
@@ -5854,6 +6002,10 @@ union quark_version_v1_WatchResponse_event_size_union {char f2[(12 + quark_versi
 /* quark_version_v1_CheckStopRequest_size depends on runtime parameters */
 /* quark_version_v1_StopCheckRow_size depends on runtime parameters */
 /* quark_version_v1_CheckStopResponse_size depends on runtime parameters */
+/* quark_version_v1_AssumedScheduling_size depends on runtime parameters */
+/* quark_version_v1_CheckChangeRequest_size depends on runtime parameters */
+/* quark_version_v1_Harm_size depends on runtime parameters */
+/* quark_version_v1_CheckChangeResponse_size depends on runtime parameters */
 /* quark_version_v1_DrainSiloRequest_size depends on runtime parameters */
 /* quark_version_v1_DrainSiloResponse_size depends on runtime parameters */
 /* quark_version_v1_GetDrainRequest_size depends on runtime parameters */

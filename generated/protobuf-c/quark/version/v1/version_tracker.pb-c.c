@@ -4474,6 +4474,186 @@ void   quark__version__v1__check_stop_response__free_unpacked
   assert(message->base.descriptor == &quark__version__v1__check_stop_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   quark__version__v1__assumed_scheduling__init
+                     (Quark__Version__V1__AssumedScheduling         *message)
+{
+  static const Quark__Version__V1__AssumedScheduling init_value = QUARK__VERSION__V1__ASSUMED_SCHEDULING__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__assumed_scheduling__get_packed_size
+                     (const Quark__Version__V1__AssumedScheduling *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__assumed_scheduling__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__assumed_scheduling__pack
+                     (const Quark__Version__V1__AssumedScheduling *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__assumed_scheduling__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__assumed_scheduling__pack_to_buffer
+                     (const Quark__Version__V1__AssumedScheduling *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__assumed_scheduling__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__AssumedScheduling *
+       quark__version__v1__assumed_scheduling__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__AssumedScheduling *)
+     protobuf_c_message_unpack (&quark__version__v1__assumed_scheduling__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__assumed_scheduling__free_unpacked
+                     (Quark__Version__V1__AssumedScheduling *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__assumed_scheduling__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__check_change_request__init
+                     (Quark__Version__V1__CheckChangeRequest         *message)
+{
+  static const Quark__Version__V1__CheckChangeRequest init_value = QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__check_change_request__get_packed_size
+                     (const Quark__Version__V1__CheckChangeRequest *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__check_change_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__check_change_request__pack
+                     (const Quark__Version__V1__CheckChangeRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__check_change_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__check_change_request__pack_to_buffer
+                     (const Quark__Version__V1__CheckChangeRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__check_change_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__CheckChangeRequest *
+       quark__version__v1__check_change_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__CheckChangeRequest *)
+     protobuf_c_message_unpack (&quark__version__v1__check_change_request__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__check_change_request__free_unpacked
+                     (Quark__Version__V1__CheckChangeRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__check_change_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__harm__init
+                     (Quark__Version__V1__Harm         *message)
+{
+  static const Quark__Version__V1__Harm init_value = QUARK__VERSION__V1__HARM__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__harm__get_packed_size
+                     (const Quark__Version__V1__Harm *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__harm__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__harm__pack
+                     (const Quark__Version__V1__Harm *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__harm__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__harm__pack_to_buffer
+                     (const Quark__Version__V1__Harm *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__harm__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__Harm *
+       quark__version__v1__harm__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__Harm *)
+     protobuf_c_message_unpack (&quark__version__v1__harm__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__harm__free_unpacked
+                     (Quark__Version__V1__Harm *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__harm__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   quark__version__v1__check_change_response__init
+                     (Quark__Version__V1__CheckChangeResponse         *message)
+{
+  static const Quark__Version__V1__CheckChangeResponse init_value = QUARK__VERSION__V1__CHECK_CHANGE_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t quark__version__v1__check_change_response__get_packed_size
+                     (const Quark__Version__V1__CheckChangeResponse *message)
+{
+  assert(message->base.descriptor == &quark__version__v1__check_change_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t quark__version__v1__check_change_response__pack
+                     (const Quark__Version__V1__CheckChangeResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &quark__version__v1__check_change_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t quark__version__v1__check_change_response__pack_to_buffer
+                     (const Quark__Version__V1__CheckChangeResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &quark__version__v1__check_change_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Quark__Version__V1__CheckChangeResponse *
+       quark__version__v1__check_change_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Quark__Version__V1__CheckChangeResponse *)
+     protobuf_c_message_unpack (&quark__version__v1__check_change_response__descriptor,
+                                allocator, len, data);
+}
+void   quark__version__v1__check_change_response__free_unpacked
+                     (Quark__Version__V1__CheckChangeResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &quark__version__v1__check_change_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   quark__version__v1__drain_silo_request__init
                      (Quark__Version__V1__DrainSiloRequest         *message)
 {
@@ -16294,6 +16474,354 @@ const ProtobufCMessageDescriptor quark__version__v1__check_stop_response__descri
   (ProtobufCMessageInit) quark__version__v1__check_stop_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
+static const ProtobufCFieldDescriptor quark__version__v1__assumed_scheduling__field_descriptors[2] =
+{
+  {
+    "silo_ids",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__AssumedScheduling, n_silo_ids),
+    offsetof(Quark__Version__V1__AssumedScheduling, silo_ids),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "scheduling",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__AssumedScheduling, scheduling),
+    &quark__version__v1__scheduling__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__assumed_scheduling__field_indices_by_name[] = {
+  1,   /* field[1] = scheduling */
+  0,   /* field[0] = silo_ids */
+};
+static const ProtobufCIntRange quark__version__v1__assumed_scheduling__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__assumed_scheduling__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.AssumedScheduling",
+  "AssumedScheduling",
+  "Quark__Version__V1__AssumedScheduling",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__AssumedScheduling),
+  2,
+  quark__version__v1__assumed_scheduling__field_descriptors,
+  quark__version__v1__assumed_scheduling__field_indices_by_name,
+  1,  quark__version__v1__assumed_scheduling__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__assumed_scheduling__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__check_change_request__field_descriptors[10] =
+{
+  {
+    "cluster",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CheckChangeRequest, cluster),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "set_policy",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__CheckChangeRequest, change_case),
+    offsetof(Quark__Version__V1__CheckChangeRequest, set_policy),
+    &quark__version__v1__set_policy_request__descriptor,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "delete_policy",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__CheckChangeRequest, change_case),
+    offsetof(Quark__Version__V1__CheckChangeRequest, delete_policy),
+    &quark__version__v1__delete_policy_request__descriptor,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "apply_policies",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__CheckChangeRequest, change_case),
+    offsetof(Quark__Version__V1__CheckChangeRequest, apply_policies),
+    &quark__version__v1__apply_policies_request__descriptor,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "restore_snapshot",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__CheckChangeRequest, change_case),
+    offsetof(Quark__Version__V1__CheckChangeRequest, restore_snapshot),
+    &quark__version__v1__restore_snapshot_request__descriptor,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "set_state_floor",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__CheckChangeRequest, change_case),
+    offsetof(Quark__Version__V1__CheckChangeRequest, set_state_floor),
+    &quark__version__v1__set_state_floor_request__descriptor,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "set_scheduling",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__CheckChangeRequest, change_case),
+    offsetof(Quark__Version__V1__CheckChangeRequest, set_scheduling),
+    &quark__version__v1__assumed_scheduling__descriptor,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "release_service",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Quark__Version__V1__CheckChangeRequest, change_case),
+    offsetof(Quark__Version__V1__CheckChangeRequest, release_service),
+    NULL,
+    &protobuf_c_empty_string,
+    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "min_position",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CheckChangeRequest, min_position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "linearizable",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CheckChangeRequest, linearizable),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__check_change_request__field_indices_by_name[] = {
+  3,   /* field[3] = apply_policies */
+  0,   /* field[0] = cluster */
+  2,   /* field[2] = delete_policy */
+  9,   /* field[9] = linearizable */
+  8,   /* field[8] = min_position */
+  7,   /* field[7] = release_service */
+  4,   /* field[4] = restore_snapshot */
+  1,   /* field[1] = set_policy */
+  6,   /* field[6] = set_scheduling */
+  5,   /* field[5] = set_state_floor */
+};
+static const ProtobufCIntRange quark__version__v1__check_change_request__number_ranges[2 + 1] =
+{
+  { 1, 0 },
+  { 15, 8 },
+  { 0, 10 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__check_change_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.CheckChangeRequest",
+  "CheckChangeRequest",
+  "Quark__Version__V1__CheckChangeRequest",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__CheckChangeRequest),
+  10,
+  quark__version__v1__check_change_request__field_descriptors,
+  quark__version__v1__check_change_request__field_indices_by_name,
+  2,  quark__version__v1__check_change_request__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__check_change_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__harm__field_descriptors[3] =
+{
+  {
+    "kind",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_ENUM,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Harm, kind),
+    &quark__version__v1__harm_kind__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "text",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Harm, text),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "subject",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Harm, subject),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__harm__field_indices_by_name[] = {
+  0,   /* field[0] = kind */
+  2,   /* field[2] = subject */
+  1,   /* field[1] = text */
+};
+static const ProtobufCIntRange quark__version__v1__harm__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__harm__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.Harm",
+  "Harm",
+  "Quark__Version__V1__Harm",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__Harm),
+  3,
+  quark__version__v1__harm__field_descriptors,
+  quark__version__v1__harm__field_indices_by_name,
+  1,  quark__version__v1__harm__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__harm__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor quark__version__v1__check_change_response__field_descriptors[4] =
+{
+  {
+    "position",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CheckChangeResponse, position),
+    &quark__version__v1__position__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "cache_ttl",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CheckChangeResponse, cache_ttl),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "age",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__CheckChangeResponse, age),
+    &google__protobuf__duration__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "harms",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Quark__Version__V1__CheckChangeResponse, n_harms),
+    offsetof(Quark__Version__V1__CheckChangeResponse, harms),
+    &quark__version__v1__harm__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned quark__version__v1__check_change_response__field_indices_by_name[] = {
+  2,   /* field[2] = age */
+  1,   /* field[1] = cache_ttl */
+  3,   /* field[3] = harms */
+  0,   /* field[0] = position */
+};
+static const ProtobufCIntRange quark__version__v1__check_change_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 4 }
+};
+const ProtobufCMessageDescriptor quark__version__v1__check_change_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "quark.version.v1.CheckChangeResponse",
+  "CheckChangeResponse",
+  "Quark__Version__V1__CheckChangeResponse",
+  "quark.version.v1",
+  sizeof(Quark__Version__V1__CheckChangeResponse),
+  4,
+  quark__version__v1__check_change_response__field_descriptors,
+  quark__version__v1__check_change_response__field_indices_by_name,
+  1,  quark__version__v1__check_change_response__number_ranges,
+  (ProtobufCMessageInit) quark__version__v1__check_change_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
 static const ProtobufCFieldDescriptor quark__version__v1__drain_silo_request__field_descriptors[12] =
 {
   {
@@ -21607,6 +22135,42 @@ const ProtobufCEnumDescriptor quark__version__v1__stop_result__descriptor =
   quark__version__v1__stop_result__enum_values_by_name,
   1,
   quark__version__v1__stop_result__value_ranges,
+  NULL,NULL,NULL,NULL   /* reserved[1234] */
+};
+static const ProtobufCEnumValue quark__version__v1__harm_kind__enum_values_by_number[6] =
+{
+  { "HARM_KIND_UNSPECIFIED", "QUARK__VERSION__V1__HARM_KIND__HARM_KIND_UNSPECIFIED", 0 },
+  { "HARM_KIND_NO_SILO", "QUARK__VERSION__V1__HARM_KIND__HARM_KIND_NO_SILO", 1 },
+  { "HARM_KIND_UNTRUSTED_BUILD", "QUARK__VERSION__V1__HARM_KIND__HARM_KIND_UNTRUSTED_BUILD", 2 },
+  { "HARM_KIND_DROPS_APPROVAL", "QUARK__VERSION__V1__HARM_KIND__HARM_KIND_DROPS_APPROVAL", 3 },
+  { "HARM_KIND_DROPS_KEEP_CURRENT", "QUARK__VERSION__V1__HARM_KIND__HARM_KIND_DROPS_KEEP_CURRENT", 4 },
+  { "HARM_KIND_SIMILAR_SERVICE", "QUARK__VERSION__V1__HARM_KIND__HARM_KIND_SIMILAR_SERVICE", 5 },
+};
+static const ProtobufCIntRange quark__version__v1__harm_kind__value_ranges[] = {
+{0, 0},{0, 6}
+};
+static const ProtobufCEnumValueIndex quark__version__v1__harm_kind__enum_values_by_name[6] =
+{
+  { "HARM_KIND_DROPS_APPROVAL", 3 },
+  { "HARM_KIND_DROPS_KEEP_CURRENT", 4 },
+  { "HARM_KIND_NO_SILO", 1 },
+  { "HARM_KIND_SIMILAR_SERVICE", 5 },
+  { "HARM_KIND_UNSPECIFIED", 0 },
+  { "HARM_KIND_UNTRUSTED_BUILD", 2 },
+};
+const ProtobufCEnumDescriptor quark__version__v1__harm_kind__descriptor =
+{
+  PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC,
+  "quark.version.v1.HarmKind",
+  "HarmKind",
+  "Quark__Version__V1__HarmKind",
+  "quark.version.v1",
+  6,
+  quark__version__v1__harm_kind__enum_values_by_number,
+  6,
+  quark__version__v1__harm_kind__enum_values_by_name,
+  1,
+  quark__version__v1__harm_kind__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
 static const ProtobufCEnumValue quark__version__v1__move_reason__enum_values_by_number[7] =

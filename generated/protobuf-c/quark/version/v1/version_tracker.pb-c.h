@@ -124,6 +124,10 @@ typedef struct Quark__Version__V1__AssumedShare Quark__Version__V1__AssumedShare
 typedef struct Quark__Version__V1__CheckStopRequest Quark__Version__V1__CheckStopRequest;
 typedef struct Quark__Version__V1__StopCheckRow Quark__Version__V1__StopCheckRow;
 typedef struct Quark__Version__V1__CheckStopResponse Quark__Version__V1__CheckStopResponse;
+typedef struct Quark__Version__V1__AssumedScheduling Quark__Version__V1__AssumedScheduling;
+typedef struct Quark__Version__V1__CheckChangeRequest Quark__Version__V1__CheckChangeRequest;
+typedef struct Quark__Version__V1__Harm Quark__Version__V1__Harm;
+typedef struct Quark__Version__V1__CheckChangeResponse Quark__Version__V1__CheckChangeResponse;
 typedef struct Quark__Version__V1__DrainSiloRequest Quark__Version__V1__DrainSiloRequest;
 typedef struct Quark__Version__V1__DrainSiloResponse Quark__Version__V1__DrainSiloResponse;
 typedef struct Quark__Version__V1__GetDrainRequest Quark__Version__V1__GetDrainRequest;
@@ -689,6 +693,30 @@ typedef enum _Quark__Version__V1__StopResult {
   QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_BLOCKED = 3
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__STOP_RESULT)
 } Quark__Version__V1__StopResult;
+typedef enum _Quark__Version__V1__HarmKind {
+  QUARK__VERSION__V1__HARM_KIND__HARM_KIND_UNSPECIFIED = 0,
+  /*
+   * Callers would lose their last silo.
+   */
+  QUARK__VERSION__V1__HARM_KIND__HARM_KIND_NO_SILO = 1,
+  /*
+   * Callers would get a build that was rejected, or that no rollout has given them.
+   */
+  QUARK__VERSION__V1__HARM_KIND__HARM_KIND_UNTRUSTED_BUILD = 2,
+  /*
+   * A rollout is open, and its policy would lose its approvals. That is no surprise if the user has named the steps.
+   */
+  QUARK__VERSION__V1__HARM_KIND__HARM_KIND_DROPS_APPROVAL = 3,
+  /*
+   * The same for `keep_current`.
+   */
+  QUARK__VERSION__V1__HARM_KIND__HARM_KIND_DROPS_KEEP_CURRENT = 4,
+  /*
+   * A new service would have the name of a running service or of one of its types, apart from letter case.
+   */
+  QUARK__VERSION__V1__HARM_KIND__HARM_KIND_SIMILAR_SERVICE = 5
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__HARM_KIND)
+} Quark__Version__V1__HarmKind;
 /*
  * Why slots moved.
  */
@@ -3157,6 +3185,93 @@ struct  Quark__Version__V1__CheckStopResponse
 #define QUARK__VERSION__V1__CHECK_STOP_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__check_stop_response__descriptor) \
     , NULL, NULL, NULL, QUARK__VERSION__V1__STOP_RESULT__STOP_RESULT_UNSPECIFIED, 0,NULL, NULL, 0,NULL }
+
+
+/*
+ * These silos would all get this scheduling. Unknown and DEAD ones are left out. There may be at most 1,000.
+ */
+struct  Quark__Version__V1__AssumedScheduling
+{
+  ProtobufCMessage base;
+  size_t n_silo_ids;
+  char **silo_ids;
+  Quark__Version__V1__Scheduling scheduling;
+};
+#define QUARK__VERSION__V1__ASSUMED_SCHEDULING__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__assumed_scheduling__descriptor) \
+    , 0,NULL, QUARK__VERSION__V1__SCHEDULING__SCHEDULING_UNSPECIFIED }
+
+
+typedef enum {
+  QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE__NOT_SET = 0,
+  QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE_SET_POLICY = 2,
+  QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE_DELETE_POLICY = 3,
+  QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE_APPLY_POLICIES = 4,
+  QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE_RESTORE_SNAPSHOT = 5,
+  QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE_SET_STATE_FLOOR = 6,
+  QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE_SET_SCHEDULING = 7,
+  QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE_RELEASE_SERVICE = 8
+    PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE__CASE)
+} Quark__Version__V1__CheckChangeRequest__ChangeCase;
+
+struct  Quark__Version__V1__CheckChangeRequest
+{
+  ProtobufCMessage base;
+  char *cluster;
+  Quark__Version__V1__Position *min_position;
+  protobuf_c_boolean linearizable;
+  Quark__Version__V1__CheckChangeRequest__ChangeCase change_case;
+  union {
+    Quark__Version__V1__SetPolicyRequest *set_policy;
+    Quark__Version__V1__DeletePolicyRequest *delete_policy;
+    Quark__Version__V1__ApplyPoliciesRequest *apply_policies;
+    Quark__Version__V1__RestoreSnapshotRequest *restore_snapshot;
+    Quark__Version__V1__SetStateFloorRequest *set_state_floor;
+    Quark__Version__V1__AssumedScheduling *set_scheduling;
+    /*
+     * A release would start silos of the service with this name.
+     */
+    char *release_service;
+  };
+};
+#define QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__check_change_request__descriptor) \
+    , (char *)protobuf_c_empty_string, NULL, 0, QUARK__VERSION__V1__CHECK_CHANGE_REQUEST__CHANGE__NOT_SET, {0} }
+
+
+struct  Quark__Version__V1__Harm
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__HarmKind kind;
+  /*
+   * For people: one sentence in the present tense, without a full stop. It is true after the change, and names the callers.
+   */
+  char *text;
+  /*
+   * The service or actor type that is harmed.
+   */
+  char *subject;
+};
+#define QUARK__VERSION__V1__HARM__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__harm__descriptor) \
+    , QUARK__VERSION__V1__HARM_KIND__HARM_KIND_UNSPECIFIED, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+struct  Quark__Version__V1__CheckChangeResponse
+{
+  ProtobufCMessage base;
+  Quark__Version__V1__Position *position;
+  Google__Protobuf__Duration *cache_ttl;
+  Google__Protobuf__Duration *age;
+  /*
+   * Empty: the tracker sees no harm. There are at most 20.
+   */
+  size_t n_harms;
+  Quark__Version__V1__Harm **harms;
+};
+#define QUARK__VERSION__V1__CHECK_CHANGE_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__check_change_response__descriptor) \
+    , NULL, NULL, NULL, 0,NULL }
 
 
 struct  Quark__Version__V1__DrainSiloRequest
@@ -6284,6 +6399,82 @@ Quark__Version__V1__CheckStopResponse *
 void   quark__version__v1__check_stop_response__free_unpacked
                      (Quark__Version__V1__CheckStopResponse *message,
                       ProtobufCAllocator *allocator);
+/* Quark__Version__V1__AssumedScheduling methods */
+void   quark__version__v1__assumed_scheduling__init
+                     (Quark__Version__V1__AssumedScheduling         *message);
+size_t quark__version__v1__assumed_scheduling__get_packed_size
+                     (const Quark__Version__V1__AssumedScheduling   *message);
+size_t quark__version__v1__assumed_scheduling__pack
+                     (const Quark__Version__V1__AssumedScheduling   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__assumed_scheduling__pack_to_buffer
+                     (const Quark__Version__V1__AssumedScheduling   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__AssumedScheduling *
+       quark__version__v1__assumed_scheduling__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__assumed_scheduling__free_unpacked
+                     (Quark__Version__V1__AssumedScheduling *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__CheckChangeRequest methods */
+void   quark__version__v1__check_change_request__init
+                     (Quark__Version__V1__CheckChangeRequest         *message);
+size_t quark__version__v1__check_change_request__get_packed_size
+                     (const Quark__Version__V1__CheckChangeRequest   *message);
+size_t quark__version__v1__check_change_request__pack
+                     (const Quark__Version__V1__CheckChangeRequest   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__check_change_request__pack_to_buffer
+                     (const Quark__Version__V1__CheckChangeRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__CheckChangeRequest *
+       quark__version__v1__check_change_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__check_change_request__free_unpacked
+                     (Quark__Version__V1__CheckChangeRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__Harm methods */
+void   quark__version__v1__harm__init
+                     (Quark__Version__V1__Harm         *message);
+size_t quark__version__v1__harm__get_packed_size
+                     (const Quark__Version__V1__Harm   *message);
+size_t quark__version__v1__harm__pack
+                     (const Quark__Version__V1__Harm   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__harm__pack_to_buffer
+                     (const Quark__Version__V1__Harm   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__Harm *
+       quark__version__v1__harm__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__harm__free_unpacked
+                     (Quark__Version__V1__Harm *message,
+                      ProtobufCAllocator *allocator);
+/* Quark__Version__V1__CheckChangeResponse methods */
+void   quark__version__v1__check_change_response__init
+                     (Quark__Version__V1__CheckChangeResponse         *message);
+size_t quark__version__v1__check_change_response__get_packed_size
+                     (const Quark__Version__V1__CheckChangeResponse   *message);
+size_t quark__version__v1__check_change_response__pack
+                     (const Quark__Version__V1__CheckChangeResponse   *message,
+                      uint8_t             *out);
+size_t quark__version__v1__check_change_response__pack_to_buffer
+                     (const Quark__Version__V1__CheckChangeResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Quark__Version__V1__CheckChangeResponse *
+       quark__version__v1__check_change_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   quark__version__v1__check_change_response__free_unpacked
+                     (Quark__Version__V1__CheckChangeResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Quark__Version__V1__DrainSiloRequest methods */
 void   quark__version__v1__drain_silo_request__init
                      (Quark__Version__V1__DrainSiloRequest         *message);
@@ -7368,6 +7559,18 @@ typedef void (*Quark__Version__V1__StopCheckRow_Closure)
 typedef void (*Quark__Version__V1__CheckStopResponse_Closure)
                  (const Quark__Version__V1__CheckStopResponse *message,
                   void *closure_data);
+typedef void (*Quark__Version__V1__AssumedScheduling_Closure)
+                 (const Quark__Version__V1__AssumedScheduling *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__CheckChangeRequest_Closure)
+                 (const Quark__Version__V1__CheckChangeRequest *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__Harm_Closure)
+                 (const Quark__Version__V1__Harm *message,
+                  void *closure_data);
+typedef void (*Quark__Version__V1__CheckChangeResponse_Closure)
+                 (const Quark__Version__V1__CheckChangeResponse *message,
+                  void *closure_data);
 typedef void (*Quark__Version__V1__DrainSiloRequest_Closure)
                  (const Quark__Version__V1__DrainSiloRequest *message,
                   void *closure_data);
@@ -7510,6 +7713,7 @@ extern const ProtobufCEnumDescriptor    quark__version__v1__rollout_action__desc
 extern const ProtobufCEnumDescriptor    quark__version__v1__build_action__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__version_state__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__stop_result__descriptor;
+extern const ProtobufCEnumDescriptor    quark__version__v1__harm_kind__descriptor;
 extern const ProtobufCEnumDescriptor    quark__version__v1__move_reason__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__held_incarnation__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__register_silo_request__descriptor;
@@ -7612,6 +7816,10 @@ extern const ProtobufCMessageDescriptor quark__version__v1__assumed_share__descr
 extern const ProtobufCMessageDescriptor quark__version__v1__check_stop_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__stop_check_row__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__check_stop_response__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__assumed_scheduling__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__check_change_request__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__harm__descriptor;
+extern const ProtobufCMessageDescriptor quark__version__v1__check_change_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__drain_silo_request__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__drain_silo_response__descriptor;
 extern const ProtobufCMessageDescriptor quark__version__v1__get_drain_request__descriptor;

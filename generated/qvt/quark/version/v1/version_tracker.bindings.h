@@ -9,7 +9,7 @@ extern "C" {
 #endif
 
 /* In the order of quark.version.v1.VersionTracker.methods. */
-extern const struct json_binding quark_version_v1_version_tracker_bindings[49];
+extern const struct json_binding quark_version_v1_version_tracker_bindings[50];
 
 #ifdef __cplusplus
 }

@@ -1069,6 +1069,45 @@ static const struct json_field quark_version_v1_check_stop_response_fields[] = {
 const struct json_message_type quark_version_v1_check_stop_response_json_type = {
     &quark__version__v1__check_stop_response__descriptor, quark_version_v1_check_stop_response_fields, false, NULL, NULL};
 
+static const struct json_field quark_version_v1_assumed_scheduling_fields[] = {
+    {"siloIds", ",\"siloIds\":", NULL, NULL},
+    {"scheduling", ",\"scheduling\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_assumed_scheduling_json_type = {
+    &quark__version__v1__assumed_scheduling__descriptor, quark_version_v1_assumed_scheduling_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_check_change_request_fields[] = {
+    {"cluster", ",\"cluster\":", NULL, NULL},
+    {"setPolicy", ",\"setPolicy\":", &quark_version_v1_set_policy_request_json_type, "change"},
+    {"deletePolicy", ",\"deletePolicy\":", &quark_version_v1_delete_policy_request_json_type, "change"},
+    {"applyPolicies", ",\"applyPolicies\":", &quark_version_v1_apply_policies_request_json_type, "change"},
+    {"restoreSnapshot", ",\"restoreSnapshot\":", &quark_version_v1_restore_snapshot_request_json_type, "change"},
+    {"setStateFloor", ",\"setStateFloor\":", &quark_version_v1_set_state_floor_request_json_type, "change"},
+    {"setScheduling", ",\"setScheduling\":", &quark_version_v1_assumed_scheduling_json_type, "change"},
+    {"releaseService", ",\"releaseService\":", NULL, "change"},
+    {"minPosition", ",\"minPosition\":", &quark_version_v1_position_json_type, NULL},
+    {"linearizable", ",\"linearizable\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_check_change_request_json_type = {
+    &quark__version__v1__check_change_request__descriptor, quark_version_v1_check_change_request_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_harm_fields[] = {
+    {"kind", ",\"kind\":", NULL, NULL},
+    {"text", ",\"text\":", NULL, NULL},
+    {"subject", ",\"subject\":", NULL, NULL},
+};
+const struct json_message_type quark_version_v1_harm_json_type = {
+    &quark__version__v1__harm__descriptor, quark_version_v1_harm_fields, false, NULL, NULL};
+
+static const struct json_field quark_version_v1_check_change_response_fields[] = {
+    {"position", ",\"position\":", &quark_version_v1_position_json_type, NULL},
+    {"cacheTtl", ",\"cacheTtl\":", &google_protobuf_duration_json_type, NULL},
+    {"age", ",\"age\":", &google_protobuf_duration_json_type, NULL},
+    {"harms", ",\"harms\":", &quark_version_v1_harm_json_type, NULL},
+};
+const struct json_message_type quark_version_v1_check_change_response_json_type = {
+    &quark__version__v1__check_change_response__descriptor, quark_version_v1_check_change_response_fields, false, NULL, NULL};
+
 static const struct json_field quark_version_v1_drain_silo_request_fields[] = {
     {"cluster", ",\"cluster\":", NULL, NULL},
     {"siloId", ",\"siloId\":", NULL, NULL},
@@ -1657,6 +1696,10 @@ const struct json_message_type *const quark_version_v1_version_tracker_json_type
     &quark_version_v1_check_stop_request_json_type,
     &quark_version_v1_stop_check_row_json_type,
     &quark_version_v1_check_stop_response_json_type,
+    &quark_version_v1_assumed_scheduling_json_type,
+    &quark_version_v1_check_change_request_json_type,
+    &quark_version_v1_harm_json_type,
+    &quark_version_v1_check_change_response_json_type,
     &quark_version_v1_drain_silo_request_json_type,
     &quark_version_v1_drain_silo_response_json_type,
     &quark_version_v1_get_drain_request_json_type,

@@ -431,11 +431,21 @@ static void version_tracker__check_stop(qvt_rpc_server_call *call, qvt_slice wir
     }
 }
 
+static void version_tracker__check_change(qvt_rpc_server_call *call, qvt_slice wire, void *data)
+{
+    const quark_version_v1_version_tracker_service *service = data;
+    qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 35, &quark__version__v1__check_change_request__descriptor, wire);
+    if (request != NULL) {
+        service->handlers->check_change(service->self, unary, (const Quark__Version__V1__CheckChangeRequest *)request);
+    }
+}
+
 static void version_tracker__drain_silo(qvt_rpc_server_call *call, qvt_slice wire, void *data)
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 35, &quark__version__v1__drain_silo_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 36, &quark__version__v1__drain_silo_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->drain_silo(service->self, unary, (const Quark__Version__V1__DrainSiloRequest *)request);
     }
@@ -445,7 +455,7 @@ static void version_tracker__get_drain(qvt_rpc_server_call *call, qvt_slice wire
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 36, &quark__version__v1__get_drain_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 37, &quark__version__v1__get_drain_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->get_drain(service->self, unary, (const Quark__Version__V1__GetDrainRequest *)request);
     }
@@ -455,7 +465,7 @@ static void version_tracker__list_drains(qvt_rpc_server_call *call, qvt_slice wi
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 37, &quark__version__v1__list_drains_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 38, &quark__version__v1__list_drains_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->list_drains(service->self, unary, (const Quark__Version__V1__ListDrainsRequest *)request);
     }
@@ -465,7 +475,7 @@ static void version_tracker__cancel_drain(qvt_rpc_server_call *call, qvt_slice w
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 38, &quark__version__v1__cancel_drain_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 39, &quark__version__v1__cancel_drain_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->cancel_drain(service->self, unary, (const Quark__Version__V1__CancelDrainRequest *)request);
     }
@@ -475,7 +485,7 @@ static void version_tracker__get_actor_type_state(qvt_rpc_server_call *call, qvt
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 39, &quark__version__v1__get_actor_type_state_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 40, &quark__version__v1__get_actor_type_state_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->get_actor_type_state(service->self, unary, (const Quark__Version__V1__GetActorTypeStateRequest *)request);
     }
@@ -485,7 +495,7 @@ static void version_tracker__set_state_floor(qvt_rpc_server_call *call, qvt_slic
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 40, &quark__version__v1__set_state_floor_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 41, &quark__version__v1__set_state_floor_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->set_state_floor(service->self, unary, (const Quark__Version__V1__SetStateFloorRequest *)request);
     }
@@ -495,7 +505,7 @@ static void version_tracker__end_moves(qvt_rpc_server_call *call, qvt_slice wire
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 41, &quark__version__v1__end_moves_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 42, &quark__version__v1__end_moves_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->end_moves(service->self, unary, (const Quark__Version__V1__EndMovesRequest *)request);
     }
@@ -505,7 +515,7 @@ static void version_tracker__get_homes(qvt_rpc_server_call *call, qvt_slice wire
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 42, &quark__version__v1__get_homes_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 43, &quark__version__v1__get_homes_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->get_homes(service->self, unary, (const Quark__Version__V1__GetHomesRequest *)request);
     }
@@ -515,7 +525,7 @@ static void version_tracker__move_actor(qvt_rpc_server_call *call, qvt_slice wir
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 43, &quark__version__v1__move_actor_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 44, &quark__version__v1__move_actor_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->move_actor(service->self, unary, (const Quark__Version__V1__MoveActorRequest *)request);
     }
@@ -525,7 +535,7 @@ static void version_tracker__get_routes(qvt_rpc_server_call *call, qvt_slice wir
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 44, &quark__version__v1__get_routes_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 45, &quark__version__v1__get_routes_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->get_routes(service->self, unary, (const Quark__Version__V1__GetRoutesRequest *)request);
     }
@@ -535,7 +545,7 @@ static void version_tracker__report_proxy(qvt_rpc_server_call *call, qvt_slice w
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 45, &quark__version__v1__report_proxy_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 46, &quark__version__v1__report_proxy_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->report_proxy(service->self, unary, (const Quark__Version__V1__ReportProxyRequest *)request);
     }
@@ -545,7 +555,7 @@ static void version_tracker__get_proxies(qvt_rpc_server_call *call, qvt_slice wi
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 46, &quark__version__v1__get_proxies_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 47, &quark__version__v1__get_proxies_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->get_proxies(service->self, unary, (const Quark__Version__V1__GetProxiesRequest *)request);
     }
@@ -555,7 +565,7 @@ static void version_tracker__list_audit_entries(qvt_rpc_server_call *call, qvt_s
 {
     const quark_version_v1_version_tracker_service *service = data;
     qvt_rpc_unary *unary = qvt_rpc_server_call_unary(call);
-    ProtobufCMessage *request = take_version_tracker(service, unary, 47, &quark__version__v1__list_audit_entries_request__descriptor, wire);
+    ProtobufCMessage *request = take_version_tracker(service, unary, 48, &quark__version__v1__list_audit_entries_request__descriptor, wire);
     if (request != NULL) {
         service->handlers->list_audit_entries(service->self, unary, (const Quark__Version__V1__ListAuditEntriesRequest *)request);
     }
@@ -579,7 +589,7 @@ static void version_tracker__watch__on_message(qvt_rpc_server_call *call, qvt_sl
     qvt_error error;
     qvt_status status = qvt_rpc_message_decode(&request, &quark__version__v1__watch_request__descriptor, wire, &memory, &error);
     if (status == QVT_OK) {
-        status = admit_version_tracker(service, qvt_rpc_server_call_unary(call), 48, request, &error);
+        status = admit_version_tracker(service, qvt_rpc_server_call_unary(call), 49, request, &error);
     }
     if (status == QVT_OK) {
         handler->on_message(service->self, call, (const Quark__Version__V1__WatchRequest *)request);
@@ -832,83 +842,89 @@ qvt_status quark_version_v1_version_tracker_serve(qvt_rpc_server *server, const 
         };
         status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[34], &handler, (void *)service);
     }
+    if (status == QVT_OK && service->handlers->check_change != NULL) {
+        static const qvt_rpc_handler handler = {
+            .on_request = version_tracker__check_change,
+        };
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[35], &handler, (void *)service);
+    }
     if (status == QVT_OK && service->handlers->drain_silo != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__drain_silo,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[35], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[36], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->get_drain != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__get_drain,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[36], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[37], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->list_drains != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__list_drains,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[37], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[38], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->cancel_drain != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__cancel_drain,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[38], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[39], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->get_actor_type_state != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__get_actor_type_state,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[39], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[40], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->set_state_floor != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__set_state_floor,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[40], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[41], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->end_moves != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__end_moves,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[41], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[42], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->get_homes != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__get_homes,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[42], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[43], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->move_actor != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__move_actor,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[43], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[44], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->get_routes != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__get_routes,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[44], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[45], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->report_proxy != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__report_proxy,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[45], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[46], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->get_proxies != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__get_proxies,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[46], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[47], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->list_audit_entries != NULL) {
         static const qvt_rpc_handler handler = {
             .on_request = version_tracker__list_audit_entries,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[47], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[48], &handler, (void *)service);
     }
     if (status == QVT_OK && service->handlers->watch.on_message != NULL) {
         static const qvt_rpc_handler handler = {
@@ -918,7 +934,7 @@ qvt_status quark_version_v1_version_tracker_serve(qvt_rpc_server *server, const 
             .on_cancel = version_tracker__watch__on_cancel,
             .on_drain = version_tracker__watch__on_drain,
         };
-        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[48], &handler, (void *)service);
+        status = qvt_rpc_server_add_method(server, &quark_version_v1_version_tracker_methods[49], &handler, (void *)service);
     }
     return status;
 }

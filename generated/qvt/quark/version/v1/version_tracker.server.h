@@ -133,6 +133,9 @@ typedef struct quark_version_v1_version_tracker_handlers {
     void (*list_versions)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__ListVersionsRequest *request);
     /* Says who would be left without a silo if some silos stopped. It can also answer this for changes that were not made. */
     void (*check_stop)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__CheckStopRequest *request);
+    /* Says what harm a change would do to the callers that the tracker knows. It changes nothing. If the write would be refused,
+     * this call fails in the same way, but it does not check whether you may make that write. */
+    void (*check_change)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__CheckChangeRequest *request);
     /* Asks a silo to empty itself, or queues it if too many silos drain. If the silo drains already, nothing changes, and
      * the answer is OK. */
     void (*drain_silo)(void *self, qvt_rpc_unary *unary, const Quark__Version__V1__DrainSiloRequest *request);
