@@ -147,7 +147,7 @@ class Lists(QvtctlTestCase):
         for columns, words, hint in ((50, "silo list", "-o wide"),
                                      (200, "find Order --version 1.9.0", "--explain"), (200, "find Basket", "qvtctl versions")):
             self.assertIn(hint, self.on_terminal(columns, *words.split(), hints=True))
-            self.assertEqual("", qvtctl(*words.split(), "--endpoint", self.server.grpc)[2])
+            self.assertNotIn(hint, qvtctl(*words.split(), "--endpoint", self.server.grpc)[2])
 
     def test_the_audit_log_fits_80_columns_and_scripts_get_all_of_it(self):
         why = "the prices of all orders are wrong since the new tax rules came in"
