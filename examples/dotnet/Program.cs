@@ -32,6 +32,7 @@ try
     }
     await lease.StartAsync();
 
+    // Find each type that you call once at the start, so that no release stops its version.
     // A caller calls the first silo of the route, and the next one if that refuses or is silent.
     var pick = new FindCompatibleSilosRequest { ActorType = "OrderActor", Version = "2.1.0", ActorId = "order-17", Caller = silo.SiloId };
     foreach (CompatibleSilo found in (await client.PickAsync(pick)).Silos)

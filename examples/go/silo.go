@@ -327,6 +327,7 @@ func main() {
 	}
 
 	check(s.register())
+	// Find each type that you call once at the start, so that no release stops its version.
 	check(s.pick("order-17"))
 	check(s.calls.serve(func() error { return nil })) // a real silo does this for each call to an actor
 	s.keepLease(ctx)

@@ -224,6 +224,7 @@ async function main() {
 
   turn();
   await register();
+  // Find each type that you call once at the start, so that no release stops its version.
   await pick('order-17');
   await serve(async () => {}); // a real silo does this for each call to an actor
   watch();

@@ -263,6 +263,7 @@ def main():
         signal.signal(number, stop)
     try:
         silo.register()
+        # Find each type that you call once at the start, so that no release stops its version.
         silo.pick("order-17")
     except grpc.RpcError as error:
         if error.code() in UNANSWERED:

@@ -46,7 +46,8 @@ static void handle_one(qvt_activity *activity, const char *id)
     }
 }
 
-static void show_hosts(qvt_client *client)
+/* Call this once at the start. The tracker then knows which version this build needs, even before its first call. */
+static void find_called_type(qvt_client *client)
 {
     qvt_find_request find = QVT_FIND_REQUEST_INIT;
     find.actor_type = "OrderActor";
@@ -92,7 +93,7 @@ int main(int argc, char **argv)
     }
 
     handle_one(activity, "order-1");
-    show_hosts(qvt_silo_client(silo));
+    find_called_type(qvt_silo_client(silo));
 
     qvt_silo_wait(silo, NULL);
     qvt_silo_free(silo);

@@ -8,7 +8,7 @@ import re
 import sys
 from pathlib import Path
 
-SET = re.compile(r"\b(?:qvt_error_set\(\s*[^,;]+,\s*[^,;]+|request_refuse\([^,;]+,[^,;]+,[^,;]+|fail_wait\([^;]*?|end\(watcher, \w+),\s*\"([A-Z][A-Z_]+)\"")
+SET = re.compile(r"\b(?:qvt_error_set\(\s*[^,;]+,\s*[^,;]+|request_refuse\([^,;]+,[^,;]+,[^,;]+|witness_check_way_back\([^;]*?|fail_wait\([^;]*?|end\(watcher, \w+),\s*\"([A-Z][A-Z_]+)\"")
 DOCUMENTED = re.compile(r"^\|(?:[^|]*\|){2} `([A-Z_]+)` \|", re.MULTILINE)
 
 

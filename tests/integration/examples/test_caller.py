@@ -19,6 +19,9 @@ class Text(harness.TestCase):
         self.assertIn(shown, (harness.ROOT / "examples/orders/caller.c").read_text())
         self.assertLessEqual(len(shown.splitlines()), SCREEN_LINES)
 
+    def test_the_page_shows_the_first_find_of_the_example_silo(self):
+        self.assertIn(block(PAGE, "c", "find_called_type"), (harness.ROOT / "examples/silo/silo.c").read_text())
+
 
 class UnderLoad(Reader):
     def setUp(self):
