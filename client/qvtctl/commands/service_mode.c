@@ -98,7 +98,7 @@ bool service_mode_is_ignored(struct service_lookup *lookup, const policy_message
     return find_meant_types(lookup, policy).count > 0;
 }
 
-/* Writes the flags of `policy set` that set the policy's mode. */
+/* Writes the flags that set the policy's mode. */
 static void write_mode_flags(char *out, size_t size, const policy_message *policy)
 {
     char room[12];
@@ -127,7 +127,7 @@ void service_mode_warn(struct service_lookup *lookup, const policy_message *poli
     char flags[256];
     write_mode_flags(flags, sizeof flags, policy);
     report_notice("warning: a mode has no effect on the service '%s'; set it for each of its actor types (%s%s), as in "
-                  "`qvtctl policy set %s %s`",
+                  "`qvtctl policy update %s %s`",
                   UTF8_SHORT_TEXT(policy->actor_type), names, types.has_more ? " and more" : "",
                   UTF8_WORD(qvt_slice_text(types.names[0])), flags);
 }

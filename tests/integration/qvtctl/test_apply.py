@@ -220,11 +220,12 @@ class PolicySet(ApplyCase):
 
 class ModeOfAService(ApplyCase):
     WARNING = ("qvtctl: warning: a mode has no effect on the service 'orders'; set it for each of its actor types "
-               "(Cart, Order), as in `qvtctl policy set Cart --mode backward`\n")
+               "(Cart, Order), as in `qvtctl policy update Cart --mode backward`\n")
 
     def setUp(self):
         super().setUp()
-        for port, (service, *types) in enumerate([("orders", "Cart", "Order"), ("orders", "Cart", "Order"), ("web", "web")], 9000):
+        silos = [("orders", "Cart", "Order"), ("orders", "Cart", "Order"), ("web", "web")]
+        for port, (service, *types) in enumerate(silos, 9000):
             self.run_ok("silo", "register", f"silo-{port}", "--address", f"127.0.0.1:{port}", "--ttl", "5m",
                         "--service", service, "--build", "b", *(f"--type={name}=1.1.0" for name in types))
 
