@@ -501,9 +501,11 @@ void api_close(struct api *api, void (*on_closed)(void *data), void *data)
     api_drain(api);
     cluster_lists_settle(api, &error);
     slow_reads_refuse(api, &error);
+    answer_cache_count(&api->cache);
     while (api->cluster_count > 0) {
         struct cluster *cluster = api->clusters[api->cluster_count - 1];
         write_fail_waiting(cluster, &error);
+        demand_saver_finish(controller_demand(cluster->controller));
         cluster_close(cluster);
     }
 

@@ -5,7 +5,12 @@ qvt_library(qvt_control
         drains/acks.c
         drains/callers.c
         drains/demand.c
+        drains/demand_builds.c
+        drains/demand_exchange.c
+        drains/demand_part.c
         drains/demand_room.c
+        drains/demand_saver.c
+        drains/demand_table.c
         drains/drain.c
         drains/find_share.c
         drains/missing_versions.c

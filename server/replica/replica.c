@@ -457,21 +457,71 @@ static void on_collect(void *data, qvt_status status, const struct store_value *
     replica_leave(replica);
 }
 
-void replica_collect(struct replica *replica, const char *key, store_on_collect callback, void *data)
+/* NULL: out of memory, and the callback has been told so. */
+static struct collect_request *begin_collection(struct replica *replica, store_on_collect callback, void *data)
 {
     struct collect_request *collection = malloc(sizeof *collection);
     if (collection == NULL) {
         callback(data, QVT_NO_MEMORY, NULL, 0);
-        return;
+        return NULL;
     }
 
     *collection = (struct collect_request){replica, callback, data};
     replica->asked++;
-    store_collect(replica->log, key, on_collect, collection);
+    return collection;
+}
+
+void replica_collect(struct replica *replica, const char *key, store_on_collect callback, void *data)
+{
+    struct collect_request *collection = begin_collection(replica, callback, data);
+    if (collection != NULL) {
+        store_collect(replica->log, key, on_collect, collection);
+    }
 }
 
 qvt_status replica_publish(struct replica *replica, const char *tracker, const char *key, qvt_slice value,
                            uint32_t ttl_ms)
 {
     return store_publish(replica->log, tracker, key, value, ttl_ms);
+}
+
+/* ---- saved parts ---- */
+
+void replica_read_saved(struct replica *replica, store_on_collect callback, void *data)
+{
+    struct collect_request *collection = begin_collection(replica, callback, data);
+    if (collection != NULL) {
+        store_read_saved(replica->log, on_collect, collection);
+    }
+}
+
+struct save_request {
+    struct replica *replica;
+    store_on_saved on_saved;
+    void *data;
+};
+
+static void on_saved(void *data, qvt_status status)
+{
+    const struct save_request request = *(struct save_request *)data;
+    free(data);
+
+    replica_enter(request.replica);
+    request.replica->asked--;
+    request.on_saved(request.data, status);
+    replica_wake(request.replica); /* the next save may be due */
+    replica_leave(request.replica);
+}
+
+void replica_save(struct replica *replica, uint32_t number, qvt_slice part, store_on_saved callback, void *data)
+{
+    struct save_request *request = malloc(sizeof *request);
+    if (request == NULL) {
+        callback(data, QVT_NO_MEMORY);
+        return;
+    }
+
+    *request = (struct save_request){replica, callback, data};
+    replica->asked++;
+    store_save(replica->log, number, part, on_saved, request);
 }

@@ -211,6 +211,12 @@ QVT_MUST_CHECK qvt_status replica_publish(struct replica *replica, const char *t
 /* The callback comes exactly once, even if the replica is being closed. It may run before this returns. */
 void replica_collect(struct replica *replica, const char *key, store_on_collect callback, void *data);
 
+/* ---- what a tracker leaves for the next process: store_save and store_read_saved ---- */
+
+/* The callbacks come as that of replica_collect. */
+void replica_save(struct replica *replica, uint32_t number, qvt_slice part, store_on_saved callback, void *data);
+void replica_read_saved(struct replica *replica, store_on_collect callback, void *data);
+
 /* ---- the driver ---- */
 
 /* Does what is due, such as expiry, suspicion and purge. Then it puts the waiting commands into one append of at

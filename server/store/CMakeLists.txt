@@ -36,6 +36,7 @@ qvt_library(qvt_store
         redis/values.c
         sqlite/file.c
         sqlite/log.c
+        sqlite/saved.c
         sqlite/sqlite.c
         store.c
         "${embedded}"

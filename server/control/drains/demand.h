@@ -1,12 +1,17 @@
 /* Who asked for which version of which actor type in the last 10 minutes. The counts are kept in windows of 10 s, which
  * the store's wall clock numbers. On a store that trackers share, each of them also knows what the others counted, and
- * what a tracker counted that has ended. */
+ * what a tracker counted that has ended.
+ *
+ * The last finds of a proven build count for longer (demand_builds.h). The callers outlast a restart
+ * (demand_saver.h). */
 #ifndef QVT_SERVER_CONTROL_DRAINS_DEMAND_H
 #define QVT_SERVER_CONTROL_DRAINS_DEMAND_H
 
 #include "rules/placement_request.h"
 #include "server/record/table.h"
+#include "server/control/drains/demand_builds.h"
 #include "server/control/drains/demand_room.h"
+#include "server/control/drains/demand_saver.h"
 #include "server/control/exchange.h"
 
 #define DEMAND_WINDOWS 60
@@ -33,19 +38,20 @@ struct placement_request demand_request(const struct demand_question *question);
 
 /* Who asks. Finds count for one caller if all these members are equal. Slices are borrowed. */
 struct demand_asker {
-    uint64_t build;    /* the key of the silo's build, which demand_record looks up; 0: it is no silo of a service */
-    bool is_look;      /* a person only looks */
-    bool is_served;    /* the finds are calls that silos of the build have served; they belong to no single silo */
-    bool is_verified;  /* the credential may register the silo */
-    bool is_reader;    /* the credential's role is no higher than a reader's; never true with is_verified */
-    qvt_slice name;    /* a silo id or the name of a program; empty: the caller gave no name */
-    qvt_slice silo_id; /* the silo whose process asks, if `name` is not its id; empty: none */
+    uint64_t build;     /* the key of the silo's build, which demand_record looks up; 0: it is no silo of a service */
+    bool is_look;       /* a person only looks */
+    bool is_served;     /* the finds are calls that silos of the build have served; they belong to no single silo */
+    bool is_verified;   /* the credential may register the silo */
+    bool is_reader;     /* the credential's role is no higher than a reader's; never true with is_verified */
+    bool is_remembered; /* it stands for an earlier find of the build; `name` names the service and the build */
+    qvt_slice name;     /* a silo id or the name of a program; empty: the caller gave no name */
+    qvt_slice silo_id;  /* the silo whose process asks, if `name` is not its id; empty: none */
 };
 
 /* The id of the silo that the caller may be. */
 static inline qvt_slice demand_silo_id(const struct demand_asker *who)
 {
-    if (who->is_served) {
+    if (who->is_served || who->is_remembered) {
         return qvt_slice_make(NULL, 0);
     }
     return who->silo_id.len > 0 ? who->silo_id : who->name;
@@ -63,16 +69,20 @@ struct demand_report {
  * first members of all callers, so these share a cache line. */
 struct demand_caller {
     struct demand_caller *next;
-    int64_t window;        /* the newest one in which this tracker counted */
-    int64_t others_window; /* the same for the other trackers */
-    int64_t idle_window;   /* the newest one in which it told some tracker that it may ask again */
+    int64_t window;          /* the newest one in which this tracker counted */
+    int64_t others_window;   /* the same for the other trackers */
+    int64_t idle_window;     /* the newest one in which it told some tracker that it may ask again */
+    int64_t restored_window; /* the newest one in which the previous process may have heard from it */
     struct demand_asker who;
     int64_t last_us; /* when some tracker last counted a find of it; wall clock */
     struct asked_question *asked;
     bool lacks_actor;  /* as in its last report with finds */
     bool is_in_others; /* the newest values of the others name it */
     uint64_t hash;
-    int64_t own_idle_window; /* as idle_window, for this tracker alone */
+    int64_t own_idle_window;           /* as idle_window, for this tracker alone */
+    int64_t learned_window;            /* its build remembers its finds up to this window */
+    int64_t saved_window;              /* the store covers its finds up to this window */
+    struct remembered_find remembered; /* only if who.is_remembered */
     uint64_t others_finds;
     uint64_t sum; /* the sum of `finds` */
     uint32_t finds[DEMAND_WINDOWS];
@@ -110,6 +120,8 @@ struct demand {
     uint64_t others_hash;     /* a hash of the other trackers' values */
     int64_t clock_gap_us;     /* between the store's two clocks, when they were last read */
     struct exchange exchange;
+    struct demand_builds builds;
+    struct demand_saver saver;
 };
 
 /* Everything is borrowed. The demand must stay until the replica is closed. */
@@ -123,12 +135,12 @@ int64_t demand_deadline_us(const struct demand *demand);
  * the counts is unknown. They are then forgotten, and counting restarts. */
 int64_t demand_now_us(struct demand *demand);
 
-/* Forgets all counts. Call this when the store has forgotten the cluster, and with it the trackers' values. */
+/* Forgets all counts, and the finds of builds. Call this when the store has forgotten the cluster, and with it the trackers' values. */
 void demand_restart(struct demand *demand);
 
 /* Counts finds that were answered. If there is no room for the question, they are counted in the rest of its type. If
- * even that fails, counting restarts: demand_since_us says so. */
-void demand_record(struct demand *demand, const struct mirror *mirror, const struct demand_question *question,
+ * even that fails, counting restarts: demand_since_us says so. Returns whether the cluster needs a turn, because the caller is new or must be saved. */
+bool demand_record(struct demand *demand, const struct mirror *mirror, const struct demand_question *question,
                    const struct demand_report *report, int64_t wall_us);
 
 /* The questions about the type; there may be none. Some may have no caller left who asked in the last 10 minutes.
@@ -154,7 +166,7 @@ uint64_t demand_finds(const struct demand_caller *caller, int64_t wall_us);
 /* Whether the caller is a program, and asked the question in the last 10 minutes. */
 bool demand_is_active(const struct demand_caller *caller, int64_t wall_us);
 
-/* Whether it is active, or has said in that time that it may ask again. */
+/* Whether it is active, or has said in that time that it may ask again, or stands for a last find of a proven build. That build may have no silos. */
 bool demand_may_ask(const struct demand_caller *caller, int64_t wall_us);
 
 /* When the caller last asked, or said that it may ask again; wall clock. The second time is rounded down. */

@@ -165,6 +165,7 @@ void redis_update_format(struct redis_log *log, const redisReply *head_answer);
  *   changes:STORE_ID  the stream from before a loss of data, kept for an hour. Trackers read the last four such
  *                     streams to recognise retried writes
  *   soft:KEY          values that trackers exchange, which expire within 10 minutes (values.c)
+ *   soft:saved        the saved part, which is such a value but expires after 45 days
  *   soft:KEY:digests  the digests of these values */
 void redis_command_name(struct redis_command *command, const struct redis_log *log, const char *what);
 
@@ -226,6 +227,11 @@ void redis_list(struct store *store, store_on_list on_list, void *data);
 QVT_MUST_CHECK qvt_status redis_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value,
                                         uint32_t ttl_ms);
 void redis_collect(struct store_log *log, const char *key, store_on_collect on_collect, void *data);
+void redis_save(struct store_log *log, uint32_t number, qvt_slice part, store_on_saved on_saved, void *data);
+void redis_read_saved(struct store_log *log, store_on_collect on_read, void *data);
+
+/* Gives the call the two hashes that hold the saved part. */
+void redis_add_saved_keys(struct redis_call *call);
 
 /* Drops the copies of published values that were last used before this time, store_monotonic_us. */
 void redis_drop_copies(struct redis_log *log, int64_t used_before_us);

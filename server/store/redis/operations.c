@@ -150,6 +150,7 @@ static void on_unlisted(void *data, const redisReply *reply)
         return;
     }
 
+    redis_add_saved_keys(&forget->call);
     redis_command_head(&forget->call.command, &asked.seen);
     forget->on_head = asked.on_head;
     forget->data = asked.data;

@@ -285,6 +285,8 @@ static const struct store_ops redis_ops = {
     .leases = &redis_lease_ops,
     .publish = redis_publish,
     .collect = redis_collect,
+    .save = redis_save,
+    .read_saved = redis_read_saved,
 };
 
 static qvt_status connect_store(struct redis_store *store, const struct redis_conn_options *conn)

@@ -357,10 +357,10 @@ function operations.reset()
   return answer('ok')
 end
 
--- For a cluster that was deleted and whose name has left the set of clusters.
+-- For a cluster that was deleted and whose name has left the set of clusters. The two further keys hold its saved part.
 function operations.forget()
   if head == take() and head ~= '' then
-    redis.call('DEL', records, changes, leases, ttls)
+    redis.call('DEL', records, changes, leases, ttls, KEYS[5], KEYS[6])
     head = ''
   end
   return answer('ok')

@@ -115,14 +115,19 @@ static void add_key(struct redis_call *call, const char *key, const char *ending
     buf_deinit(&name);
 }
 
+static void add_hashes(struct redis_call *call, const char *key)
+{
+    add_key(call, key, "");
+    add_key(call, key, ":digests");
+}
+
 /* As redis_call_new, for an operation on the two hashes of the key. */
 static void *value_call_new(size_t size, struct redis_log *log, const char *operation, const char *key,
                             redis_on_done on_done)
 {
     struct redis_call *call = redis_call_new(size, log, operation, on_done);
     if (call != NULL) {
-        add_key(call, key, "");
-        add_key(call, key, ":digests");
+        add_hashes(call, key);
     }
     return call;
 }
@@ -298,4 +303,27 @@ void redis_collect(struct store_log *base, const char *key, store_on_collect on_
     asked->key_hash = hash_key(key);
     name_copies(asked, now_us);
     redis_call_start(&asked->call);
+}
+
+/* ---- the saved part ---- */
+
+/* All replicas publish the part under one name. It expires, because older trackers do not delete it with its cluster. */
+#define SAVED_KEY "saved"
+#define SAVED_NAME "all"
+#define SAVED_TTL_MS (UINT32_C(45) * 24 * 60 * 60 * 1000)
+
+void redis_save(struct store_log *log, uint32_t number, qvt_slice part, store_on_saved on_saved, void *data)
+{
+    QVT_ASSERT(number == 0);
+    on_saved(data, redis_publish(log, SAVED_NAME, SAVED_KEY, part, SAVED_TTL_MS));
+}
+
+void redis_read_saved(struct store_log *log, store_on_collect on_read, void *data)
+{
+    redis_collect(log, SAVED_KEY, on_read, data);
+}
+
+void redis_add_saved_keys(struct redis_call *call)
+{
+    add_hashes(call, SAVED_KEY);
 }

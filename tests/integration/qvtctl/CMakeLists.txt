@@ -34,3 +34,7 @@ qvt_script_test(integration_qvtctl_going_back COMMAND ${run} Stranded Untested R
     LABELS integration slow)
 qvt_script_test(integration_qvtctl_needed_builds_waits COMMAND ${run} SavedStates WrongOrder MissingEvidence
     LABELS integration slow)
+
+qvt_script_test(integration_qvtctl_saved_callers
+    COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_saved_callers.py"
+    LABELS integration)

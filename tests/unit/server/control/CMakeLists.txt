@@ -1,5 +1,5 @@
 foreach(path IN ITEMS
-        drains/demand drains/needs drains/stop_check drains/versions)
+        drains/demand drains/demand_memory drains/needs drains/stop_check drains/versions)
     cmake_path(GET path FILENAME module)
     qvt_test(server_control_${module}_test SOURCES ${path}_test.c drains/asking.c LINK mirror_scene qvt_control test_support)
 endforeach()

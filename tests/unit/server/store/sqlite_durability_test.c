@@ -260,6 +260,36 @@ static void a_file_that_may_not_grow_is_resource_exhausted_and_applies_nothing(v
     end();
 }
 
+static void note_saved(void *data, qvt_status status)
+{
+    *(qvt_status *)data = status;
+}
+
+static void a_save_that_the_disk_refuses_fails_no_append(void)
+{
+    static const uint8_t large[1 << 20];
+    struct position head = {.revision = 0};
+    struct appended answer;
+    qvt_status small_status = QVT_UNAVAILABLE, large_status = QVT_UNAVAILABLE;
+    begin();
+    struct store_log *log = scene_log(&scene, "c");
+    append_big(log, &head, &answer);
+
+    /* The large save and the append wait together behind the small save. */
+    (void)signal(SIGXFSZ, SIG_IGN);
+    limit_files(sizeof large / 2);
+    store_save(log, 0, qvt_slice_text("small"), note_saved, &small_status);
+    store_save(log, 1, qvt_slice_make(large, sizeof large), note_saved, &large_status);
+    append_big(log, &head, &answer);
+    limit_files(RLIM_INFINITY);
+
+    EXPECT_EQUAL(small_status, QVT_OK);
+    EXPECT_EQUAL(large_status, QVT_RESOURCE_EXHAUSTED);
+    EXPECT_EQUAL(answer.outcome, STORE_APPENDED);
+    store_close_log(log);
+    end();
+}
+
 static void an_append_that_a_full_disk_refused_is_absent_after_a_crash(void)
 {
     struct position head = {.revision = 0};
@@ -473,6 +503,7 @@ int main(int argc, char **argv)
         SUITE_CASE(acknowledged_appends_survive_kill_9),
         SUITE_CASE(a_full_disk_is_resource_exhausted_and_applies_nothing),
         SUITE_CASE(a_file_that_may_not_grow_is_resource_exhausted_and_applies_nothing),
+        SUITE_CASE(a_save_that_the_disk_refuses_fails_no_append),
         SUITE_CASE(an_append_that_a_full_disk_refused_is_absent_after_a_crash),
         SUITE_CASE(a_checkpoint_on_a_full_disk_is_tried_again),
         SUITE_CASE(closing_on_a_full_disk_loses_nothing),

@@ -133,6 +133,26 @@ enum {
     QUESTION_CALLER_FIELD_ABOVE_READER = 11,
 };
 
+/* quark.tracker.v1.SavedPart */
+enum {
+    SAVED_PART_FIELD_CONTENT = 1,
+    SAVED_PART_FIELD_CHECKSUM = 2,
+};
+
+/* quark.tracker.v1.SavedCallers */
+enum {
+    SAVED_CALLERS_FIELD_MADE_US = 1,
+    SAVED_CALLERS_FIELD_ASKERS = 2,
+    SAVED_CALLERS_FIELD_QUESTIONS = 3,
+};
+
+/* quark.tracker.v1.SavedQuestion */
+enum {
+    SAVED_QUESTION_FIELD_QUESTION = 1,
+    SAVED_QUESTION_FIELD_BUILDS = 2,
+    SAVED_QUESTION_FIELD_CALLERS = 3,
+};
+
 /* quark.tracker.v1.Loads */
 enum {
     LOADS_FIELD_SILOS = 1,
