@@ -240,7 +240,7 @@ static uint64_t digest_of(const struct roster *roster, const struct proxy_plan *
         const struct roster_entry *entry = roster->entries[i];
         digest = mix(mix(digest, entry->incarnation), entry->is_routed + 2u * (entry->is_idle && entry->is_draining));
         digest = mix(digest, (entry->is_idle && !entry->is_routed) + 2u * (entry->pinned_ms != 0));
-        digest = mix(digest, entry->is_starting);
+        digest = mix(mix(digest, entry->is_starting), entry->health);
     }
     for (size_t slot = 0; slot < QVT_ROUTES_SLOTS; slot++) {
         digest = mix(mix(digest, plan->slots[slot].move), roster->is_quiet[slot]);

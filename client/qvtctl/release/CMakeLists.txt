@@ -5,6 +5,7 @@ target_sources(qvtctl_parts PRIVATE
     checks.c
     drains.c
     failure.c
+    first_check.c
     follow.c
     kubernetes.c
     lost_pins.c

@@ -60,3 +60,27 @@ enum outcome abandon_build(struct release *release)
     failure_advise(release->failure, "%s, and run `%s` again", repair, release->command);
     return failure_add(release->failure, OUTCOME_FAILED, "the build never had a silo, so it was stopped");
 }
+
+/* A start that has failed may still have left a silo, so this takes a new poll. Without an answer, it returns false. */
+static bool has_begun_no_rollout(struct release *release)
+{
+    /* A release starts nothing before its first poll. But without `start`, another tool has deployed the build. */
+    if (!release->waiter.has_polled) {
+        return release->platform->start != NULL;
+    }
+    if (session_is_unreachable(release->session->error.status) || release_poll_once(release) != QVT_OK) {
+        return false;
+    }
+
+    const struct build_state own = release_find_build(release, release->build);
+    return own.eligible == 0 && !own.is_target && !own.is_current;
+}
+
+void abandon_explain_rollback(struct release *release, enum outcome outcome)
+{
+    const bool has_result = outcome == OUTCOME_OK || outcome == OUTCOME_ROLLED_BACK || outcome == OUTCOME_REPLACED;
+    if (!has_result && has_begun_no_rollout(release)) {
+        (void)failure_add(release->failure, outcome,
+                          "this release has begun no rollout, so there is nothing to roll back");
+    }
+}

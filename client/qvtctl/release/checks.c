@@ -85,9 +85,9 @@ qvt_status checks_ask_if_serving(struct release *release, const build_message *b
     return QVT_OK;
 }
 
-static qvt_status ask_for_faults(struct release *release, struct check_faults *faults)
+qvt_status checks_read_faults(struct release *release, struct check_faults *faults)
 {
-    QVT_TRY(release_list_silos(release));
+    struct check_faults found = {.status = 0};
     const struct build_state own = release_find_build(release, release->build);
     const size_t type_count = own.silo_count > 0 ? own.silos[0]->n_actor_type_versions : 0;
 
@@ -97,25 +97,29 @@ static qvt_status ask_for_faults(struct release *release, struct check_faults *f
             return release->session->error.status;
         }
 
+        found.has_proxy |= answer->proxies > 0;
         for (size_t i = 0; i < answer->n_silos; i++) {
-            faults->status = max_u32(faults->status, answer->silos[i]->failed_check_status);
-            faults->may_warm_up |= answer->silos[i]->starting || answer->silos[i]->never_passed;
+            const Quark__Version__V1__ProxiedSilo *silo = answer->silos[i];
+            found.status = max_u32(found.status, silo->failed_check_status);
+            found.may_warm_up |= silo->starting || silo->never_passed;
+            found.has_passing_silo |= silo->routed && !silo->never_passed && silo->failed_check_status == 0;
         }
     }
+
+    *faults = found;
     return QVT_OK;
 }
 
 void checks_watch_faults(struct release *release, struct check_faults *faults)
 {
-    struct check_faults found = {.status = 0};
-    if (ask_for_faults(release, &found) != QVT_OK) {
+    if (release_list_silos(release) != QVT_OK || checks_read_faults(release, faults) != QVT_OK) {
         return;
     }
-    *faults = found;
 
-    if (found.status != 0 && found.status < HTTP_STATUS_END && !release->has_printed_check_status[found.status]) {
-        release->has_printed_check_status[found.status] = true;
+    const unsigned status = faults->status;
+    if (status != 0 && status < HTTP_STATUS_END && !release->has_printed_check_status[status]) {
+        release->has_printed_check_status[status] = true;
         release_print(release, "build %s%s: " CHECK_STATUS_FORMAT, release->build,
-                      found.may_warm_up ? " may still be starting" : "", found.status);
+                      faults->may_warm_up ? " may still be starting" : "", status);
     }
 }

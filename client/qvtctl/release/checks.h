@@ -21,7 +21,12 @@ QVT_MUST_CHECK qvt_status checks_ask_if_serving(struct release *release, const b
 struct check_faults {
     unsigned status;  /* the HTTP status of a failed check, or 0 */
     bool may_warm_up; /* a silo has never passed, and its time for that is not over */
+    bool has_proxy;
+    bool has_passing_silo;
 };
+
+/* Asks for the faults of the silos of the last poll. After an error, which the session has, `faults` is unchanged. */
+QVT_MUST_CHECK qvt_status checks_read_faults(struct release *release, struct check_faults *faults);
 
 /* Lists the silos anew, and asks for their faults. It prints each status once in a release. If the tracker does not
  * answer, `faults` stays as it is. */

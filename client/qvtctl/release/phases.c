@@ -11,6 +11,7 @@
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/abandon.h"
+#include "client/qvtctl/release/first_check.h"
 #include "client/qvtctl/release/follow.h"
 #include "client/qvtctl/release/lost_pins.h"
 #include "client/qvtctl/release/success.h"
@@ -196,6 +197,7 @@ static const struct phase {
     {OUTCOME_OK, start_build},
     {OUTCOME_OK, follow_rollout},
     {OUTCOME_OK, trial_load_current_pages},
+    {OUTCOME_OK, first_check_report},
     {OUTCOME_OK, remove_old_builds},
     {OUTCOME_ROLLED_BACK, remove_rejected_build}, /* a rollback may also come while the old builds drain */
     {OUTCOME_FAILED, remove_stranded_build},
@@ -267,6 +269,7 @@ enum exit_code release_run(const struct invocation *invocation, const struct pla
 
     const enum outcome outcome = run_phases(release);
     release_end_line(release);
+    abandon_explain_rollback(release, outcome);
 
     if (release->session != NULL) {
         session_close(release->session);

@@ -227,6 +227,18 @@ class WithoutTrial(Case):
 
 
 class FirstBuild(WithoutTrial):
+    def test_the_release_names_a_failing_check(self):
+        self.old.routes = {"/health": answer(status=500)}
+        self.release(0, "", build="a")
+        self.repeat_until("cat proxy.log", "fail their checks")  # HAProxy starts only with the first silo
+
+        again = "qvtctl release shop a --start true --stop true"
+        self.assertRegex(self.succeed(f"{again} 2>&1 >/dev/null"), "warning: .*fails its health check: .* with 500")
+
+        self.old.routes = {}
+        self.repeat_until("cat proxy.log", "passes its checks now")
+        self.assertNotIn("warning", self.succeed(again))
+
     def test_its_pages_are_loaded(self):
         self.assertIn("the pages of --try load", last_line(self.release(0, f"--try {SITE} --test false", build="a")))
         self.assertEqual({"/", "/app.js"}, {request.path for request in self.old.requests} - {"/health"})

@@ -304,6 +304,28 @@ static void warn_of_bypass(const struct compose *self)
     }
 }
 
+/* If no container is healthy, the agent registers an unhealthy one, so a first release succeeds with it. */
+static void warn_of_docker_check(const struct compose *self, const struct containers *all)
+{
+    const struct container *failing = NULL;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct container *container = &all->items[i];
+        if (!container->runs || !container_has_build(container, self->build)) {
+            continue;
+        }
+        if (container->health[0] == '\0' || strcmp(container->health, "healthy") == 0) {
+            return;
+        }
+        failing = container;
+    }
+
+    if (self->agent != NULL && failing != NULL) {
+        report_notice("warning: build %s is current, but has not passed Docker's health check, so requests may fail; "
+                      "the container is %s, and `docker inspect %s` shows the check's output",
+                      self->build, failing->health, failing->name);
+    }
+}
+
 static enum outcome finish_service(struct release *release, bool is_current)
 {
     struct compose *self = (struct compose *)release;
@@ -321,6 +343,7 @@ static enum outcome finish_service(struct release *release, bool is_current)
     OUTCOME_TRY(remove_surplus(self, &all));
     OUTCOME_TRY(workers_update(self));
     warn_of_bypass(self);
+    warn_of_docker_check(self, &all);
     return OUTCOME_OK;
 }
 
