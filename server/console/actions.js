@@ -1,14 +1,20 @@
 // What an operator can change of silos and slots. Each action makes its request and its qvtctl command in one place.
 import { askFor } from './answers.js';
-import { drainOf, isAlive, livingSilos } from './cluster.js';
+import { drainOf, isAlive, livingSilos, siloNamed } from './cluster.js';
 import { h } from './dom.js';
 import { ago, count } from './format.js';
 import { checkbox, field, note, options } from './parts.js';
 import { stopCheck } from './stop.js';
 
+/** A draining silo has no button to cordon it, but a drain may begin while the dialog is open. @param {Silo | undefined} silo */
+const drainNotice = silo => silo?.scheduling === 'SCHEDULING_DRAINING' && isAlive(silo) && !silo.displacedBy
+  && h('p.notice.warn', {}, `This cancels the drain of ${silo.siloId}.`);
+
 /** @param {Silo} silo @param {string} label @param {Sent<'Scheduling'>} scheduling @param {string} effect @returns {Action} */
 const schedule = ({ siloId }, label, scheduling, effect) => ({
   label, title: `${label} ${siloId}`, effect,
+  change: { setScheduling: { siloIds: [siloId], scheduling } },
+  fields: () => drainNotice(siloNamed(siloId)),
   write: () => ({ method: 'PATCH', path: ['silos', siloId], body: { silo: { scheduling }, updateMask: 'scheduling' },
     command: `silo ${label.toLowerCase()}`, operands: [siloId] }),
 });

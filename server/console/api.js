@@ -57,8 +57,9 @@ export async function list(path, field, query = {}) {
 }
 
 /** @param {string} method @param {string} path @param {object} body */
-export async function send(method, path, body) {
-  return (await request(path, { method, body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } })).json();
+export async function send(method, path, body, timeoutMs = TIMEOUT_MS) {
+  const headers = { 'Content-Type': 'application/json' };
+  return (await request(path, { method, body: JSON.stringify(body), headers, signal: AbortSignal.timeout(timeoutMs) })).json();
 }
 
 /**

@@ -4,11 +4,16 @@ import { inCluster, Refusal, send } from './api.js';
 import { identity } from './cluster.js';
 import { h, redraw } from './dom.js';
 import { sentence } from './format.js';
+import { askHarms, harmsNotice, hasNewHarm } from './harms.js';
 import { command, failure, field, note } from './parts.js';
 
 const OUTCOME_MS = 6000;
 
-/** @typedef {{ action: Action, form: FormData, shown?: boolean, busy?: boolean, error?: string }} Open */
+/**
+ * @typedef {{ action: Action, form: FormData, shown?: boolean, busy?: boolean, error?: string,
+ *   harms?: Message<'Harm'>[], check?: Promise<void> }} Open
+ * `harms` is missing until a check has succeeded. `check` is there while one runs.
+ */
 /** @type {Open | undefined} */
 let open;
 /** @typedef {{ title: string, warnings: string[] }} Outcome */
@@ -18,9 +23,27 @@ let lastWho = '';
 
 const element = () => /** @type {HTMLDialogElement} */ (document.querySelector('dialog'));
 
+/** @param {Open} state */
+function beginCheck(state) {
+  if (!state.action.change) return;
+  state.check = askHarms(state.action.change).then(harms => {
+    Object.assign(state, { harms: harms ?? state.harms, check: undefined });
+    redraw();
+  });
+}
+
+/** Whether the operator has seen all harms. A dialog may have been open for long, so this repeats a check that has succeeded. @param {Open} state */
+async function hasSeenHarms(state) {
+  const seen = state.harms;
+  if (seen) beginCheck(state);
+  await state.check;
+  return !hasNewHarm(state.harms ?? [], seen ?? []);
+}
+
 /** @param {Action} action */
 function begin(action) {
   open = { action, form: new FormData() };
+  beginCheck(open);
   redraw();
 }
 
@@ -80,13 +103,8 @@ function writeOf({ action, form }) {
   }
 }
 
-/** @param {Open} state */
-async function submit(state) {
-  const write = writeOf(state);
-  redraw();
-  state.error = write instanceof Error ? write.message : undefined;
-  if (write instanceof Error || state.busy) return;
-  state.busy = true;
+/** @param {Open} state @param {Write} write */
+async function sendWrite(state, write) {
   lastWho = String(state.form.get('who') ?? '');
   try {
     const answer = await send(write.method, inCluster(...write.path), write.body ?? {});
@@ -98,14 +116,25 @@ async function submit(state) {
       : 'The tracker did not answer. It may have made the change, so look at the audit log before you try again.';
     if (open !== state) tell({ title: `Failed: ${state.action.title}`, warnings: [state.error] });
   }
-  state.busy = false;
   renewAnswers('change');
+}
+
+/** If the operator closes the dialog during the check, nothing changes. @param {Open} state */
+async function submit(state) {
+  const write = writeOf(state);
+  redraw();
+  state.error = write instanceof Error ? write.message : undefined;
+  if (write instanceof Error || state.busy) return;
+
+  state.busy = true;
+  if (await hasSeenHarms(state) && open === state) await sendWrite(state, write);
+  state.busy = false;
   redraw();
 }
 
 /** @param {Open} state */
 function form(state) {
-  const { action } = state;
+  const { action, harms = [] } = state;
   const write = writeOf(state);
   /** @param {Event} event */
   function onsubmit(event) {
@@ -114,12 +143,13 @@ function form(state) {
   }
   return h('form', { oninput: readForm, onsubmit },
     h('h2', { id: 'action' }, action.title), h('p', {}, action.effect), action.fields?.(state.form),
+    h('div', {}, harmsNotice(harms), state.check && !state.harms && h('p.muted', { 'aria-busy': 'true' }, 'Checking the callers…')),
     h('div.row', {}, field(action.needsWhy ? 'Why' : 'Why (optional, for the audit log)', h('input', { name: 'why', autocomplete: 'off' })),
       !identity().value?.name && field('Your name (optional)', h('input', { name: 'who', defaultValue: lastWho }))),
     write instanceof Error ? !state.error && note(write.message) : command(write.command, write.operands, write.flags),
     state.error && failure(state.error),
     h('div.row.actions', {}, h('button', { type: 'button', onclick: () => element().close() }, 'Close'),
-      h(action.dangerous ? 'button.primary.danger' : 'button.primary', { 'aria-disabled': state.busy }, action.label)));
+      h(action.dangerous || harms.length > 0 ? 'button.primary.danger' : 'button.primary', { 'aria-disabled': state.busy }, action.label)));
 }
 
 function onclose() {

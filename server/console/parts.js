@@ -29,13 +29,20 @@ const REASONS = {
   prerelease: 'Its version is a pre-release.', fingerprint: 'It has another contract.', selector: 'The selector of the policy prefers other versions.',
   rollout: 'The actor belongs to another version.', 'state schema': 'It cannot read the saved states.',
   'unknown type': 'No silo has this type.', 'no compatible version': 'No silo has a version that the policy accepts for this caller.',
-  'all draining': 'All silos of the type are draining.', 'all staged': 'All silos of the type are staged.', 'all dead': 'All silos of the type are dead.',
-  'none eligible': 'No silo of the type takes new actors.',
+  'all draining': 'All silos with a compatible version are draining.', 'all staged': 'All silos with a compatible version are staged.',
+  'all dead': 'All silos with a compatible version are dead.', 'none eligible': 'No silo with a compatible version takes new actors.',
   'no home': 'No living silo holds its slot. The tracker gives the slot away when no earlier lease can hold.',
 };
 
 /** Why a find is empty, or why it leaves a silo out. @param {string} [name] */
 export const emptyReason = name => REASONS[words(name)] ?? `It is ${words(name)}.`;
+
+/** A sentence with the versions of the type's living silos, or nothing. @param {string} type */
+export function livingVersions(type) {
+  const living = (versionsByType().get(type) ?? []).filter(one => one.silos);
+  const names = living.map(one => `${one.version}${one.eligibleSilos ? '' : ' (no eligible silo)'}`);
+  return names.length > 0 && `Silos offer ${names.join(', ')}.`;
+}
 
 /** @param {string} state */
 export const toneOf = state => TONES[state] ?? 'plain';

@@ -49,12 +49,15 @@ const SILO_ACTIONS = {
 };
 
 /** @param {Problem} problem @returns {Action[]} */
-function actionsOf({ kind = 'PROBLEM_KIND_UNSPECIFIED', subject = '', siloIds, rollout: wanted }) {
+function actionsOf({ kind = 'PROBLEM_KIND_UNSPECIFIED', subject = '', siloIds, rollout: wanted, command }) {
   const silo = siloIds.length === 1 ? siloNamed(siloIds[0]) : undefined;
   const rollout = rollouts().find(one => one.number === wanted);
   if (kind === 'PROBLEM_KIND_EXPIRY_PAUSED') return [resumeExpiry(livingSilos().filter(one => one.suspect))];
   if (kind === 'PROBLEM_KIND_MOVES_STUCK') return cancelOnlyMove(subject);
-  if (SILO_ACTIONS[kind]) return silo && isAlive(silo) ? SILO_ACTIONS[kind](silo) : [];
+
+  // The tracker leaves a command out if it would do harm. A drained silo needs none.
+  const isAdvised = command || kind === 'PROBLEM_KIND_SILO_DRAINED';
+  if (SILO_ACTIONS[kind]) return isAdvised && silo && isAlive(silo) ? SILO_ACTIONS[kind](silo) : [];
   return rollout && /^rollout (frozen|stalled|needs approval|paused)$/.test(words(kind)) ? rolloutActions(rollout) : [];
 }
 

@@ -34,7 +34,7 @@ const control = (rollout, label, action, effect) => ({
     const ifMatch = isOpen(rollout) && ['pause', 'freeze', 'rollback'].includes(name) ? '' : rollout.etag;
     const [version, gradually] = [targetOf(rollout), form.has('gradually')];
     return { method: 'POST', path: pathOf(rollout), body: { action, version, ifMatch, gradually }, command: `rollout ${name}`,
-      operands: [ownerOf(rollout)], flags: { version: !['pause', 'resume'].includes(name) && version, gradually, 'if-match': ifMatch } };
+      operands: [ownerOf(rollout)], flags: { version, gradually, 'if-match': ifMatch } };
   },
 });
 

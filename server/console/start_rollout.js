@@ -58,7 +58,7 @@ function readiness(type, version) {
 function strictness(type) {
   const isStrict = askFor('actor-types', type, 'policy').value?.policy?.mode === 'COMPATIBILITY_MODE_STRICT';
   return isStrict && [note(`The policy of ${type} is strict, so callers that name the old version stay there. To include them, choose another mode:`),
-    command('policy set', [type], { mode: 'backward' })];
+    command('policy update', [type], { mode: 'backward' })];
 }
 
 /** @param {FormData} form @param {string} steps @param {boolean} compares */

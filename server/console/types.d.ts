@@ -60,6 +60,8 @@ declare global {
     needsWhy?: boolean,
     /** A deployer may do this if its patterns fit all these names. Left out: only admins may. */
     deploys?: { silos?: string[], types?: string[], service?: string },
+    /** The dialog asks the tracker what harm this change would do. */
+    change?: Sent<'CheckChangeRequest'>,
     fields?: (form: FormData) => Content,
     /** Throws if the form is not filled in correctly. */
     write: (form: FormData) => Write,

@@ -7,7 +7,9 @@ import { overflows, serviceOf, siloNamed, slotGroups, typeState, versionsByType 
 import { buttons } from './dialog.js';
 import { h } from './dom.js';
 import { endpoint, percent } from './format.js';
-import { badge, card, command, emptyReason, field, heading, note, options, siloLink, table, typeLink, versionChip, whenAnswered } from './parts.js';
+import {
+  badge, card, command, emptyReason, field, heading, livingVersions, note, options, siloLink, table, typeLink, versionChip, whenAnswered,
+} from './parts.js';
 import { boundTo, parameter, setParameters } from './route.js';
 
 let submits = 0;
@@ -42,7 +44,7 @@ function whyVersion(type, { silos, otherVersion, home }) {
 /** @param {string} type @param {string} id @param {Message<'FindCompatibleSilosResponse'>} found */
 function place(type, id, found) {
   const { silos, home } = found;
-  if (silos.length === 0) return card(`No silo can serve ${id}`, h('p.notice.bad', {}, emptyReason(found.emptyReason)));
+  if (silos.length === 0) return card(`No silo can serve ${id}`, h('p.notice.bad', {}, emptyReason(found.emptyReason), ' ', livingVersions(type)));
   return card(home ? `${id} lives on ${silos[0].siloId}` : `${id} may run on these silos`,
     h('p', {}, home ? whyHome(type, home) : 'For this type, your actor framework chooses among them, and the tracker does not learn which one.',
       ' ', whyVersion(type, found)),

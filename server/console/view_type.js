@@ -7,8 +7,8 @@ import { h } from './dom.js';
 import { crashesOf } from './findings.js';
 import { byName, count, groupBy, HOUR_MS, isWithin, number, versionKey, words } from './format.js';
 import {
-  askedFor, badge, card, colourOf, command, emptyReason, heading, note, row, search, serviceLink, table, typeLink, versionChip, versionState,
-  whenAnswered,
+  askedFor, badge, card, colourOf, command, emptyReason, heading, livingVersions, note, row, search, serviceLink, table, typeLink,
+  versionChip, versionState, whenAnswered,
 } from './parts.js';
 import { rolloutSummary } from './release.js';
 import { parameter, searchTest, to } from './route.js';
@@ -37,11 +37,11 @@ const servicesOf = type => services().filter(service => service.types.includes(t
 function unservedNotice(type) {
   const unserved = callersOf(type).filter(caller => caller.unserved);
   const { policy } = askPolicy(type).value ?? {};
-  const offered = offeredVersions(type).filter(one => one.eligibleSilos).map(one => one.version);
+  const offered = livingVersions(type);
   return unserved.length > 0 && h('div.notice.bad.headline', {}, h('h2', {}, `${count(unserved.length, 'caller gets', 'callers get')} no silo`),
     unserved.slice(0, CALLERS_NAMED).map(({ name, entry, unserved: why }) => h('p', {},
       h('strong', {}, name ?? 'An unnamed caller'), ` asks for ${askedFor(entry)}. ${emptyReason(why)}`)),
-    policy && offered.length > 0 && h('p', {}, `Silos offer ${offered.join(', ')}. The policy's mode is ${words(policy.mode)}. ${modeText(policy)}`));
+    offered && h('p', {}, offered, policy && ` The policy's mode is ${words(policy.mode)}. ${modeText(policy)}`));
 }
 
 /** @param {string} type */

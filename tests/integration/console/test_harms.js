@@ -1,0 +1,75 @@
+// The console names the harm of a change before the operator confirms it.
+import assert from 'node:assert/strict';
+import { act, inspect, press, scenes, see, seeNo } from './browser.js';
+
+const CHECK = '**/change-check';
+const CALLER = '<b>till</b>';
+
+const schedulingOf = async (tracker, id) => (await tracker.call('GET', `silos/${id}`)).silo.scheduling;
+
+/** Opens the page of the silo `a`, which has a caller. */
+async function openSilo({ start, open }) {
+  const tracker = await start();
+  await tracker.register('a', { Order: '1.0.0' });
+  await tracker.call('GET', `actor-types/Order/compatible-silos?caller=${encodeURIComponent(CALLER)}`);
+  const page = await open(tracker, '#silo?id=a');
+  return { tracker, page, dialog: page.getByRole('dialog') };
+}
+
+scenes({
+  async 'a quick click does not get past the check'(stage) {
+    const { tracker, page, dialog } = await openSilo(stage);
+    await page.route(CHECK, async route => {
+      await dialog.locator('.primary').dispatchEvent('click');
+      await route.continue();
+    }, { times: 1 });
+
+    await press(page, 'Cordon a');
+    await see(dialog.getByRole('alert'), CALLER);
+    await inspect(page, 'cordon-harm');
+    assert.equal(await schedulingOf(tracker, 'a'), 'SCHEDULING_SCHEDULABLE');
+
+    await press(dialog, 'Cordon');
+    await see(page, 'Done: Cordon a');
+    assert.equal(await schedulingOf(tracker, 'a'), 'SCHEDULING_CORDONED');
+  },
+
+  async 'a harm or a drain that begins while the dialog is open is named'(stage) {
+    const { tracker, page, dialog } = await openSilo(stage);
+    await tracker.register('b', { Order: '1.0.0' });
+    await press(page, 'Stage a');
+    await dialog.waitFor();
+    await seeNo(dialog, 'Checking');
+    assert.equal(await dialog.getByRole('alert').count(), 0);
+
+    tracker.run('qvtctl silo unregister b');
+    await press(dialog, 'Stage');
+    await see(dialog.getByRole('alert'), CALLER);
+    assert.equal(await schedulingOf(tracker, 'a'), 'SCHEDULING_SCHEDULABLE');
+
+    tracker.run('qvtctl silo drain a');
+    await see(dialog, 'This cancels the drain');
+  },
+
+  async 'a check that is refused or hangs stops no change'(stage) {
+    const { page } = await openSilo(stage);
+    stage.allow(/status of 403/);
+    for (const answer of [route => route.fulfill({ status: 403 }), () => {}]) {
+      await page.route(CHECK, answer);
+      await act(page, 'Cordon a');
+      await act(page, 'Uncordon a');
+    }
+  },
+
+  async 'an empty find names the living versions'({ start, open }) {
+    const tracker = await start();
+    for (const major of [1, 2, 3]) await tracker.register(`s${major}`, { Order: `${major}.0.0` });
+    tracker.run('qvtctl silo unregister s1 && qvtctl silo cordon s3 && qvtctl find Order --version 1.0.0 --caller till');
+
+    for (const view of ['#actor?type=Order&id=x&version=1.0.0', '#type?name=Order']) {
+      const page = await open(tracker, view);
+      await see(page, 'All silos with a compatible version are dead.');
+      await see(page, 'Silos offer 3.0.0 (no eligible silo), 2.0.0.');
+    }
+  },
+});
