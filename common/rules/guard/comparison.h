@@ -42,7 +42,7 @@ enum comparison_verdict {
     COMPARISON_SLOWER = VERDICT_SLOWER,
     COMPARISON_ANSWERS_DIFFER = VERDICT_ANSWERS_DIFFER,     /* rules/guard/votes.h */
     COMPARISON_CRASHES = VERDICT_CRASHES,                   /* rules/guard/crashes.h */
-    COMPARISON_FINDS_NO_VERSION = VERDICT_FINDS_NO_VERSION, /* server/control/rollouts/missing_versions.h */
+    COMPARISON_FINDS_NO_VERSION = VERDICT_FINDS_NO_VERSION, /* server/control/drains/missing_versions.h */
     COMPARISON_UNREACHABLE = VERDICT_UNREACHABLE,           /* rules/guard/complaints.h */
     COMPARISON_STOPPED = VERDICT_STOPPED                    /* somebody froze the rollout */
 };
