@@ -377,6 +377,9 @@ typedef struct _quark_version_v1_RolloutType {
     bool required;
     /* Output only: the rollout completed, and fewer than one in 20 finds of this type could get its target. */
     bool unreached;
+    /* Output only, with `unreached`: the number of the CompatibilityMode that was in force then, and the policy's range. */
+    uint32_t unreached_mode;
+    pb_callback_t unreached_range;
 } quark_version_v1_RolloutType;
 
 /* One process of a silo that ended without leaving in order, or that ended by itself and came back. */
@@ -731,7 +734,7 @@ extern "C" {
 #define quark_version_v1_CallSum_init_default    {0, 0, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_StepCalls_init_default  {0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default}
 #define quark_version_v1_Baseline_init_default   {false, quark_version_v1_CallSum_init_default, false, google_protobuf_Duration_init_default, 0}
-#define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_RolloutType_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_default, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_default, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Tolerance_init_default  {{{NULL}, NULL}, false, google_protobuf_Duration_init_default, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_default {0, 0, 0, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_ComparedEndpoint_init_default {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_default, false, quark_version_v1_VoteCounts_init_default, 0, 0, 0, 0, 0}
@@ -751,7 +754,7 @@ extern "C" {
 #define quark_version_v1_CallSum_init_zero       {0, 0, {{NULL}, NULL}, 0, 0, 0}
 #define quark_version_v1_StepCalls_init_zero     {0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero}
 #define quark_version_v1_Baseline_init_zero      {false, quark_version_v1_CallSum_init_zero, false, google_protobuf_Duration_init_zero, 0}
-#define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}, 0, 0}
+#define quark_version_v1_RolloutType_init_zero   {{{NULL}, NULL}, {{NULL}, NULL}, 0, false, quark_version_v1_Baseline_init_zero, {{NULL}, NULL}, false, quark_version_v1_Comparison_init_zero, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}}
 #define quark_version_v1_Tolerance_init_zero     {{{NULL}, NULL}, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}}
 #define quark_version_v1_VoteCounts_init_zero    {0, 0, 0, 0, 0, 0, 0, 0, 0}
 #define quark_version_v1_ComparedEndpoint_init_zero {{{NULL}, NULL}, false, quark_version_v1_VoteCounts_init_zero, false, quark_version_v1_VoteCounts_init_zero, 0, 0, 0, 0, 0}
@@ -862,6 +865,8 @@ extern "C" {
 #define quark_version_v1_RolloutType_target_version_tag 7
 #define quark_version_v1_RolloutType_required_tag 8
 #define quark_version_v1_RolloutType_unreached_tag 9
+#define quark_version_v1_RolloutType_unreached_mode_tag 10
+#define quark_version_v1_RolloutType_unreached_range_tag 11
 #define quark_version_v1_Crash_silo_id_tag       1
 #define quark_version_v1_Crash_time_tag          2
 #define quark_version_v1_Crashes_count_tag       1
@@ -1091,7 +1096,9 @@ X(a, CALLBACK, REPEATED, MESSAGE,  steps,             5) \
 X(a, STATIC,   OPTIONAL, MESSAGE,  suspicion,         6) \
 X(a, CALLBACK, SINGULAR, STRING,   target_version,    7) \
 X(a, STATIC,   SINGULAR, BOOL,     required,          8) \
-X(a, STATIC,   SINGULAR, BOOL,     unreached,         9)
+X(a, STATIC,   SINGULAR, BOOL,     unreached,         9) \
+X(a, STATIC,   SINGULAR, UINT32,   unreached_mode,   10) \
+X(a, CALLBACK, SINGULAR, STRING,   unreached_range,  11)
 #define quark_version_v1_RolloutType_CALLBACK pb_default_field_callback
 #define quark_version_v1_RolloutType_DEFAULT NULL
 #define quark_version_v1_RolloutType_baseline_MSGTYPE quark_version_v1_Baseline

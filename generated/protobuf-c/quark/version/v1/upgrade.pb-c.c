@@ -1954,7 +1954,7 @@ const ProtobufCMessageDescriptor quark__version__v1__baseline__descriptor =
   (ProtobufCMessageInit) quark__version__v1__baseline__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_descriptors[9] =
+static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_descriptors[11] =
 {
   {
     "actor_type",
@@ -2064,6 +2064,30 @@ static const ProtobufCFieldDescriptor quark__version__v1__rollout_type__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "unreached_mode",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutType, unreached_mode),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unreached_range",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__RolloutType, unreached_range),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__rollout_type__field_indices_by_name[] = {
   0,   /* field[0] = actor_type */
@@ -2075,11 +2099,13 @@ static const unsigned quark__version__v1__rollout_type__field_indices_by_name[] 
   5,   /* field[5] = suspicion */
   6,   /* field[6] = target_version */
   8,   /* field[8] = unreached */
+  9,   /* field[9] = unreached_mode */
+  10,   /* field[10] = unreached_range */
 };
 static const ProtobufCIntRange quark__version__v1__rollout_type__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor =
 {
@@ -2089,7 +2115,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout_type__descriptor =
   "Quark__Version__V1__RolloutType",
   "quark.version.v1",
   sizeof(Quark__Version__V1__RolloutType),
-  9,
+  11,
   quark__version__v1__rollout_type__field_descriptors,
   quark__version__v1__rollout_type__field_indices_by_name,
   1,  quark__version__v1__rollout_type__number_ranges,

@@ -632,10 +632,15 @@ struct  Quark__Version__V1__RolloutType
    * Output only: the rollout completed, and fewer than one in 20 finds of this type could get its target.
    */
   protobuf_c_boolean unreached;
+  /*
+   * Output only, with `unreached`: the number of the CompatibilityMode that was in force then, and the policy's range.
+   */
+  uint32_t unreached_mode;
+  char *unreached_range;
 };
 #define QUARK__VERSION__V1__ROLLOUT_TYPE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__rollout_type__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, NULL, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, NULL, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0, 0, (char *)protobuf_c_empty_string }
 
 
 /*

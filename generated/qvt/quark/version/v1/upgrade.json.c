@@ -118,6 +118,8 @@ static const struct json_field quark_version_v1_rollout_type_fields[] = {
     {"targetVersion", ",\"targetVersion\":", NULL, NULL},
     {"required", ",\"required\":", NULL, NULL},
     {"unreached", ",\"unreached\":", NULL, NULL},
+    {"unreachedMode", ",\"unreachedMode\":", NULL, NULL},
+    {"unreachedRange", ",\"unreachedRange\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_rollout_type_json_type = {
     &quark__version__v1__rollout_type__descriptor, quark_version_v1_rollout_type_fields, false, NULL, NULL};
