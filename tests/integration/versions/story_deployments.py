@@ -38,19 +38,20 @@ class Deployment(Story):
         self.assertEqual([], [number for number in numbers if self.is_ready(number)])
         self.assertIn("billing", self.qvtctl("services", "orders"))
 
-    def hold_the_last_silo(self, **settings):
+    def hold_new_silos(self, **settings):
+        """Two of the three old silos stay, because one would carry more than twice its usual load."""
         self.start_old_silos("strict", "1.0.0", **settings)
-        self.replace(1, 2)
-        self.assert_held(3)
+        self.replace(1)
+        self.assert_held(2)
 
         self.set_mode("backward")
-        self.replace(3)
+        self.replace(2, 3)
         self.assert_no_call_lost()
 
 
 class Main(Deployment):
-    def test_readiness_holds_the_last_new_silo_while_the_old_build_is_needed(self):
-        self.hold_the_last_silo()
+    def test_readiness_holds_new_silos_while_the_old_build_is_needed(self):
+        self.hold_new_silos()
 
 
 class MainOnRedis(Main):
@@ -58,8 +59,8 @@ class MainOnRedis(Main):
 
 
 class Others(Deployment):
-    def test_readiness_holds_the_last_new_silo_although_no_silo_counts_calls(self):
-        self.hold_the_last_silo(uncounted=True)
+    def test_readiness_holds_new_silos_although_no_silo_counts_calls(self):
+        self.hold_new_silos(uncounted=True)
 
     def test_readiness_holds_all_new_silos_with_keep_current(self):
         self.start_old_silos("strict", "1.0.0", policy=["--keep-current"], uncounted=True)
