@@ -8,7 +8,7 @@ simulation  8,200 stories of a whole cluster under faults
 mutants     plants faults in the product, which the simulation must find
 models      searches the large models of homes, and takes each of their rules back
 homes       kills real silos, trackers and links at each step of a move
-versions    takes real silos and callers through upgrades and rollbacks between versions
+versions    takes real silos and callers through written and random upgrades and rollbacks
 races       the client library under ThreadSanitizer
 caches      compares 200,000 answers of a client's cache with the tracker's, while the cluster changes
 fuzz        new inputs for each parser, for a minute each
@@ -69,7 +69,7 @@ soak_homes() {
 
 soak_versions() {
     require build-asan build asan qvtd qvtctl versions_silo versions_caller
-    suite versions-stories asan -L versions
+    suite "versions-stories-$QVT_SEED" asan -L versions
 }
 
 soak_races() {

@@ -8,7 +8,9 @@ set(play ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/play.py")
 qvt_script_test(integration_versions_main COMMAND ${play} "[.]Main" LABELS integration slow TIMEOUT 1200)
 # It takes minutes, so it starts first.
 set_tests_properties(integration_versions_main PROPERTIES COST 200)
-qvt_script_test(integration_versions_all COMMAND ${play} LABELS integration soak versions TIMEOUT 2400)
+qvt_script_test(integration_versions_all COMMAND ${play} "[.](?!Drawn)[A-Z]" LABELS integration soak versions TIMEOUT 2400)
+qvt_script_test(integration_versions_drawn COMMAND ${play} "[.]Drawn" LABELS integration soak versions TIMEOUT 5400)
+set_tests_properties(integration_versions_drawn PROPERTIES RUN_SERIAL TRUE)
 
 set(play_language ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_languages.py")
 foreach(language IN ITEMS python go node)

@@ -61,12 +61,36 @@ static struct answer call_silo(qvt_client *client, const qvt_found_silo *silo, c
     return error == ECONNREFUSED ? (struct answer){"refused"} : lost("NO_ANSWER");
 }
 
-static struct answer pick_and_call(qvt_client *client, const struct call *call)
+static unsigned count_types(void)
+{
+    return options_has("also_calls") ? 2 : 1;
+}
+
+static qvt_find_request request_for(unsigned type_index)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
-    request.actor_type = options_text("calls");
-    request.version = options_text("wants");
+    request.actor_type = options_text(type_index == 0 ? "calls" : "also_calls");
+    request.version = options_text(type_index == 0 ? "wants" : "also_wants");
     request.caller = options_text("name");
+    return request;
+}
+
+void calls_announce(qvt_client *client)
+{
+    for (unsigned i = 0; i < count_types(); i++) {
+        const qvt_find_request request = request_for(i);
+        qvt_find_result *found;
+        if (qvt_client_find(&found, client, &request, NULL) == QVT_OK) {
+            qvt_find_result_free(found);
+        } else {
+            fprintf(stderr, "the first find of %s has failed\n", request.actor_type);
+        }
+    }
+}
+
+static struct answer pick_and_call(qvt_client *client, unsigned type_index, const struct call *call)
+{
+    qvt_find_request request = request_for(type_index);
     request.actor_id = options_has("without_id") ? NULL : call->actor_id;
 
     qvt_error error;
@@ -92,14 +116,15 @@ static struct answer pick_and_call(qvt_client *client, const struct call *call)
 struct answer calls_make(qvt_client *client, bool is_from_silo)
 {
     static atomic_uint calls_made;
+    const unsigned number = atomic_fetch_add(&calls_made, 1), type_index = number % count_types();
     struct call call = {.is_from_silo = is_from_silo};
-    snprintf(call.actor_id, sizeof call.actor_id, "actor-%u", atomic_fetch_add(&calls_made, 1) % ACTORS);
+    snprintf(call.actor_id, sizeof call.actor_id, "actor-%u", number % ACTORS);
 
-    struct answer answer = pick_and_call(client, &call);
+    struct answer answer = pick_and_call(client, type_index, &call);
     for (int left = options_has("without_retry") ? 0 : RETRIES; left > 0 && calls_answer_is(&answer, "refused");
          left--) {
         poll(NULL, 0, RETRY_PAUSE_MS);
-        answer = pick_and_call(client, &call);
+        answer = pick_and_call(client, type_index, &call);
     }
     return calls_answer_is(&answer, "refused") ? lost("REFUSED") : answer;
 }

@@ -9,6 +9,8 @@
  *
  *   calls=TYPE       the actor type
  *   wants=VERSION    the version to ask for; without it, any version serves
+ *   also_calls=TYPE  a second actor type, which gets every second call
+ *   also_wants=...   the version to ask for in those calls
  *   name=NAME        the `caller` of the picks
  *   every_ms=N       the pause between two calls of calls_wait_for_turn
  *   without_id       the picks have no actor id
@@ -23,7 +25,7 @@
 
 struct call {
     char actor_id[32];
-    bool is_from_silo; /* the called silo then calls no further one */
+    bool is_from_silo; /* the called silo then calls no further one, unless it has the option `relays` */
 };
 
 struct answer {
@@ -32,6 +34,9 @@ struct answer {
 
 /* Picks the silo of the next actor, calls it, and waits for the answer, which is never "refused". Any thread. */
 struct answer calls_make(qvt_client *client, bool is_from_silo);
+
+/* Finds each type that the program calls, so that the tracker knows of it before the first call. */
+void calls_announce(qvt_client *client);
 
 /* Whether the answer begins with this word. */
 bool calls_answer_is(const struct answer *answer, const char *word);

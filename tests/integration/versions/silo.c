@@ -5,6 +5,8 @@
  *   uncounted                         the silo reports no calls to the tracker
  *   address=ADDRESS                   the silo registers this address, although it listens on 127.0.0.1
  *   fault_file=FILE                   each call fails while this file exists
+ *   announces                         the silo finds each type that it calls, once at its start
+ *   relays                            the silo treats a call from another silo like a call from outside
  *
  * With the options of calls.h, the silo is a caller too. It then makes one call for each call from outside. With
  * every_ms, it also calls by itself, and prints the answers. */
@@ -92,7 +94,7 @@ static void *run_actors(void *unused)
 static struct answer answer_to(const struct call *call)
 {
     struct answer inner = {"ok"};
-    if (options_has("calls") && !call->is_from_silo) {
+    if (options_has("calls") && (!call->is_from_silo || options_has("relays"))) {
         inner = calls_make(qvt_silo_client(silo), true);
     }
     if (calls_answer_is(&inner, "lost")) {
@@ -205,6 +207,9 @@ int main(int argc, char **argv)
     const uint16_t port = open_listener();
     if (port == 0 || start_silo(port) != QVT_OK) {
         return 1;
+    }
+    if (options_has("announces")) {
+        calls_announce(qvt_silo_client(silo));
     }
 
     pthread_t threads[WORKERS + 1];

@@ -14,7 +14,9 @@ from pathlib import Path
 
 from imports import harness, redis_harness, until
 from programs import RELEASE_PATIENCE_S, Caller, Release, Silo
+from tokens import Tokens
 
+REFUSED, NOT_FOUND = 1, 3
 FROZEN, ROLLED_BACK = 20, 21
 BLOCKED = 11
 
@@ -53,15 +55,21 @@ class Deployer(http.server.ThreadingHTTPServer):
 
 class Story(redis_harness.TestCase):
     on_redis = False  # two trackers share a Redis. Silos and callers use one of them, and qvtctl uses the other
+    roles = {}  # see Tokens. Without roles, the trackers ask for no token
 
     def setUp(self):
         super().setUp()
         self.silos, self.callers, self.releases = {}, [], []
+        self.silos_lock = threading.Lock()
+        self.tokens = Tokens(self.folder, self.roles)
+
+        flags = self.tokens.tracker_flags
         if self.on_redis:
             url = self.use(redis_harness.RedisServer()).url
-            self.tracker, self.operators_tracker = self.replica(url), self.replica(url)
+            self.tracker, self.operators_tracker = self.replica(url, *flags), self.replica(url, *flags)
         else:
-            self.tracker = self.operators_tracker = self.serve(store=self.sqlite())
+            self.tracker = self.operators_tracker = self.serve(*flags, store=self.sqlite())
+
         self.addCleanup(self.end_processes)
         self.deployer = self.use(Deployer(start=self.start_build, stop=self.stop_build))
         self.qvtctl("cluster", "create", "default")
@@ -88,7 +96,7 @@ class Story(redis_harness.TestCase):
         """Sets the policies. `orders` has further options for the silos that host Order, or for all if they are `uncounted`."""
         self.options = orders
         self.set_mode(mode)
-        for service in ("orders", "orders2", "front"):
+        for service in ("orders", "orders2", "cart", "front"):
             self.qvtctl("policy", "set", service, "--steps", steps, "--tolerate-latency=10s", *policy)
 
     # --- the operator
@@ -96,7 +104,7 @@ class Story(redis_harness.TestCase):
     def run_qvtctl(self, *words):
         command = [harness.BIN_DIR / "qvtctl", *words, "--timeout=25s", "--endpoint", self.operators_tracker.grpc]
         return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              env=self.operators_tracker.environment, timeout=RELEASE_PATIENCE_S)
+                              env=self.operators_tracker.environment | self.tokens.variables("admin"), timeout=RELEASE_PATIENCE_S)
 
     def qvtctl(self, *words, code=0):
         done = self.run_qvtctl(*words)
@@ -104,7 +112,7 @@ class Story(redis_harness.TestCase):
         return done.stdout
 
     def get(self, path):
-        return self.tracker.curl("GET", f"/v1/{path}").json
+        return self.tracker.curl("GET", f"/v1/{path}", headers=self.tokens.headers("admin")).json
 
     def set_mode(self, mode):
         self.qvtctl("policy", "set", "--mode", mode)
@@ -112,7 +120,7 @@ class Story(redis_harness.TestCase):
     def begin_release(self, service, build, *flags):
         command = [harness.BIN_DIR / "qvtctl", "release", service, build, *self.deployer.flags(), "--timeout=25s", *flags]
         name = f"release-{len(self.releases) + 1}-{service}-{build}"
-        self.releases.append(Release(self.folder, name, command, self.operators_tracker))
+        self.releases.append(Release(self.folder, name, command, self.operators_tracker, **self.tokens.variables("deployer")))
         return self.releases[-1]
 
     def release(self, service, build, *flags, code=0):
@@ -132,6 +140,17 @@ class Story(redis_harness.TestCase):
     def fault_file(self, service, version):
         return Path(self.folder, f"{service}-{version}.fault")
 
+    def silo_options(self, service, version):
+        """What the silos of a build host and call."""
+        options = {"version": version, "wants": version}
+        if service == "front":
+            return options | {"hosts": "Front", "calls": "Order", "uncounted": self.options.get("uncounted")}
+        return options | {"hosts": "Order", **self.options}
+
+    def silo_variables(self, service, number):
+        """How a silo reaches the tracker."""
+        return self.tokens.variables(service)
+
     def start_silo(self, service, version, number, in_service=True):
         silo_id = f"{service}-{version}-{number}"
         if silo_id in self.silos:
@@ -140,14 +159,14 @@ class Story(redis_harness.TestCase):
             self.assertFalse(self.silos[silo_id].has_crashed(), silo_id)
             self.silos[silo_id].kill()
 
-        options = {"id": silo_id, "version": version, "wants": version, "fault_file": self.fault_file(service, version)}
-        if service == "front":
-            options |= {"hosts": "Front", "calls": "Order", "uncounted": self.options.get("uncounted")}
-        else:
-            options |= {"hosts": "Order", **self.options}
-        variables = {"QVT_SERVICE": service, "QVT_BUILD": version} if in_service else {}
+        options = {"id": silo_id, "fault_file": self.fault_file(service, version), **self.silo_options(service, version)}
+        variables = self.silo_variables(service, number)
+        if in_service:
+            variables |= {"QVT_SERVICE": service, "QVT_BUILD": version}
+
         silo = Silo(self.folder, silo_id, "silo", options, self.tracker, **variables)
-        self.silos = {**self.silos, silo_id: silo}  # another thread may be reading the old dict
+        with self.silos_lock:
+            self.silos = {**self.silos, silo_id: silo}  # another thread may be reading the old dict
         return silo
 
     def start_orders(self, version, *numbers, in_service=False):
@@ -166,6 +185,11 @@ class Story(redis_harness.TestCase):
     def stop_build(self, service, build):
         for silo in self.silos_of(f"{service}-{build}-"):
             silo.terminate()
+
+    def until_stopped_silos_end(self):
+        for silo in self.silos.values():
+            if silo.is_stopped:
+                silo.wait()
 
     def until_serving(self, *prefixes, count=2):
         """Waits for so many active silos whose ids begin so. With homes, it also waits until all slots have settled."""
@@ -186,7 +210,7 @@ class Story(redis_harness.TestCase):
     def start_caller(self, name, actor_type, version=None, every_ms=100, **options):
         """Returns after the first call, when the caller's own tracker knows of it. Without every_ms, it calls only on demand."""
         options |= {"name": name, "calls": actor_type, "wants": version, "every_ms": every_ms}
-        caller = Caller(self.folder, name, "caller", options, self.tracker)
+        caller = Caller(self.folder, name, "caller", options, self.tracker, **self.tokens.variables("reader"))
         self.callers.append(caller)
         caller.next_answers(1)
         self.until_asked(actor_type, version, name)
@@ -227,9 +251,7 @@ class Story(redis_harness.TestCase):
 
     def assert_no_call_lost(self):
         """A loss may show only after the stopped silos have ended. So the callers make some more calls first."""
-        for silo in self.silos.values():
-            if silo.is_stopped:
-                silo.wait()
+        self.until_stopped_silos_end()
         for caller in self.callers:
             if caller.runs():
                 caller.next_answers(ENOUGH_CALLS)
