@@ -1,5 +1,6 @@
 qvt_library(qvt_base
     SOURCES
+        advice.c
         amount.c
         arena.c
         base64.c

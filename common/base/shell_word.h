@@ -11,7 +11,7 @@
  * shortens the word. NO_MEMORY. */
 QVT_MUST_CHECK static inline qvt_status shell_word_append(struct buf *out, qvt_slice word)
 {
-    static const char PLAIN[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,/:@";
+    static const char PLAIN[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,/:@%";
     const char *quote = word.len == 0 ? "'" : "";
     for (size_t i = 0; i < word.len; i++) {
         if (memchr(PLAIN, word.data[i], sizeof PLAIN - 1) == NULL) {

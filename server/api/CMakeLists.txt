@@ -1,6 +1,5 @@
 qvt_library(qvt_api
     SOURCES
-        advice.c
         answer.c
         api.c
         change_log.c
@@ -43,8 +42,10 @@ qvt_library(qvt_api
         methods/traffic.c
         problems/builds.c
         problems/calls.c
+        problems/overlaps.c
         problems/problems.c
         problems/proxies.c
+        problems/remedies.c
         problems/rollouts.c
         problems/silos.c
         problems/types.c

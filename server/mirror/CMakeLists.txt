@@ -22,6 +22,7 @@ qvt_library(qvt_mirror
         rollouts/claim.c
         rollouts/ended_pins.c
         rollouts/lineup.c
+        rollouts/overlaps.c
         rollouts/owner.c
         rollouts/ready.c
         rollouts/rollout.c

@@ -334,6 +334,7 @@ qvt_status mirror_replace_with_empty(struct mirror **out, struct mirror *mirror,
     QVT_TRY(requests_reserve(&mirror->requests));
     QVT_TRY(mirror_new(&next, &mirror->limits));
 
+    mirror_set_cluster(next, mirror->cluster);
     mirror_listen(next, mirror->on_silo, mirror->on_silo_data);
     mirror_inherit_incarnations(next, mirror);
     next->history = mirror->history;

@@ -21,6 +21,7 @@ qvt_status mirror_new(struct mirror **out, const struct cluster_limits *limits)
         return QVT_NO_MEMORY;
     }
 
+    mirror->cluster = "";
     mirror->limits = *limits;
     requests_init(&mirror->requests);
     list_init(&mirror->order);
@@ -33,6 +34,16 @@ qvt_status mirror_new(struct mirror **out, const struct cluster_limits *limits)
 
     *out = mirror;
     return QVT_OK;
+}
+
+void mirror_set_cluster(struct mirror *mirror, const char *cluster)
+{
+    mirror->cluster = cluster;
+}
+
+const char *mirror_cluster(const struct mirror *mirror)
+{
+    return mirror->cluster;
 }
 
 void mirror_listen(struct mirror *mirror, mirror_on_silo on_silo, void *data)

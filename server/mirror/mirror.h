@@ -33,6 +33,10 @@ struct mirror;
 QVT_MUST_CHECK qvt_status mirror_new(struct mirror **out, const struct cluster_limits *limits);
 void mirror_free(struct mirror *mirror); /* NULL is fine; no walk may be open */
 
+/* The name of the cluster, for the commands that refusals advise. It is borrowed, and "" until it is set. */
+void mirror_set_cluster(struct mirror *mirror, const char *cluster);
+const char *mirror_cluster(const struct mirror *mirror);
+
 /* Adds one record of a stored snapshot, and keeps a reference to the image. Call it before mirror_load_end, once for
  * each (kind, key), in any order. NO_MEMORY; DATA_LOSS: the value cannot be read. */
 QVT_MUST_CHECK qvt_status mirror_load_record(struct mirror *mirror, struct image *image);

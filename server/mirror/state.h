@@ -108,6 +108,7 @@ struct record {
 };
 
 struct mirror {
+    const char *cluster;
     struct cluster_limits limits;
     mirror_on_silo on_silo; /* NULL: nobody listens */
     void *on_silo_data;

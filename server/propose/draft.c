@@ -200,7 +200,8 @@ qvt_status draft_need_upgrades(const struct draft *draft)
     return qvt_error_set(
         draft->error, QVT_FAILED_PRECONDITION, "STORE_FORMAT",
         "the records in Redis have a format that older trackers can read, and this needs a newer one: if every "
-        "qvtd of the cluster is new enough, run `qvtctl store upgrade --yes`");
+        "qvtd of the cluster is new enough, run %s with your --redis flags. Older trackers then cannot write",
+        DRAFT_ADVICE(draft, "store upgrade", .flag = "--yes"));
 }
 
 bool draft_may_put(const struct draft *draft, const struct image *image)
@@ -215,10 +216,11 @@ static qvt_status refuse_format(const struct draft *draft, enum record_format fo
         what = "steps in a policy, approvals, whole builds, new types in a rollout and replacements";
     }
 
-    return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "STORE_FORMAT",
-                         "older trackers would misread this: %s need format %d of the records in Redis. If every qvtd "
-                         "of the cluster is new enough, run `qvtctl store upgrade --yes`",
-                         what, (int)format);
+    return qvt_error_set(
+        draft->error, QVT_FAILED_PRECONDITION, "STORE_FORMAT",
+        "older trackers would misread this: %s need format %d of the records in Redis. If every qvtd "
+        "of the cluster is new enough, run %s with your --redis flags. Older trackers then cannot write",
+        what, (int)format, DRAFT_ADVICE(draft, "store upgrade", .flag = "--yes"));
 }
 
 /* ---- puts and deletions ---- */

@@ -2,6 +2,7 @@
 #ifndef QVT_SERVER_PROPOSE_DRAFT_H
 #define QVT_SERVER_PROPOSE_DRAFT_H
 
+#include "base/advice.h"
 #include "server/propose/batch.h"
 #include "server/record/silo_encode.h"
 
@@ -46,6 +47,9 @@ struct draft {
     uint64_t deleted_term;                 /* the highest term in the records of homes that the draft deletes */
     bool is_crash;                         /* the silo that leaves says that its program has died */
 };
+
+/* A command for the text of a refusal, as from ADVICE_TEXT. */
+#define DRAFT_ADVICE(draft, ...) ADVICE_TEXT(mirror_cluster((draft)->batch->mirror), __VA_ARGS__)
 
 /* ---- beginning ---- */
 

@@ -121,6 +121,7 @@ qvt_status replica_new(struct replica **out, const struct replica_options *optio
 
     qvt_status status = mirror_new(&replica->mirror, &replica->limits);
     if (status == QVT_OK) {
+        mirror_set_cluster(replica->mirror, replica->cluster);
         status = store_open_log(replica->store, replica->cluster, on_changes, replica, &replica->log);
     }
     if (status != QVT_OK) {
@@ -169,6 +170,8 @@ static qvt_status install_snapshot(struct replica *replica, const struct store_s
     const struct change *after_loss = replica_first_change_after_loss(replica, snapshot);
     struct mirror *mirror;
     QVT_TRY(mirror_new(&mirror, &replica->limits));
+    mirror_set_cluster(mirror, replica->cluster);
+
     qvt_status status = fill_mirror(mirror, snapshot);
     if (status == QVT_OK) {
         status = mirror_inherit_requests(mirror, replica->mirror, after_loss != NULL);

@@ -1,5 +1,5 @@
 # The checks of `./dev lint`. They read the sources, and need nothing built.
-foreach(name IN ITEMS layers sources conditionals reasons clocks references)
+foreach(name IN ITEMS layers sources conditionals reasons clocks references advice)
     qvt_script_test(lint_${name} COMMAND ${QVT_PYTHON} tools/lint/${name}.py LABELS lint)
 endforeach()
 qvt_script_test(lint_itself COMMAND ${QVT_PYTHON} tools/lint/test_lint.py LABELS lint)

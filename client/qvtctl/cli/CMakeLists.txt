@@ -8,6 +8,7 @@ target_sources(qvtctl_parts PRIVATE
     flags.c
     host_port.c
     library.c
+    own_advice.c
     redis_link.c
     request.c
     rpcs.c

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/environment.h"
-#include "base/shell_word.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/commands/all.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
@@ -182,39 +182,13 @@ static void add_expiry(struct table *table, const Quark__Version__V1__GetCluster
 
 typedef Quark__Version__V1__Problem problem_message;
 
-/* The flags that say how to reach the tracker, if the user has typed them. Advised commands need them too. */
-static struct buf reach_flags = BUF_INIT;
-
-/* `inherited` is what the setting would be without the flag. Fails with NO_MEMORY. */
-static qvt_status add_reach_flag(const char *flag, const char *value, const char *inherited)
-{
-    if (value == NULL || (inherited != NULL && strcmp(value, inherited) == 0)) {
-        return QVT_OK;
-    }
-    QVT_TRY(buf_printf(&reach_flags, " %s", flag));
-    return shell_word_append(&reach_flags, qvt_slice_text(value));
-}
-
-static qvt_status collect_reach_flags(const struct settings *settings)
-{
-    const struct environment *environment = settings->environment;
-    QVT_TRY(add_reach_flag("--endpoint", settings->endpoints,
-                           environment->endpoints != NULL ? environment->endpoints : "127.0.0.1:7070"));
-    QVT_TRY(add_reach_flag("--token-file", settings->token_file, NULL));
-    QVT_TRY(add_reach_flag("--tls-ca", settings->tls_ca, environment->tls_ca));
-    QVT_TRY(add_reach_flag("--tls-cert", settings->tls_cert, environment->tls_cert));
-    QVT_TRY(add_reach_flag("--tls-key", settings->tls_key, environment->tls_key));
-    QVT_TRY(add_reach_flag("--tls-server-name", settings->tls_server_name, environment->tls_server_name));
-    return buf_append_text(&reach_flags, settings->tls && !environment->tls ? " --tls" : "");
-}
-
 /* The flags stand behind the program's name, because the command may end with "--" and arguments. */
 static void add_command(struct table *table, const char *name, const char *command)
 {
     const size_t program_len = strcspn(command, " ");
     struct buf line = BUF_INIT;
     if (command[0] != '\0' && buf_append(&line, command, program_len) == QVT_OK &&
-        buf_append_slice(&line, buf_slice(&reach_flags)) == QVT_OK &&
+        buf_append_text(&line, own_advice_reach_flags()) == QVT_OK &&
         buf_append(&line, command + program_len, strlen(command + program_len) + 1) == QVT_OK) {
         table_add_pair(table, name, (const char *)line.data);
     }
@@ -284,18 +258,6 @@ static enum exit_code show_status(const void *message)
     return table_show(&table);
 }
 
-static enum exit_code ask_for_status(const struct invocation *invocation)
-{
-    enum exit_code code;
-    if (collect_reach_flags(invocation->settings) == QVT_OK) {
-        code = ask(invocation->settings, &invocation->command->rpc, invocation->request);
-    } else {
-        code = report(EXIT_REFUSED, "out of memory");
-    }
-    buf_deinit(&reach_flags);
-    return code;
-}
-
 const struct command command_status = {
     .words = "status",
     .argument = "",
@@ -303,7 +265,6 @@ const struct command command_status = {
     .details = "The most severe problems come first. Each has the command that ends it, if there is one. Read the "
                "sentence before\nyou run that command. A cluster that does not exist yet is shown as empty.\n",
     .rpc = {RPC(GET_CLUSTER_STATUS, get_cluster_status), NULL, show_status},
-    .run = ask_for_status,
 };
 
 /* ---- expiry resume ---- */

@@ -14,6 +14,7 @@
 #include "client/qvtctl/cli/output/columns.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/silo.h"
 #include "client/qvtctl/commands/stop_check.h"
@@ -186,9 +187,9 @@ static enum exit_code end_of(const struct awaited_drain *awaited, const drain_me
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY: return EXIT_DONE;
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_TIMED_OUT:
         return report(EXIT_REFUSED,
-                      "%sthe silo was not empty in time. It stays DRAINING: stop it, or end this with `qvtctl drain "
-                      "cancel`. If its actors have homes, it still serves the slots that `qvtctl homes` shows",
-                      awaited->prefix);
+                      "%sthe silo was not empty in time. It stays DRAINING: stop it, or end this with %s. If its "
+                      "actors have homes, it still serves their slots",
+                      awaited->prefix, OWN_ADVICE("drain cancel", .arguments = {qvt_slice_text(awaited->silo_id)}));
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_LOST:
         return report(EXIT_REFUSED, "%sthe silo died before it was empty", awaited->prefix);
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_CANCELLED:

@@ -12,6 +12,7 @@
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/home_loads.h"
@@ -79,8 +80,9 @@ static void add_obstacles(struct table *table, const homes_response *answer)
         if (answer->silos[i]->unsaved > 0) {
             table_add(table, "saves fail");
             table_add_styled(table, STYLE_WARNING,
-                             "%s keeps %" PRIu32 " slots; see `qvtctl actor move TYPE --from-storage`",
-                             answer->silos[i]->silo_id, answer->silos[i]->unsaved);
+                             "%s keeps %" PRIu32 " slots; %s moves them, and loses what they have not saved",
+                             answer->silos[i]->silo_id, answer->silos[i]->unsaved,
+                             OWN_ADVICE("actor move", .arguments = {own_advice_argument()}, .flag = "--from-storage"));
         }
     }
 }
@@ -173,11 +175,12 @@ static enum exit_code show_actor_location(const void *message)
     struct table table = TABLE_INIT(2);
     char address[SHOW_ADDRESS_MAX];
     if (answer->home == NULL) {
-        return report(EXIT_NOT_FOUND, "the actor type has no homes; `qvtctl find` shows the silos that can serve it");
+        return report(EXIT_NOT_FOUND, "the actor type has no homes; %s shows the silos that can serve it",
+                      OWN_ADVICE("find", .arguments = {own_advice_argument()}));
     }
     if (answer->n_silos == 0) {
-        return report(EXIT_NOT_FOUND, "no living silo holds slot %" PRIu32 " now; `qvtctl homes TYPE` says why",
-                      answer->home->slot);
+        return report(EXIT_NOT_FOUND, "no living silo holds slot %" PRIu32 " now; %s says why", answer->home->slot,
+                      OWN_ADVICE("homes", .arguments = {own_advice_argument()}));
     }
 
     const Quark__Version__V1__CompatibleSilo *silo = answer->silos[0];

@@ -16,6 +16,7 @@
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/table.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/help.h"
@@ -283,6 +284,7 @@ static enum exit_code run_command(const struct command *command, struct settings
         *(char **)request_field(memory, invocation.request, command->argument_field).member = invocation.argument;
     }
 
+    own_advice_begin(&invocation);
     if (command->run != NULL) {
         return command->run(&invocation);
     }

@@ -16,6 +16,7 @@
 #include "client/qvtctl/cli/output/json.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/rollout/waiter.h"
@@ -59,13 +60,13 @@ static void add_left_behind(struct table *table, struct session *session, const 
     }
 
     table_add(table, "left behind");
-    table_add_styled(table, STYLE_WARNING, "%" PRIu32 " slots of %s still run %s; see `qvtctl homes %s`", slots,
-                     type->actor_type, version, type->actor_type);
+    table_add_styled(table, STYLE_WARNING, "%" PRIu32 " slots of %s still run %s; see %s", slots, type->actor_type,
+                     version, OWN_ADVICE("homes", .arguments = {qvt_slice_text(type->actor_type)}));
     if (unsaved > 0) {
         table_add(table, "saves fail");
-        table_add_styled(table, STYLE_WARNING,
-                         "in %" PRIu32 " of them; `qvtctl actor move %s --from-storage` moves them unsaved", unsaved,
-                         type->actor_type);
+        table_add_styled(
+            table, STYLE_WARNING, "in %" PRIu32 " of them; %s moves them, and loses what they have not saved", unsaved,
+            OWN_ADVICE("actor move", .arguments = {qvt_slice_text(type->actor_type)}, .flag = "--from-storage"));
     }
 }
 

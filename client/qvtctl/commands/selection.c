@@ -4,6 +4,7 @@
 
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/commands/silo.h"
 
 typedef Quark__Version__V1__ListSilosRequest list_request;
@@ -48,7 +49,8 @@ static enum exit_code find_matching_silos(struct session *session, const struct 
         add_silo(invocation, out, list->silos[i]->silo_id);
     }
     if (out->count == 0) {
-        return report(EXIT_NOT_FOUND, "no silo matches --zone and --label; `qvtctl silo list` takes the same flags");
+        return report(EXIT_NOT_FOUND, "no silo matches --zone and --label; %s takes the same flags",
+                      OWN_ADVICE("silo list"));
     }
     return EXIT_DONE;
 }

@@ -2,6 +2,7 @@
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/rollout/show.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
@@ -105,8 +106,9 @@ static enum exit_code show_build_control(const void *message)
         report_notice("nothing was left to do");
     }
     if (answer->rollout != NULL && answer->rollout->state == STATE(PAUSED)) {
-        report_notice("the rollout of build %s is paused; `qvtctl rollout resume` lets it go on",
-                      build_name(answer->rollout->target_build));
+        const char *target = build_name(answer->rollout->target_build);
+        report_notice("the rollout of build %s is paused; %s lets it go on", target,
+                      OWN_ADVICE("rollout resume", ADVICE_ROLLOUT(answer->rollout->service, target)));
     }
 
     report_warnings(answer->warnings, answer->n_warnings);
@@ -123,7 +125,8 @@ static enum exit_code control_build(const struct invocation *invocation)
 
     if (invocation->argument_count > 1 || request->action == ACTION(REJECT)) {
         if (invocation->argument_count != 2 || invocation->arguments[1][0] == '\0') {
-            return report(EXIT_USAGE, "%s: give a service and one build; `qvtctl services` lists them", command->words);
+            return report(EXIT_USAGE, "%s: give a service and one build; %s lists them", command->words,
+                          OWN_ADVICE("services"));
         }
         request->build = invocation->arguments[1];
     }

@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/silo.h"
@@ -115,10 +116,9 @@ static update_answer *update_and_warn(struct session *session, update_request *r
 
     update_answer *answer = send_update(session, request);
     if (before != NULL && answer != NULL && has_cancelled_drain(before->silo, answer->silo)) {
-        const char *silo_id = UTF8_WORD(qvt_slice_text(request->silo_id));
-        report_notice("warning: this has cancelled the drain of silo %s; to drain it again, run "
-                      "`qvtctl silo drain %s --wait%s%s`",
-                      silo_id, silo_id, request->cluster[0] != '\0' ? " --cluster " : "", request->cluster);
+        const qvt_slice silo_id = qvt_slice_text(request->silo_id);
+        report_notice("warning: this has cancelled the drain of silo %s; to drain it again, run %s", UTF8_WORD(silo_id),
+                      OWN_ADVICE("silo drain", .arguments = {silo_id}, .flag = "--wait"));
     }
     return answer;
 }

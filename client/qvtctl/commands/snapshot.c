@@ -461,7 +461,8 @@ static enum exit_code preview_and_restore(struct session *session, const struct 
 
     if (newer > 0) {
         return report(EXIT_REFUSED,
-                      "nothing is restored: %zu records were set after the snapshot was saved; --force replaces them",
+                      "nothing is restored: %zu records were set after the snapshot was saved; --force replaces them, "
+                      "which also undoes later rollbacks",
                       newer);
     }
     return restore_clusters(session, invocation);

@@ -2,6 +2,7 @@
 
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/release/lost_pins.h"
 
 const Quark__Version__V1__Drain *drains_get(struct session *session, const silo_message *silo)
@@ -82,9 +83,8 @@ enum outcome drains_begin(struct release *release, const silo_message *silo, enu
 
 enum outcome drains_fail_by_timeout(struct release *release, const char *build, const silo_message *silo)
 {
-    failure_advise(release->failure,
-                   "when `qvtctl drain status %s` shows EMPTY, run `%s` again, or stop the silo yourself",
-                   UTF8_WORD(qvt_slice_text(silo->silo_id)), release->command);
+    failure_advise(release->failure, "when %s shows EMPTY, run `%s` again, or stop the silo yourself",
+                   OWN_ADVICE("drain status", .arguments = {qvt_slice_text(silo->silo_id)}), release->command);
     return failure_add(release->failure, OUTCOME_FAILED,
                        "build %s keeps running, because the drain of %s has not ended within --drain-time: the silo "
                        "still has slots, actors or open requests, or its --on-drain has not passed",

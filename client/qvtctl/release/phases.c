@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/release/abandon.h"
 #include "client/qvtctl/release/first_check.h"
 #include "client/qvtctl/release/follow.h"
@@ -153,11 +154,9 @@ static enum outcome remove_rejected_build(struct release *release)
     release->platform->show_log(release);
 
     if (stop_and_finish(release, teardown_new_for_own_build(release), false) == OUTCOME_OK) {
-        failure_advise(
-            release->failure,
-            "release a fix with `qvtctl %s`, or give this build another try with `qvtctl rollout start %s %s`",
-            release->invocation->command->words, UTF8_WORD(qvt_slice_text(release->service)),
-            UTF8_WORD(qvt_slice_text(release->build)));
+        failure_advise(release->failure, "release a fix, or give this build calls again with %s",
+                       OWN_ADVICE("rollout start",
+                                  .arguments = {qvt_slice_text(release->service), qvt_slice_text(release->build)}));
     }
     return OUTCOME_ROLLED_BACK;
 }
@@ -176,8 +175,8 @@ static enum outcome remove_stranded_build(struct release *release)
 static enum outcome explain_freeze(struct release *release)
 {
     if (release_cuts_off_callers(release)) {
-        failure_advise(release->failure, "remove that cause and run `%s` again, or run `qvtctl rollout rollback %s`",
-                       release->command, UTF8_WORD(qvt_slice_text(release->service)));
+        failure_advise(release->failure, "remove that cause and run `%s` again, or run %s", release->command,
+                       OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, release->build)));
     } else {
         release->platform->show_log(release);
     }
@@ -218,15 +217,16 @@ static enum outcome run_phases(struct release *release)
 /* Advises the user after the outcomes that another run of the release would not change. */
 static void advise_by_outcome(struct release *release, enum outcome outcome)
 {
-    const char *service = UTF8_WORD(qvt_slice_text(command_or_empty(release->service)));
     if (outcome == OUTCOME_BAD_USAGE) {
         failure_advise(release->failure, "see `qvtctl %s --help`", release->invocation->command->words);
     } else if (outcome == OUTCOME_REPLACED) {
-        failure_advise(release->failure, "follow the other build with `qvtctl rollout status %s`", service);
+        failure_advise(release->failure, "follow the other build with %s",
+                       OWN_ADVICE("rollout status", .arguments = {qvt_slice_text(release->service)}));
     } else if (outcome == OUTCOME_FROZEN) {
-        failure_advise(release->failure,
-                       "run `qvtctl rollout resume %s` or `qvtctl rollout rollback %s`, and then `%s` again", service,
-                       service, release->command);
+        failure_advise(release->failure, "accept the finding with %s, or run %s; then run `%s` again",
+                       OWN_ADVICE("rollout resume", ADVICE_ROLLOUT(release->service, release->build)),
+                       OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, release->build)),
+                       release->command);
     }
 }
 

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "base/utf8.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/finding.h"
 
@@ -68,19 +69,18 @@ static void print_wait(const struct progress *progress, const struct release *re
 {
     const rollout_answer *answer = release->observed.answer;
     const rollout_message *rollout = answer->rollout;
-    const char *service = UTF8_WORD(qvt_slice_text(release->service));
+    const char *status = OWN_ADVICE("rollout status", .arguments = {qvt_slice_text(release->service)});
     char step[80];
     (void)utf8_format(step, sizeof step, "rollout %" PRIu64 ", step %" PRIu32 "/%zu", rollout->number,
                       rollout->step + 1, rollout->n_steps);
 
     if (progress->wait == WAIT(FRESH_CALLS)) {
         /* The tracker's text has the finding, which the last line would repeat. */
-        release_print(release, "%s: waits for fresh %s, to check a suspicion; `qvtctl rollout status %s` shows it",
-                      step, finding_words(rollout).calls, service);
+        release_print(release, "%s: waits for fresh %s, to check a suspicion; %s shows it", step,
+                      finding_words(rollout).calls, status);
     } else if (progress->wait == WAIT(APPROVAL) && rollout_is_at_zero(rollout)) {
         /* trial_hint_at_flags adds how the rollout can go on. */
-        release_begin_line(release, "%s: waits for approval; for testers, see `qvtctl rollout status %s`", step,
-                           service);
+        release_begin_line(release, "%s: waits for approval; for testers, see %s", step, status);
     } else {
         release_print(release, "%s: waits for %s", step, answer->progress->waits_for);
     }

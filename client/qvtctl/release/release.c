@@ -14,6 +14,7 @@
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/silo_build.h"
 #include "client/qvtctl/release/trial/trial.h"
 #include "rules/guard/finding.h"
@@ -141,7 +142,8 @@ enum outcome release_fail_by_call(struct release *release)
     }
 
     if (session_is_unreachable(error->status)) {
-        failure_advise(release->failure, "when `qvtctl status` gets an answer, run `%s` again", release->command);
+        failure_advise(release->failure, "when %s gets an answer, run `%s` again", OWN_ADVICE("status"),
+                       release->command);
         return failure_add(release->failure, outcome, "no tracker has answered in time: %s", error->message);
     }
     return failure_add(release->failure, outcome, "the tracker has refused a call with %s: %s",
@@ -278,8 +280,15 @@ enum outcome release_fail_by_rollout(struct release *release, enum outcome outco
 
 enum outcome release_fail_by_later_rollout(const struct release *release)
 {
-    failure_advise(release->failure, "to go back to build %s, run `qvtctl rollout rollback %s` first", release->build,
-                   UTF8_WORD(qvt_slice_text(release->service)));
+    const service_message *service = release->observed.service;
+    for (size_t i = 0; service != NULL && i < service->n_builds; i++) {
+        if (service->builds[i]->key == service->target) {
+            failure_advise(
+                release->failure, "to go back to build %s, run %s first", release->build,
+                OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, build_name(service->builds[i]))));
+        }
+    }
+
     return failure_add(release->failure, OUTCOME_REPLACED,
                        "the rollout of a later build is open, so this release stops nothing");
 }

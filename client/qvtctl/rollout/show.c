@@ -480,9 +480,10 @@ static void add_findings(struct table *table, const rollout_message *rollout)
         table_add_styled(table, STYLE_BAD, "%s", finding_of_stop(rollout)->text);
     }
     if (finding_asks_operator(rollout)) {
-        table_add_pair(table, "question",
-                       "this change may be meant: `rollout resume` accepts it for this release, and `rollout rollback` "
-                       "rejects the build");
+        table_add_pair(
+            table, "question",
+            "this change may be meant: \"rollout resume\" accepts it for this release, and \"rollout rollback\" "
+            "rejects the build");
     }
     for (size_t i = 0; i < rollout->n_accepted_findings; i++) {
         table_add_pair(table, "accepted", rollout->accepted_findings[i]->text);

@@ -7,6 +7,7 @@
  * GetRollout fails if there is no such rollout. server/propose makes all refusals of writes. */
 #include <inttypes.h>
 
+#include "base/advice.h"
 #include "base/check.h"
 #include "base/minmax.h"
 #include "base/utf8.h"
@@ -337,17 +338,18 @@ static bool apply_to_copy(rollout_message *copy, comparison_message *finding, in
     return true;
 }
 
-static void warn_of_second_rollback(struct encoder *encoder, const rollout_message *rollout)
+static void warn_of_second_rollback(struct encoder *encoder, const char *cluster, const rollout_message *rollout)
 {
     const struct rollout_words words = rollout_words(rollout, NULL);
-    const char *advice = "";
-    if (rollout_has_service(rollout)) {
-        advice = "; to leave another build, run `qvtctl rollout reject SERVICE BUILD --why TEXT`";
-    }
+    const struct advice services = {"services", .arguments = {qvt_slice_text(words.owner)}};
 
     size_t offset = encode_begin(encoder);
-    encode_record_status(encoder, buf_printf(encoder->out, "nothing changed, because %s %s was rolled back already%s",
-                                             words.noun, words.target, advice));
+    encode_record_status(encoder, buf_printf(encoder->out, "nothing changed, because %s %s was rolled back already",
+                                             words.noun, words.target));
+    if (rollout_has_service(rollout)) {
+        advice_append_within(encoder, "; to leave another build, find it with ", &services, cluster,
+                             ", and give it to \"rollout reject\"");
+    }
     encode_end(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, offset);
 }
 
@@ -383,7 +385,7 @@ static void answer_control(struct encoder *encoder, const struct cluster *cluste
     }
 
     if (action == ROLLOUT_ACTION_ROLL_BACK && command->control_notes->changes_nothing) {
-        warn_of_second_rollback(encoder, rollout);
+        warn_of_second_rollback(encoder, cluster->name, rollout);
     }
     rollout_warn_of_silos(encoder, CONTROL_ROLLOUT_RESPONSE_FIELD_WARNINGS, cluster, rollout);
     if (action == ROLLOUT_ACTION_ROLL_BACK || action == ROLLOUT_ACTION_ADVANCE || action == ROLLOUT_ACTION_FREEZE) {

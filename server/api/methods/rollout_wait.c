@@ -7,13 +7,13 @@
 
 #include <inttypes.h>
 
+#include "base/advice.h"
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/finding.h"
 #include "rules/guard/start.h"
 #include "rules/guard/tally.h"
-#include "server/api/advice.h"
 #include "server/mirror/mirror.h"
 
 enum { ROLLOUT_WAIT_TEXT_MAX = 1024 }; /* without the commands */
@@ -319,18 +319,22 @@ static void append_ways_out_of_freeze(struct encoder *encoder, const char *clust
 {
     const struct rollout_words words = find_frozen_words(rollout, view);
     const qvt_slice owner = qvt_slice_text(words.owner);
-    const struct advice rollback = {"rollout rollback", .arguments = {owner}};
-    const struct advice resume = {"rollout resume", .arguments = {owner}};
+    const struct advice rollback = {"rollout rollback", ADVICE_ROLLOUT(words.owner, words.target)};
+    const struct advice resume = {"rollout resume", ADVICE_ROLLOUT(words.owner, words.target)};
     const struct advice start = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)}};
     const struct advice one_way = {"rollout start", .arguments = {owner, qvt_slice_text(words.target)},
                                    .flag = "--one-way"};
 
-    advice_append_within(encoder, "; run ", &rollback, cluster, " to undo it");
+    advice_append_within(encoder, "; run ", &rollback, cluster,
+                         rollout->one_way ? " to undo it, which may strand actors" : " to undo it");
     if (rollout_cuts_off_callers(rollout)) {
         advice_append_within(encoder, ", or ", &start, cluster, " when the cause is gone");
     } else if (find_flagged_type(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
         advice_append_within(encoder, ", or ", find_unreadable(rollout, view) != NULL ? &one_way : &resume, cluster,
                              view->question.is_asking ? " if the change is meant" : " to go on");
+        if (find_unreadable(rollout, view) != NULL) {
+            encode_raw(encoder, qvt_slice_text(", after which a rollback may strand actors"));
+        }
     }
 }
 
@@ -338,9 +342,10 @@ static void append_ways_out_of_freeze(struct encoder *encoder, const char *clust
 static void append_commands(struct encoder *encoder, const char *cluster, const rollout_message *rollout,
                             const struct rollout_view *view)
 {
-    const qvt_slice owner = qvt_slice_text(find_frozen_words(rollout, view).owner);
-    const struct advice advance = {"rollout advance", .arguments = {owner}};
-    const struct advice rollback = {"rollout rollback", .arguments = {owner}};
+    const struct rollout_words words = find_frozen_words(rollout, view);
+    const qvt_slice owner = qvt_slice_text(words.owner);
+    const struct advice advance = {"rollout advance", ADVICE_ROLLOUT(words.owner, words.target)};
+    const struct advice rollback = {"rollout rollback", ADVICE_ROLLOUT(words.owner, words.target)};
     const struct advice status = {"rollout status", .arguments = {owner}};
     const struct advice drain = {"silo drain", .arguments = {view->staying.silo_id}};
     const struct advice resume_expiry = {.words = "expiry resume"};
@@ -348,24 +353,27 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
     switch (view->plan.waits_for) {
     case ROLLOUT_WAITS_FOR_CALLERS:
     case ROLLOUT_WAITS_FOR_EARLIER_USERS:
-        advice_append_within(encoder, "; ", &advance, cluster, " completes it all the same");
+        advice_append_within(encoder, "; ", &advance, cluster, " completes it all the same, and their calls may fail");
         break;
     case ROLLOUT_WAITS_FOR_ANSWERS:
         if (view->staying.silo_id.len > 0) {
-            advice_append_within(encoder, "; ", &drain, cluster, " moves them");
+            advice_append_within(encoder, "; ", &drain, cluster,
+                                 " moves them, and gives all calls of that silo to others");
         }
         if (view->question.has_complaints && !rollout->one_way) {
             advice_append_within(encoder, "; if the build is at fault, run ", &rollback, cluster, "");
         }
-        advice_append_within(encoder, "; ", &advance, cluster, " ends the step without these answers");
+        advice_append_within(encoder, "; ", &advance, cluster,
+                             " ends the step without these answers, so a bad build may pass");
         break;
     case ROLLOUT_WAITS_FOR_HOLDER:
     case ROLLOUT_WAITS_FOR_RECOVERY:
     case ROLLOUT_WAITS_FOR_COMPARISON:
-        advice_append_within(encoder, "; ", &advance, cluster, " ends the step all the same");
+        advice_append_within(encoder, "; ", &advance, cluster, " ends the step all the same, so a bad build may pass");
         break;
     case ROLLOUT_WAITS_FOR_EXPIRY:
-        advice_append_within(encoder, "; if they are gone, run ", &resume_expiry, cluster, "");
+        advice_append_within(encoder, "; if they are gone, run ", &resume_expiry, cluster,
+                             ", which ends all calls to them");
         break;
     case ROLLOUT_WAITS_FOR_APPROVAL:
         if (view->question.basis_points == 0) {

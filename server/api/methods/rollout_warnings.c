@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 
+#include "base/advice.h"
 #include "base/utf8.h"
 #include "rules/range.h"
 #include "server/mirror/rollouts/type_rollout.h"
@@ -159,6 +160,21 @@ static const char *mode_name(enum proto_compatibility_mode mode)
     return value == NULL ? "one of a newer tracker" : value->name + strlen("COMPATIBILITY_MODE_");
 }
 
+/* BACKWARD serves every caller that STRICT serves. Any other change of the mode may cut a caller off. */
+static qvt_status advise_mode(struct buf *text, const char *cluster, const struct type_policy *barrier,
+                              const struct semver *asked)
+{
+    struct type_policy backward = *barrier;
+    backward.rules.mode = COMPATIBILITY_MODE_BACKWARD;
+    if (barrier->rules.mode != COMPATIBILITY_MODE_STRICT || !lets_through(&backward, asked)) {
+        return buf_append_text(text, ". To let them get it, give the policy another mode");
+    }
+
+    return buf_printf(text, ". To let them get it, run %s",
+                      ADVICE_TEXT(cluster, "policy update", .arguments = {barrier->actor_type}, .flag = "--mode",
+                                  .value = qvt_slice_text("backward")));
+}
+
 static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                            const struct recent_demand *demanded, const rollout_message *rollout,
                            const type_message *type)
@@ -180,8 +196,7 @@ static void warn_of_policy(struct encoder *encoder, uint32_t field, const struct
                    "policy is %s",
                    type->from_version, type->actor_type, rollout_target(rollout, type), mode_name(barrier.rules.mode)));
     name_callers(encoder, &barrier, demanded, &text);
-    encode_record_status(encoder,
-                         buf_append_text(&text, ". To let them get it, choose another mode with `qvtctl policy set`"));
+    encode_record_status(encoder, advise_mode(&text, mirror_cluster(mirror), &barrier, &from));
     encode_bytes(encoder, field, buf_slice(&text));
     buf_deinit(&text);
 }

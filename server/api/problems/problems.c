@@ -111,16 +111,24 @@ static void encode_warning(const struct problems *problems, const struct problem
     encode_end(encoder, problems->warnings_field, offset);
 }
 
+bool problems_will_list(const struct problems *problems, const struct problem *problem)
+{
+    return problems->lists != NULL && problems->counts[problem->severity][problem->kind] < LISTED_MAX &&
+           problems->lists[problem->severity][problem->kind].len < LISTED_BYTES_MAX;
+}
+
 /* If only warnings are wanted, the caller limits how many services or types it searches. */
 void problems_add(struct problems *problems, const struct problem *problem, const char *format, ...)
 {
-    const uint32_t count = ++problems->counts[problem->severity][problem->kind];
+    const bool is_listed = problems_will_list(problems, problem);
+    problems->counts[problem->severity][problem->kind]++;
+
     const bool warns = problems->warnings_field != 0 && WARNINGS[problem->kind] != NO_WARNING;
     struct encoder list = {.out = problems->lists == NULL ? NULL : &problems->lists[problem->severity][problem->kind]};
     if (list.out == NULL && !warns) {
         return;
     }
-    if (list.out != NULL && (count > LISTED_MAX || list.out->len >= LISTED_BYTES_MAX)) {
+    if (list.out != NULL && !is_listed) {
         return;
     }
 
@@ -212,9 +220,13 @@ static void find_all_problems(struct problems *problems)
     problems_of_version_calls(problems);
     problems_of_builds(problems);
     problems_of_rollouts(problems);
+    problems_of_overlaps(problems);
+    problems_of_contracts(problems);
     problems_of_silos(problems);
     problems_of_types(problems);
     problems_of_proxies(problems);
+
+    remedies_deinit(&problems->remedies);
 }
 
 static void encode_count(struct encoder *encoder, unsigned severity, unsigned kind, uint32_t count)

@@ -5,11 +5,11 @@
 #ifndef QVT_SERVER_API_PROBLEMS_PROBLEMS_H
 #define QVT_SERVER_API_PROBLEMS_PROBLEMS_H
 
+#include "base/advice.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "rules/guard/finding.h"
 #include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/rollouts/owner.h"
-#include "server/api/advice.h"
 #include "server/api/api_impl.h"
 
 enum { PROBLEM_KINDS = PROBLEM_KIND_ARRAY_SIZE, PROBLEM_SEVERITIES = SEVERITY_ARRAY_SIZE };
@@ -36,6 +36,17 @@ struct problem {
     struct advice details;
 };
 
+#define REMEDIES_REMOVED_MAX 60u
+
+/* What the earlier problems of one search have advised. Start from all zero. */
+struct remedies {
+    struct table unwanted;                   /* the silos and services that should go */
+    struct table originals;                  /* the services that take the calls of unwanted ones */
+    qvt_slice removed[REMEDIES_REMOVED_MAX]; /* the silos that remedies_may_remove has allowed to go */
+    size_t removed_count;
+    uint32_t stop_checks;
+};
+
 /* One search for problems. Without memory, the encoder fails. */
 struct problems {
     const struct cluster *cluster;
@@ -45,6 +56,7 @@ struct problems {
     uint32_t warnings_field;            /* the encoder gets the warnings in this field; 0: it gets none */
     struct buf (*lists)[PROBLEM_KINDS]; /* the encoded problems of each severity and kind; NULL: nobody wants them */
     uint32_t counts[PROBLEM_SEVERITIES][PROBLEM_KINDS];
+    struct remedies remedies;
 };
 
 /* Begins a search that only appends warnings to an answer. */
@@ -52,6 +64,9 @@ struct problems problems_as_warnings(const struct cluster *cluster, struct encod
 
 /* The text is formatted as by printf. It says what is wrong and what to do, without the problem's commands. */
 void problems_add(struct problems *problems, const struct problem *problem, const char *format, ...) QVT_PRINTF(3, 4);
+
+/* Whether the answer has room for the problem. If not, nobody needs its command. */
+bool problems_will_list(const struct problems *problems, const struct problem *problem);
 
 /* Whether that time of the wall clock was in the last hour. Problems that are over are shown for so long. */
 bool problems_is_recent(const struct problems *problems, int64_t wall_us);
@@ -62,6 +77,29 @@ struct finding_words problems_words(const struct problems *problems, struct owne
 /* Appends all problems, their counts and their warnings as fields of GetClusterStatusResponse. */
 void problems_encode_status(struct encoder *encoder, const struct cluster *cluster);
 
+/* ---- remedies.c ---- */
+
+void remedies_deinit(struct remedies *remedies);
+
+/* `marks` is a set of addresses. */
+void problems_mark(struct problems *problems, struct table *marks, const void *address);
+bool problems_is_marked(const struct table *marks, const void *address);
+
+/* Whether the status advises removing the silo's service, or another one in its favour. */
+bool remedies_has_overlap(const struct problems *problems, const struct mirror_silo *silo);
+
+/* Whether the silo may get calls again: its build is proven, and no other problem wants it gone. */
+bool remedies_may_offer(struct problems *problems, const struct mirror_silo *silo);
+
+/* Whether the stop check lets these silos go, together with all that this function has allowed before. */
+bool remedies_may_remove(struct problems *problems, const struct problem_silos *silos);
+
+/* Whether callers can do without the suspect silo. */
+bool remedies_may_unregister(struct problems *problems, const struct mirror_silo *silo);
+
+/* Whether the unhealthy silo may be cordoned. At least half of the silos like it must be healthy, to take its load. */
+bool remedies_may_relieve(struct problems *problems, const struct mirror_silo *silo);
+
 /* ---- builds.c ---- */
 
 /* Finds the problems with the builds of all services, and with the versions of all actor types. */
@@ -70,8 +108,9 @@ void problems_of_builds(struct problems *problems);
 /* The same for one service, or for the state of one actor type. */
 void problems_of_lineup(struct problems *problems, const struct image *record);
 
-/* Finds silos that are held, and that nothing will let in. They belong to the rollout's service or first type. */
-void problems_of_held(struct problems *problems, const rollout_message *rollout, bool counts_rejected);
+/* Finds silos that are held, and that nothing will let in. They belong to the rollout's service or first type.
+ * Returns whether it has advised a rollout for them. */
+bool problems_of_held(struct problems *problems, const rollout_message *rollout, bool counts_rejected);
 
 /* Finds services that have no effect, because the format of the store allows none. */
 void problems_of_format(struct problems *problems);
@@ -84,9 +123,13 @@ void problems_of_service_calls(struct problems *problems, qvt_slice service, con
 /* The same for the current versions of all silos without a service. */
 void problems_of_version_calls(struct problems *problems);
 
-/* ---- rollouts.c, types.c and silos.c ---- */
+/* ---- overlaps.c, rollouts.c, types.c and silos.c ---- */
 
 void problems_of_rollouts(struct problems *problems);
+
+/* These two mark what is unwanted, so call them in this order, and before the functions below. */
+void problems_of_overlaps(struct problems *problems);
+void problems_of_contracts(struct problems *problems);
 
 /* Finds the problems of actor types, of their callers and of their homes. */
 void problems_of_types(struct problems *problems);

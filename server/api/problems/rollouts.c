@@ -29,11 +29,9 @@ static struct problem begin_problem(const struct examined_rollout *subject, enum
                             .details = {"rollout status", .arguments = {owner}}};
 }
 
-/* The command names the target, so it does not hit a later rollout if somebody runs it late. */
 static struct advice advise_control(const struct examined_rollout *subject, const char *words)
 {
-    return (struct advice){words, .arguments = {qvt_slice_text(subject->words.owner)}, .flag = "--version",
-                           .value = qvt_slice_text(subject->words.target)};
+    return (struct advice){words, ADVICE_ROLLOUT(subject->words.owner, subject->words.target)};
 }
 
 /* ---- findings ---- */
@@ -124,7 +122,21 @@ static void add_question(const struct examined_rollout *subject, const struct pr
     buf_deinit(&command);
 }
 
-/* Nobody is advised to roll a one-way rollout back. */
+/* Whether the build before the rollout asks for a version that no longer runs. `missing` gets that version. */
+static bool is_way_back_stranded(char missing[MISSING_VERSION_MAX], const struct examined_rollout *subject)
+{
+    const rollout_message *rollout = subject->rollout;
+    const struct mirror_service *service = mirror_service(subject->problems->mirror, qvt_slice_text(rollout->service));
+    if (service == NULL) {
+        return false;
+    }
+
+    needs_find_missing(missing, controller_needs(subject->problems->cluster->controller), service,
+                       rollout->from_build->key, rollout->target_build->key);
+    return missing[0] != '\0';
+}
+
+/* Nobody is advised to roll a one-way rollout back, or to go back to a stranded build. */
 static void add_frozen(const struct examined_rollout *subject)
 {
     struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_FROZEN, SEVERITY_CRITICAL);
@@ -140,6 +152,17 @@ static void add_frozen(const struct examined_rollout *subject)
                      subject->rollout->reason, effect);
         return;
     }
+
+    char missing[MISSING_VERSION_MAX];
+    if (is_way_back_stranded(missing, subject)) {
+        problem.command.words = NULL;
+        problems_add(subject->problems, &problem,
+                     "%s is frozen%s; %s. Calls would fail after a rollback, because the build before asks for %s: "
+                     "release that version first, or release a fix",
+                     subject->title, describe_decision(why, subject->rollout), effect, missing);
+        return;
+    }
+
     if (finding_asks_operator(subject->rollout)) {
         add_question(subject, &problem, describe_decision(why, subject->rollout), effect);
         return;
@@ -183,10 +206,11 @@ static void find_crash(const struct examined_rollout *subject)
 
 /* ---- waits ---- */
 
-static void report_paused_rollout(const struct examined_rollout *subject)
+/* The command for a held build replaces the rollout, so nobody could resume it after that. */
+static void report_paused_rollout(const struct examined_rollout *subject, bool is_to_be_replaced)
 {
     struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_PAUSED, SEVERITY_NOTICE);
-    problem.command = advise_control(subject, "rollout resume");
+    problem.command = advise_control(subject, is_to_be_replaced ? NULL : "rollout resume");
     problems_add(subject->problems, &problem, "%s is paused until you resume it", subject->title);
 }
 
@@ -265,7 +289,6 @@ static void search_rollout(struct problems *problems, const rollout_message *rol
     } else if (state == ROLLOUT_STATE_FROZEN) {
         add_frozen(&subject);
     } else if (state == ROLLOUT_STATE_PAUSED) {
-        report_paused_rollout(&subject);
         find_suspicion(&subject);
     } else if (state == ROLLOUT_STATE_RUNNING) {
         find_wait(&subject);
@@ -274,7 +297,11 @@ static void search_rollout(struct problems *problems, const rollout_message *rol
     if (state == ROLLOUT_STATE_RUNNING || state == ROLLOUT_STATE_PAUSED) {
         find_crash(&subject);
     }
-    problems_of_held(problems, rollout, false);
+
+    const bool is_to_be_replaced = problems_of_held(problems, rollout, false);
+    if (state == ROLLOUT_STATE_PAUSED) {
+        report_paused_rollout(&subject, is_to_be_replaced);
+    }
 }
 
 void problems_of_rollouts(struct problems *problems)

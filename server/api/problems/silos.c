@@ -17,46 +17,83 @@ struct silo_problem {
     const char *command; /* its words; NULL: none */
     const char *before;  /* the text before the silo's id */
     const char *after;
+    bool (*allows_command)(struct problems *problems, const struct mirror_silo *silo); /* NULL: it is always safe */
 };
 
 static const struct silo_problem CRASHED = {
-    PROBLEM_KIND_SILO_CRASHED, SEVERITY_WARNING, NULL, "silo",
-    "crashed in the last hour, or lost the network for longer than its lease: read its log"};
+    PROBLEM_KIND_SILO_CRASHED,
+    SEVERITY_WARNING,
+    NULL,
+    "silo",
+    "crashed in the last hour, or lost the network for longer than its lease: read its log",
+    NULL};
 static const struct silo_problem SUSPECT = {
-    PROBLEM_KIND_SILO_SUSPECT, SEVERITY_CRITICAL, "silo unregister", "silo",
+    PROBLEM_KIND_SILO_SUSPECT,
+    SEVERITY_CRITICAL,
+    "silo unregister",
+    "silo",
     "misses heartbeats, so callers go elsewhere if they can: check its process and its network, and unregister it if "
-    "it is gone"};
+    "it is gone, which ends all calls to it",
+    remedies_may_unregister};
 static const struct silo_problem JOINING = {
-    PROBLEM_KIND_SILO_STAYS_JOINING, SEVERITY_CRITICAL, NULL, "silo",
+    PROBLEM_KIND_SILO_STAYS_JOINING,
+    SEVERITY_CRITICAL,
+    NULL,
+    "silo",
     "has been JOINING for over a minute, so it gets no calls: read its log, and check that its program listens at "
-    "the silo's address"};
-static const struct silo_problem CONTESTED = {PROBLEM_KIND_SILO_CONTESTED, SEVERITY_CRITICAL, NULL,
+    "the silo's address",
+    NULL};
+static const struct silo_problem CONTESTED = {PROBLEM_KIND_SILO_CONTESTED,
+                                              SEVERITY_CRITICAL,
+                                              NULL,
                                               "two processes use the silo id",
-                                              "and end each other: give each an id of its own"};
+                                              "and end each other: give each an id of its own",
+                                              NULL};
 static const struct silo_problem DISPLACED = {
-    PROBLEM_KIND_SILO_DISPLACED, SEVERITY_WARNING, "silo unregister", "another silo has registered the address of",
-    "later: give each silo a port of its own, or unregister this one if it is gone"};
-static const struct silo_problem UNHEALTHY = {
-    PROBLEM_KIND_SILO_UNHEALTHY, SEVERITY_WARNING, "silo cordon", "silo",
-    "is unhealthy by its processor, memory and latency: add silos, or keep new actors away with a cordon"};
+    PROBLEM_KIND_SILO_DISPLACED,
+    SEVERITY_WARNING,
+    "silo unregister",
+    "another silo has registered the address of",
+    "later: give each silo a port of its own, or unregister this one if it is gone",
+    NULL};
+static const struct silo_problem UNHEALTHY = {PROBLEM_KIND_SILO_UNHEALTHY,
+                                              SEVERITY_WARNING,
+                                              "silo cordon",
+                                              "silo",
+                                              "is unhealthy by its processor, memory and latency: add silos. A cordon "
+                                              "helps only if healthy silos can take its load",
+                                              remedies_may_relieve};
 static const struct silo_problem STUCK = {
-    PROBLEM_KIND_DRAIN_STUCK, SEVERITY_WARNING, "drain cancel", "the drain of silo",
-    "is stuck (TIMED_OUT): stop its process, or cancel the drain if the silo should stay"};
-static const struct silo_problem DRAINED = {PROBLEM_KIND_SILO_DRAINED, SEVERITY_NOTICE, NULL, "silo",
-                                            "is drained and empty: you may stop its process"};
-static const struct silo_problem AWAITS_USERS = {PROBLEM_KIND_DRAIN_AWAITS_USERS, SEVERITY_NOTICE, NULL,
-                                                 "the drain of silo", "waits for pinned users, and ends by itself"};
-static const struct silo_problem CORDONED = {PROBLEM_KIND_SILO_CORDONED, SEVERITY_NOTICE, "silo uncordon", "silo",
-                                             "is cordoned, so new actors go elsewhere"};
+    PROBLEM_KIND_DRAIN_STUCK,
+    SEVERITY_WARNING,
+    "drain cancel",
+    "the drain of silo",
+    "is stuck (TIMED_OUT): stop its process, or cancel the drain if the silo should stay",
+    remedies_may_offer};
+static const struct silo_problem DRAINED = {
+    PROBLEM_KIND_SILO_DRAINED, SEVERITY_NOTICE, NULL, "silo", "is drained and empty: you may stop its process", NULL};
+static const struct silo_problem AWAITS_USERS = {PROBLEM_KIND_DRAIN_AWAITS_USERS,
+                                                 SEVERITY_NOTICE,
+                                                 NULL,
+                                                 "the drain of silo",
+                                                 "waits for pinned users, and ends by itself",
+                                                 NULL};
+static const struct silo_problem CORDONED = {
+    PROBLEM_KIND_SILO_CORDONED, SEVERITY_NOTICE, "silo uncordon", "silo", "is cordoned, so new actors go elsewhere",
+    remedies_may_offer};
 
 static void add_for_silo(struct problems *problems, const struct silo_problem *row, const struct mirror_silo *silo)
 {
-    const struct problem problem = {.kind = row->kind,
-                                    .severity = row->severity,
-                                    .subject = silo->id,
-                                    .silos = {1, {silo->id}},
-                                    .command = {row->command, .arguments = {silo->id}},
-                                    .details = {"silo get", .arguments = {silo->id}}};
+    struct problem problem = {.kind = row->kind,
+                              .severity = row->severity,
+                              .subject = silo->id,
+                              .silos = {1, {silo->id}},
+                              .command = {row->command, .arguments = {silo->id}},
+                              .details = {"silo get", .arguments = {silo->id}}};
+    if (row->allows_command != NULL && problems_will_list(problems, &problem) && !row->allows_command(problems, silo)) {
+        problem.command.words = NULL;
+    }
+
     problems_add(problems, &problem, "%s \"%.*s\" %s", row->before, (int)silo->id.len, (const char *)silo->id.data,
                  row->after);
 }
@@ -125,7 +162,8 @@ static void add_expiry_pause(struct problems *problems, const struct problem_sil
                                     .details = {.words = "silo list"}};
     problems_add(problems, &problem,
                  "expiry is paused, because too many silos fell silent at once, and %" PRIu32 " still %s: check the "
-                 "network, and resume expiry if the silos are really gone",
+                 "network, and resume expiry if the silos are really gone. They then become DEAD, and their callers "
+                 "may be left without a silo",
                  silent->count, silent->count == 1 ? "is" : "are");
 }
 

@@ -22,27 +22,30 @@ static struct problem begin_problem(enum proto_problem_kind kind, enum proto_sev
 
 /* The living silos of a type that takes no actors. */
 struct closed_silos {
+    struct problems *problems;
     struct problem_silos all;
-    struct problem_silos kept_back; /* cordoned or staged */
+    const struct mirror_silo *kept_back; /* one that is cordoned or staged, and may get calls; NULL: none */
 };
 
 static void collect_closed_silo(void *data, const struct mirror_silo *silo)
 {
     struct closed_silos *closed = data;
     problem_silos_add(&closed->all, silo);
-    if (silo->scheduling == SCHEDULING_CORDONED || silo->scheduling == SCHEDULING_STAGED) {
-        problem_silos_add(&closed->kept_back, silo);
+
+    const bool is_kept_back = silo->scheduling == SCHEDULING_CORDONED || silo->scheduling == SCHEDULING_STAGED;
+    if (closed->kept_back == NULL && is_kept_back && remedies_may_offer(closed->problems, silo)) {
+        closed->kept_back = silo;
     }
 }
 
 static void report_closed_type(struct problems *problems, qvt_slice actor_type)
 {
     struct problem problem = begin_problem(PROBLEM_KIND_TYPE_CLOSED, SEVERITY_CRITICAL, "versions", actor_type);
-    struct closed_silos closed = {.all.count = 0};
+    struct closed_silos closed = {.problems = problems};
     mirror_visit_type_silos(problems->mirror, actor_type, collect_closed_silo, &closed);
     problem.silos = closed.all;
-    if (closed.kept_back.count > 0) {
-        problem.command = (struct advice){"silo uncordon", .arguments = {closed.kept_back.ids[0]}};
+    if (closed.kept_back != NULL) {
+        problem.command = (struct advice){"silo uncordon", .arguments = {closed.kept_back->id}};
     }
 
     problems_add(problems, &problem,
@@ -65,6 +68,8 @@ static void report_lost_type(struct problems *problems, struct demand *demand, q
 
 /* The silos whose contract differs from the usual one. */
 struct deviating_silos {
+    struct problems *problems;
+    bool has_overlap; /* the problem of two services has the remedy */
     struct problem_silos all;
     struct problem_silos offered;
     struct problem_silos cordoned;
@@ -73,10 +78,20 @@ struct deviating_silos {
 static void collect_deviating_silo(void *data, const struct mirror_silo *silo)
 {
     struct deviating_silos *odd = data;
+    problems_mark(odd->problems, &odd->problems->remedies.unwanted, silo);
+    odd->has_overlap |= remedies_has_overlap(odd->problems, silo);
+
     problem_silos_add(&odd->all, silo);
     if (silo->scheduling != SCHEDULING_DRAINING) {
         problem_silos_add(silo->scheduling == SCHEDULING_CORDONED ? &odd->cordoned : &odd->offered, silo);
     }
+}
+
+static struct advice advise_removal(const struct deviating_silos *odd, const struct problem_silos *silos,
+                                    const char *words)
+{
+    const bool is_safe = !odd->has_overlap && remedies_may_remove(odd->problems, silos);
+    return problem_silos_advice(silos, is_safe ? words : NULL);
 }
 
 /* In a tie, nobody knows which contract is the wrong one, so there is no command. */
@@ -84,18 +99,20 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
 {
     struct problem problem =
         begin_problem(PROBLEM_KIND_CONTRACT_CONFLICT, SEVERITY_NOTICE, "versions", conflict->actor_type);
-    struct deviating_silos odd = {.all.count = 0};
+    struct deviating_silos odd = {.problems = data};
     const char *advice = "replace that build before you offer the silo again";
     contract_conflict_visit_odd(conflict, collect_deviating_silo, &odd);
     problem.silos = odd.all;
 
     if (odd.offered.count > 0) {
         problem.severity = SEVERITY_CRITICAL;
-        problem.command = problem_silos_advice(&odd.offered, conflict->is_tie ? NULL : "silo cordon");
-        advice = "cordon the silos of the wrong build, and then drain them";
+        if (!conflict->is_tie) {
+            problem.command = advise_removal(&odd, &odd.offered, "silo cordon");
+        }
+        advice = "when no caller needs them, cordon the silos of the wrong build, and then drain them";
     } else if (odd.cordoned.count > 0) {
         problem.severity = SEVERITY_WARNING;
-        problem.command = problem_silos_advice(&odd.cordoned, "silo drain");
+        problem.command = advise_removal(&odd, &odd.cordoned, "silo drain");
         advice = "a cordon keeps only new actors away, so drain the silos of that build";
     }
 
@@ -105,6 +122,15 @@ static void add_conflict(void *data, const struct contract_conflict *conflict)
                  UTF8_SHORT(conflict->actor_type), UTF8_SHORT(conflict->version), conflict->usual_fingerprint,
                  conflict->usual_silos, conflict->usual_silos == 1 ? "silo" : "silos", UTF8_SHORT(odd.all.ids[0]),
                  advice);
+}
+
+void problems_of_contracts(struct problems *problems)
+{
+    qvt_slice actor_type;
+    for (size_t cursor = 0; mirror_next_type(problems->mirror, &cursor, &actor_type);) {
+        encode_record_status(problems->encoder,
+                             mirror_visit_contract_conflicts(problems->mirror, actor_type, add_conflict, problems));
+    }
 }
 
 /* ---- callers ---- */
@@ -272,8 +298,6 @@ void problems_of_types(struct problems *problems)
         } else if (silos.offered == 0) {
             report_closed_type(problems, actor_type);
         }
-        encode_record_status(problems->encoder,
-                             mirror_visit_contract_conflicts(problems->mirror, actor_type, add_conflict, problems));
     }
 
     search_callers(problems, demand);

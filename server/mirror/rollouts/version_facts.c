@@ -84,6 +84,15 @@ int64_t mirror_version_died_us(const struct mirror *mirror, qvt_slice actor_type
     return died_us;
 }
 
+struct build_silos mirror_alike_silos(const struct mirror_silo *silo)
+{
+    const struct version_set *set = silo_entry(silo)->set;
+    if (set == NULL) {
+        return (struct build_silos){.running = 0};
+    }
+    return set->silos;
+}
+
 struct build_silos mirror_type_silos(const struct mirror *mirror, qvt_slice actor_type)
 {
     const struct actor_type *type = version_index_type(&mirror->index, actor_type);

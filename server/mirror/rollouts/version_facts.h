@@ -47,6 +47,9 @@ int64_t mirror_version_died_us(const struct mirror *mirror, qvt_slice actor_type
 /* The silos of the actor type at all versions, including those of services. */
 struct build_silos mirror_type_silos(const struct mirror *mirror, qvt_slice actor_type);
 
+/* The silos with the same build, types, versions and contracts as this one, which must be of the mirror. */
+struct build_silos mirror_alike_silos(const struct mirror_silo *silo);
+
 /* Gets silos that are not DEAD, one after the other, in no useful order. */
 typedef void (*silo_visitor)(void *data, const struct mirror_silo *silo);
 

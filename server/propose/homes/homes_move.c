@@ -191,7 +191,7 @@ static const char *find_obstacle(const struct mirror_homes *homes, uint32_t inde
         return explain_role(silo);
     }
     if (home_links_bar(&homes->scene.links, slot->holder, target)) {
-        return "the holder has not reached the silo's peer port; `qvtctl homes` names the port";
+        return "the holder has not reached the silo's peer port";
     }
 
     if (!home_plan_allows(&homes->scene, homes->slots, index, NULL, taker)) {
@@ -218,7 +218,8 @@ static qvt_status order_move(struct home_edit *edit, const move_request *request
     mirror_homes_free(homes);
     if (obstacle != NULL) {
         return qvt_error_set(draft->error, QVT_FAILED_PRECONDITION, "CANNOT_MOVE",
-                             "slot %" PRIu32 " cannot move to \"%s\": %s", index, UTF8_SHORT(silo->id), obstacle);
+                             "slot %" PRIu32 " cannot move to \"%s\": %s; see %s", index, UTF8_SHORT(silo->id),
+                             obstacle, DRAFT_ADVICE(draft, "homes", .arguments = {edit->actor_type}));
     }
 
     if (slot->target == 0 && slot->holder != silo->incarnation) {

@@ -360,10 +360,10 @@ static qvt_status end_homes(struct home_edit *edit)
 {
     for (uint32_t i = 0; i < HOME_SLOTS; i++) {
         if (edit->slots[i].holder != 0) {
-            (void)qvt_error_set(edit->draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
-                                "a silo ran \"%s\" with homes, and its lease may still hold: try again when `qvtctl "
-                                "homes` shows no holder",
-                                UTF8_SHORT(edit->actor_type));
+            (void)qvt_error_set(
+                edit->draft->error, QVT_FAILED_PRECONDITION, "HOMES_MIXED",
+                "a silo ran \"%s\" with homes, and its lease may still hold: try again when %s shows no holder",
+                UTF8_SHORT(edit->actor_type), DRAFT_ADVICE(edit->draft, "homes", .arguments = {edit->actor_type}));
             edit->draft->error->retry_delay_ms = RETRY_DELAY_MS;
             return QVT_FAILED_PRECONDITION;
         }

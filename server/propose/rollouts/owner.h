@@ -62,6 +62,9 @@ QVT_MUST_CHECK qvt_status service_start_skipping(struct draft *draft, qvt_slice 
 /* FAILED_PRECONDITION, unless another build can take the place of the service's current one. */
 QVT_MUST_CHECK qvt_status service_check_fallback(const struct lineup_edit *edit);
 
+/* If an older service offers all that this one does, adds the way out to the draft's error, and returns true. */
+bool service_advise_removal(const struct draft *draft, qvt_slice name);
+
 /* FAILED_PRECONDITION, reason FINDS_NO_VERSION, if the build is proven and stranded. Call it before the build's rollout
  * begins, because a finding would reject a build that a rollback may need. `error` may be NULL. */
 QVT_MUST_CHECK qvt_status service_check_way_back(const struct lineup_edit *edit, const struct build *build,

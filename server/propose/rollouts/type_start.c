@@ -99,9 +99,9 @@ static qvt_status check_name(const struct rollout_draft *edit, const rollout_mes
         return QVT_OK;
     }
     return qvt_error_field(edit->draft->error, path.text,
-                           "no silo has the actor type \"%s\"; `qvtctl versions` lists the types. A first deployment "
+                           "no silo has the actor type \"%s\"; %s lists the types. A first deployment "
                            "needs no rollout. If silos of the version before start later, give from_version (--from)",
-                           UTF8_SHORT_TEXT(actor_type));
+                           UTF8_SHORT_TEXT(actor_type), DRAFT_ADVICE(edit->draft, "versions"));
 }
 
 static qvt_status check_names(const struct rollout_draft *edit, const rollout_message *asked)

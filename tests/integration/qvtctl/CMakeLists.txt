@@ -17,6 +17,11 @@ qvtctl_tests(FILES policy_update)
 qvtctl_tests(slow FILES release_output endpoints choice testers proxy proxy_run any_program)
 qvtctl_tests(soak FILES idle_connections many_streams)
 
+set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_advice.py")
+qvt_script_test(integration_qvtctl_advice
+    COMMAND ${run} Silos Silence Rollouts Approvals Versions SecondService Homes Formats Sources LABELS integration)
+qvt_script_test(integration_qvtctl_advice_slow COMMAND ${run} Slow LABELS integration soak TIMEOUT 1200)
+
 foreach(name IN ITEMS holds pin_drains)
     set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py")
     qvt_script_test(integration_qvtctl_${name} COMMAND ${run} Quick LABELS integration slow)

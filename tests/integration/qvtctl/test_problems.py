@@ -242,7 +242,8 @@ class Silos(ProblemsCase):
     def test_silos_types_and_zones(self):
         self.silo("a", zoneId="east")
         self.ok("POST", "silos/a/heartbeat", {"health": {"cpuPercent": 100, "memoryPercent": 100, "latencyMs": 900}})
-        self.end("SILO_UNHEALTHY", "warning")
+        self.assertNotIn("command", self.problem("SILO_UNHEALTHY", "warning"))
+        self.paste("qvtctl silo cordon a --cluster blue")
         self.assertEqual(["TYPE_CLOSED", "SILO_CORDONED"], self.kinds())
         self.assertEqual(self.problem("SILO_CORDONED", "notice")["command"], self.problem("TYPE_CLOSED", "critical")["command"])
         self.end("TYPE_CLOSED", "critical")

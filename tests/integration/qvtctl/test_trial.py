@@ -303,7 +303,8 @@ class Refusals(Case):
         self.assertIn("needs the role deployer", self.release(REFUSED, flags, token="guest"))
         self.assertIn("needs curl", self.succeed(f"! PATH=/none {self.command(flags)}"))
         self.succeed("qvtctl policy set shop --steps 10%:1h,100%")
-        self.assertRegex(self.release(REFUSED, flags), "nothing was started.*policy set shop --steps 0%:approval,10%:1h,100%`")
+        self.assertRegex(self.release(REFUSED, flags),
+                         "nothing was started.*policy update shop --steps 0%:approval,10%:1h,100% --token-file ci`")
         self.assertFalse(Path(self.folder, "b.pid").exists())
 
         Path(self.folder, "kubectl").write_text(KUBECTL)

@@ -83,7 +83,7 @@ class Rollouts(UpgradeCase):
         self.assertEqual(why, out.splitlines()[-1])
         self.run_ok("silo", "cordon", "a")
         self.assertEqual("", self.ends(DONE, "silo", "drain", "b")[1])
-        self.run_ok("silo", "cordon", "b")
+        self.assertIn("cancelled the drain", self.ends(DONE, "silo", "cordon", "b")[1])
         self.assertIn(warning, self.ends(DONE, "silo", "drain", "c")[1])
         self.run_ok("drain", "cancel", "c")
         self.assertIn(why, self.ends(BLOCKED, "silo", "drain", "c", "--wait")[1])

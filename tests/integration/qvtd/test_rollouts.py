@@ -214,8 +214,8 @@ class Rollouts(harness.TestCase):
         self.assertEqual(
             self.rollout()["progress"]["waitsFor"],
             'an operator: the rollout is frozen, because calls of "Order" fail more often at version 2.0.0 than before; '
-            'run `qvtctl rollout rollback Order --cluster default` to undo it, '
-            'or `qvtctl rollout resume Order --cluster default` to go on',
+            'run `qvtctl rollout rollback Order --version 2.0.0 --cluster default` to undo it, '
+            'or `qvtctl rollout resume Order --version 2.0.0 --cluster default` to go on',
         )
         warnings = self.ok("POST", "/v1/actor-types/Order/rollout", {"action": "ROLLOUT_ACTION_ADVANCE"})["warnings"]
         self.assertRegex(warnings[0], "was frozen")

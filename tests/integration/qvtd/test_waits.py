@@ -12,16 +12,17 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from redis_harness import harness, until  # noqa: E402
 from votes_case import VotesCase, step  # noqa: E402
 
-ADVANCE = "`qvtctl rollout advance Order --cluster default`"
+ADVANCE = "`qvtctl rollout advance Order --version new --cluster default`"
 GUESS = ('answers: "Order" is silent at build new, although calls were to be expected. Possible causes: '
          "callers cannot reach it, its calls hang, "
          "its actors stay on the old silos, no caller gets this version, or its silos do not report their calls; "
-         f"{ADVANCE} ends the step without these answers")
+         f"{ADVANCE} ends the step without these answers, so a bad build may pass")
 
 
 def staying(reason):
     return (f'answers: "Order" is silent at build new, because its actors stay on the old build. Silo "old" says: {reason}; '
-            f"`qvtctl silo drain old --cluster default` moves them; {ADVANCE} ends the step without these answers")
+            f"`qvtctl silo drain old --cluster default` moves them, and gives all calls of that silo to others; "
+            f"{ADVANCE} ends the step without these answers, so a bad build may pass")
 
 
 class Waits(VotesCase):
@@ -79,7 +80,8 @@ class Waits(VotesCase):
     def test_a_holding_silo_is_named_with_the_way_on(self):
         self.label("new", {"qvt.hold": "it is busy"})
         self.until_wait("HOLDER")
-        self.assertEqual(f'a silo: "new" holds the step: it is busy; {ADVANCE} ends the step all the same',
+        self.assertEqual(f'a silo: "new" holds the step: it is busy; '
+                         f'{ADVANCE} ends the step all the same, so a bad build may pass',
                          self.progress()["waitsFor"])
 
         self.run_advice()

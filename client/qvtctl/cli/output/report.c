@@ -7,6 +7,7 @@
 
 #include "base/secrets.h"
 #include "client/qvtctl/cli/output/output.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "rules/validate.h"
 
 static enum exit_code code_of(qvt_status status)
@@ -33,9 +34,6 @@ static const char *advice_for(const qvt_error *error)
     if (error->reason != NULL && strcmp(error->reason, "TOKEN_MISSING") == 0) {
         return "; name a file with a token by --token-file or QVT_TOKEN_FILE";
     }
-    if (error->reason != NULL && strcmp(error->reason, "ROLLOUT_NOT_FOUND") == 0) {
-        return "; `qvtctl rollout list` shows the types that have one";
-    }
     if (error->status == QVT_UNAVAILABLE && strstr(error->message, "seems to speak TLS") != NULL) {
         return "; name its authority by --tls-ca or QVT_CLIENT_TLS_CA";
     }
@@ -58,6 +56,9 @@ enum exit_code report_error(const qvt_error *error)
         print_escaped("", error->facts[i].value, "");
     }
 
+    if (error->reason != NULL && strcmp(error->reason, "ROLLOUT_NOT_FOUND") == 0) {
+        print_escaped("; ", OWN_ADVICE("rollout list"), " shows the types that have one");
+    }
     fprintf(stderr, "%s\n", advice_for(error));
     return code_of(error->status);
 }

@@ -16,6 +16,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/steps.h"
 #include "client/qvtctl/release/checks.h"
 #include "client/qvtctl/release/trial/current.h"
@@ -149,18 +150,17 @@ static enum outcome check_steps(struct release *release, Quark__Version__V1__Rol
         return OUTCOME_OK;
     }
 
-    const char *service = UTF8_WORD(qvt_slice_text(release->service));
-    const char *shown = steps_show(release->memory, steps, count);
+    char with_trial[FAILURE_TEXT_MAX];
+    (void)utf8_format(with_trial, sizeof with_trial, "0%%:approval,%s", steps_show(release->memory, steps, count));
+    const char *update = OWN_ADVICE("policy update", .arguments = {qvt_slice_text(release->service)}, .flag = "--steps",
+                                    .value = qvt_slice_text(with_trial));
+
     if (has_begun(release)) {
         failure_advise(release->failure,
-                       "stop it with `qvtctl rollout rollback %s`, or follow it without --try and --test; for later "
-                       "releases, run `qvtctl policy set %s --steps 0%%:approval,%s` with the policy's other settings",
-                       service, service, shown);
+                       "stop it with %s, or follow it without --try and --test; for later releases, run %s",
+                       OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, release->build)), update);
     } else {
-        failure_advise(
-            release->failure,
-            "run `qvtctl policy set %s --steps 0%%:approval,%s` with the policy's other settings, and then `%s` again",
-            service, shown, release->command);
+        failure_advise(release->failure, "run %s, and then `%s` again", update, release->command);
     }
     return failure_add(release->failure, OUTCOME_FAILED, "a trial needs steps that begin with 0%%:approval; %s",
                        describe_start(release));
@@ -384,13 +384,11 @@ static enum outcome send_verdict(struct release *release, const rollout_message 
 
 static enum outcome leave_to_operator(struct release *release, const char *why)
 {
-    const char *service = UTF8_WORD(qvt_slice_text(release->service));
     rollout_waiter_show_rollout(&release->waiter, &release->observed);
 
-    failure_advise(release->failure,
-                   "fix the cause, or decide with `qvtctl rollout approve %s --version %s` or "
-                   "`qvtctl rollout rollback %s`; then run `%s` again",
-                   service, UTF8_WORD(qvt_slice_text(release->build)), service, release->command);
+    failure_advise(release->failure, "fix the cause, or decide with %s or %s; then run `%s` again",
+                   OWN_ADVICE("rollout approve", ADVICE_ROLLOUT(release->service, release->build)),
+                   OWN_ADVICE("rollout rollback", ADVICE_ROLLOUT(release->service, release->build)), release->command);
     return failure_add(release->failure, OUTCOME_FROZEN,
                        "the trial cannot tell whether build %s works, so it stays at 0 %%: %s", release->build, why);
 }
@@ -501,9 +499,8 @@ void trial_hint_at_flags(struct release *release)
         return;
     }
 
-    release_print(release,
-                  "without --try or --test, the build stays at 0 %% until somebody runs `qvtctl rollout approve %s`",
-                  UTF8_WORD(qvt_slice_text(release->service)));
+    release_print(release, "without --try or --test, the build stays at 0 %% until somebody runs %s",
+                  OWN_ADVICE("rollout approve", ADVICE_ROLLOUT(release->service, release->build)));
     release->has_hinted_at_trial = true;
 }
 

@@ -169,7 +169,9 @@ typedef enum _quark_version_v1_ProblemKind {
     /* An actor type: all its silos fail the checks of a proxy. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_ALL_CHECKS_FAIL = 42,
     /* A service: callers need one of its builds, which has no share or loses it in the open rollout. */
-    quark_version_v1_ProblemKind_PROBLEM_KIND_BUILD_NEEDED = 43
+    quark_version_v1_ProblemKind_PROBLEM_KIND_BUILD_NEEDED = 43,
+    /* A service: an older service offers one of its actor types at the same version. This may be meant. */
+    quark_version_v1_ProblemKind_PROBLEM_KIND_SERVICES_OVERLAP = 44
 } quark_version_v1_ProblemKind;
 
 typedef enum _quark_version_v1_Severity {
@@ -999,7 +1001,7 @@ typedef struct _quark_version_v1_Problem {
     pb_callback_t subject;
     /* For people: what is wrong, and what to do. Programs must not parse it. */
     pb_callback_t text;
-    /* The command that ends the problem, for a POSIX shell. It names the cluster. Empty: no command of qvtctl can end it. */
+    /* The command that ends the problem, for a POSIX shell. It names the cluster. Empty: no command is known to end it safely. */
     pb_callback_t command;
     /* A command that changes nothing and shows more. It may be empty. */
     pb_callback_t details_command;
@@ -2438,8 +2440,8 @@ extern "C" {
 #define _quark_version_v1_ExpiryPause_ARRAYSIZE ((quark_version_v1_ExpiryPause)(quark_version_v1_ExpiryPause_EXPIRY_PAUSE_NEW_LEASES+1))
 
 #define _quark_version_v1_ProblemKind_MIN quark_version_v1_ProblemKind_PROBLEM_KIND_UNSPECIFIED
-#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_BUILD_NEEDED
-#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_BUILD_NEEDED+1))
+#define _quark_version_v1_ProblemKind_MAX quark_version_v1_ProblemKind_PROBLEM_KIND_SERVICES_OVERLAP
+#define _quark_version_v1_ProblemKind_ARRAYSIZE ((quark_version_v1_ProblemKind)(quark_version_v1_ProblemKind_PROBLEM_KIND_SERVICES_OVERLAP+1))
 
 #define _quark_version_v1_Severity_MIN quark_version_v1_Severity_SEVERITY_UNSPECIFIED
 #define _quark_version_v1_Severity_MAX quark_version_v1_Severity_SEVERITY_CRITICAL

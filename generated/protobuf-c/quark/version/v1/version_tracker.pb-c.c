@@ -21717,7 +21717,7 @@ const ProtobufCEnumDescriptor quark__version__v1__expiry_pause__descriptor =
   quark__version__v1__expiry_pause__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[44] =
+static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by_number[45] =
 {
   { "PROBLEM_KIND_UNSPECIFIED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNSPECIFIED", 0 },
   { "PROBLEM_KIND_UNPROVEN_BUILD_SERVES", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_UNPROVEN_BUILD_SERVES", 1 },
@@ -21763,11 +21763,12 @@ static const ProtobufCEnumValue quark__version__v1__problem_kind__enum_values_by
   { "PROBLEM_KIND_DRAIN_AWAITS_USERS", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_DRAIN_AWAITS_USERS", 41 },
   { "PROBLEM_KIND_ALL_CHECKS_FAIL", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ALL_CHECKS_FAIL", 42 },
   { "PROBLEM_KIND_BUILD_NEEDED", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_BUILD_NEEDED", 43 },
+  { "PROBLEM_KIND_SERVICES_OVERLAP", "QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SERVICES_OVERLAP", 44 },
 };
 static const ProtobufCIntRange quark__version__v1__problem_kind__value_ranges[] = {
-{0, 0},{0, 44}
+{0, 0},{0, 45}
 };
-static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[44] =
+static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_values_by_name[45] =
 {
   { "PROBLEM_KIND_ALL_CHECKS_FAIL", 42 },
   { "PROBLEM_KIND_BUILDS_SHARE_ADDRESS", 38 },
@@ -21794,6 +21795,7 @@ static const ProtobufCEnumValueIndex quark__version__v1__problem_kind__enum_valu
   { "PROBLEM_KIND_ROLLOUT_STALLED", 5 },
   { "PROBLEM_KIND_ROLLOUT_SUSPECTED", 8 },
   { "PROBLEM_KIND_SAVES_FAIL", 24 },
+  { "PROBLEM_KIND_SERVICES_OVERLAP", 44 },
   { "PROBLEM_KIND_SERVICE_UNGUARDED", 17 },
   { "PROBLEM_KIND_SILO_CONTESTED", 28 },
   { "PROBLEM_KIND_SILO_CORDONED", 33 },
@@ -21821,9 +21823,9 @@ const ProtobufCEnumDescriptor quark__version__v1__problem_kind__descriptor =
   "ProblemKind",
   "Quark__Version__V1__ProblemKind",
   "quark.version.v1",
-  44,
+  45,
   quark__version__v1__problem_kind__enum_values_by_number,
-  44,
+  45,
   quark__version__v1__problem_kind__enum_values_by_name,
   1,
   quark__version__v1__problem_kind__value_ranges,

@@ -448,7 +448,11 @@ typedef enum _Quark__Version__V1__ProblemKind {
   /*
    * A service: callers need one of its builds, which has no share or loses it in the open rollout.
    */
-  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_BUILD_NEEDED = 43
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_BUILD_NEEDED = 43,
+  /*
+   * A service: an older service offers one of its actor types at the same version. This may be meant.
+   */
+  QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_SERVICES_OVERLAP = 44
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__PROBLEM_KIND)
 } Quark__Version__V1__ProblemKind;
 typedef enum _Quark__Version__V1__Severity {
@@ -1894,7 +1898,7 @@ struct  Quark__Version__V1__Problem
    */
   char *text;
   /*
-   * The command that ends the problem, for a POSIX shell. It names the cluster. Empty: no command of qvtctl can end it.
+   * The command that ends the problem, for a POSIX shell. It names the cluster. Empty: no command is known to end it safely.
    */
   char *command;
   /*

@@ -1,6 +1,7 @@
-#include "server/api/advice.h"
+#include "base/advice.h"
 
 #include "base/shell_word.h"
+#include "base/utf8.h"
 
 static void append_word(struct encoder *encoder, qvt_slice word)
 {
@@ -15,8 +16,13 @@ static void append_flags(struct encoder *encoder, const struct advice *advice, c
     if (advice->value.len > 0) {
         append_word(encoder, advice->value);
     }
-    append_word(encoder, qvt_slice_text("--cluster"));
-    append_word(encoder, qvt_slice_text(cluster));
+    if (advice->more_flags != NULL) {
+        encode_record_status(encoder, buf_append_text(encoder->out, advice->more_flags));
+    }
+    if (cluster[0] != '\0') {
+        append_word(encoder, qvt_slice_text("--cluster"));
+        append_word(encoder, qvt_slice_text(cluster));
+    }
 }
 
 /* qvtctl takes an argument that begins with '-' for a flag, unless it stands behind "--". */
@@ -47,4 +53,20 @@ void advice_append_within(struct encoder *encoder, const char *before, const str
     encode_record_status(encoder, buf_printf(encoder->out, "%s`", before));
     advice_append(encoder, advice, cluster);
     encode_record_status(encoder, buf_printf(encoder->out, "`%s", after));
+}
+
+const char *advice_format(const struct advice *advice, const char *cluster, struct advice_text *room)
+{
+    struct buf command = BUF_INIT;
+    struct encoder encoder = {.out = &command};
+    advice_append_within(&encoder, "", advice, cluster, "");
+
+    if (encoder.status == QVT_OK && command.len < sizeof room->text) {
+        (void)utf8_format(room->text, sizeof room->text, "%.*s", (int)command.len, (const char *)command.data);
+    } else {
+        (void)utf8_format(room->text, sizeof room->text, "the command \"%s\"", advice->words);
+    }
+
+    buf_deinit(&command);
+    return room->text;
 }

@@ -1,0 +1,170 @@
+/* Decides which commands the status may advise for a silo. A user may run all commands of one status, so they must be
+ * safe together, and none may undo another. */
+#include <string.h>
+
+#include "base/minmax.h"
+#include "rules/rollouts/rollout.h"
+#include "server/api/find/demand.h"
+#include "server/api/problems/problems.h"
+#include "server/control/drains/stop_check.h"
+#include "server/mirror/rollouts/type_state.h"
+#include "server/record/silo_view.h"
+
+/* One status makes at most so many stop checks. Further problems get their commands when the first ones have ended. */
+#define STOP_CHECKS_MAX 8u
+
+/* ---- marks ---- */
+
+static uint64_t hash_address(const void *address)
+{
+    return table_hash(qvt_slice_make(&address, sizeof address), 0);
+}
+
+static bool is_same_address(const void *entry, const void *address)
+{
+    return entry == address;
+}
+
+bool problems_is_marked(const struct table *marks, const void *address)
+{
+    return marks->count > 0 && table_find(marks, hash_address(address), is_same_address, address) != NULL;
+}
+
+void problems_mark(struct problems *problems, struct table *marks, const void *address)
+{
+    if (problems_is_marked(marks, address)) {
+        return;
+    }
+
+    const qvt_status status = table_reserve(marks, 1);
+    if (status == QVT_OK) {
+        table_add(marks, hash_address(address), (void *)(uintptr_t)address);
+    }
+    encode_record_status(problems->encoder, status);
+}
+
+void remedies_deinit(struct remedies *remedies)
+{
+    table_deinit(&remedies->unwanted);
+    table_deinit(&remedies->originals);
+}
+
+static bool is_service_marked(const struct problems *problems, const struct table *marks,
+                              const struct mirror_silo *silo)
+{
+    if (marks->count == 0) {
+        return false;
+    }
+
+    const struct placement_build *build = mirror_silo_build(problems->mirror, silo);
+    return build != NULL && problems_is_marked(marks, build->service);
+}
+
+static bool is_unwanted(const struct problems *problems, const struct mirror_silo *silo)
+{
+    const struct table *unwanted = &problems->remedies.unwanted;
+    return problems_is_marked(unwanted, silo) || is_service_marked(problems, unwanted, silo);
+}
+
+bool remedies_has_overlap(const struct problems *problems, const struct mirror_silo *silo)
+{
+    return is_service_marked(problems, &problems->remedies.unwanted, silo) ||
+           is_service_marked(problems, &problems->remedies.originals, silo);
+}
+
+/* ---- commands that give a silo calls ---- */
+
+static bool has_proven_build(const struct mirror *mirror, const struct mirror_silo *silo)
+{
+    const struct placement_build *build = mirror_silo_build(mirror, silo);
+    if (build != NULL) {
+        return build->standing == STANDING_PROVEN;
+    }
+
+    qvt_slice versions = silo->versions, actor_type;
+    while (silo_view_next_type(&versions, &actor_type)) {
+        const struct mirror_type_state *state = mirror_type_state(mirror, actor_type);
+        const struct semver *version = mirror_silo_semver(mirror, silo, actor_type);
+        if (state == NULL || version == NULL) {
+            continue;
+        }
+
+        const struct placement_state *placement = &state->placement;
+        const bool is_target = placement_has_rollout(placement) && placement_is(placement->target, version);
+        if (is_target || placement_was_rolled_back(placement, version)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool remedies_may_offer(struct problems *problems, const struct mirror_silo *silo)
+{
+    return !silo->suspect && silo->displaced_by.len == 0 && !is_unwanted(problems, silo) &&
+           has_proven_build(problems->mirror, silo);
+}
+
+/* ---- commands that take calls from a silo ---- */
+
+bool remedies_may_remove(struct problems *problems, const struct problem_silos *silos)
+{
+    struct remedies *remedies = &problems->remedies;
+    const size_t count = min_u32(silos->count, ADVICE_ARGUMENTS_MAX);
+    if (problems->lists == NULL || remedies->stop_checks == STOP_CHECKS_MAX ||
+        remedies->removed_count + count > REMEDIES_REMOVED_MAX) {
+        return false;
+    }
+    remedies->stop_checks++;
+    memcpy(remedies->removed + remedies->removed_count, silos->ids, count * sizeof silos->ids[0]);
+
+    struct demand *demand = finds_demand(problems->cluster);
+    const struct stop_plan plan = {.mirror = problems->mirror,
+                                   .demand = demand,
+                                   .wall_us = demand_now_us(demand),
+                                   .silo_ids = remedies->removed,
+                                   .silo_count = remedies->removed_count + count};
+    struct stop_check check;
+    const qvt_status status = stop_check(&check, &plan);
+    if (status != QVT_OK) {
+        encode_record_status(problems->encoder, status);
+        return false;
+    }
+
+    const bool is_safe = check.result != STOP_BLOCKED;
+    stop_check_deinit(&check);
+    if (is_safe) {
+        remedies->removed_count += count;
+    }
+    return is_safe;
+}
+
+bool remedies_may_unregister(struct problems *problems, const struct mirror_silo *silo)
+{
+    return mirror_alike_silos(silo).eligible > 0 ||
+           remedies_may_remove(problems, &(struct problem_silos){1, {silo->id}});
+}
+
+/* Whether another build runs that would take actors if the silo's build had too few silos. */
+static bool may_overflow(const struct mirror *mirror, const struct mirror_silo *silo)
+{
+    const struct placement_build *build = mirror_silo_build(mirror, silo);
+    if (build != NULL) {
+        return mirror_service_has_other_builds(mirror, build_service(build));
+    }
+
+    qvt_slice versions = silo->versions, actor_type;
+    while (silo_view_next_type(&versions, &actor_type)) {
+        if (mirror_type_state(mirror, actor_type) != NULL &&
+            mirror_type_silos(mirror, actor_type).running > mirror_alike_silos(silo).running) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool remedies_may_relieve(struct problems *problems, const struct mirror_silo *silo)
+{
+    const struct build_silos alike = mirror_alike_silos(silo);
+    return 2 * alike.healthy >= alike.running && !silo->suspect && !is_unwanted(problems, silo) &&
+           !may_overflow(problems->mirror, silo);
+}

@@ -1,0 +1,526 @@
+#!/usr/bin/python3
+"""Each test provokes a problem, a warning or a refusal beside a running caller, and pastes the printed commands.
+
+The test of a kind of problem has that kind's name. tools/lint/advice.py fails if one is missing."""
+
+import base64
+import os
+import re
+import time
+from pathlib import Path
+
+from advice_case import AdviceCase, harness, pb
+from test_qvtctl import DONE, qvtctl
+
+import homes_case
+from redis_harness import RedisServer
+
+OVERLOAD = {"cpuPercent": 100, "memoryPercent": 100, "latencyMs": 5000}
+RELEASE = "release orders v2 --start true --stop true --for 60s"
+
+
+def new_process():
+    return base64.b64encode(os.urandom(16)).decode()
+
+
+def schema(number):
+    return {"stateSchema": {"readsMin": 1, "readsMax": number, "writes": number}}
+
+
+class Silos(AdviceCase):
+    def setUp(self):
+        super().setUp()
+        self.build("v1", "a", "b", info={"contractFingerprint": "7"})
+        self.call("bad")
+
+    def reject_a_build(self):
+        self.do("policy set --steps 0%:approval,100%")
+        self.build("bad")
+        self.do("rollout rollback orders")
+
+    def test_silo_unhealthy(self):
+        self.heartbeat("a", health=OVERLOAD)
+        self.follow_to_end("SILO_UNHEALTHY")
+        self.assertEqual({"b"}, set(self.caller.next_picks()))
+
+    def test_overloaded_silos_are_not_all_cordoned(self):
+        for silo_id in "ab":
+            self.heartbeat(silo_id, health=OVERLOAD)
+        self.follow_status("SILO_UNHEALTHY")
+        self.assertEqual(["SILO_UNHEALTHY"] * 2, self.kinds())
+
+    def test_silo_cordoned(self):
+        self.do("silo cordon a")
+        self.follow_to_end("SILO_CORDONED")
+
+    def test_type_closed(self):
+        self.reject_a_build()
+        self.do("silo cordon bad a b")
+        self.follow_to_end("TYPE_CLOSED", cost="no silo takes new actors")
+        self.assertNotIn(None, self.caller.next_picks())
+        self.assertNotIn("bad", self.caller.picks)
+
+    def test_type_lost(self):
+        self.silo("cart", types=["Cart"])
+        self.do("silo unregister cart")
+        self.follow_status("TYPE_LOST")
+
+    def test_callers_unserved(self):
+        self.output_of("find Order --version 9.0.0 --caller early")
+        self.follow_status("CALLERS_UNSERVED")
+
+    def test_silo_displaced(self):
+        self.build("v1", "c", address=b"a".hex(), info={"contractFingerprint": "7"})
+        self.follow_to_end("SILO_DISPLACED")
+
+    def test_builds_share_address(self):
+        self.build("v2", address=b"a".hex())
+        self.heartbeat("a")
+        self.follow_status("BUILDS_SHARE_ADDRESS")
+
+    def test_silo_crashed(self):
+        for _ in range(2):
+            self.silo("c", instanceId=new_process())
+        self.follow_status("SILO_CRASHED")
+
+    def test_silo_contested(self):
+        for turn in range(6):
+            self.silo("c", address=f"host-{turn % 2}", instanceId=new_process())
+        self.follow_status("SILO_CONTESTED")
+
+    def test_too_many_questions(self):
+        counts = [pb.DemandCount(actor_type="Order", version=f"1.0.0+{n}", caller=f"{n:0250}", finds=1) for n in range(6000)]
+        watch = self.server.stub().Watch(iter([pb.WatchRequest(cluster=self.cluster, counts=counts)]))
+        self.addCleanup(watch.cancel)
+        self.follow_status("TOO_MANY_QUESTIONS")
+
+    def test_drain_awaits_users(self):
+        self.silo("c", labels={"qvt/hold-pins": "1"})
+        self.do("silo drain c")
+        incarnation = self.ok("GET", "silos/c")["silo"]["incarnation"]
+        self.ok("POST", "silos/c/drain", {"pins": "DRAIN_PINS_AWAITED", "incarnation": incarnation})
+        self.follow_status("DRAIN_AWAITS_USERS")
+
+    def test_drain_stuck(self):
+        self.ok("POST", "silos/a/drain", {"timeout": "0.001s"})
+        self.follow_to_end("DRAIN_STUCK")
+
+    def test_a_wait_for_a_drain_that_times_out(self):
+        self.follow(self.output_of("silo drain a --wait --drain-time 1ms"), "drain cancel")
+        self.assertEqual([], self.kinds())
+
+    def test_a_cordon_that_cancels_a_drain(self):
+        self.do("silo drain a")
+        warning = self.output_of("silo cordon a")
+        self.keep_alive("a", empty=True)
+        self.assertIn("EMPTY", self.follow(warning, "silo drain"))
+
+    def test_silo_drained(self):
+        self.do("silo drain a")
+        self.keep_alive("a", empty=True)
+        self.follow_status("SILO_DRAINED")
+
+    def test_rejected_build_runs(self):
+        self.reject_a_build()
+        self.do("silo cordon bad")
+        self.follow_to_end("REJECTED_BUILD_RUNS")
+
+    def test_rollout_rolled_back(self):
+        self.reject_a_build()
+        self.follow_status("ROLLOUT_ROLLED_BACK")
+
+    def test_current_build_fails(self):
+        self.heartbeat("a", calls=[{"actorType": "Order", "version": "1.0.0", "failed": 100}])
+        self.follow_status("CURRENT_BUILD_FAILS")
+
+    def test_contract_conflict(self):
+        self.silo("odd", info={"contractFingerprint": "3"})
+        for scheduling in ("CORDONED", "DRAINING", "DRAINING"):
+            self.follow_status("CONTRACT_CONFLICT")
+            self.assertIn(scheduling, self.do("silo get odd"))
+
+    def test_a_silo_with_a_wrong_contract_stays_while_a_caller_needs_it(self):
+        self.silo("odd", types=["Order", "Cart"], info={"contractFingerprint": "3"})
+        self.call(actor_type="Cart")
+        self.follow_status("CONTRACT_CONFLICT")
+
+    def test_a_rejected_version_stays_while_a_caller_needs_its_silo(self):
+        self.silo("old", types=["Cart"])
+        self.start("2.0.0", types=["Cart"])
+        self.silo("new", "2.0.0", types=["Cart", "Stock"])
+        self.control("ROLL_BACK", "Cart")
+        self.call(actor_type="Stock", version="2.0.0")
+        self.follow_status("REJECTED_BUILD_RUNS")
+
+
+class Silence(AdviceCase):
+    def test_silo_suspect(self):
+        self.server = self.serve("--suspect-after=1")
+        self.build("v1", "a", "b")
+        self.call()
+        harness.until(lambda: len(self.problems("SILO_SUSPECT")) == 2)
+        self.follow_status("SILO_SUSPECT")
+        self.assertEqual(["SILO_SUSPECT"], self.kinds())
+
+    def silence_the_target(self, *flags):
+        self.server = self.serve(harness.LONG_LEASES, *flags)
+        self.rollout("50%:1s:approval,100%:1h")
+        self.keep_alive("v1", calls=[{"actor_type": "Order", "version": "1.0.0", "ok": 1000}])
+        self.keep_alive("v2")
+        self.call()
+
+    def test_rollout_suspected(self):
+        self.silence_the_target()
+        self.follow_status("ROLLOUT_SUSPECTED")
+
+    def test_rollout_stalled(self):
+        self.silence_the_target("--stalled-after=100ms")
+        self.follow_status("ROLLOUT_STALLED")
+        self.assertIn("2/2", self.follow(self.do("status"), "rollout advance"))
+
+
+class Rollouts(AdviceCase):
+    def setUp(self):
+        super().setUp()
+        self.rollout()
+        self.call()
+
+    def test_rollout_paused(self):
+        self.do("rollout pause orders")
+        self.follow_to_end("ROLLOUT_PAUSED")
+
+    def test_rollout_frozen(self):
+        self.do("rollout freeze orders --why odd")
+        self.follow_to_end("ROLLOUT_FROZEN")
+
+    def test_rollout_had_crash(self):
+        for _ in range(2):
+            self.build("v2", "c", instanceId=new_process())
+        self.follow_status("ROLLOUT_HAD_CRASH")
+
+    def test_rollout_lacks_silos(self):
+        self.build("v3", status="SILO_STATUS_JOINING")
+        self.follow_status("ROLLOUT_LACKS_SILOS")
+
+    def test_unproven_build_serves(self):
+        self.do("silo unregister v1")
+        self.do("rollout rollback orders")
+        self.follow_status("UNPROVEN_BUILD_SERVES")
+
+    def test_build_held(self):
+        self.do("rollout pause orders")
+        self.build("v3")
+        self.follow_to_end("BUILD_HELD")
+
+    def test_too_many_builds(self):
+        for number in range(3, 7):
+            self.build(f"v{number}")
+        self.follow_status("TOO_MANY_BUILDS")
+        self.assertEqual("v6", self.ok("GET", "actor-types/orders/rollout")["rollout"]["targetBuild"]["buildId"])
+
+    def test_skip_ordered(self):
+        self.do("rollout skip orders v3 --why hotfix")
+        self.follow_to_end("SKIP_ORDERED")
+
+    def test_build_needed(self):
+        self.build("v3", version="2.0.0")
+        self.follow_status("BUILD_NEEDED")
+
+    def test_refusals_name_the_list_that_has_the_right_name(self):
+        for typed, advised, shown in (
+            ("rollout reject order v2 --why odd", "services", "orders"),
+            ("rollout reject orders v9 --why odd", "services", "v2"),
+            ("rollout reject orders --why odd", "services", "v2"),
+            ("rollout start orders v9", "services", "v2"),
+            ("rollout start Unheard 2.0.0", "versions", "Order"),
+            ("rollout pause Unheard", "rollout list", "orders"),
+            ("silo cordon --zone nowhere", "silo list", "v1"),
+            ("actor locate Order alice", "find", "v1"),
+        ):
+            with self.subTest(typed):
+                self.assertIn(shown, self.follow(self.output_of(typed), advised))
+
+    def test_messages_name_the_way_on(self):
+        self.build("v2", "spare")
+        self.do("silo ready v2")
+        for before, typed, advised, state in (
+            ("pause", "silo ready spare", "rollout resume", "RUNNING"),
+            ("pause", "rollout skip orders v9 --withdraw", "rollout resume", "RUNNING"),
+            ("freeze", "silo ready spare", "rollout status", "FROZEN"),
+            ("freeze", "rollout status orders", "rollout resume", "RUNNING"),
+            ("freeze", RELEASE, "rollout resume", "RUNNING"),
+            ("freeze", "rollout status orders", "rollout rollback", "ROLLED_BACK"),
+            ("rollback", "rollout rollback orders", "services", "ROLLED_BACK"),
+            ("rollback", "silo ready spare", "rollout start", "RUNNING"),
+            ("freeze", RELEASE, "rollout rollback", "ROLLED_BACK"),
+            ("rollback", "silo ready spare", "rollout start", "RUNNING"),
+            ("resume", RELEASE.replace("v2", "v1"), "rollout rollback", "ROLLED_BACK"),
+        ):
+            with self.subTest(before=before, typed=typed):
+                self.do(f"rollout {before} orders --why test")
+                self.follow(self.output_of(typed), advised)
+                self.assertEqual(state, self.state())
+
+    def test_a_release_of_a_rejected_build(self):
+        self.do("rollout rollback orders")
+        self.do("silo unregister v2")
+        self.follow(self.output_of(RELEASE), "rollout start")
+        self.assertEqual("RUNNING", self.state())
+
+    def test_a_rollback_of_a_build_that_is_not_the_target(self):
+        self.build("v3")
+        self.assertNotIn("`", self.output_of("rollout rollback orders --version v1"))
+        shown = self.follow(self.output_of("rollout rollback orders --version v2"), "rollout reject")
+        self.assertRegex(shown, "v2 +REJECTED")
+
+    def test_a_trial_without_a_step_for_it(self):
+        self.do("policy update orders --keep-current")
+        refusal = self.output_of(f"{RELEASE} --test true")
+        self.follow(refusal, "rollout rollback")
+        self.follow(refusal, "policy update")
+        policy = self.ok("GET", "actor-types/orders/policy")["policy"]["rollout"]
+        self.assertEqual((True, True), (policy["keepCurrent"], policy["steps"][0]["approval"]))
+
+
+class Approvals(AdviceCase):
+    def setUp(self):
+        super().setUp()
+        self.rollout("0%:approval,100%:1h")
+
+    def test_rollout_needs_approval(self):
+        self.call()
+        self.follow_to_end("ROLLOUT_NEEDS_APPROVAL")
+
+    def test_the_advice_to_deploy_a_fix_does_not_promote_the_build_that_waits(self):
+        self.call("v2")
+        self.follow(self.output_of("rollout reject orders v1 --why odd"), "rollout skip")
+        self.assertNotIn("skipped", self.ok("GET", "rollouts/1")["rollout"])
+        self.build("FIX")
+        self.assertTrue(self.ok("GET", "rollouts/2")["rollout"]["skipped"])
+
+
+class Versions(AdviceCase):
+    def test_a_mode_that_keeps_callers_from_the_target(self):
+        self.silo("old")
+        self.silo("new", "1.1.0")
+        self.call()
+        self.follow(self.output_of("rollout start Order 1.1.0 --from 1.0.0 --steps 50%:1h,100%"), "policy update")
+        harness.until(lambda: "new" in self.caller.next_picks())
+
+    def test_a_release_that_leaves_a_needed_build(self):
+        self.do("policy set --steps 100%:1ms")
+        self.build("v1")
+        self.call()
+        self.build("v2", version="1.1.0")
+        self.follow(self.output_of(RELEASE), "policy update")
+        harness.until(lambda: "v2" in self.caller.next_picks())
+
+    def test_builds_with_homes_that_could_not_call_each_other(self):
+        self.paste("qvtctl cluster create blue")
+        homed = {"info": {"homed": "HOMED_STOP"}, "peerPort": 2, "peerCertificate": "pem"}
+        self.build("v1", instanceId=new_process(), **homed)
+        self.keep_alive("v1")
+        self.do("find Order --version 1.0.0 --caller v1")
+        self.call()
+        harness.until(lambda: None not in self.caller.next_picks())
+
+        self.build("v2", version="1.1.0", instanceId=new_process(), **homed)
+        self.follow(self.do("status"), "policy update")
+        self.follow_to_end("ROLLOUT_FROZEN")
+
+    def test_a_build_that_saves_other_states(self):
+        self.build("v1", info=schema(1))
+        self.build("v2", info=schema(2))
+        self.call()
+        self.follow(self.do("rollout status orders"), "rollout start")
+        self.assertEqual("RUNNING", self.state())
+
+    def test_a_build_that_asks_for_a_missing_version(self):
+        self.silo("stock-1", types=["Stock"])
+        self.rollout()
+        self.call()
+        self.do("find Stock --version 1.0.0 --caller v1")
+        self.output_of("find Stock --version 2.0.0 --caller v2")
+        harness.until(lambda: "Stock" in self.do("rollout status orders"))
+        self.do("rollout rollback orders")
+        self.silo("stock-2", "2.0.0", types=["Stock"])
+        self.follow(self.do("rollout status orders"), "rollout start")
+        self.assertEqual("RUNNING", self.state())
+
+    def test_nobody_is_advised_to_roll_back_to_a_stranded_build(self):
+        self.silo("stock", "2.0.0", types=["Stock"])
+        self.rollout()
+        for number in (1, 2):
+            self.output_of(f"find Stock --version {number}.0.0 --caller v{number}")
+        self.do("rollout freeze orders --why odd")
+        self.call()
+        self.follow_status("ROLLOUT_FROZEN")
+        self.assertEqual("FROZEN", self.state())
+
+    def test_build_lacks_silos(self):
+        self.silo("old")
+        self.start("2.0.0")
+        self.silo("new", "2.0.0")
+        self.do("silo unregister old")
+        self.call(version="")
+        self.follow_status("BUILD_LACKS_SILOS")
+
+
+class SecondService(AdviceCase):
+    def setUp(self):
+        super().setUp()
+        self.build("v1")
+
+    def remove(self, *silo_ids):
+        stop_silos = self.keep_alive(*silo_ids, empty=True)
+        self.follow_status("SERVICES_OVERLAP")
+        self.assertEqual({"v1"}, set(self.caller.next_picks()))
+
+        stop_silos()
+        self.paste_all([f"qvtctl silo unregister {silo_id} --cluster blue" for silo_id in silo_ids])
+        self.paste_all(["qvtctl service delete Orders --cluster blue"])
+        self.assertEqual(([], 0), (self.kinds(), self.caller.lost))
+
+    def test_services_overlap(self):
+        self.build("v2", "a", "b", service="Orders")
+        self.call()
+        self.assertEqual("Orders", self.problem("SERVICES_OVERLAP", "notice")["subject"])
+        for typed in ("rollout rollback Orders", "rollout reject Orders v2 --why typo"):
+            self.assertIn("silo drain", self.follow(self.output_of(typed), "status"))
+        self.assertNotIn("mistake", self.output_of("rollout rollback orders"))
+        self.assertIn("a", self.caller.picks)
+        self.remove("a", "b")
+
+    def test_the_second_service_has_an_open_rollout(self):
+        self.build("v2", service="Orders")
+        self.build("v3", service="Orders")
+        self.call()
+        self.remove("v2", "v3")
+
+    def test_a_service_with_a_type_of_its_own_stays(self):
+        self.build("v2", service="shop", types=["Order", "Cart"])
+        self.call(actor_type="Cart")
+        self.follow_status("SERVICES_OVERLAP")
+        self.assertIn("BLOCKED", self.output_of("silo can-stop v2"))
+
+    def test_the_second_service_stays_while_the_first_takes_no_calls(self):
+        self.build("v2", service="Orders")
+        self.do("silo drain v1")
+        self.assertIn("BLOCKED", self.output_of("silo can-stop v2"))
+        self.call()
+        self.follow_status("SERVICES_OVERLAP")
+
+    def test_services_with_different_versions_are_no_problem(self):
+        self.build("v2", service="orders-2", version="2.0.0")
+        self.assertEqual([], self.kinds())
+
+
+class Homes(homes_case.HomesCase, AdviceCase):
+    cluster = "default"
+
+    def setUp(self):
+        super().setUp()
+        self.server = self.tracker("--move-overdue=100ms", lease_s=60)
+        homes_case.create(self.server)
+        silos = {name: self.silo(self.server, name) for name in "ab"}
+        self.settle(list(silos.values()), a=512, b=512)
+
+        self.holder = silos.pop(homes_case.find(self.server).silos[0].silo_id)
+        self.move = f"actor move Cart alice --to {next(iter(silos))}"
+        self.do(self.move)
+        self.call(actor_type="Cart")
+
+    def give_up(self, failure):
+        self.holder.end_moves(homes_case.homes(self.server).moves, given_up=True, failure=failure)
+
+    def test_moves_stuck(self):
+        self.follow_status("MOVES_STUCK")
+        self.assertTrue(any(move.cancelled for move in homes_case.homes(self.server).moves))
+
+    def test_saves_fail(self):
+        self.give_up(pb.MOVE_FAILURE_SAVE_FAILED)
+        self.follow_to_end("SAVES_FAIL")
+
+    def test_the_list_of_homes_names_failed_saves(self):
+        self.give_up(pb.MOVE_FAILURE_SAVE_FAILED)
+        self.assertIn("may move although a save fails", self.follow(self.do("homes Cart"), "actor move"))
+
+    def test_link_blocked(self):
+        self.give_up(pb.MOVE_FAILURE_UNREACHABLE)
+        self.follow_status("LINK_BLOCKED")
+        self.assertIn("blocked", self.follow(self.output_of(self.move), "homes"))
+
+
+class Formats(AdviceCase):
+    """The advice asks the user to add the address of Redis, which the tracker does not reveal."""
+
+    def setUp(self):
+        super().setUp()
+        self.redis = self.enterContext(RedisServer())
+        self.server = self.serve(harness.LONG_LEASES, "--redis-format=3", store=self.redis.url)
+        self.build("v1")
+        self.call()
+
+    def upgrade(self, text, more=""):
+        command = re.search("`(qvtctl store upgrade.*?)`", text)[1]
+        self.paste_all([f"{command} --redis 127.0.0.1:{self.redis.port} {more}"])
+        harness.until(lambda: not self.problems("SERVICE_UNGUARDED"))
+
+    def test_service_unguarded(self):
+        self.upgrade(self.do("status"), "--yes")
+
+    def test_a_setting_that_needs_a_newer_format(self):
+        self.upgrade(self.output_of("policy set --keep-current"))
+
+
+class Slow(AdviceCase):
+    def test_expiry_paused(self):
+        self.server = self.serve("--lease-ttl=4s", "--preserve-silos=2")
+        self.build("v1", "a", "b", "c")
+        stop_silos = self.keep_alive("a", "b", "c")
+        time.sleep(9)  # the tracker counts only silos that have lived for two leases
+        self.call()
+        stop_silos()
+        self.follow_to_end("EXPIRY_PAUSED", cost="callers may be left without a silo")
+
+    def test_silo_stays_joining(self):
+        self.silo("a")
+        self.silo("b", status="SILO_STATUS_JOINING")
+        self.keep_alive("a", "b")
+        time.sleep(60)
+        self.call()
+        self.follow_status("SILO_STAYS_JOINING")
+
+    def test_build_left_over(self):
+        self.rollout("100%:1ms")
+        self.keep_alive("v1", "v2")
+        time.sleep(600)
+        self.call()
+        self.follow_status("BUILD_LEFT_OVER")
+
+
+class Sources(harness.TestCase):
+    """This also covers the messages that no test provokes."""
+
+    WRITTEN = re.compile(r"`qvtctl ([a-z][a-z-]*(?: [a-z][a-z-]*)?)([^`]*)`")
+    BUILT = re.compile(r'(?:_ADVICE\(|ADVICE_TEXT\(|struct advice\)\{|struct advice \w+ = \{|\.(?:details|command) = \{)'
+                       r'[^";]*"([a-z][a-z -]*?)((?: --[a-z-]+)?"[^;]*?)(?=;|[A-Z]+_ADVICE\()')
+
+    def test_each_command_in_a_message_exists_and_has_its_flags(self):
+        root = Path(__file__).resolve().parents[3]
+        flags = {}
+        for path in (path for folder in ("server", "client", "common") for path in (root / folder).rglob("*.c")):
+            code = re.sub(r'/\* .*?\*/|"\n\s*"', "", path.read_text(), flags=re.DOTALL)
+            for words, rest in self.WRITTEN.findall(code) + self.BUILT.findall(code):
+                flags.setdefault(words, set()).update(re.findall("--[a-z-]+", rest))
+
+        self.assertIn("--withdraw", flags["rollout skip"])
+        for words, used in flags.items():
+            with self.subTest(words):
+                code, shown, error = qvtctl(*words.split(), "--help")
+                self.assertEqual(DONE, code, error)
+                self.assertEqual(set(), used - {"--help", *re.findall(r"^ +(?:-\w, )?(--[a-z-]+)", shown, re.MULTILINE)})
+
+
+if __name__ == "__main__":
+    harness.main()
