@@ -6,13 +6,16 @@ target_sources(qvtctl_parts PRIVATE
     document.c
     failover.c
     flags.c
+    harm.c
     host_port.c
     library.c
     own_advice.c
+    question.c
     redis_link.c
     request.c
     rpcs.c
     session.c
+    shell_line.c
     silo_build.c
     steps.c
     output/columns.c

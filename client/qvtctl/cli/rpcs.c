@@ -11,6 +11,7 @@ const struct rpc rpc_get_drain = {RPC(GET_DRAIN, get_drain), NULL, NULL};
 const struct rpc rpc_get_policy = {RPC(GET_POLICY, get_policy), NULL, NULL};
 const struct rpc rpc_get_proxies = {RPC(GET_PROXIES, get_proxies), NULL, NULL};
 const struct rpc rpc_get_rollout = {RPC(GET_ROLLOUT, get_rollout), NULL, NULL};
+const struct rpc rpc_get_snapshot = {RPC(GET_SNAPSHOT, get_snapshot), NULL, NULL};
 const struct rpc rpc_list_clusters = {RPC(LIST_CLUSTERS, list_clusters), "clusters", NULL};
 const struct rpc rpc_list_services = {RPC(LIST_SERVICES, list_services), "services", NULL};
 const struct rpc rpc_list_silos = {RPC(LIST_SILOS, list_silos), "silos", NULL};

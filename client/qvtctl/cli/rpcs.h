@@ -12,6 +12,7 @@ extern const struct rpc rpc_get_drain;
 extern const struct rpc rpc_get_policy;
 extern const struct rpc rpc_get_proxies;
 extern const struct rpc rpc_get_rollout;
+extern const struct rpc rpc_get_snapshot;
 extern const struct rpc rpc_list_clusters;
 extern const struct rpc rpc_list_services;
 extern const struct rpc rpc_list_silos;

@@ -16,8 +16,10 @@ target_sources(qvtctl_parts PRIVATE
     home_loads.c
     homes.c
     policy.c
+    policy_change.c
     policy_diff.c
     policy_edit.c
+    policy_effect.c
     policy_file.c
     policy_flags.c
     policy_sources.c
@@ -28,7 +30,6 @@ target_sources(qvtctl_parts PRIVATE
     route.c
     selection.c
     service.c
-    service_mode.c
     silo_register.c
     silo_run.c
     silo_show.c
@@ -39,6 +40,7 @@ target_sources(qvtctl_parts PRIVATE
     stop_check.c
     store.c
     token.c
+    undo.c
     watch.c)
 
 qvt_program(qvtctl SOURCES main.c LINK qvtctl_parts INSTALL)

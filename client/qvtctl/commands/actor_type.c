@@ -11,6 +11,7 @@
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
+#include "client/qvtctl/commands/undo.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 /* ---- versions ---- */
@@ -100,6 +101,23 @@ const struct command command_versions = {
 
 /* ---- floor get and floor set ---- */
 
+static enum exit_code send_floor(struct session *session, const struct invocation *invocation)
+{
+    const struct harm_options *options = invocation->options;
+    struct harm_check check = {.session = session, .yes = options->yes};
+    harm_find(&check, invocation->request);
+    EXIT_TRY(harm_confirm(&check));
+
+    struct shell_line undo = shell_line_new(session);
+    if (check.count > 0) {
+        undo_floor(&undo, session, invocation->argument);
+    }
+
+    EXIT_TRY(ask_on(session, &invocation->command->rpc, invocation->request));
+    harm_warn(&check, &undo);
+    return EXIT_DONE;
+}
+
 static enum exit_code set_floor(const struct invocation *invocation)
 {
     struct flag_parse parse = {.memory = invocation->memory};
@@ -112,7 +130,7 @@ static enum exit_code set_floor(const struct invocation *invocation)
     if (!value_read(&parse, &floor, field, invocation->arguments[1])) {
         return report(EXIT_USAGE, "%s", parse.error);
     }
-    return ask(invocation->settings, &invocation->command->rpc, invocation->request);
+    return session_run(invocation, send_floor);
 }
 
 static enum exit_code show_floor(const void *message)
@@ -168,7 +186,8 @@ const struct command command_floor_set = {
     .details =
         "A rollout raises this number when it completes. Silos that cannot read the schema get no callers. 0: every "
         "silo is offered.\n",
-    .flags = command_audit_flags,
+    .flags = harm_audit_flags,
+    .options_size = sizeof(struct harm_options),
     .rpc = {RPC(SET_STATE_FLOOR, set_state_floor), NULL, show_floor},
     .argument_field = "actor_type",
     .run = set_floor,

@@ -5,15 +5,16 @@
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/commands/all.h"
-#include "client/qvtctl/commands/policy_diff.h"
+#include "client/qvtctl/commands/policy_effect.h"
 #include "client/qvtctl/commands/policy_file.h"
 #include "client/qvtctl/commands/policy_sources.h"
-#include "client/qvtctl/commands/service_mode.h"
+#include "client/qvtctl/commands/undo.h"
 #include "quark/version/v1/version_tracker.fields.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 struct apply_options {
     char *path;
+    protobuf_c_boolean yes;
     struct policy_file file;
 };
 
@@ -57,6 +58,50 @@ static const policy_message *policy_after(const policy_list *before, const Quark
     return policy->after;
 }
 
+static void show_report(const struct invocation *invocation, const policy_list *before,
+                        const Quark__Version__V1__ApplyReport *applied)
+{
+    const Quark__Version__V1__ApplyPoliciesRequest *request = (const void *)invocation->request;
+    const policy_message *general = policy_find(before, "");
+    for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
+        if (applied->policies[i]->actor_type[0] == '\0') {
+            general = policy_after(before, applied->policies[i]);
+        }
+    }
+
+    /* The report begins with the policies of the request, in their order. */
+    for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
+        if (!invocation->settings->json) {
+            show_policy(invocation->memory, applied->policies[i], request->dry_run);
+        }
+        if (i < request->n_policies) {
+            /* An unchanged policy keeps its single line, because scripts look for other lines to find changes. */
+            policy_show_inherited(invocation->memory, invocation->settings->json || applied->policies[i]->after == NULL,
+                                  request->policies[i], policy_after(before, applied->policies[i]), general);
+        }
+    }
+}
+
+static struct policy_change describe_change(const struct invocation *invocation, const policy_list *before)
+{
+    const Quark__Version__V1__ApplyPoliciesRequest *request = (const void *)invocation->request;
+    struct policy_change change = {.before = before};
+    for (size_t i = 0; i < request->n_policies; i++) {
+        const policy_message *policy = request->policies[i];
+        const char *name = policy->service[0] != '\0' ? policy->service : policy->actor_type;
+        policy_change_add(&change, invocation->memory, name, policy);
+    }
+
+    for (size_t i = 0; request->prune && before != NULL && i < before->n_policies; i++) {
+        const policy_message *stored = before->policies[i];
+        const bool is_in_file = policy_change_result(&change, stored->actor_type) != stored;
+        if (!is_in_file) {
+            policy_change_add(&change, invocation->memory, stored->actor_type, NULL);
+        }
+    }
+    return change;
+}
+
 static enum exit_code send_file(struct session *session, const struct invocation *invocation)
 {
     const struct apply_options *options = invocation->options;
@@ -74,32 +119,18 @@ static enum exit_code send_file(struct session *session, const struct invocation
         return ask_report(session);
     }
 
+    struct harm_check check = {.session = session, .yes = options->yes, .is_dry_run = request->dry_run};
+    const struct policy_change change = describe_change(invocation, before);
+    EXIT_TRY(policy_change_confirm(&change, &check, &request->base));
+
     const Quark__Version__V1__ApplyPoliciesResponse *answer = ask_tracker(session, rpc, invocation->request);
     if (answer == NULL) {
         return policy_file_report(&options->file, &session->error);
     }
 
-    const Quark__Version__V1__ApplyReport *applied = answer->report;
-    const policy_message *general = policy_find(before, "");
-    for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
-        if (applied->policies[i]->actor_type[0] == '\0') {
-            general = policy_after(before, applied->policies[i]);
-        }
-    }
-
-    /* The report begins with the policies of the request, in their order. */
-    struct service_lookup lookup = {.session = session};
-    for (size_t i = 0; applied != NULL && i < applied->n_policies; i++) {
-        if (!invocation->settings->json) {
-            show_policy(invocation->memory, applied->policies[i], request->dry_run);
-        }
-        if (i < request->n_policies) {
-            /* An unchanged policy keeps its single line, because scripts look for other lines to find changes. */
-            policy_show_inherited(invocation->memory, invocation->settings->json || applied->policies[i]->after == NULL,
-                                  request->policies[i], policy_after(before, applied->policies[i]), general);
-            service_mode_warn(&lookup, policy_after(before, applied->policies[i]));
-        }
-    }
+    show_report(invocation, before, answer->report);
+    undo_warn_of_policies(&check, &change);
+    policy_effect_warn(&(struct service_lookup){.session = session}, &change);
 
     if (invocation->settings->json) {
         return ask_show(session, rpc, answer);
@@ -123,6 +154,7 @@ static const struct flag apply_flags[] = {
      .short_name = "-f"},
     {"--dry-run", NULL, "only print what would change", .field = "dry_run"},
     {"--prune", NULL, "delete the policies that the file does not have, also the cluster's default", .field = "prune"},
+    HARM_YES_FLAG(struct apply_options),
     WHO_FLAGS,
     {.name = NULL},
 };

@@ -17,8 +17,8 @@ static void add_policy(struct table *table, const policy_message *policy, struct
     char room[12];
     bool has_min_ready = policy->_min_ready_case != QUARK__VERSION__V1__POLICY___MIN_READY__NOT_SET;
     table_add(table, policy->actor_type[0] != '\0' ? policy->actor_type : "(default)");
-    if (lookup != NULL && service_mode_is_ignored(lookup, policy)) {
-        table_add(table, SERVICE_MODE_IGNORED);
+    if (lookup != NULL && policy_effect_ignores_mode(lookup, policy)) {
+        table_add(table, POLICY_MODE_IGNORED);
     } else {
         table_add_format(table, "%s%s", show_mode(policy, room), show_no_older(policy));
     }
@@ -118,14 +118,6 @@ static enum exit_code show_one_policy(const void *message)
     return policy_show_table(&answer->policy, answer->policy != NULL ? 1 : 0, NULL, NULL);
 }
 
-/* `apply` lets a policy inherit unless its file forbids it. So an export must say which policies do not. */
-static void mark_for_export(policy_message *policy)
-{
-    if (!policy_inherits(policy) && policy->actor_type[0] != '\0') {
-        policy_set_inherits(policy, false);
-    }
-}
-
 static enum exit_code export_policies(struct session *session, const struct invocation *invocation)
 {
     const policy_list *list = ask_tracker(session, &invocation->command->rpc, invocation->request);
@@ -134,7 +126,7 @@ static enum exit_code export_policies(struct session *session, const struct invo
     }
 
     for (size_t i = 0; i < list->n_policies; i++) {
-        mark_for_export(list->policies[i]);
+        policy_mark_for_export(list->policies[i]);
     }
 
     const enum exit_code code = ask_show(session, &invocation->command->rpc, list);
@@ -166,8 +158,8 @@ static enum exit_code run_list(const struct invocation *invocation)
 /* A mode that a service only inherits is not ignored, because its actor types inherit it too. */
 static bool ignores_own_mode(struct service_lookup *lookup, const policy_message *in_force)
 {
-    return service_mode_is_ignored(lookup, in_force) &&
-           service_mode_is_ignored(lookup, policy_find(policy_ask_list(lookup->session), in_force->actor_type));
+    return policy_effect_ignores_mode(lookup, in_force) &&
+           policy_effect_ignores_mode(lookup, policy_find(policy_ask_list(lookup->session), in_force->actor_type));
 }
 
 static enum exit_code send_get(struct session *session, const struct invocation *invocation)
@@ -178,7 +170,7 @@ static enum exit_code send_get(struct session *session, const struct invocation 
         return ask_report(session);
     }
 
-    mark_for_export(answer->policy);
+    policy_mark_for_export(answer->policy);
     if (session->settings->json || answer->policy == NULL || (session->lacks_cluster && output_is_terminal())) {
         return ask_show(session, &invocation->command->rpc, answer);
     }

@@ -153,3 +153,16 @@ size_t policy_diff(struct arena *memory, const Quark__Version__V1__Policy *befor
     }
     return count;
 }
+
+bool policy_key_differs(struct arena *memory, const Quark__Version__V1__Policy *before,
+                        const Quark__Version__V1__Policy *after, const char *path)
+{
+    struct policy_difference *keys;
+    const size_t count = policy_diff(memory, before, after, &keys);
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(keys[i].path, path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -21,4 +21,8 @@ size_t policy_diff(struct arena *memory, const Quark__Version__V1__Policy *befor
 size_t policy_keys(struct arena *memory, const Quark__Version__V1__Policy *before,
                    const Quark__Version__V1__Policy *after, struct policy_difference **out);
 
+/* Whether the policies differ in the key with this path. */
+bool policy_key_differs(struct arena *memory, const Quark__Version__V1__Policy *before,
+                        const Quark__Version__V1__Policy *after, const char *path);
+
 #endif

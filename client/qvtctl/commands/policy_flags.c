@@ -1,8 +1,11 @@
 #include "client/qvtctl/commands/policy_flags.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "client/qvtctl/cli/harm.h"
+#include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/steps.h"
 #include "client/qvtctl/commands/policy_file.h"
@@ -42,6 +45,7 @@ const struct flag policy_update_flags[] = {
      .field = "policy.rollout.tolerate.latency", .takes_no_time = true},
     {"--tolerate-endpoint", "ENDPOINT", "the guard does not judge it, such as 'GET /old/*'; may be repeated",
      .field = "policy.rollout.tolerate.endpoints"},
+    HARM_YES_FLAG(struct policy_options),
     AUDIT_FLAGS,
     {.name = NULL},
 };
@@ -119,4 +123,46 @@ const char *policy_flag_of(const struct policy_difference *key)
         flag++;
     }
     return flag->name;
+}
+
+/* The value of a key that has one value, as people type it. */
+static const char *flag_value(struct arena *memory, const struct policy_difference *key, const policy_message *policy)
+{
+    if (strcmp(key->path, "range") == 0) {
+        return policy->range;
+    }
+    if (strcmp(key->path, "ramp.target_version") == 0) {
+        return show_version(policy->ramp->typed_target_version, policy->ramp->target_version);
+    }
+
+    /* The other values are enums and amounts, and some have the quotes of JSON. */
+    char *value = request_copy_text(memory, key->after + strspn(key->after, "\""));
+    value[strcspn(value, "\"")] = '\0';
+    for (char *letter = value; *letter != '\0'; letter++) {
+        *letter = (char)tolower((unsigned char)*letter);
+    }
+    return value;
+}
+
+static void write_flag(struct shell_line *flags, const char *name, const char *value)
+{
+    shell_line_add_word(flags, name);
+    shell_line_add_word(flags, value);
+}
+
+void policy_flags_write(struct shell_line *flags, const struct policy_difference *key, const policy_message *policy)
+{
+    const char *name = policy_flag_of(key);
+    if (key->after == NULL) {
+        write_flag(flags, "--remove", key->field);
+    } else if (key->is_switch) {
+        shell_line_add_word(flags, name);
+        shell_line_add_text(flags, strcmp(key->after, "false") == 0 ? "=false" : "");
+    } else if (strcmp(key->path, "rollout.tolerate.endpoints") == 0) {
+        for (size_t i = 0; i < policy->rollout->tolerate->n_endpoints; i++) {
+            write_flag(flags, name, policy->rollout->tolerate->endpoints[i]);
+        }
+    } else {
+        write_flag(flags, name, flag_value(flags->memory, key, policy));
+    }
 }

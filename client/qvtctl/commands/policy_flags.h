@@ -2,12 +2,13 @@
 #ifndef QVT_CLIENT_QVTCTL_COMMANDS_POLICY_FLAGS_H
 #define QVT_CLIENT_QVTCTL_COMMANDS_POLICY_FLAGS_H
 
-#include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/cli/shell_line.h"
 #include "client/qvtctl/commands/policy_diff.h"
 #include "rules/rollouts/rollout_settings.h"
 
 struct policy_options {
     struct text_list removed;
+    protobuf_c_boolean yes;
     char *steps;
     Google__Protobuf__Duration *step_time;
     char *ramp_basis_points; /* a text, because the request cannot tell 0 from a missing flag */
@@ -22,5 +23,8 @@ enum exit_code policy_flags_read(const struct invocation *invocation);
 
 /* The flag that sets the key, such as "--keep-current". */
 const char *policy_flag_of(const struct policy_difference *key);
+
+/* Appends the flags of `policy update` that give the key its value `after`, which comes from this policy. */
+void policy_flags_write(struct shell_line *flags, const struct policy_difference *key, const policy_message *policy);
 
 #endif

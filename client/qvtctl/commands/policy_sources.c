@@ -7,7 +7,7 @@
 #include "client/qvtctl/cli/output/table.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/policy_diff.h"
-#include "client/qvtctl/commands/service_mode.h"
+#include "client/qvtctl/commands/policy_effect.h"
 
 const policy_list *policy_ask_list(struct session *session)
 {
@@ -22,6 +22,13 @@ const policy_message *policy_find(const policy_list *list, const char *name)
         }
     }
     return NULL;
+}
+
+void policy_mark_for_export(policy_message *policy)
+{
+    if (!policy_inherits(policy) && policy->actor_type[0] != '\0') {
+        policy_set_inherits(policy, false);
+    }
 }
 
 /* A range also sets the mode, and a ramp is inherited as a whole. */
@@ -88,7 +95,7 @@ enum exit_code policy_show_sources(struct arena *memory, policy_message in_force
         const enum setting_source source = source_of(&keys[i], own, general);
         table_add(&table, keys[i].field);
         if (ignores_mode && strcmp(keys[i].field, "mode") == 0) {
-            table_add(&table, SERVICE_MODE_IGNORED);
+            table_add(&table, POLICY_MODE_IGNORED);
         } else if (values[i].after != NULL) {
             table_add(&table, values[i].after);
         } else {

@@ -14,8 +14,11 @@ const policy_list *policy_ask_list(struct session *session);
 /* NULL: the list is NULL, or has no such policy. */
 const policy_message *policy_find(const policy_list *list, const char *name);
 
+/* `apply` lets a policy inherit unless its file forbids it. So an export must say which policies do not. */
+void policy_mark_for_export(policy_message *policy);
+
 /* Prints a table of all keys with their values and sources. `in_force` is the answer of GetPolicy.
- * ignores_mode: as service_mode_is_ignored says of `own`. */
+ * ignores_mode: as policy_effect_ignores_mode says of `own`. */
 enum exit_code policy_show_sources(struct arena *memory, policy_message in_force, const policy_message *own,
                                    const policy_message *general, bool is_service, bool ignores_mode);
 

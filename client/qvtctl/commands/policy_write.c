@@ -8,7 +8,7 @@
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/policy.h"
 #include "client/qvtctl/commands/policy_edit.h"
-#include "client/qvtctl/commands/policy_sources.h"
+#include "client/qvtctl/commands/undo.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 #include "rules/etag.h"
 
@@ -26,10 +26,11 @@ static enum exit_code check_ramp(const policy_message *policy)
     return EXIT_DONE;
 }
 
-static enum exit_code show_written_policy(struct session *session, const policy_list *before,
-                                          const policy_message *asked, const set_answer *answer)
+static enum exit_code show_written_policy(const struct harm_check *check, const struct policy_change *change,
+                                          const set_answer *answer)
 {
-    const policy_message *general = policy_find(before, "");
+    struct session *session = check->session;
+    const policy_message *asked = change->writes[0].policy, *general = policy_find(change->before, "");
     struct service_lookup lookup = {.session = session};
     enum exit_code code;
     if (session->settings->json) {
@@ -39,7 +40,8 @@ static enum exit_code show_written_policy(struct session *session, const policy_
     }
 
     policy_show_inherited(&session->memory, session->settings->json, asked, answer->policy, general);
-    service_mode_warn(&lookup, answer->policy);
+    undo_warn_of_policies(check, change);
+    policy_effect_warn(&lookup, change);
     return code;
 }
 
@@ -60,6 +62,7 @@ static void warn_of_resets(struct arena *memory, const policy_message *before, c
 /* If the tracker refuses the list, the write is still tried: its own error says more. */
 static enum exit_code replace_policy(struct session *session, const struct invocation *invocation)
 {
+    const struct policy_options *options = invocation->options;
     set_request *request = (set_request *)invocation->request;
     session->has_checked_cluster = true; /* the write may create the cluster */
     const policy_list *before = policy_ask_list(session);
@@ -67,12 +70,17 @@ static enum exit_code replace_policy(struct session *session, const struct invoc
         return ask_report(session);
     }
 
+    struct harm_check check = {.session = session, .yes = options->yes};
+    struct policy_change change = {.before = before};
+    policy_change_add(&change, &session->memory, request->actor_type, request->policy);
+    EXIT_TRY(policy_change_confirm(&change, &check, &request->base));
+
     const set_answer *answer = ask_tracker(session, &invocation->command->rpc, &request->base);
     if (answer == NULL) {
         return ask_report(session);
     }
 
-    const enum exit_code code = show_written_policy(session, before, request->policy, answer);
+    const enum exit_code code = show_written_policy(&check, &change, answer);
     warn_of_resets(invocation->memory, policy_find(before, request->actor_type), request->policy);
     return code;
 }
@@ -105,6 +113,9 @@ const struct command command_policy_set = {
 
 /* ---- policy update ---- */
 
+/* The condition of a write that may only create the policy. */
+static char no_record[] = "!*";
+
 struct update_options {
     struct policy_options flags;
     struct policy_edit edit;
@@ -121,13 +132,30 @@ static const policy_list *ask_latest_policies(struct session *session)
 /* Lets the request write only if the policy is still as stored. False: the policy does not meet the user's own --if-match. The request then keeps that condition, so that the tracker refuses it. */
 static bool require_unchanged_policy(set_request *request, const policy_message *stored)
 {
-    static char no_record[] = "!*";
     if (!etag_meets(request->if_match, qvt_slice_text(stored != NULL ? stored->etag : ""))) {
         return false;
     }
 
     request->if_match = stored != NULL ? stored->etag : no_record;
     return true;
+}
+
+static bool says_record_is_missing(const qvt_error *refusal)
+{
+    return refusal->status == QVT_ABORTED && refusal->fact_count > 0 && strcmp(refusal->facts[0].name, "etag") == 0 &&
+           refusal->facts[0].value[0] == '\0';
+}
+
+/* As ask_tracker. A tracker of 0.1.0 takes "!*" for an etag, so it can create a policy only without a condition. */
+static const set_answer *send_update(struct session *session, set_request *request)
+{
+    const set_answer *answer = ask_tracker(session, &command_policy_update.rpc, &request->base);
+    if (request->if_match != no_record || !says_record_is_missing(&session->error)) {
+        return answer;
+    }
+
+    request->if_match = command_or_empty(NULL);
+    return ask_tracker(session, &command_policy_update.rpc, &request->base);
 }
 
 static enum exit_code update_policy(struct session *session, const struct invocation *invocation)
@@ -147,9 +175,14 @@ static enum exit_code update_policy(struct session *session, const struct invoca
         request.policy = policy_edit_apply(&options->edit, &session->memory, stored);
         EXIT_TRY(check_ramp(request.policy));
 
-        const set_answer *answer = ask_tracker(session, &invocation->command->rpc, &request.base);
+        struct harm_check check = {.session = session, .yes = options->flags.yes, .refuses_scripts = true};
+        struct policy_change change = {.before = before, .edit = &options->edit};
+        policy_change_add(&change, &session->memory, request.actor_type, request.policy);
+        EXIT_TRY(policy_change_confirm(&change, &check, &request.base));
+
+        const set_answer *answer = send_update(session, &request);
         if (answer != NULL) {
-            return show_written_policy(session, before, request.policy, answer);
+            return show_written_policy(&check, &change, answer);
         }
         if (session->error.status != QVT_ABORTED || !may_repeat) {
             break;
@@ -173,6 +206,7 @@ const struct command command_policy_update = {
     .details = "Without a name, it changes the cluster's default. It creates the policy if that is missing.\n"
                "A removed key comes from the cluster's default again, or else is built in.\n"
                "An explicit false or 0 overrides the default, as in --keep-current=false.\n"
+               "If the change harms callers, qvtctl asks first. In a script, such a change needs --yes.\n"
                "example: qvtctl policy update orders --steps 25%:approval,100% --remove maxLoad\n",
     .refuses_empty_names = true,
     .flags = policy_update_flags,
@@ -191,6 +225,29 @@ static enum exit_code show_deleted_policy(const void *message)
     return EXIT_DONE;
 }
 
+static enum exit_code delete_policy(struct session *session, const struct invocation *invocation)
+{
+    const struct harm_options *options = invocation->options;
+    struct harm_check check = {.session = session, .yes = options->yes};
+    harm_find(&check, invocation->request);
+    EXIT_TRY(harm_confirm(&check));
+
+    struct policy_change change = {.before = NULL};
+    if (check.count > 0) {
+        change.before = ask_latest_policies(session);
+        policy_change_add(&change, &session->memory, command_or_empty(invocation->argument), NULL);
+    }
+
+    EXIT_TRY(ask_on(session, &invocation->command->rpc, invocation->request));
+    undo_warn_of_policies(&check, &change);
+    return EXIT_DONE;
+}
+
+static enum exit_code run_delete(const struct invocation *invocation)
+{
+    return session_run(invocation, delete_policy);
+}
+
 const struct command command_policy_delete = {
     .words = "policy delete",
     .argument = "[TYPE or SERVICE]",
@@ -198,7 +255,9 @@ const struct command command_policy_delete = {
     .details = "The cluster's default then applies. If you delete the default, the built-in policy applies.\n"
                "If the policy was not set, nothing changes, and the exit code is 0.\n",
     .refuses_empty_names = true,
-    .flags = command_audit_flags,
+    .flags = harm_audit_flags,
+    .options_size = sizeof(struct harm_options),
     .rpc = {RPC(DELETE_POLICY, delete_policy), NULL, show_deleted_policy},
     .argument_field = "actor_type",
+    .run = run_delete,
 };

@@ -1,4 +1,5 @@
 /* qvtctl release, release compose and release kubernetes: their flags and their help. release/phases.c runs them. */
+#include "client/qvtctl/cli/harm.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/release/compose/compose.h"
 #include "client/qvtctl/release/kubernetes.h"
@@ -11,6 +12,7 @@
      RELEASE_OPTION(STRING, urls), .is_list = true},                                                                   \
         {"--test", "COMMAND", "run your own test at that point; it must send the header in $QVT_TESTER_HEADER",        \
          RELEASE_OPTION(STRING, test)},                                                                                \
+        HARM_YES_FLAG(struct release),                                                                                 \
         {"--for", "DURATION", "how long to wait at most (no limit)", RELEASE_OPTION(MESSAGE, time),                    \
          .takes_no_time = true},                                                                                       \
     {                                                                                                                  \

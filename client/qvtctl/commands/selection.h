@@ -11,6 +11,7 @@ struct selection_options {
     char *why;
     char *if_match;
     char *request_id;
+    protobuf_c_boolean yes;
 };
 
 #define SELECTION_RPC                                                                                                  \

@@ -3,11 +3,11 @@
  * With filters, it lists the silos, asks the user, and then unregisters each one with the etag from the list. If a silo
  * changes in between, the tracker refuses that write, and the exit code is 1. */
 #include <stdio.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/question.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/silo.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
@@ -23,7 +23,6 @@ struct unregister_options {
     struct selection_options selection;
     char *address;
     struct host_port target; /* what `address` says */
-    protobuf_c_boolean yes;
     protobuf_c_boolean ended;
 };
 
@@ -33,7 +32,7 @@ static const struct flag unregister_flags[] = {
     SELECTION_FLAGS,
     {"--ended", NULL, "the process has ended for certain, so its homed actors may start elsewhere at once",
      OPTION(BOOL, struct unregister_options, ended)},
-    {"--yes", NULL, "unregister the listed silos without asking", OPTION(BOOL, struct unregister_options, yes)},
+    {"--yes", NULL, "unregister the listed silos without asking", OPTION(BOOL, struct selection_options, yes)},
     SELECTION_AUDIT_FLAGS,
     {.name = NULL},
 };
@@ -114,11 +113,8 @@ static void keep_those_at(silo_list *list, const struct host_port *target)
 /* Asks on the terminal. The list stands above. */
 static bool is_confirmed(size_t count)
 {
-    char answer[8] = "";
-    (void)fflush(stdout);
-    (void)fprintf(stderr, "unregister %zu silo%s? [y/N] ", count, count == 1 ? "" : "s");
-    return fgets(answer, sizeof answer, stdin) != NULL &&
-           (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
+    return question_ask(STDIN_FILENO, QUESTION_NO_LIMIT, "unregister %zu silo%s?", count, count == 1 ? "" : "s") ==
+           ANSWER_YES;
 }
 
 /* Unregisters each silo as it was listed. A silo that has changed is left out. Any other failure ends the command,
@@ -173,11 +169,11 @@ static enum exit_code unregister_matching_silos(struct session *session, const s
         return silo_show_list(session, list);
     }
 
-    bool asks = !options->yes && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
-    if (!session->settings->json || !options->yes) {
+    bool asks = !options->selection.yes && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
+    if (!session->settings->json || !options->selection.yes) {
         (void)silo_show_list(session, list);
     }
-    if (!options->yes && !asks) {
+    if (!options->selection.yes && !asks) {
         return report(EXIT_USAGE, "nothing was unregistered: to unregister these silos, add --yes");
     }
     if (asks && !is_confirmed(list->n_silos)) {

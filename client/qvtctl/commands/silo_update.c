@@ -12,6 +12,7 @@
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/silo.h"
+#include "client/qvtctl/commands/undo.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
 typedef Quark__Version__V1__SiloInfo silo_info;
@@ -28,6 +29,7 @@ static const struct flag update_flags[] = {
     {"--remove-label", "KEY", "remove a label; may be repeated", .field = "silo.labels"},
     {"--address", "ADDR[:PORT]", "where callers reach the silo", .field = "silo.address"},
     {"--port", "PORT", "the port where callers reach the silo", .field = "silo.port", .max = 65535},
+    HARM_YES_FLAG(struct harm_options),
     AUDIT_FLAGS,
     {.name = NULL},
 };
@@ -123,9 +125,36 @@ static update_answer *update_and_warn(struct session *session, update_request *r
     return answer;
 }
 
+/* As harm_find and harm_confirm, for all silos together. A drain is not checked, because people drain in emergencies. */
+static enum exit_code confirm_scheduling(struct harm_check *check, struct shell_line *undo,
+                                         const struct selection *selection, Quark__Version__V1__Scheduling scheduling)
+{
+    if (scheduling == SCHEDULING(UNSPECIFIED) || scheduling == SCHEDULING(DRAINING)) {
+        return EXIT_DONE;
+    }
+
+    Quark__Version__V1__AssumedScheduling change = QUARK__VERSION__V1__ASSUMED_SCHEDULING__INIT;
+    change.silo_ids = selection->silo_ids;
+    change.n_silo_ids = selection->count;
+    change.scheduling = scheduling;
+    harm_find(check, &change.base);
+    EXIT_TRY(harm_confirm(check));
+
+    if (check->count > 0) {
+        undo_scheduling(undo, check->session, &change);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code update_silo(struct session *session, const struct invocation *invocation)
 {
+    const struct harm_options *options = invocation->options;
     update_request *request = (update_request *)invocation->request;
+    const struct selection selection = {.silo_ids = &request->silo_id, .count = 1};
+    struct harm_check check = {.session = session, .yes = options->yes};
+    struct shell_line undo = shell_line_new(session);
+    EXIT_TRY(confirm_scheduling(&check, &undo, &selection, request->silo->scheduling));
+
     if (request->silo->n_labels > 0) {
         const Quark__Version__V1__GetSiloResponse *before = silo_ask(session, request->silo_id);
         if (before == NULL) {
@@ -138,6 +167,8 @@ static enum exit_code update_silo(struct session *session, const struct invocati
     if (answer == NULL) {
         return ask_report(session);
     }
+
+    harm_warn(&check, &undo);
     return ask_show(session, &UPDATE, answer);
 }
 
@@ -170,6 +201,11 @@ static update_answer *set_scheduling_of_silo(struct session *session, const stru
 enum exit_code silo_schedule(struct session *session, const struct invocation *invocation,
                              const struct selection *selection)
 {
+    const struct selection_options *options = invocation->options;
+    struct harm_check check = {.session = session, .yes = options->yes};
+    struct shell_line undo = shell_line_new(session);
+    EXIT_TRY(confirm_scheduling(&check, &undo, selection, (Quark__Version__V1__Scheduling)invocation->command->preset));
+
     Quark__Version__V1__ListSilosResponse list;
     enum exit_code code = EXIT_DONE;
     quark__version__v1__list_silos_response__init(&list);
@@ -180,6 +216,7 @@ enum exit_code silo_schedule(struct session *session, const struct invocation *i
         if (answer == NULL) {
             code = ask_report(session);
         } else if (selection->is_one) {
+            harm_warn(&check, &undo);
             return ask_show(session, &UPDATE, answer);
         } else {
             list.silos[list.n_silos++] = answer->silo;
@@ -189,6 +226,8 @@ enum exit_code silo_schedule(struct session *session, const struct invocation *i
     if (list.n_silos == 0) {
         return code;
     }
+
+    harm_warn(&check, &undo);
     enum exit_code shown = silo_show_list(session, &list);
     return code == EXIT_DONE ? shown : code;
 }
@@ -207,12 +246,14 @@ const struct command command_silo_update = {
         "command fails and changes nothing.\n"
         "example: qvtctl silo update orders-1 --scheduling cordoned --label rack=7 --why 'disk is failing'\n",
     .flags = update_flags,
+    .options_size = sizeof(struct harm_options),
     .rpc = {RPC(UPDATE_SILO, update_silo), NULL, NULL},
     .argument_field = "silo_id",
     .run = run_update,
 };
 
-static const struct flag schedule_flags[] = {SELECTION_FLAGS, SELECTION_AUDIT_FLAGS, {.name = NULL}};
+static const struct flag schedule_flags[] = {
+    SELECTION_FLAGS, HARM_YES_FLAG(struct selection_options), SELECTION_AUDIT_FLAGS, {.name = NULL}};
 
 /* What cordon, stage and uncordon have in common. */
 #define SCHEDULES(value)                                                                                               \

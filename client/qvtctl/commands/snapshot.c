@@ -21,6 +21,7 @@
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "client/qvtctl/commands/snapshot_file.h"
+#include "client/qvtctl/commands/undo.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
 
@@ -117,11 +118,10 @@ typedef Quark__Version__V1__SnapshotFile file_message;
 /* Linearizable: what was acknowledged before is in the snapshot, whichever tracker acknowledged it. */
 static qvt_status add_cluster(struct session *session, file_message *file, char *cluster)
 {
-    static const struct rpc GET = {RPC(GET_SNAPSHOT, get_snapshot), NULL, NULL};
-    Quark__Version__V1__GetSnapshotRequest *request = ask_new_request(session, &GET);
+    Quark__Version__V1__GetSnapshotRequest *request = ask_new_request(session, &rpc_get_snapshot);
     request->cluster = cluster;
     request->linearizable = true;
-    const Quark__Version__V1__GetSnapshotResponse *answer = ask_tracker(session, &GET, &request->base);
+    const Quark__Version__V1__GetSnapshotResponse *answer = ask_tracker(session, &rpc_get_snapshot, &request->base);
     snapshot_message *snapshot = answer != NULL ? answer->snapshot : NULL;
     if (session->error.status == QVT_UNIMPLEMENTED) {
         QVT_TRY(snapshot_from_lists(session, cluster, &snapshot));
@@ -331,18 +331,19 @@ const struct command command_snapshot_show = {
 typedef Quark__Version__V1__RestoreSnapshotRequest restore_request;
 typedef Quark__Version__V1__RestoreSnapshotResponse restore_response;
 
+struct restore_options {
+    protobuf_c_boolean yes;
+    snapshot_message **snapshots; /* those of the file that are to be restored */
+    size_t count;
+};
+
 static const struct flag restore_flags[] = {
     {"--force", NULL, "also replace what was set after the snapshot was saved", .field = "force"},
     {"--dry-run", NULL, "only show what would change", .field = "dry_run"},
+    HARM_YES_FLAG(struct restore_options),
     {"--who", "NAME", "who restores it; kept in the audit log", .field = "who"},
     {"--why", "TEXT", "why; kept in the audit log (which snapshot it is)", .field = "why"},
     {.name = NULL},
-};
-
-/* The snapshots of the file that are to be restored. */
-struct restore_options {
-    snapshot_message **snapshots;
-    size_t count;
 };
 
 static const struct rpc RESTORE = {RPC(RESTORE_SNAPSHOT, restore_snapshot), NULL, NULL};
@@ -429,7 +430,21 @@ static enum exit_code preview_clusters(struct session *session, const struct inv
 
 /* ---- the change ---- */
 
-static enum exit_code restore_clusters(struct session *session, const struct invocation *invocation)
+/* Checks all clusters, before any of them changes. */
+static void find_harms(struct harm_check *check, const struct invocation *invocation)
+{
+    const struct restore_options *chosen = invocation->options;
+    for (size_t i = 0; i < chosen->count; i++) {
+        restore_request request = *(const restore_request *)(const void *)invocation->request;
+        request.cluster = chosen->snapshots[i]->cluster;
+        request.snapshot = chosen->snapshots[i];
+        request.force = true; /* a dry run shows the newer records too */
+        harm_find(check, &request.base);
+    }
+}
+
+/* Adds to *restored for each cluster that is restored. */
+static enum exit_code restore_clusters(struct session *session, const struct invocation *invocation, size_t *restored)
 {
     const struct restore_options *chosen = invocation->options;
     for (size_t i = 0; i < chosen->count; i++) {
@@ -440,6 +455,7 @@ static enum exit_code restore_clusters(struct session *session, const struct inv
                           chosen->count, chosen->snapshots[i]->cluster);
         }
 
+        (*restored)++;
         if (session->settings->json) {
             (void)ask_show(session, &RESTORE, answer);
         } else {
@@ -450,22 +466,46 @@ static enum exit_code restore_clusters(struct session *session, const struct inv
     return EXIT_DONE;
 }
 
+static enum exit_code confirm_and_restore(struct session *session, const struct invocation *invocation)
+{
+    const restore_request *request = (const void *)invocation->request;
+    const struct restore_options *options = invocation->options;
+    struct harm_check check = {.session = session, .yes = options->yes, .is_dry_run = request->dry_run};
+    struct shell_line undo = shell_line_new(session);
+
+    find_harms(&check, invocation);
+    if (request->dry_run) {
+        harm_warn(&check, &undo);
+        return EXIT_DONE;
+    }
+    EXIT_TRY(harm_confirm(&check));
+
+    session->has_checked_cluster = true; /* the restore may create a cluster */
+    for (size_t i = 0; check.count > 0 && i < options->count; i++) {
+        undo_restore(&undo, session, options->snapshots[i]);
+    }
+
+    size_t restored = 0;
+    const enum exit_code code = restore_clusters(session, invocation, &restored);
+    if (restored > 0) {
+        harm_warn(&check, &undo);
+    }
+    return code;
+}
+
 static enum exit_code preview_and_restore(struct session *session, const struct invocation *invocation)
 {
     const restore_request *request = (const void *)invocation->request;
     size_t newer = 0;
-    enum exit_code code = preview_clusters(session, invocation, &newer);
-    if (code != EXIT_DONE || request->dry_run) {
-        return code;
-    }
+    EXIT_TRY(preview_clusters(session, invocation, &newer));
 
-    if (newer > 0) {
+    if (newer > 0 && !request->dry_run) {
         return report(EXIT_REFUSED,
                       "nothing is restored: %zu records were set after the snapshot was saved; --force replaces them, "
                       "which also undoes later rollbacks",
                       newer);
     }
-    return restore_clusters(session, invocation);
+    return confirm_and_restore(session, invocation);
 }
 
 /* Chooses the snapshot that --cluster names, or else all snapshots of the file. */
@@ -473,10 +513,13 @@ static enum exit_code choose_snapshots(const struct invocation *invocation, cons
 {
     struct restore_options *chosen = invocation->options;
     const char *cluster = invocation->settings->cluster;
-    *chosen = (struct restore_options){file->snapshots, file->n_snapshots};
+    chosen->snapshots = file->snapshots;
+    chosen->count = file->n_snapshots;
+
     for (size_t i = 0; cluster[0] != '\0' && i < file->n_snapshots; i++) {
         if (strcmp(file->snapshots[i]->cluster, cluster) == 0) {
-            *chosen = (struct restore_options){&file->snapshots[i], 1};
+            chosen->snapshots = &file->snapshots[i];
+            chosen->count = 1;
             return EXIT_DONE;
         }
     }

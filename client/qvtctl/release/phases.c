@@ -9,6 +9,7 @@
 
 #include "base/utf8.h"
 #include "client/qvtctl/cli/ask.h"
+#include "client/qvtctl/cli/harm.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/release/abandon.h"
@@ -50,7 +51,30 @@ static enum outcome connect_to_tracker(struct release *release)
                            "the endpoints, the token or the files for TLS cannot be used");
     }
     release->session = session;
+    return OUTCOME_OK;
+}
 
+/* A mistyped name would make a second service, whose first build gets calls without a rollout. */
+static enum outcome confirm_service(struct release *release)
+{
+    struct harm_check check = {.session = release->session, .yes = release->yes};
+    harm_find_of_release(&check, release->service);
+    if (harm_confirm(&check) != EXIT_DONE) {
+        failure_advise(release->failure, "look up the name of the service with %s", OWN_ADVICE("services"));
+        return failure_add(release->failure, OUTCOME_FAILED, "the release was not confirmed");
+    }
+
+    char remedy[FAILURE_TEXT_MAX];
+    (void)utf8_format(remedy, sizeof remedy, "; to undo the release, drain and stop its silos, as %s then advises",
+                      OWN_ADVICE("status"));
+    harm_warn_with_remedy(&check, remedy);
+    return OUTCOME_OK;
+}
+
+/* The time of --for begins here, so it does not include the question. */
+static enum outcome prepare_polls(struct release *release)
+{
+    struct session *session = release->session;
     Quark__Version__V1__GetRolloutRequest *request =
         (void *)request_new_message(release->memory, rpc_get_rollout.request);
     request->actor_type = release->service;
@@ -192,6 +216,8 @@ static const struct phase {
 } PHASES[] = {
     {OUTCOME_OK, prepare_release},
     {OUTCOME_OK, connect_to_tracker},
+    {OUTCOME_OK, confirm_service},
+    {OUTCOME_OK, prepare_polls},
     {OUTCOME_OK, inspect_service},
     {OUTCOME_OK, start_build},
     {OUTCOME_OK, follow_rollout},

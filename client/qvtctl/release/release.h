@@ -63,6 +63,7 @@ struct release {
     Google__Protobuf__Duration *drain_time;
     protobuf_c_boolean keep;
     protobuf_c_boolean force;
+    protobuf_c_boolean yes;
     struct text_list urls; /* --try */
     char *test;
 

@@ -41,6 +41,12 @@ struct rollout_settings {
     char *zero_paths[ROLLOUT_SETTINGS];
 };
 
+/* The time of a step that names none. */
+static inline uint32_t rollout_step_default_seconds(const Quark__Version__V1__RolloutStep *step)
+{
+    return step->approval ? 0 : 120;
+}
+
 static inline bool policy_inherits(const policy_message *policy)
 {
     return policy == NULL || policy->rollout == NULL || policy->inherits;

@@ -204,8 +204,6 @@ static qvt_status check_request(const struct mirror *mirror, const start_request
 
 /* ---- the new rollout ---- */
 
-#define STEP_SECONDS_DEFAULT 120
-
 /* Copies a step, and fills in its default time. For a step with an approval, that time is 0. */
 static step_message *make_step(struct rollout_draft *edit, const step_message *asked)
 {
@@ -216,7 +214,7 @@ static step_message *make_step(struct rollout_draft *edit, const step_message *a
     }
 
     google__protobuf__duration__init(time);
-    time->seconds = asked->approval ? 0 : STEP_SECONDS_DEFAULT;
+    time->seconds = rollout_step_default_seconds(asked);
 
     quark__version__v1__rollout_step__init(step);
     step->basis_points = asked->basis_points;

@@ -41,6 +41,12 @@ class Trackers:
             for tracker in trackers:
                 until(lambda tracker=tracker: found(tracker) == {"old", "new"})
 
+    def test_the_tracker_of_before_serves_an_update_of_a_policy(self):
+        server = self.run_tracker(self.before, "memory")
+        qvtctl(TODAY, server, "policy", "update", "Order", "--mode", "backward")
+        policy = qvtctl(TODAY, server, "policy", "update", "Order", "--min-ready", "3")["policy"]
+        self.assertEqual(("COMPATIBILITY_MODE_BACKWARD", 3), (policy["mode"], policy["minReady"]))
+
     def test_tools_of_either_version_serve_the_other(self):
         for tracker_build, tool in ((self.before, TODAY), (TODAY, self.before)):
             with self.subTest(tool=tool):

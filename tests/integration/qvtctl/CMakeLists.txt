@@ -28,6 +28,10 @@ foreach(name IN ITEMS holds pin_drains)
     qvt_script_test(integration_qvtctl_${name}_slow COMMAND ${run} Slow LABELS integration soak)
 endforeach()
 
+set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_harms.py")
+qvt_script_test(integration_qvtctl_harms COMMAND ${run} Commands OtherTrackers Rollouts NEEDS qvtd qvtctl LABELS integration)
+qvt_script_test(integration_qvtctl_harms_slow COMMAND ${run} Minute NEEDS qvtd qvtctl LABELS integration soak)
+
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_trial.py")
 qvt_script_test(integration_qvtctl_trial COMMAND ${run} Pages FailedCheck FirstBuild OwnTest Refusals
     NEEDS qvtd qvtctl LABELS integration slow)

@@ -219,8 +219,8 @@ class PolicySet(ApplyCase):
 
 
 class ModeOfAService(ApplyCase):
-    WARNING = ("qvtctl: warning: a mode has no effect on the service 'orders'; set it for each of its actor types "
-               "(Cart, Order), as in `qvtctl policy update Cart --mode backward`\n")
+    WARNING = ("qvtctl: warning: setting mode for 'orders' has no effect, because a find reads the policy of its actor type "
+               "(Cart, Order); run `qvtctl policy update Cart --mode backward && qvtctl policy update Order --mode backward`\n")
 
     def setUp(self):
         super().setUp()
@@ -230,7 +230,7 @@ class ModeOfAService(ApplyCase):
                         "--service", service, "--build", "b", *(f"--type={name}=1.1.0" for name in types))
 
     def warnings(self, *words):
-        code, _, err = qvtctl(*words, "--endpoint", self.server.grpc)
+        code, _, err = qvtctl(*words, environment={"QVT_ENDPOINTS": self.server.grpc})
         self.assertEqual(DONE, code, err)
         return err
 
@@ -239,9 +239,10 @@ class ModeOfAService(ApplyCase):
         for words in (["apply", "-f", file, "--dry-run"], ["apply", "-f", file], ["apply", "-f", file, "-o", "json"],
                       ["policy", "set", "orders", "--mode", "backward"]):
             self.assertEqual(self.WARNING, self.warnings(*words), words)
-        self.assertIn("--mode range --range '>=1 <3'`", self.warnings("policy", "set", "orders", "--range", ">=1 <3"))
+        self.assertIn("--range '>=1 <3' --mode range`", self.warnings("policy", "set", "orders", "--range", ">=1 <3"))
 
-        self.run_ok(*self.WARNING.split("`")[1].split()[1:])
+        for command in self.WARNING.split("`")[1].split("&&"):
+            self.run_ok(*command.split()[1:])
         self.assertIn("silo-9000", self.run_ok("find", "Cart", "--version", "1.0.0"))
 
     def test_tables_do_not_show_the_mode_but_json_keeps_it(self):

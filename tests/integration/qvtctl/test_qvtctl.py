@@ -24,7 +24,7 @@ from faults import frozen  # noqa: E402
 DONE, REFUSED, USAGE, NOT_FOUND, UNREACHABLE = range(5)
 COMMANDS = [
     *(f"silo {word}" for word in "list get register run update cordon stage drain uncordon unregister".split()),
-    *(f"policy {word}" for word in "list get set delete".split()),
+    *(f"policy {word}" for word in "list get update set delete".split()),
     *(f"snapshot {word}" for word in "save restore show".split()),
     *(f"cluster {word}" for word in "list delete".split()),
     *(f"rollout {word}" for word in "start status list pause resume advance rollback approve freeze wait".split()),
@@ -54,6 +54,12 @@ class QvtctlTestCase(harness.TestCase):
         code, out, err = qvtctl(*words, "--endpoint", self.server.grpc)
         self.assertEqual((DONE, ""), (code, err))
         return out
+
+    def warns(self, *words):
+        """stderr of a command that succeeds."""
+        code, _, err = qvtctl(*words, "--endpoint", self.server.grpc)
+        self.assertEqual(DONE, code, err)
+        return err
 
     def finds_none(self, reason, *words):
         """stderr may have advice, which test_people.py checks."""
@@ -378,7 +384,7 @@ class Completion(harness.TestCase):
     def test_bash_completes_words_flags_and_values(self):
         self.assertLessEqual({"silo", "policy", "find", "health"}, self.complete(""))
         self.assertEqual({"status", "store"}, self.complete("st"))
-        self.assertEqual({"list", "get", "set", "delete"}, self.complete("policy", ""))
+        self.assertEqual({"list", "get", "update", "set", "delete"}, self.complete("policy", ""))
         self.assertEqual({"unregister", "update", "uncordon"}, self.complete("silo", "u"))
         self.assertEqual({"cordon", "can-stop"}, self.complete("silo", "c"))
         self.assertEqual({"--zone"}, self.complete("silo", "list", "--z"))

@@ -103,7 +103,7 @@ class Settings(ApplyCase):
         self.release()
         self.assertEqual(["5%,25%,50%,100%", "ROLL_BACK"], list(self.shown("built in, for").values()))
         self.assertEqual(["1%,5%,25%,100%", "FREEZE"], list(self.shown("built in, for", "Cart").values()))
-        self.run_ok("policy", "set", "shop", "--on-bad-version", "freeze")
+        self.assertIn("only on the next one", self.warns("policy", "set", "shop", "--on-bad-version", "freeze"))
         self.assertEqual([500, 2500, 5000, 10000], [one["basisPoints"] for one in self.retry("--step-time=1h")["steps"]])
 
     def test_bad_values_are_refused(self):
