@@ -125,7 +125,7 @@ def merge_twice_and_break_late(team: Team) -> Story:
 
 def prepare(cluster: DemoCluster, folder: Path, deadline: float) -> list[Team]:
     cluster.start_tracker(f"--home-lease={LEASE_S}s", f"--build-gone-after={GONE_AFTER_S}s")
-    cluster.ask("policy", "set", f"--steps={STEPS}")
+    cluster.ask("policy", "update", f"--steps={STEPS}")
     teams = [Team(cluster, folder, "orders", "Order", "4be1c07"), Team(cluster, folder, "billing", "Invoice", "97ac3e0")]
     for team in teams:
         cluster.spawn(f"{team.service}: sender", "releases_sender", team.actor_type, "2000", "2", str(team.counts_file))

@@ -105,7 +105,7 @@ class Site(DemoCluster):
 
     def release(self, name: str) -> None:
         """As the fourth silo, a canary gets a quarter of the visitors from the plain HAProxy too."""
-        self.ask("policy", "set", "shop", "--steps=25%:approval,100%", "--min-ready=1")
+        self.ask("policy", "update", "shop", "--steps=25%:approval,100%", "--min-ready=1")
         self.start_silo(name, self.tracker)
         for port in self.proxies if name == REJECTED else [*self.proxies, self.plain]:
             self.wait_until_serves(name, port)

@@ -92,7 +92,7 @@ def main() -> int:
     with Cluster(programs) as cluster:
         say("A tracker, three silos with version 1, and callers that never stop.")
         cluster.start_tracker()
-        cluster.show("policy", "set", ACTOR_TYPE, "--mode", "major")  # each version may serve each caller
+        cluster.show("policy", "update", ACTOR_TYPE, "--mode", "major")  # each version may serve each caller
         for number in (1, 2, 3):
             cluster.start_silo(f"silo-{number}", "1.0.0")
         calls = Calls(cluster.spawn("callers", "upgrade_caller", str(CALL_PAUSE_MS)))

@@ -87,7 +87,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
     }
 
     private static string PolicyWithShortSteps() =>
-        FromThePage("policy set").Replace("5%:10m,25%:5m,50%:5m,100%:5m", "25%:15s,100%:5s", StringComparison.Ordinal);
+        FromThePage("policy update").Replace("5%:10m,25%:5m,50%:5m,100%:5m", "25%:15s,100%:5s", StringComparison.Ordinal);
 
     private static string FromThePage(string command) =>
         File.ReadLines($"{Places.Root}/docs/tasks/orleans.md").Single(line => line.StartsWith($"qvtctl {command}"))["qvtctl ".Length..];

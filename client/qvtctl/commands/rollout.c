@@ -354,7 +354,7 @@ const struct command command_rollout_freeze = {
     .words = "rollout freeze",
     .summary = "For outside checks: stop a rollout as a finding does",
     .details = "By default, this rolls a service back, and freezes a rollout of actor types at its share.\n"
-               "`--on-bad-version` of `policy set` or `rollout start` changes that. --why is required.\n"
+               "`--on-bad-version` of `policy update` or `rollout start` changes that. --why is required.\n"
                "example: qvtctl rollout freeze OrderActor --version 2.1.0 --why 'fewer orders are paid'\n",
     CONTROLS(FREEZE, preview_flags),
 };
