@@ -53,6 +53,7 @@ ALLOWED = {
     ("server/replica/commit.c", "begin_batch"):
         "records keep when a silo registered; if the clock was set back, a power cut may count as several crashes",
     ("server/replica/commit.c", "propose_command"): KEPT,
+    ("server/api/methods/change_check.c", "propose"): KEPT,
     ("server/replica/recovery.c", "make_refill"): KEPT,
     ("server/api/write.c", "creates_cluster"): KEPT,
     ("server/api/api.c", "api_new"):
