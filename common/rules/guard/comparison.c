@@ -51,8 +51,9 @@
 #define HOPELESS_BAD_MIN 20
 #define HOPELESS_SHARE_MIN 0.9
 
-/* If the current version has this share of bad calls, even a hopeless target hardly adds to their sum. Such a target is
- * worse if it has this ratio of odds. World: "all bad, and 70 % of the current version". */
+/* If the current version or its baseline has this share of bad calls, even a hopeless target hardly adds to their sum.
+ * Such a target is worse if it has this ratio of odds. World: "all bad, and 70 % of the current version".
+ * Test: no_outage_in_the_baseline_excuses_a_hopeless_target. */
 #define OUTAGE_SHARE_MIN 0.2
 #define RATIO_IN_OUTAGE_MIN 50
 
@@ -355,9 +356,10 @@ static bool is_worse_than_control(const struct comparison_sides *sides, struct s
         return is_clearly_larger(target, control, RATIO_TO_PAST_MIN, test->evidence_min);
     }
 
-    if (is_hopeless(target) && control.bad >= OUTAGE_SHARE_MIN * control.all &&
+    const bool has_outage = fmax(rate_of(control), rate_of(usual)) >= OUTAGE_SHARE_MIN;
+    if (is_hopeless(target) && has_outage &&
         is_clearly_larger(target, control, RATIO_IN_OUTAGE_MIN, test->evidence_min)) {
-        return true; /* the current version has so many bad calls that their sum hardly grows */
+        return true;
     }
     return is_clearly_larger(target, control, RATIO_MIN, test->evidence_min) &&
            have_bad_calls_grown(target, control, usual, test->evidence_min);

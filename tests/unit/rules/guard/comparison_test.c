@@ -176,6 +176,16 @@ static void growth_of_failures_needs_a_third_of_the_evidence(void)
     EXPECT_EQUAL(judge_with_baseline(failed_of(14, 1000), failed_of(22, 19000), baseline), COMPARISON_FAILS_MORE);
 }
 
+/* The target has half of the calls, so the whole type fails hardly more often than in its baseline. */
+static void no_outage_in_the_baseline_excuses_a_hopeless_target(void)
+{
+    for (uint64_t failed = 0; failed <= 1000; failed += 100) {
+        EXPECT_EQUAL(judge_with_baseline(failed_of(150, 150), good(150), failed_of(failed, 1000)),
+                     COMPARISON_FAILS_MORE);
+    }
+    EXPECT_EQUAL(judge_with_baseline(failed_of(90, 150), good(150), failed_of(300, 1000)), COMPARISON_NOT_WORSE);
+}
+
 static void an_outage_in_the_baseline_does_not_excuse_the_target_in_the_first_step(void)
 {
     EXPECT_EQUAL(judge_with_baseline(failed_of(500, 500), good(50000), failed_of(2500, 50000)), COMPARISON_FAILS_MORE);
@@ -352,6 +362,7 @@ SUITE_MAIN("rules/comparison", SUITE_CASE(a_finding_needs_five_bad_calls_and_a_c
            SUITE_CASE(excess_below_a_quarter_of_the_usual_failures_is_not_worse),
            SUITE_CASE(growth_of_failures_needs_a_third_of_the_evidence),
            SUITE_CASE(an_outage_in_the_baseline_does_not_excuse_the_target_in_the_first_step),
+           SUITE_CASE(no_outage_in_the_baseline_excuses_a_hopeless_target),
            SUITE_CASE(a_baseline_leaves_out_an_outage_only_if_it_is_over),
            SUITE_CASE(target_is_slower_if_more_calls_exceed_the_controls_99th_percentile),
            SUITE_CASE(tail_of_about_one_percent_lies_above_the_99th_percentile),
