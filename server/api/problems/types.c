@@ -135,7 +135,27 @@ void problems_of_contracts(struct problems *problems)
 
 /* ---- callers ---- */
 
-static void report_unserved_callers(struct problems *problems, const struct caller_troubles *troubles)
+enum { LIVING_TEXT_MAX = 128 };
+
+/* The reason of an empty find is only about compatible silos, so ALL_DEAD alone would hide the other silos. */
+static void describe_living_versions(struct problems *problems, struct demand *demand, qvt_slice actor_type,
+                                     char out[LIVING_TEXT_MAX])
+{
+    struct versions versions = {.mirror = problems->mirror, .demand = demand, .wall_us = demand_now_us(demand)};
+    encode_record_status(problems->encoder, versions_read(&versions, actor_type));
+
+    out[0] = '\0';
+    for (size_t i = 0; i < versions.count; i++) {
+        if (versions.list[i].silos > 0) {
+            (void)utf8_append(out, LIVING_TEXT_MAX, "%s %s", out[0] == '\0' ? ", and living silos have" : ",",
+                              UTF8_SHORT(versions.list[i].text));
+        }
+    }
+    versions_deinit(&versions);
+}
+
+static void report_unserved_callers(struct problems *problems, struct demand *demand,
+                                    const struct caller_troubles *troubles)
 {
     const struct demand_question *question = &troubles->last->asked->question;
     const qvt_slice version = question_version(question);
@@ -148,13 +168,15 @@ static void report_unserved_callers(struct problems *problems, const struct call
         count += troubles->unserved[i];
     }
 
+    char living[LIVING_TEXT_MAX];
+    describe_living_versions(problems, demand, question->actor_type, living);
     problems_add(problems, &problem,
-                 "%" PRIu32 " %s no silo; last, %s asked for \"%s\"%s%s (%s): start silos that can serve them, or "
+                 "%" PRIu32 " %s no silo; last, %s asked for \"%s\"%s%s (%s)%s: start silos that can serve them, or "
                  "change the policy",
                  count, count == 1 ? "caller gets" : "callers get",
                  troubles->last->who.name.len == 0 ? "a caller without a name" : UTF8_SHORT(troubles->last->who.name),
                  UTF8_SHORT(question->actor_type), version.len == 0 ? "" : " ", UTF8_SHORT(version),
-                 versions_reason_name(troubles->last_reason));
+                 versions_reason_name(troubles->last_reason), living);
 }
 
 static void search_callers(struct problems *problems, struct demand *demand)
@@ -163,7 +185,7 @@ static void search_callers(struct problems *problems, struct demand *demand)
     encode_record_status(problems->encoder,
                          versions_count_troubles(&troubles, problems->mirror, demand, demand_now_us(demand)));
     if (troubles.last != NULL) {
-        report_unserved_callers(problems, &troubles);
+        report_unserved_callers(problems, demand, &troubles);
     }
 
     if (troubles.rests > 0) {
