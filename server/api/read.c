@@ -201,10 +201,15 @@ qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *e
     return status;
 }
 
+bool read_is_cluster_large(const struct api *api, const struct mirror *mirror)
+{
+    return mirror_counts(mirror)->silos > api->silos_a_turn;
+}
+
 uint32_t read_services_a_turn(const struct api *api, const struct mirror *mirror)
 {
     enum { SERVICES_A_TURN = 10 };
-    return mirror_counts(mirror)->silos > api->silos_a_turn ? SERVICES_A_TURN : UINT32_MAX;
+    return read_is_cluster_large(api, mirror) ? SERVICES_A_TURN : UINT32_MAX;
 }
 
 bool slow_reads_are_full(const struct api *api)

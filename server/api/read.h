@@ -59,6 +59,9 @@ void read_serve(struct api *api, qvt_rpc_unary *unary, const struct read_plan *p
  * invalid then. */
 QVT_MUST_CHECK qvt_status read_in_turns(struct read *read, struct read_rest *rest, qvt_error *error);
 
+/* Whether a read of the whole cluster should take several turns. */
+bool read_is_cluster_large(const struct api *api, const struct mirror *mirror);
+
 /* How many services a read may examine in one turn. In a small cluster, that is all of them: UINT32_MAX. */
 uint32_t read_services_a_turn(const struct api *api, const struct mirror *mirror);
 

@@ -169,7 +169,6 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     struct encoder *encoder = &read->encoder;
     const struct mirror_counts *counts = mirror_counts(read->mirror);
     (void)message;
-    (void)error;
 
     for (uint32_t status = SILO_STATUS_JOINING; status <= SILO_STATUS_DEAD; status++) {
         size_t offset = encode_begin(encoder);
@@ -192,8 +191,7 @@ static qvt_status get_status(struct read *read, const void *message, qvt_error *
     for (size_t cursor = 0; (silo = conflicts_next_contested(read->cluster, &cursor)) != NULL;) {
         encode_bytes(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_CONTESTED_SILO_IDS, silo->id);
     }
-    problems_encode_status(encoder, read->cluster);
-    return QVT_OK;
+    return problems_encode_status(read, error);
 }
 
 API_HANDLER(handle_get_cluster_status, GetClusterStatus)

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/utf8.h"
@@ -213,13 +214,9 @@ static void find_refused_writes(struct problems *problems)
     }
 }
 
-static void find_all_problems(struct problems *problems)
+/* These searches mark silos and services by their addresses, so the mirror must not change between them. */
+static void search_silos_and_types(struct problems *problems)
 {
-    find_silent_store(problems);
-    find_refused_writes(problems);
-    problems_of_version_calls(problems);
-    problems_of_builds(problems);
-    problems_of_rollouts(problems);
     problems_of_overlaps(problems);
     problems_of_contracts(problems);
     problems_of_silos(problems);
@@ -228,6 +225,67 @@ static void find_all_problems(struct problems *problems)
 
     remedies_deinit(&problems->remedies);
 }
+
+/* The parts of a search, in their order. The mirror may change between two parts. */
+enum search_part { PART_STORE, PART_SERVICES, PART_VERSIONS, PART_ROLLOUTS, PART_SILOS, PART_NONE };
+
+struct problem_search {
+    struct problems problems;
+    enum search_part next;
+    struct image *last_service; /* a reference to the service that was searched last, or NULL */
+};
+
+/* Returns whether there are no further services. */
+static bool search_next_services(struct problem_search *search)
+{
+    struct problems *problems = &search->problems;
+    for (uint32_t left = read_services_a_turn(problems->cluster->api, problems->mirror); left > 0; left--) {
+        qvt_slice after = qvt_slice_text("");
+        if (search->last_service != NULL) {
+            after = image_key(search->last_service);
+        }
+
+        const struct mirror_service *service = mirror_service_after(problems->mirror, after);
+        if (service == NULL) {
+            return true;
+        }
+        problems_of_lineup(problems, service->image);
+        image_unref(search->last_service);
+        search->last_service = image_ref(service->image);
+    }
+    return false;
+}
+
+static void search_next_part(struct problem_search *search)
+{
+    struct problems *problems = &search->problems;
+    bool is_part_done = true;
+    switch (search->next) {
+    case PART_STORE:
+        find_silent_store(problems);
+        find_refused_writes(problems);
+        problems_of_version_calls(problems);
+        break;
+    case PART_SERVICES: is_part_done = search_next_services(search); break;
+    case PART_VERSIONS: problems_outside_services(problems); break;
+    case PART_ROLLOUTS: problems_of_rollouts(problems); break;
+    case PART_SILOS: search_silos_and_types(problems); break;
+    case PART_NONE: return;
+    }
+
+    if (is_part_done) {
+        search->next++;
+    }
+}
+
+static void search_all_parts(struct problem_search *search)
+{
+    while (search->next != PART_NONE) {
+        search_next_part(search);
+    }
+}
+
+/* ---- the status ---- */
 
 static void encode_count(struct encoder *encoder, unsigned severity, unsigned kind, uint32_t count)
 {
@@ -238,7 +296,7 @@ static void encode_count(struct encoder *encoder, unsigned severity, unsigned ki
     encode_end(encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_PROBLEM_COUNTS, offset);
 }
 
-/* Appends and frees the lists of one severity: those of the causes, or the others. */
+/* Appends the lists of one severity: those of the causes, or the others. */
 static void encode_lists(struct problems *problems, unsigned severity, bool of_causes)
 {
     struct encoder *encoder = problems->encoder;
@@ -246,23 +304,65 @@ static void encode_lists(struct problems *problems, unsigned severity, bool of_c
         if (problems->counts[severity][kind] > 0 && IS_CAUSE[kind] == of_causes) {
             encode_record_status(encoder, buf_append_slice(encoder->out, buf_slice(&problems->lists[severity][kind])));
             encode_count(encoder, severity, kind, problems->counts[severity][kind]);
-            buf_deinit(&problems->lists[severity][kind]);
         }
     }
 }
 
-void problems_encode_status(struct encoder *encoder, const struct cluster *cluster)
-{
-    struct buf lists[PROBLEM_SEVERITIES][PROBLEM_KINDS] = {{BUF_INIT}};
-    struct problems problems = problems_as_warnings(cluster, encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS);
-    problems.lists = lists;
-    find_all_problems(&problems);
+struct status_read {
+    struct read_rest rest;
+    struct problem_search search;
+    struct buf lists[PROBLEM_SEVERITIES][PROBLEM_KINDS];
+};
 
-    for (unsigned severity = SEVERITY_CRITICAL; severity >= SEVERITY_NOTICE; severity--) {
-        encode_lists(&problems, severity, true);
-        encode_lists(&problems, severity, false);
+static qvt_status encode_next_part(struct read_rest *rest, struct read *read, bool *is_done, qvt_error *error)
+{
+    struct problem_search *search = &((struct status_read *)rest)->search;
+    search->problems.mirror = replica_mirror(read->cluster->replica);
+    search->problems.encoder = &read->encoder;
+    (void)error;
+
+    if (read_is_cluster_large(read->api, search->problems.mirror)) {
+        search_next_part(search);
+    } else {
+        search_all_parts(search);
     }
+
+    *is_done = search->next == PART_NONE;
+    for (unsigned severity = SEVERITY_CRITICAL; *is_done && severity >= SEVERITY_NOTICE; severity--) {
+        encode_lists(&search->problems, severity, true);
+        encode_lists(&search->problems, severity, false);
+    }
+    return QVT_OK;
 }
+
+static void free_status_read(struct read_rest *rest)
+{
+    struct status_read *status = (struct status_read *)rest;
+    for (unsigned severity = 0; severity < PROBLEM_SEVERITIES; severity++) {
+        for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
+            buf_deinit(&status->lists[severity][kind]);
+        }
+    }
+
+    image_unref(status->search.last_service);
+    free(status);
+}
+
+qvt_status problems_encode_status(struct read *read, qvt_error *error)
+{
+    struct status_read *status = calloc(1, sizeof *status);
+    if (status == NULL) {
+        return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the status");
+    }
+
+    status->rest = (struct read_rest){encode_next_part, free_status_read};
+    status->search.problems =
+        problems_as_warnings(read->cluster, &read->encoder, GET_CLUSTER_STATUS_RESPONSE_FIELD_WARNINGS);
+    status->search.problems.lists = status->lists;
+    return read_in_turns(read, &status->rest, error);
+}
+
+/* ---- metrics ---- */
 
 static const char *name_kind(unsigned kind)
 {
@@ -278,14 +378,15 @@ qvt_status problem_counts_each(const struct api *api, void (*visit)(void *data, 
     struct encoder failures = {.out = NULL};
     for (size_t i = 0; i < api->cluster_count; i++) {
         const struct cluster *cluster = api->clusters[i];
-        struct problems problems = problems_as_warnings(cluster, &failures, 0);
+        struct problem_search search = {.problems = problems_as_warnings(cluster, &failures, 0)};
         if (replica_ready(cluster->replica, NULL) == QVT_OK) {
-            find_all_problems(&problems);
+            search_all_parts(&search);
         }
+        image_unref(search.last_service);
 
         for (unsigned severity = SEVERITY_CRITICAL; severity >= SEVERITY_NOTICE; severity--) {
             for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
-                const uint32_t count = problems.counts[severity][kind];
+                const uint32_t count = search.problems.counts[severity][kind];
                 if (count > 0) {
                     visit(data, &(struct problem_count){cluster->name, name_kind(kind), SEVERITIES[severity], count});
                 }

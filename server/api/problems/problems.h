@@ -11,6 +11,7 @@
 #include "server/mirror/rollouts/lineup.h"
 #include "server/mirror/rollouts/owner.h"
 #include "server/api/api_impl.h"
+#include "server/api/read.h"
 
 enum { PROBLEM_KINDS = PROBLEM_KIND_ARRAY_SIZE, PROBLEM_SEVERITIES = SEVERITY_ARRAY_SIZE };
 
@@ -40,9 +41,9 @@ struct problem {
 
 /* What the earlier problems of one search have advised. Start from all zero. */
 struct remedies {
-    struct table unwanted;                   /* the silos and services that should go */
-    struct table originals;                  /* the services that take the calls of unwanted ones */
-    qvt_slice removed[REMEDIES_REMOVED_MAX]; /* the silos that remedies_may_remove has allowed to go */
+    struct table unwanted;                  /* the silos and services that should go */
+    struct table originals;                 /* the services that take the calls of unwanted ones */
+    uint64_t removed[REMEDIES_REMOVED_MAX]; /* the incarnations that remedies_may_remove has allowed to go */
     size_t removed_count;
     uint32_t stop_checks;
 };
@@ -74,8 +75,9 @@ bool problems_is_recent(const struct problems *problems, int64_t wall_us);
 /* The words of the owner's last rollout. */
 struct finding_words problems_words(const struct problems *problems, struct owner owner);
 
-/* Appends all problems, their counts and their warnings as fields of GetClusterStatusResponse. */
-void problems_encode_status(struct encoder *encoder, const struct cluster *cluster);
+/* Appends all problems, their counts and their warnings as fields of GetClusterStatusResponse. In a large cluster, that
+ * takes several turns, as for read_in_turns. The read has a cluster. NO_MEMORY. */
+QVT_MUST_CHECK qvt_status problems_encode_status(struct read *read, qvt_error *error);
 
 /* ---- remedies.c ---- */
 
@@ -102,11 +104,11 @@ bool remedies_may_relieve(struct problems *problems, const struct mirror_silo *s
 
 /* ---- builds.c ---- */
 
-/* Finds the problems with the builds of all services, and with the versions of all actor types. */
-void problems_of_builds(struct problems *problems);
-
-/* The same for one service, or for the state of one actor type. */
+/* Finds the problems with the builds of one service, or with the versions of one actor type. */
 void problems_of_lineup(struct problems *problems, const struct image *record);
+
+/* The same for all actor types. It also finds services that have no effect. */
+void problems_outside_services(struct problems *problems);
 
 /* Finds silos that are held, and that nothing will let in. They belong to the rollout's service or first type.
  * Returns whether it has advised a rollout for them. */

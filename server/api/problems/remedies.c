@@ -1,12 +1,11 @@
 /* Decides which commands the status may advise for a silo. A user may run all commands of one status, so they must be
  * safe together, and none may undo another. */
-#include <string.h>
-
 #include "base/minmax.h"
 #include "rules/rollouts/rollout.h"
 #include "server/api/find/demand.h"
 #include "server/api/problems/problems.h"
 #include "server/control/drains/stop_check.h"
+#include "server/mirror/homes/homes.h"
 #include "server/mirror/rollouts/type_state.h"
 #include "server/record/silo_view.h"
 
@@ -106,6 +105,19 @@ bool remedies_may_offer(struct problems *problems, const struct mirror_silo *sil
 
 /* ---- commands that take calls from a silo ---- */
 
+/* An earlier turn may have let a silo go that the mirror has forgotten since. Returns how many are left. */
+static size_t list_removed_silos(const struct problems *problems, qvt_slice out[REMEDIES_REMOVED_MAX])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < problems->remedies.removed_count; i++) {
+        const struct mirror_silo *silo = mirror_silo_with(problems->mirror, problems->remedies.removed[i]);
+        if (silo != NULL) {
+            out[count++] = silo->id;
+        }
+    }
+    return count;
+}
+
 bool remedies_may_remove(struct problems *problems, const struct problem_silos *silos)
 {
     struct remedies *remedies = &problems->remedies;
@@ -115,14 +127,19 @@ bool remedies_may_remove(struct problems *problems, const struct problem_silos *
         return false;
     }
     remedies->stop_checks++;
-    memcpy(remedies->removed + remedies->removed_count, silos->ids, count * sizeof silos->ids[0]);
+
+    qvt_slice silo_ids[REMEDIES_REMOVED_MAX];
+    size_t silo_count = list_removed_silos(problems, silo_ids);
+    for (size_t i = 0; i < count; i++) {
+        silo_ids[silo_count++] = silos->ids[i];
+    }
 
     struct demand *demand = finds_demand(problems->cluster);
     const struct stop_plan plan = {.mirror = problems->mirror,
                                    .demand = demand,
                                    .wall_us = demand_now_us(demand),
-                                   .silo_ids = remedies->removed,
-                                   .silo_count = remedies->removed_count + count};
+                                   .silo_ids = silo_ids,
+                                   .silo_count = silo_count};
     struct stop_check check;
     const qvt_status status = stop_check(&check, &plan);
     if (status != QVT_OK) {
@@ -132,8 +149,8 @@ bool remedies_may_remove(struct problems *problems, const struct problem_silos *
 
     const bool is_safe = check.result != STOP_BLOCKED;
     stop_check_deinit(&check);
-    if (is_safe) {
-        remedies->removed_count += count;
+    for (size_t i = 0; is_safe && i < count; i++) {
+        remedies->removed[remedies->removed_count++] = mirror_silo(problems->mirror, silos->ids[i])->incarnation;
     }
     return is_safe;
 }

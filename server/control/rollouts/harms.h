@@ -1,4 +1,4 @@
-/* Says what harm an operator's change would do. docs/how/callers.md has the rules. It changes nothing. */
+/* Says what harm an operator's change would do. docs/reference/scripts.md has the rules. It changes nothing. */
 #ifndef QVT_SERVER_CONTROL_ROLLOUTS_HARMS_H
 #define QVT_SERVER_CONTROL_ROLLOUTS_HARMS_H
 

@@ -40,7 +40,7 @@ qvt_script_test(integration_qvtctl_trial_slow COMMAND ${run} LastingFaults NEEDS
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_needed_builds.py")
 qvt_script_test(integration_qvtctl_needed_builds COMMAND ${run} Needs Drains Readiness Homes Harms LABELS integration)
 qvt_script_test(integration_qvtctl_needed_builds_rules COMMAND ${run} Stranded Untested Reach KeptSilos RemovedTypes
-    LABELS integration slow)
+    LargeCluster LABELS integration slow)
 qvt_script_test(integration_qvtctl_needed_builds_waits COMMAND ${run} SavedStates WrongOrder MissingEvidence
     LABELS integration slow)
 
