@@ -3,8 +3,6 @@
 
 import os
 import re
-import select
-import signal
 import subprocess
 import threading
 from concurrent import futures
@@ -14,32 +12,9 @@ import grpc
 from test_apply import ApplyCase
 from test_policy_update import EVERY_KEY
 from test_qvtctl import DONE, REFUSED, harness
+from terminal import QUESTION, Terminal
 
-QUESTION, PROMPT = "[y/N]", "ready> "
 CUT_OFF = "qvtctl policy set --mode strict"
-
-
-class Terminal:
-    """An interactive bash at a pseudo-terminal."""
-
-    def __init__(self, case):
-        self.keyboard, terminal = os.openpty()
-        case.addCleanup(os.close, self.keyboard)
-        shell = subprocess.Popen(["setsid", "--ctty", "bash", "--norc"], stdin=terminal, stdout=terminal, stderr=terminal,
-                                 cwd=case.file.parent, env={**case.environment, "PS1": PROMPT, "HISTFILE": "", "TERM": "dumb"})
-        os.close(terminal)
-        case.addCleanup(shell.wait)
-        case.addCleanup(shell.send_signal, signal.SIGKILL)
-        self.type("")
-
-    def type(self, keys):
-        """Returns what the terminal shows up to the next question or prompt."""
-        os.write(self.keyboard, keys.encode())
-        shown = ""
-        while QUESTION not in shown and PROMPT not in shown:
-            assert select.select([self.keyboard], [], [], 90)[0], shown
-            shown += os.read(self.keyboard, 4096).decode()
-        return shown
 
 
 class HarmCase(ApplyCase):
@@ -48,6 +23,9 @@ class HarmCase(ApplyCase):
         self.environment = {**os.environ, "PATH": f"{harness.BIN_DIR.resolve()}:{os.environ['PATH']}",
                             "QVT_ENDPOINTS": self.server.grpc}
         self.environment.pop("CI", None)
+
+    def terminal(self):
+        return Terminal(self, self.file.parent, self.environment)
 
     def script(self, line, code=DONE):
         done = subprocess.run(line, shell=True, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
@@ -91,7 +69,7 @@ class ServedCaller(HarmCase):
 class Commands(ServedCaller):
     def test_each_command_asks_a_person_and_tells_a_script_how_to_undo_it(self):
         self.script("echo 'policies: [{service: b, inherits: false, rollout: {maxLoad: 3}}]' | qvtctl apply -f -")
-        terminal, policies = Terminal(self), self.policies()
+        terminal, policies = self.terminal(), self.policies()
 
         for words in ("policy set", "policy set Order --mode patch", "policy delete", "apply -f - <qvt.yaml",
                       "apply -f qvt.yaml --prune", "floor set Order 2", "snapshot restore - --force <old",
@@ -121,20 +99,20 @@ class Commands(ServedCaller):
         self.follow(self.script("qvtctl silo stage orders-1 orders-2").stderr)
         self.assertRegex(self.run_ok("silo", "list"), "orders-1 .*CORDONED.*\norders-2 .*SCHEDULABLE")
 
-        self.assertNotIn(QUESTION, Terminal(self).type("qvtctl silo drain orders-2\n"))
+        self.assertNotIn(QUESTION, self.terminal().type("qvtctl silo drain orders-2\n"))
 
     def test_an_update_needs_a_yes(self):
         self.assertRegex(self.script("qvtctl policy update --remove mode", REFUSED).stderr, "(?s)checkout.*--yes")
         self.follow(self.script("qvtctl policy update --remove mode --yes").stderr)
 
-        terminal = Terminal(self)
+        terminal = self.terminal()
         self.assertIn(QUESTION, terminal.type("qvtctl policy update --remove mode\n"))
         terminal.type("y\n")
         self.assertNotIn("orders-", self.found())
 
     def test_a_dry_run_names_the_harm_without_a_question(self):
         for words in ("apply -f qvt.yaml", "snapshot restore old"):
-            shown = Terminal(self).type(f"qvtctl {words} --dry-run\n")
+            shown = self.terminal().type(f"qvtctl {words} --dry-run\n")
             self.assertRegex(shown, "warning: .*checkout")
             self.assertNotRegex(shown, "y/N|undo")
 
@@ -142,15 +120,15 @@ class Commands(ServedCaller):
         for keys in (f"sh -c '{CUT_OFF}; true'\n", f"{CUT_OFF} | cat\n", "cat qvt.yaml | qvtctl apply -f -\n",
                      f"{CUT_OFF} & wait\n", f"CI=1 {CUT_OFF}\n", f"{CUT_OFF} -o json\n", f"{CUT_OFF} </dev/null\n",
                      f"{CUT_OFF} --yes\n"):
-            shown = Terminal(self).type(keys)
+            shown = self.terminal().type(keys)
             self.assertNotIn(QUESTION, shown)
             self.follow(shown)
 
     def test_pasted_lines_stay_for_the_shell(self):
-        self.follow(Terminal(self).type(f"{CUT_OFF}\ntouch whole\n"))
+        self.follow(self.terminal().type(f"{CUT_OFF}\ntouch whole\n"))
         harness.until((self.file.parent / "whole").exists)
 
-        terminal = Terminal(self)
+        terminal = self.terminal()
         self.follow(terminal.type(f"{CUT_OFF}\ntouch be"))
         terminal.type("gun\n")
         harness.until((self.file.parent / "begun").exists)
@@ -158,7 +136,7 @@ class Commands(ServedCaller):
 
 class Minute(ServedCaller):
     def test_without_an_answer_a_command_acts_as_in_a_script(self):
-        updating, setting = Terminal(self), Terminal(self)
+        updating, setting = self.terminal(), self.terminal()
         self.assertIn(QUESTION, updating.type("qvtctl policy update --mode patch; echo code $?\n"))
         self.assertIn(QUESTION, setting.type(f"{CUT_OFF}; echo code $?\n"))
 
@@ -233,7 +211,7 @@ class Rollouts(HarmCase):
     def test_a_mistyped_release_asks_before_it_starts(self):
         self.start_build("v1")
         release = "qvtctl release Orders v2 --start 'touch started; false' --stop true"
-        started, terminal = self.file.parent / "started", Terminal(self)
+        started, terminal = self.file.parent / "started", self.terminal()
 
         self.assertIn(QUESTION, terminal.type(f"{release}; echo code $?\n"))
         self.assertIn("code 1", terminal.type("n\n"))

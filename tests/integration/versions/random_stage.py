@@ -107,7 +107,7 @@ class RandomStage(Story):
 
     def silo_options(self, service, name):
         build = self.builds[service][name]
-        options = {"hosts": TYPES[service], "version": build.version, "every_ms": build.every_ms}
+        options = {"hosts": TYPES[service], "version": build.version, "every_ms": build.every_ms, "schema": True}
         for prefix, (actor_type, version) in zip(("", "also_"), build.wants.items()):
             options |= {f"{prefix}calls": actor_type, f"{prefix}wants": version, "announces": True, "relays": True}
         return options

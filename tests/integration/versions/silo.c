@@ -2,6 +2,7 @@
  *
  *   id=ID hosts=TYPE version=VERSION  who it is
  *   homes                             the type has homes
+ *   schema                            the silo reads and writes only the state schema 1
  *   uncounted                         the silo reports no calls to the tracker
  *   address=ADDRESS                   the silo registers this address, although it listens on 127.0.0.1
  *   fault_file=FILE                   each call fails while this file exists
@@ -161,7 +162,12 @@ static uint16_t open_listener(void)
 
 static qvt_status start_silo(uint16_t port)
 {
-    const qvt_actor_version version = {.actor_type = options_text("hosts"), .version = options_text("version")};
+    const qvt_actor_version version = {.actor_type = options_text("hosts"),
+                                       .version = options_text("version"),
+                                       .has_state_schema = options_has("schema"),
+                                       .reads_min = 1,
+                                       .reads_max = 1,
+                                       .writes = 1};
     qvt_silo_options who = QVT_SILO_OPTIONS_INIT;
     who.silo_id = options_text("id");
     who.address = "127.0.0.1";
