@@ -20,7 +20,8 @@ const struct flag harm_audit_flags[] = {HARM_YES_FLAG(struct harm_options), AUDI
 
 /* ---- asking the tracker ---- */
 
-/* NULL: the call has failed. The session reconnects when a tracker lacks a method. Its paces do not count that here, because the write may need these reconnects. */
+/* NULL: the call has failed. The session reconnects when a tracker lacks a method. Its paces do not count that here,
+ * because the write may need these reconnects. */
 static const check_answer *ask_within(struct session *session, const check_request *request, int64_t limit_ms)
 {
     const struct session before = *session;

@@ -51,8 +51,9 @@
 #define HOPELESS_BAD_MIN 20
 #define HOPELESS_SHARE_MIN 0.9
 
-/* If the current version or its baseline has this share of bad calls, even a hopeless target hardly adds to their sum.
- * Such a target is worse if it has this ratio of odds. World: "all bad, and 70 % of the current version".
+/* If the current version has this share of bad calls, or its baseline this share of failed ones, even a hopeless target
+ * hardly adds to their sum. Such a target is worse if it has this ratio of odds.
+ * World: "all bad, and 70 % of the current version".
  * Test: no_outage_in_the_baseline_excuses_a_hopeless_target. */
 #define OUTAGE_SHARE_MIN 0.2
 #define RATIO_IN_OUTAGE_MIN 50
@@ -356,8 +357,9 @@ static bool is_worse_than_control(const struct comparison_sides *sides, struct s
         return is_clearly_larger(target, control, RATIO_TO_PAST_MIN, test->evidence_min);
     }
 
-    const bool has_outage = fmax(rate_of(control), rate_of(usual)) >= OUTAGE_SHARE_MIN;
-    if (is_hopeless(target) && has_outage &&
+    const bool had_outage = test->kind == COMPARISON_FAILS_MORE && rate_of(usual) >= OUTAGE_SHARE_MIN;
+    const bool has_outage = control.bad >= OUTAGE_SHARE_MIN * control.all;
+    if (is_hopeless(target) && (has_outage || had_outage) &&
         is_clearly_larger(target, control, RATIO_IN_OUTAGE_MIN, test->evidence_min)) {
         return true;
     }

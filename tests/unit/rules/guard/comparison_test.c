@@ -183,7 +183,7 @@ static void no_outage_in_the_baseline_excuses_a_hopeless_target(void)
         EXPECT_EQUAL(judge_with_baseline(failed_of(150, 150), good(150), failed_of(failed, 1000)),
                      COMPARISON_FAILS_MORE);
     }
-    EXPECT_EQUAL(judge_with_baseline(failed_of(90, 150), good(150), failed_of(300, 1000)), COMPARISON_NOT_WORSE);
+    EXPECT_EQUAL(judge_with_baseline(failed_of(900, 1500), good(1500), failed_of(300, 1000)), COMPARISON_NOT_WORSE);
 }
 
 static void an_outage_in_the_baseline_does_not_excuse_the_target_in_the_first_step(void)
