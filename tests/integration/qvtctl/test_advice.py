@@ -418,34 +418,46 @@ class SecondService(AdviceCase):
 class Homes(homes_case.HomesCase, AdviceCase):
     cluster = "default"
 
-    def setUp(self):
-        super().setUp()
-        self.server = self.tracker("--move-overdue=100ms", lease_s=60)
+    def begin_move(self, *flags):
+        self.server = self.tracker(*flags, lease_s=60)
         homes_case.create(self.server)
         silos = {name: self.silo(self.server, name) for name in "ab"}
         self.settle(list(silos.values()), a=512, b=512)
 
         self.holder = silos.pop(homes_case.find(self.server).silos[0].silo_id)
-        self.move = f"actor move Cart alice --to {next(iter(silos))}"
+        [self.other] = silos
+        self.move = f"actor move Cart alice --to {self.other}"
         self.do(self.move)
         self.call(actor_type="Cart")
 
     def give_up(self, failure):
         self.holder.end_moves(homes_case.homes(self.server).moves, given_up=True, failure=failure)
 
+    def fail_saves(self):
+        """The holder drains, because the tracker soon forgets the failure of a slot that need not move."""
+        self.begin_move()
+        self.holder.schedule(pb.SCHEDULING_DRAINING)
+        self.give_up(pb.MOVE_FAILURE_SAVE_FAILED)
+
     def test_moves_stuck(self):
+        self.begin_move("--move-overdue=100ms")
         self.follow_status("MOVES_STUCK")
         self.assertTrue(any(move.cancelled for move in homes_case.homes(self.server).moves))
 
     def test_saves_fail(self):
-        self.give_up(pb.MOVE_FAILURE_SAVE_FAILED)
-        self.follow_to_end("SAVES_FAIL")
+        self.fail_saves()
+        self.follow_status("SAVES_FAIL")
+        self.assertTrue(any(group.from_storage for block in homes_case.claim(self.server).blocks for group in block.groups))
+
+        self.settle([self.holder], **{self.other: 1024})
+        self.assertFalse(self.problems("SAVES_FAIL"))
 
     def test_the_list_of_homes_names_failed_saves(self):
-        self.give_up(pb.MOVE_FAILURE_SAVE_FAILED)
+        self.fail_saves()
         self.assertIn("may move although a save fails", self.follow(self.do("homes Cart"), "actor move"))
 
     def test_link_blocked(self):
+        self.begin_move()
         self.give_up(pb.MOVE_FAILURE_UNREACHABLE)
         self.follow_status("LINK_BLOCKED")
         self.assertIn("blocked", self.follow(self.output_of(self.move), "homes"))
