@@ -15,7 +15,7 @@ qvtctl_tests(FILES
     findings apply settings pins starting proxy_role proxy_listener route pin_cookie run sites)
 qvtctl_tests(FILES policy_update)
 qvtctl_tests(slow FILES release_output endpoints choice testers proxy proxy_run any_program)
-qvtctl_tests(soak FILES idle_connections many_streams)
+qvtctl_tests(soak FILES idle_connections many_streams advice_obstacles)
 
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_advice.py")
 qvt_script_test(integration_qvtctl_advice
