@@ -425,8 +425,8 @@ class Homes(homes_case.HomesCase, AdviceCase):
         self.settle(list(silos.values()), a=512, b=512)
 
         self.holder = silos.pop(homes_case.find(self.server).silos[0].silo_id)
-        [self.other] = silos
-        self.move = f"actor move Cart alice --to {self.other}"
+        [self.other] = silos.values()
+        self.move = f"actor move Cart alice --to {self.other.id}"
         self.do(self.move)
         self.call(actor_type="Cart")
 
@@ -449,7 +449,7 @@ class Homes(homes_case.HomesCase, AdviceCase):
         self.follow_status("SAVES_FAIL")
         self.assertTrue(any(group.from_storage for block in homes_case.claim(self.server).blocks for group in block.groups))
 
-        self.settle([self.holder], **{self.other: 1024})
+        self.settle([self.holder, self.other], **{self.other.id: 1024})
         self.assertFalse(self.problems("SAVES_FAIL"))
 
     def test_the_list_of_homes_names_failed_saves(self):
