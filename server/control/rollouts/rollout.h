@@ -19,6 +19,7 @@ struct rollouts {
     struct table open;              /* struct open_rollout, by number */
     bool is_stale;                  /* the open rollouts must be read again from the mirror */
     bool has_changed;               /* the mirror has changed since the last look */
+    size_t cursor;                  /* where a look goes on in `open`; 0: none is under way */
     int64_t may_look_us;
     int64_t next_us; /* when to look even without a change */
 };
