@@ -12,6 +12,7 @@
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/commands/all.h"
 #include "qvt/quark/version/v1/version_tracker.json.h"
@@ -132,7 +133,9 @@ static void suggest_type(struct session *session, const char *typed)
     if (similar != NULL) {
         report_notice("no silo has the actor type '%s'; did you mean '%s'?", UTF8_SHORT_TEXT(typed), similar);
     } else {
-        report_hint("`qvtctl versions` lists the actor types");
+        char hint[sizeof(struct advice_text) + sizeof " lists the actor types"];
+        (void)utf8_format(hint, sizeof hint, "%s lists the actor types", OWN_ADVICE("versions"));
+        report_hint(hint);
     }
 }
 
