@@ -35,7 +35,12 @@ scenes({
       await see(dialog, 'After a complete drain.');
       await dialog.getByLabel('Your name').fill('night shift');
     });
+    // The overview advises no cordon while a rejected version runs, because that version could get the silo's actors.
+    await see(page, 'Silo "orders-3" is unhealthy');
+    assert.equal(await page.getByRole('button', { name: 'Cordon orders-3' }).count(), 0);
+    await page.goto(`${tracker.url}#silo?id=orders-3`);
     await act(page, 'Cordon orders-3');
+    await follow(page, 'Overview');
     await see(page, '2.1.0 on 2 silos, rejected');
     await until(async () => (await page.title()).startsWith('(1)'));
     await see(card(page, 'Needs attention'), 'was rolled back');
