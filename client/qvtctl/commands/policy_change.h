@@ -21,7 +21,7 @@ struct policy_change {
 void policy_change_add(struct policy_change *change, struct arena *memory, const char *name,
                        const policy_message *policy);
 
-/* The policy as the change leaves it. NULL: there is none. */
+/* Returns the policy after the change, or NULL if none is left. */
 const policy_message *policy_change_result(const struct policy_change *change, const char *name);
 
 /* Whether the user has named the key in the policy that decides it for this service or type. `path` is as in struct policy_difference. */

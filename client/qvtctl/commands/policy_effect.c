@@ -111,7 +111,7 @@ static bool offers_type(const silo_info *silo, const char *name)
     return false;
 }
 
-/* The actor types for which a key of finds was meant. There are none if the key may act under this name. */
+/* If a setting for finds has no effect under this name, returns the actor types that the user probably meant. */
 static struct names find_meant_types(struct service_lookup *lookup, const char *name)
 {
     const struct names none = {.count = 0};
@@ -133,7 +133,7 @@ static struct names find_meant_types(struct service_lookup *lookup, const char *
     return types;
 }
 
-/* The services for which a key of rollouts was meant. There are none if the key may act under this name. */
+/* If a setting for rollouts has no effect under this name, returns the services that the user probably meant. */
 static struct names find_meant_services(struct service_lookup *lookup, const char *name)
 {
     const struct names none = {.count = 0};

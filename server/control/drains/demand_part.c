@@ -53,7 +53,7 @@ bool demand_part_is_due(const struct demand *demand, const struct demand_caller 
     return heard_window(caller) > caller->saved_window && belongs_in_parts(demand, caller);
 }
 
-/* Such callers join a part that is written anyway. So steady callers come to share one write. */
+/* Such callers are saved with the next write. Over time, one write then covers all steady callers. */
 static bool is_due_soon(const struct demand_caller *caller)
 {
     return heard_window(caller) + AHEAD_WINDOWS / 4 > caller->saved_window;

@@ -30,7 +30,7 @@ QVT_MUST_CHECK qvt_status mirror_visit_overlaps(const struct mirror *mirror, qvt
 /* Whether the original has a healthy silo with all types and versions of the later service. */
 bool overlap_is_whole(const struct mirror *mirror, const struct service_overlap *overlap);
 
-/* Returns an older service whose overlap with this one is whole. NULL: there is none, or there was no memory. */
+/* Returns an older service that offers everything this one does. NULL: there is none, or there was no memory. */
 const struct mirror_service *mirror_find_original(const struct mirror *mirror, qvt_slice service);
 
 #endif
