@@ -651,6 +651,9 @@ typedef struct _quark_version_v1_Drain {
  when the service needs the silo's build again. Absent: the silo has no service, or an older tracker wrote the record. */
     bool has_by_release;
     bool by_release;
+    /* Output only: how many open gRPC calls the proxies have closed at the end of the drain's time. The tracker knows this only
+ while the proxies report the silo. */
+    uint32_t closed_grpc_calls;
 } quark_version_v1_Drain;
 
 
@@ -745,7 +748,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_default    {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_default  {0, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_default, 0, 0}
 #define quark_version_v1_Rollout_init_default    {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_default, 0, false, quark_version_v1_StepState_init_default, false, quark_version_v1_Crashes_init_default, false, quark_version_v1_Crashes_init_default, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_default, false, quark_version_v1_Build_init_default, 0, 0, false, quark_version_v1_Tolerance_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_FieldMask_init_default, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, 0, 0}
-#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, false, 0}
+#define quark_version_v1_Drain_init_default      {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Timestamp_init_default, false, google_protobuf_Duration_init_default, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_default, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_default, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, false, 0, 0}
 #define quark_version_v1_Build_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_Standing_MIN, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, 0, false, quark_version_v1_Crashes_init_zero, {{NULL}, NULL}, 0, 0, false, 0, 0, 0}
 #define quark_version_v1_Skip_init_zero          {{{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, {{NULL}, NULL}}
 #define quark_version_v1_Service_init_zero       {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, false, quark_version_v1_Skip_init_zero, _quark_version_v1_RolloutStage_MIN, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}}
@@ -765,7 +768,7 @@ extern "C" {
 #define quark_version_v1_Crashes_init_zero       {0, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_StepState_init_zero     {0, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, false, quark_version_v1_Comparison_init_zero, 0, 0}
 #define quark_version_v1_Rollout_init_zero       {0, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, _quark_version_v1_RolloutState_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_BadVersionAction_MIN, false, quark_version_v1_Comparison_init_zero, 0, false, quark_version_v1_StepState_init_zero, false, quark_version_v1_Crashes_init_zero, false, quark_version_v1_Crashes_init_zero, 0, 0, {{NULL}, NULL}, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Build_init_zero, false, quark_version_v1_Build_init_zero, 0, 0, false, quark_version_v1_Tolerance_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_FieldMask_init_zero, _quark_version_v1_EarlierUsers_MIN, 0, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, 0, 0}
-#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, false, 0}
+#define quark_version_v1_Drain_init_zero         {{{NULL}, NULL}, 0, _quark_version_v1_DrainPhase_MIN, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Timestamp_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, 0, 0, false, google_protobuf_Timestamp_init_zero, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, false, google_protobuf_Timestamp_init_zero, 0, {{NULL}, NULL}, 0, 0, _quark_version_v1_DrainPins_MIN, 0, false, 0, 0}
 
 /* Field tags (for use in manual encoding/decoding) */
 #define quark_version_v1_Skip_build_tag          1
@@ -974,6 +977,7 @@ extern "C" {
 #define quark_version_v1_Drain_pins_tag          31
 #define quark_version_v1_Drain_timeout_fixed_tag 32
 #define quark_version_v1_Drain_by_release_tag    33
+#define quark_version_v1_Drain_closed_grpc_calls_tag 34
 
 /* Struct field encoding specification for nanopb */
 #define quark_version_v1_Build_FIELDLIST(X, a) \
@@ -1305,7 +1309,8 @@ X(a, STATIC,   SINGULAR, BOOL,     limited,          21) \
 X(a, STATIC,   SINGULAR, BOOL,     by_silo,          30) \
 X(a, STATIC,   SINGULAR, UENUM,    pins,             31) \
 X(a, STATIC,   SINGULAR, BOOL,     timeout_fixed,    32) \
-X(a, STATIC,   OPTIONAL, BOOL,     by_release,       33)
+X(a, STATIC,   OPTIONAL, BOOL,     by_release,       33) \
+X(a, STATIC,   SINGULAR, UINT32,   closed_grpc_calls,  34)
 #define quark_version_v1_Drain_CALLBACK pb_default_field_callback
 #define quark_version_v1_Drain_DEFAULT NULL
 #define quark_version_v1_Drain_started_at_MSGTYPE google_protobuf_Timestamp

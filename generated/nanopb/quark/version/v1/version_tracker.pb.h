@@ -2255,6 +2255,8 @@ typedef struct _quark_version_v1_ProxiedCalls {
     /* If the silo's pins have ended: the users who had come with a pin within `ProxiedSilo.pin_idle_limit` before that. It has a
  bit for each `Vote.slot`, the lowest bit first. Empty: there is no such user. */
     pb_callback_t lost_pins;
+    /* How many open gRPC calls the proxy has closed because of `ProxiedSilo.drain_ending`. */
+    uint32_t closed_grpc_calls;
 } quark_version_v1_ProxiedCalls;
 
 /* A slot that is moving. The proxy passes none of its requests on, and none is in flight. */
@@ -2362,6 +2364,9 @@ typedef struct _quark_version_v1_ProxiedSilo {
     /* With the label `qvt/hold-pins`: the silo's `--pin-idle`. A pinned user who has not come for so long has left. */
     bool has_pin_idle_limit;
     google_protobuf_Duration pin_idle_limit;
+    /* The time of the silo's drain is over, or nearly over. A proxy that has only gRPC calls open on the silo closes them. Not set if
+ the silo began the drain itself. */
+    bool drain_ending;
 } quark_version_v1_ProxiedSilo;
 
 typedef struct _quark_version_v1_ReportProxyResponse {
@@ -2809,11 +2814,11 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_default {false, quark_version_v1_Position_init_default}
 #define quark_version_v1_WatchEnd_init_default   {0}
 #define quark_version_v1_WatchProgress_init_default {false, google_protobuf_Duration_init_default}
-#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ProxiedCalls_init_default {0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, false, quark_version_v1_CallSum_init_default, false, quark_version_v1_CallSum_init_default, 0, 0, false, google_protobuf_Duration_init_default, 0, false, quark_version_v1_CallSum_init_default, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_QuietMove_init_default  {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_PinnedUsers_init_default {0, 0, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_default, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default}
+#define quark_version_v1_ProxiedSilo_init_default {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_default, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_default, 0}
 #define quark_version_v1_ReportProxyResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_default {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_default, 0}
 #define quark_version_v1_GetProxiesResponse_init_default {false, quark_version_v1_Position_init_default, false, google_protobuf_Duration_init_default, false, google_protobuf_Duration_init_default, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
@@ -2955,11 +2960,11 @@ extern "C" {
 #define quark_version_v1_WatchReset_init_zero    {false, quark_version_v1_Position_init_zero}
 #define quark_version_v1_WatchEnd_init_zero      {0}
 #define quark_version_v1_WatchProgress_init_zero {false, google_protobuf_Duration_init_zero}
-#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}}
+#define quark_version_v1_ProxiedCalls_init_zero  {0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, false, quark_version_v1_CallSum_init_zero, false, quark_version_v1_CallSum_init_zero, 0, 0, false, google_protobuf_Duration_init_zero, 0, false, quark_version_v1_CallSum_init_zero, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0}
 #define quark_version_v1_QuietMove_init_zero     {0, 0}
 #define quark_version_v1_ReportProxyRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, 0, 0, 0, {{NULL}, NULL}, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, 0}
 #define quark_version_v1_PinnedUsers_init_zero   {0, 0, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, 0, 0, _quark_version_v1_DrainPins_MIN, false, google_protobuf_Duration_init_zero, 0, 0, {{NULL}, NULL}}
-#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero}
+#define quark_version_v1_ProxiedSilo_init_zero   {0, 0, 0, 0, 0, 0, 0, 0, {{NULL}, NULL}, 0, false, quark_version_v1_PinnedUsers_init_zero, 0, 0, 0, 0, 0, false, google_protobuf_Duration_init_zero, 0}
 #define quark_version_v1_ReportProxyResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, {{NULL}, NULL}, 0}
 #define quark_version_v1_GetProxiesRequest_init_zero {{{NULL}, NULL}, {{NULL}, NULL}, {{NULL}, NULL}, false, quark_version_v1_Position_init_zero, 0}
 #define quark_version_v1_GetProxiesResponse_init_zero {false, quark_version_v1_Position_init_zero, false, google_protobuf_Duration_init_zero, false, google_protobuf_Duration_init_zero, {{NULL}, NULL}, 0, {{NULL}, NULL}, 0, {{NULL}, NULL}}
@@ -3772,6 +3777,7 @@ extern "C" {
 #define quark_version_v1_ProxiedCalls_failed_check_status_tag 17
 #define quark_version_v1_ProxiedCalls_never_passed_tag 18
 #define quark_version_v1_ProxiedCalls_lost_pins_tag 20
+#define quark_version_v1_ProxiedCalls_closed_grpc_calls_tag 21
 #define quark_version_v1_QuietMove_slot_tag      1
 #define quark_version_v1_QuietMove_target_term_tag 2
 #define quark_version_v1_ReportProxyRequest_cluster_tag 1
@@ -3818,6 +3824,7 @@ extern "C" {
 #define quark_version_v1_ProxiedSilo_failed_check_status_tag 15
 #define quark_version_v1_ProxiedSilo_never_passed_tag 16
 #define quark_version_v1_ProxiedSilo_pin_idle_limit_tag 20
+#define quark_version_v1_ProxiedSilo_drain_ending_tag 21
 #define quark_version_v1_ReportProxyResponse_position_tag 1
 #define quark_version_v1_ReportProxyResponse_cache_ttl_tag 2
 #define quark_version_v1_ReportProxyResponse_age_tag 3
@@ -5493,7 +5500,8 @@ X(a, STATIC,   SINGULAR, BOOL,     taken_out,        15) \
 X(a, STATIC,   SINGULAR, BOOL,     failing,          16) \
 X(a, STATIC,   SINGULAR, UINT32,   failed_check_status,  17) \
 X(a, STATIC,   SINGULAR, BOOL,     never_passed,     18) \
-X(a, CALLBACK, SINGULAR, BYTES,    lost_pins,        20)
+X(a, CALLBACK, SINGULAR, BYTES,    lost_pins,        20) \
+X(a, STATIC,   SINGULAR, UINT32,   closed_grpc_calls,  21)
 #define quark_version_v1_ProxiedCalls_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedCalls_DEFAULT NULL
 #define quark_version_v1_ProxiedCalls_totals_MSGTYPE quark_version_v1_CallSum
@@ -5567,7 +5575,8 @@ X(a, STATIC,   SINGULAR, BOOL,     taken_out,        13) \
 X(a, STATIC,   SINGULAR, BOOL,     pins_ended,       14) \
 X(a, STATIC,   SINGULAR, UINT32,   failed_check_status,  15) \
 X(a, STATIC,   SINGULAR, BOOL,     never_passed,     16) \
-X(a, STATIC,   OPTIONAL, MESSAGE,  pin_idle_limit,   20)
+X(a, STATIC,   OPTIONAL, MESSAGE,  pin_idle_limit,   20) \
+X(a, STATIC,   SINGULAR, BOOL,     drain_ending,     21)
 #define quark_version_v1_ProxiedSilo_CALLBACK pb_default_field_callback
 #define quark_version_v1_ProxiedSilo_DEFAULT NULL
 #define quark_version_v1_ProxiedSilo_pinned_users_MSGTYPE quark_version_v1_PinnedUsers

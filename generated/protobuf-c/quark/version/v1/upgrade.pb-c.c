@@ -3781,7 +3781,7 @@ const ProtobufCMessageDescriptor quark__version__v1__rollout__descriptor =
   (ProtobufCMessageInit) quark__version__v1__rollout__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[23] =
+static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descriptors[24] =
 {
   {
     "silo_id",
@@ -4059,6 +4059,18 @@ static const ProtobufCFieldDescriptor quark__version__v1__drain__field_descripto
     0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "closed_grpc_calls",
+    34,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__Drain, closed_grpc_calls),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   8,   /* field[8] = actors */
@@ -4068,6 +4080,7 @@ static const unsigned quark__version__v1__drain__field_indices_by_name[] = {
   22,   /* field[22] = by_release */
   19,   /* field[19] = by_silo */
   4,   /* field[4] = changed_at */
+  23,   /* field[23] = closed_grpc_calls */
   17,   /* field[17] = etag */
   6,   /* field[6] = forced */
   1,   /* field[1] = incarnation */
@@ -4090,7 +4103,7 @@ static const ProtobufCIntRange quark__version__v1__drain__number_ranges[3 + 1] =
   { 1, 0 },
   { 15, 12 },
   { 30, 19 },
-  { 0, 23 }
+  { 0, 24 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
 {
@@ -4100,7 +4113,7 @@ const ProtobufCMessageDescriptor quark__version__v1__drain__descriptor =
   "Quark__Version__V1__Drain",
   "quark.version.v1",
   sizeof(Quark__Version__V1__Drain),
-  23,
+  24,
   quark__version__v1__drain__field_descriptors,
   quark__version__v1__drain__field_indices_by_name,
   3,  quark__version__v1__drain__number_ranges,

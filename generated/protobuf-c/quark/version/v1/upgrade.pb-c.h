@@ -1224,6 +1224,11 @@ struct  Quark__Version__V1__Drain
    */
   protobuf_c_boolean timeout_fixed;
   /*
+   * Output only: how many open gRPC calls the proxies have closed at the end of the drain's time. The tracker knows this only
+   * while the proxies report the silo.
+   */
+  uint32_t closed_grpc_calls;
+  /*
    * Output only: the revision of the record's last change.
    */
   uint64_t mod_revision;
@@ -1242,7 +1247,7 @@ struct  Quark__Version__V1__Drain
 };
 #define QUARK__VERSION__V1__DRAIN__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__drain__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, 0, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__DRAIN___BY_RELEASE__NOT_SET, {0} }
+    , (char *)protobuf_c_empty_string, 0, QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_UNSPECIFIED, NULL, NULL, NULL, 0, 0, 0, 0, NULL, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, NULL, 0, 0, QUARK__VERSION__V1__DRAIN_PINS__DRAIN_PINS_UNSPECIFIED, 0, 0, 0, (char *)protobuf_c_empty_string, QUARK__VERSION__V1__DRAIN___BY_RELEASE__NOT_SET, {0} }
 
 
 /* Quark__Version__V1__Build methods */

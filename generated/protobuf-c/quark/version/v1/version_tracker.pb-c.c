@@ -20200,7 +20200,7 @@ const ProtobufCMessageDescriptor quark__version__v1__watch_progress__descriptor 
   (ProtobufCMessageInit) quark__version__v1__watch_progress__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[19] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_descriptors[20] =
 {
   {
     "incarnation",
@@ -20430,9 +20430,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_calls__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "closed_grpc_calls",
+    21,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedCalls, closed_grpc_calls),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_calls__field_indices_by_name[] = {
   2,   /* field[2] = busy_slots */
+  19,   /* field[19] = closed_grpc_calls */
   10,   /* field[10] = connected */
   5,   /* field[5] = earlier_users */
   11,   /* field[11] = excused */
@@ -20456,7 +20469,7 @@ static const ProtobufCIntRange quark__version__v1__proxied_calls__number_ranges[
 {
   { 1, 0 },
   { 20, 18 },
-  { 0, 19 }
+  { 0, 20 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
 {
@@ -20466,7 +20479,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_calls__descriptor =
   "Quark__Version__V1__ProxiedCalls",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedCalls),
-  19,
+  20,
   quark__version__v1__proxied_calls__field_descriptors,
   quark__version__v1__proxied_calls__field_indices_by_name,
   2,  quark__version__v1__proxied_calls__number_ranges,
@@ -20925,7 +20938,7 @@ const ProtobufCMessageDescriptor quark__version__v1__pinned_users__descriptor =
   (ProtobufCMessageInit) quark__version__v1__pinned_users__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[17] =
+static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_descriptors[18] =
 {
   {
     "incarnation",
@@ -21131,9 +21144,22 @@ static const ProtobufCFieldDescriptor quark__version__v1__proxied_silo__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "drain_ending",
+    21,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Quark__Version__V1__ProxiedSilo, drain_ending),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned quark__version__v1__proxied_silo__field_indices_by_name[] = {
   6,   /* field[6] = busy */
+  17,   /* field[17] = drain_ending */
   1,   /* field[1] = draining */
   14,   /* field[14] = failed_check_status */
   4,   /* field[4] = holds_drain */
@@ -21155,7 +21181,7 @@ static const ProtobufCIntRange quark__version__v1__proxied_silo__number_ranges[2
 {
   { 1, 0 },
   { 20, 16 },
-  { 0, 17 }
+  { 0, 18 }
 };
 const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
 {
@@ -21165,7 +21191,7 @@ const ProtobufCMessageDescriptor quark__version__v1__proxied_silo__descriptor =
   "Quark__Version__V1__ProxiedSilo",
   "quark.version.v1",
   sizeof(Quark__Version__V1__ProxiedSilo),
-  17,
+  18,
   quark__version__v1__proxied_silo__field_descriptors,
   quark__version__v1__proxied_silo__field_indices_by_name,
   2,  quark__version__v1__proxied_silo__number_ranges,

@@ -4192,10 +4192,14 @@ struct  Quark__Version__V1__ProxiedCalls
    * The silo has never passed the proxy's check, whether or not another server passes.
    */
   protobuf_c_boolean never_passed;
+  /*
+   * How many open gRPC calls the proxy has closed because of `ProxiedSilo.drain_ending`.
+   */
+  uint32_t closed_grpc_calls;
 };
 #define QUARK__VERSION__V1__PROXIED_CALLS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_calls__descriptor) \
-    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, {0,NULL}, 0, NULL, 0, 0, 0, 0, 0, 0 }
+    , 0, NULL, 0, 0, 0, NULL, NULL, 0, 0, NULL, {0,NULL}, 0, NULL, 0, 0, 0, 0, 0, 0, 0 }
 
 
 /*
@@ -4410,10 +4414,15 @@ struct  Quark__Version__V1__ProxiedSilo
    * Only in GetProxies: some proxy reports `never_passed`. This ends 5 minutes after the silo's registration.
    */
   protobuf_c_boolean never_passed;
+  /*
+   * The time of the silo's drain is over, or nearly over. A proxy that has only gRPC calls open on the silo closes them. Not set if
+   * the silo began the drain itself.
+   */
+  protobuf_c_boolean drain_ending;
 };
 #define QUARK__VERSION__V1__PROXIED_SILO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&quark__version__v1__proxied_silo__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, NULL, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, NULL, NULL, 0, 0, 0, 0, 0, 0 }
 
 
 struct  Quark__Version__V1__ReportProxyResponse

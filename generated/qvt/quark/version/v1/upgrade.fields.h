@@ -379,6 +379,7 @@ enum {
     DRAIN_FIELD_PINS = 31,
     DRAIN_FIELD_TIMEOUT_FIXED = 32,
     DRAIN_FIELD_BY_RELEASE = 33,
+    DRAIN_FIELD_CLOSED_GRPC_CALLS = 34,
 };
 
 #ifdef __cplusplus

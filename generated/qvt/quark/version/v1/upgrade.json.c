@@ -306,6 +306,7 @@ static const struct json_field quark_version_v1_drain_fields[] = {
     {"pins", ",\"pins\":", NULL, NULL},
     {"timeoutFixed", ",\"timeoutFixed\":", NULL, NULL},
     {"byRelease", ",\"byRelease\":", NULL, NULL},
+    {"closedGrpcCalls", ",\"closedGrpcCalls\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_drain_json_type = {
     &quark__version__v1__drain__descriptor, quark_version_v1_drain_fields, false, NULL, NULL};

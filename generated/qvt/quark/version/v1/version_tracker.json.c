@@ -1484,6 +1484,7 @@ static const struct json_field quark_version_v1_proxied_calls_fields[] = {
     {"failedCheckStatus", ",\"failedCheckStatus\":", NULL, NULL},
     {"neverPassed", ",\"neverPassed\":", NULL, NULL},
     {"lostPins", ",\"lostPins\":", NULL, NULL},
+    {"closedGrpcCalls", ",\"closedGrpcCalls\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_calls_json_type = {
     &quark__version__v1__proxied_calls__descriptor, quark_version_v1_proxied_calls_fields, false, NULL, NULL};
@@ -1550,6 +1551,7 @@ static const struct json_field quark_version_v1_proxied_silo_fields[] = {
     {"failedCheckStatus", ",\"failedCheckStatus\":", NULL, NULL},
     {"neverPassed", ",\"neverPassed\":", NULL, NULL},
     {"pinIdleLimit", ",\"pinIdleLimit\":", &google_protobuf_duration_json_type, NULL},
+    {"drainEnding", ",\"drainEnding\":", NULL, NULL},
 };
 const struct json_message_type quark_version_v1_proxied_silo_json_type = {
     &quark__version__v1__proxied_silo__descriptor, quark_version_v1_proxied_silo_fields, false, NULL, NULL};
