@@ -66,6 +66,18 @@ static size_t hash_of_asset(const char *path)
     return text_hash(path, strlen(path)) % OPEN_TABS_ASSETS;
 }
 
+/* A build renames its scripts and style sheets. Next.js also renames the data below /_next/, and the actions that a tab
+ * calls with POST. The other paths of an API keep their names, so a 404 for them is a fault in any tab. */
+static bool may_refuse_old_name(const struct tab_part *part)
+{
+    if (part->status != STATUS_NOT_FOUND) {
+        return part->status == STATUS_CONFLICT;
+    }
+
+    const bool is_built_file = part->is_for_asset || is_asset(part->path) || strstr(part->path, "/_next/") != NULL;
+    return is_built_file || strcmp(part->method, "POST") == 0;
+}
+
 enum tab_verdict open_tabs_add_part(struct open_tabs *tabs, const struct tab_part *part)
 {
     /* The current build keeps all its votes. Otherwise a file that both builds lack would count against the target. */
@@ -76,7 +88,7 @@ enum tab_verdict open_tabs_add_part(struct open_tabs *tabs, const struct tab_par
         return TAB_VOTES;
     }
 
-    if (!tabs->serves_pages || (part->status != STATUS_NOT_FOUND && part->status != STATUS_CONFLICT)) {
+    if (!tabs->serves_pages || !may_refuse_old_name(part)) {
         return TAB_VOTES;
     }
     if (!has_target_page(tabs, part->user)) {

@@ -34,7 +34,8 @@ void open_tabs_add_page(struct open_tabs *tabs, struct tab_user user, enum voted
 /* The answer to a browser's request for a script or a style sheet, or to a fetch. */
 struct tab_part {
     struct tab_user user;
-    const char *path;
+    const char *method, *path;
+    bool is_for_asset; /* the browser has said that it wants a script or a style sheet */
     long status;
     enum voted_build build;
 };

@@ -38,26 +38,33 @@ class OpenTabs(SiteCase):
         self.new[path] = bodiless(status)
         self.visit(self.tabs, path, **headers)
 
-    def test_only_the_404_or_409_of_a_script_style_or_fetch_is_no_vote(self):
+    def test_only_the_refusal_of_a_name_that_builds_change_is_no_vote(self):
         self.open_site("--header=token")
         self.visit(self.users["old"][:1], HTML, **PAGE)
 
         self.ask_target("/script", SCRIPT)
         self.ask_target("/style", {"sec_fetch_dest": "style"})
         self.ask_target("/action", FETCH, 409)
-        self.ask_target("/http-script", {**BROWSER, "accept": "*/*"})
+        self.ask_target("/http/script.js", {**BROWSER, "accept": "*/*"})
+        self.ask_target("/shop/_next/data/old/cart.json", FETCH)
         self.ask_target("/http-inertia", {**BROWSER, "accept": "text/html", "x_requested_with": "XMLHttpRequest"}, 409)
+        self.new["/posted"] = bodiless(404)
+        for user in self.tabs:
+            self.send(user, "POST /posted", f"cookie: visitor={user}\r\nsec-fetch-dest: empty\r\nconnection: close")
         self.assertEqual(set(), self.refused())
 
-        self.ask_target("/forbidden", FETCH, 403)
-        self.ask_target("/page", PAGE)
-        self.ask_target("/http-page", {**BROWSER, "accept": "text/html"})
-        self.ask_target("/client", {"sec_fetch_mode": "cors"})
-        self.ask_target("/foreign", {**FETCH, "sec_fetch_site": "same-site"})
-        self.new["/by-header"] = bodiless(404)
+        self.ask_target("/api", FETCH)
+        self.ask_target("/http-api", {**BROWSER, "accept": "*/*"})
+        self.ask_target("/forbidden", SCRIPT, 403)
+        self.ask_target("/page", PAGE, 409)
+        self.ask_target("/http-page", {**BROWSER, "accept": "text/html"}, 409)
+        self.ask_target("/client", {"sec_fetch_mode": "cors"}, 409)
+        self.ask_target("/foreign", {**FETCH, "sec_fetch_site": "same-site"}, 409)
+        self.new["/by-header"] = bodiless(409)
         for user in self.tabs:
             self.visit([user], "/by-header", token=user, **FETCH)
-        self.assertEqual({"/forbidden", "/page", "/http-page", "/client", "/foreign", "/by-header"}, self.refused())
+        self.assertEqual({"/api", "/http-api", "/forbidden", "/page", "/http-page", "/client", "/foreign", "/by-header"},
+                         self.refused())
 
         self.old["/script"] = bodiless(404)
         self.visit(self.users["old"][:3], "/script", **SCRIPT)
@@ -67,7 +74,7 @@ class OpenTabs(SiteCase):
         self.open_site()
         self.visit(self.users["old"][:1], HTML)
         self.visit(self.users["old"][:1], "/?content-type=application/json", **PAGE)
-        self.ask_target("/api", FETCH)
+        self.ask_target("/api", SCRIPT)
 
         self.visit(self.users["old"][:1], HTML, **PAGE)
         self.visit(self.tabs, HTML, **FETCH)

@@ -39,7 +39,8 @@
 
 /* What the log says that a request is for. */
 #define HAPROXY_PURPOSE_PAGE "page"   /* a browser has navigated, and the answer is HTML or a 304 */
-#define HAPROXY_PURPOSE_PART "part"   /* a browser loads a script or a style sheet, or a script fetches something */
+#define HAPROXY_PURPOSE_ASSET "asset" /* a browser says that it loads a script or a style sheet */
+#define HAPROXY_PURPOSE_PART "part"   /* a script fetches something, or a browser does not say what it loads */
 #define HAPROXY_PURPOSE_TRIAL "trial" /* the request counts as one of HAPROXY_USER_TRIAL, whatever its user is */
 
 /* A second environment variable has this suffix. Its value has `cookie` if pins travel in the proxy's cookie,

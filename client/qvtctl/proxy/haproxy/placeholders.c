@@ -44,6 +44,7 @@ static void set_constants(struct template_values *values)
     template_set(values, "USER_COOKIE", HAPROXY_USER_COOKIE);
 
     template_set(values, "PURPOSE_PAGE", HAPROXY_PURPOSE_PAGE);
+    template_set(values, "PURPOSE_ASSET", HAPROXY_PURPOSE_ASSET);
     template_set(values, "PURPOSE_PART", HAPROXY_PURPOSE_PART);
     template_set(values, "PURPOSE_TRIAL", HAPROXY_PURPOSE_TRIAL);
     template_set(values, "TRIAL_USER_AGENT", TRIAL_USER_AGENT);

@@ -27,6 +27,8 @@ struct attempt {
     long total_ms;  /* the time until the request ended */
     long silo_ms;   /* the time that counts for the silo */
     bool is_stream, is_empty;
+    bool is_http2;
+    bool seems_whole;   /* its method, size and time suggest that the client has sent all of the request */
     bool has_id;        /* the client has sent an id or a pin */
     bool has_token;     /* it has sent neither, but an Authorization header */
     bool is_last_there; /* if this try has failed, the next one goes to another silo */
@@ -35,7 +37,9 @@ struct attempt {
 };
 
 enum {
-    HANG_MS = 1000, /* if a client gives up after this time, the silo has failed */
+    HANG_MS = 1000,                     /* if a client gives up after this time, the silo has failed */
+    GRPC_HANG_MS = 100,                 /* the same for gRPC, whose deadlines are often shorter than a second */
+    BUFFERED_REQUEST_BYTES = 14 * 1024, /* HAProxy stops waiting for a body that fills its buffer of 16 KiB */
     LARGE_REQUEST_BYTES = 64 * 1024,
     LARGE_ANSWER_BYTES = 256 * 1024,
     LONG_STREAM_MS = 10000, /* such a stream has voted while it was open */
@@ -132,9 +136,15 @@ static bool can_follow_user(const struct attempt *attempt)
  * tabs would look old for ever, and the guard would miss each 404. */
 static enum tab_verdict follow_tab(struct open_tabs *tabs, const struct attempt *attempt, enum voted_build build)
 {
-    if (strcmp(attempt->purpose, HAPROXY_PURPOSE_PART) == 0 && attempt->has_id && !has_failed(attempt)) {
-        const struct tab_part part = {
-            .user = tab_user_of(attempt), .path = attempt->path, .status = attempt->status, .build = build};
+    const bool is_for_asset = strcmp(attempt->purpose, HAPROXY_PURPOSE_ASSET) == 0;
+    const bool is_part = is_for_asset || strcmp(attempt->purpose, HAPROXY_PURPOSE_PART) == 0;
+    if (is_part && attempt->has_id && !has_failed(attempt)) {
+        const struct tab_part part = {.user = tab_user_of(attempt),
+                                      .method = attempt->method,
+                                      .path = attempt->path,
+                                      .is_for_asset = is_for_asset,
+                                      .status = attempt->status,
+                                      .build = build};
         return open_tabs_add_part(tabs, &part);
     }
 
@@ -237,13 +247,27 @@ static struct comparison_calls *choose_sum(struct roster_entry *entry, const str
     return &entry->totals;
 }
 
-/* If the client ended the request, the silo is to blame only if it had the whole request (the second letter is H) and
- * let the client wait. */
+/* Whether the silo had the whole request, which then ended without an answer. The second letter H says so. But if a
+ * client resets its HTTP/2 stream or its connection, the letters are CD, as for an upload that it breaks off. */
+static bool was_answer_due(const struct attempt *attempt)
+{
+    return attempt->ending[1] == 'H' || (strncmp(attempt->ending, "CD", 2) == 0 && attempt->seems_whole);
+}
+
+/* With --grpc, each request has a gRPC status, even a browser's request for a page. */
+static long hang_ms_of(const struct attempt *attempt)
+{
+    const bool is_post = attempt->method != NULL && strcmp(attempt->method, "POST") == 0;
+    const bool is_grpc = attempt->grpc_status >= 0 && is_post && strcmp(attempt->purpose, "-") == 0;
+    return is_grpc ? GRPC_HANG_MS : HANG_MS;
+}
+
+/* If the client ended the request, the silo is to blame only if it had the whole request and let the client wait. */
 static void count_request(struct roster *roster, struct roster_entry *entry, const struct attempt *attempt,
                           const struct proxy_plan *plan, int64_t now_ms)
 {
     const bool is_abandoned = attempt->answer_ms < 0 && is_ended_by(attempt, "Cc");
-    if (!is_abandoned || (attempt->ending[1] == 'H' && attempt->total_ms >= HANG_MS)) {
+    if (!is_abandoned || (was_answer_due(attempt) && attempt->total_ms >= hang_ms_of(attempt))) {
         const bool is_failure = is_abandoned || has_failed(attempt);
         const enum voter_use use = cast_vote(roster, entry, attempt, is_failure);
         struct comparison_calls *sum = &entry->excused;
@@ -387,7 +411,14 @@ static void read_sizes(struct attempt *out, char *const *sizes, long answer_byte
     out->is_empty = lacks_length && number_of(sizes[2]) == 0 && answer_bytes <= number_of(sizes[1]) + 1 &&
                     is_ended_by(out, "-") && !out->is_stream && !is_head && strcmp(out->method, "OPTIONS") != 0;
 
-    if (may_upload && (request_ms >= HAPROXY_UPLOAD_WAIT_MS - 1 || number_of(sizes[0]) > LARGE_REQUEST_BYTES)) {
+    const long request_bytes = may_upload ? number_of(sizes[0]) : 0;
+    const bool is_upload =
+        may_upload && (request_ms >= HAPROXY_UPLOAD_WAIT_MS - 1 || request_bytes > LARGE_REQUEST_BYTES);
+
+    /* A request that fills the buffer may lack its end. With HTTP/1, the ending CH shows most hangs of such requests. */
+    out->seems_whole = !is_upload && (out->is_http2 || request_bytes <= BUFFERED_REQUEST_BYTES);
+
+    if (is_upload) {
         out->silo_ms = -1;
     } else if (answer_bytes > LARGE_ANSWER_BYTES && !(may_upload && lacks_length)) {
         out->silo_ms = out->answer_ms;
@@ -399,12 +430,14 @@ static void read_sizes(struct attempt *out, char *const *sizes, long answer_byte
  * counts. */
 static bool read_line(struct attempt *out, char *line, const struct request_log *log)
 {
-    enum { FRONTEND = 2, SERVER, TIMES, STATUS, BYTES, ENDING = 9, VALUES = 12, METHOD, PATH, FIELDS };
+    enum { FRONTEND = 2, SERVER, TIMES, STATUS, BYTES, ENDING = 9, VALUES = 12, METHOD, PATH, PROTOCOL, FIELDS };
     enum { REQUEST_MS, ANSWER_MS = 3, ACTIVE_MS, TIME_COUNT };
     enum { SLOT, CHOSEN, STREAM, GRPC_STATUS, USER, SIZES = USER + 3, VALUE_COUNT = SIZES + 3 };
     char *fields[FIELDS] = {NULL}, *names[2], *times[TIME_COUNT], *values[VALUE_COUNT] = {NULL};
 
-    const bool has_path = split(line, ' ', fields, FIELDS) && fields[METHOD][0] == '"';
+    /* HAProxy cuts a long line, so a line may end within its path. */
+    (void)split(line, ' ', fields, FIELDS);
+    const bool has_path = fields[PATH] != NULL && fields[METHOD][0] == '"';
     if (fields[VALUES] == NULL || !split(fields[SERVER], '/', names, 2) || strcmp(names[0], log->backend) != 0 ||
         !split(fields[TIMES], '/', times, TIME_COUNT) || fields[VALUES][0] != '{') {
         return false;
@@ -430,6 +463,7 @@ static bool read_line(struct attempt *out, char *line, const struct request_log 
 
     if (has_path && values[SIZES] != NULL) {
         out->method = fields[METHOD] + 1;
+        out->is_http2 = fields[PROTOCOL] != NULL && strncmp(fields[PROTOCOL], "HTTP/2", strlen("HTTP/2")) == 0;
         read_voter(out, values + USER, fields[PATH], &log->secret);
         read_sizes(out, values + SIZES, number_of(fields[BYTES]), number_of(times[REQUEST_MS]));
     }
