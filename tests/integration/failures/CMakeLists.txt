@@ -3,3 +3,7 @@ qvt_script_test(integration_failures_manual COMMAND ${QVT_PYTHON} "${CMAKE_CURRE
 
 # The argument of prove.py chooses cells by their names, such as row_proxy.Grpc.test_hang.
 set(prove ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/prove.py")
+
+qvt_script_test(integration_failures_proxy COMMAND ${prove} "(Http2.test_hang|Grpc.test_hang|Http2.test_missing_method)$"
+    LABELS integration slow)
+qvt_script_test(integration_failures_proxy_all COMMAND ${prove} row_proxy LABELS integration soak TIMEOUT 2400)

@@ -21,4 +21,5 @@ for file in "$tests"/test_{route,proxy*,pin*,testers,endpoints,sites,choice,hold
     echo "# ${file##*/}"
     /usr/bin/python3 -B "$file" || status=1
 done
+"$tests/../failures/prove.py" 'row_proxy.*test_(hang|closed_before_answer)$' || status=1
 exit $status
