@@ -250,7 +250,7 @@ static qvt_status get_rollout(struct read *read, const void *message, qvt_error 
         rollout_warn_of_interfaces(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->mirror,
                                    image_message(image));
     }
-    rollout_warn_of_note(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->mirror, image_message(image));
+    rollout_warn_of_notes(&read->encoder, GET_ROLLOUT_RESPONSE_FIELD_WARNINGS, read->mirror, image_message(image));
 
     if (request->timeline) {
         audit_encode_timeline(read, GET_ROLLOUT_RESPONSE_FIELD_TIMELINE, image);

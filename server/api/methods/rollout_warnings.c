@@ -280,11 +280,12 @@ static void warn_of_interface(struct encoder *encoder, uint32_t field, const str
     }
 }
 
-void rollout_warn_of_note(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
-                          const rollout_message *rollout)
+void rollout_warn_of_notes(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
+                           const rollout_message *rollout)
 {
-    const struct silo_note note = rollout_find_note(mirror, rollout, SILO_NOTE_WARNING);
-    if (note.silo_id.len > 0) {
+    const struct silo_warnings warnings = rollout_find_warnings(mirror, rollout);
+    for (size_t i = 0; i < warnings.count; i++) {
+        const struct silo_note note = warnings.notes[i];
         WARN(encoder, field, "silo \"%s\" warns: %s", UTF8_SHORT(note.silo_id), UTF8_SHORT(note.text));
     }
 }

@@ -16,9 +16,9 @@ void rollout_warn_of_silos(struct encoder *encoder, uint32_t field, const struct
 void rollout_warn_of_interfaces(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
                                 const rollout_message *rollout);
 
-/* Passes on the warning that one of the rollout's silos has in its label. */
-void rollout_warn_of_note(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
-                          const rollout_message *rollout);
+/* Passes on the warnings that the rollout's silos have in their labels. */
+void rollout_warn_of_notes(struct encoder *encoder, uint32_t field, const struct mirror *mirror,
+                           const rollout_message *rollout);
 
 /* Warns if the previous version has no silos, if calls cannot be compared, if an interface changes, and if a policy
  * keeps callers of the previous version from the target. Names the types that the rollout leaves out. `asked` is the

@@ -1,5 +1,7 @@
 #include "server/mirror/guard/silo_notes.h"
 
+#include <stdio.h>
+
 #include "server/mirror/rollouts/rollout.h"
 #include "server/mirror/rollouts/rollout_silos.h"
 #include "server/mirror/rollouts/service.h"
@@ -31,6 +33,51 @@ struct silo_note rollout_find_note(const struct mirror *mirror, const rollout_me
         }
     }
     return (struct silo_note){none, none};
+}
+
+/* ---- warnings ---- */
+
+static void add_warning(struct silo_warnings *warnings, const struct mirror_silo *silo, qvt_slice text)
+{
+    for (size_t i = 0; i < warnings->count; i++) {
+        if (qvt_slice_equal(warnings->notes[i].text, text)) {
+            return;
+        }
+    }
+
+    if (warnings->count < SILO_WARNINGS_MAX) {
+        warnings->notes[warnings->count++] = (struct silo_note){silo->id, text};
+    }
+}
+
+static void add_numbered_warnings(struct silo_warnings *warnings, const struct mirror_silo *silo)
+{
+    for (unsigned number = 2; number <= SILO_WARNINGS_MAX; number++) {
+        char label[sizeof SILO_NOTE_WARNING ".4294967295"];
+        (void)snprintf(label, sizeof label, SILO_NOTE_WARNING ".%u", number);
+
+        qvt_slice text;
+        if (!mirror_silo_label(silo, qvt_slice_text(label), &text)) {
+            return;
+        }
+        add_warning(warnings, silo, text);
+    }
+}
+
+struct silo_warnings rollout_find_warnings(const struct mirror *mirror, const rollout_message *rollout)
+{
+    const qvt_slice key = qvt_slice_text(SILO_NOTE_WARNING);
+    struct silo_warnings warnings = {0};
+
+    for (const struct mirror_silo *silo = mirror_silo_after(mirror, qvt_slice_text("")); silo != NULL;
+         silo = mirror_silo_next(silo)) {
+        qvt_slice text;
+        if (silo_lives(silo) && mirror_silo_label(silo, key, &text) && takes_part(mirror, rollout, silo)) {
+            add_warning(&warnings, silo, text);
+            add_numbered_warnings(&warnings, silo);
+        }
+    }
+    return warnings;
 }
 
 /* ---- actors that stay ---- */
