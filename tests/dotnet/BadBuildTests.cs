@@ -11,7 +11,7 @@ using Quark.Version.V1;
 namespace Tests;
 
 /// <summary>Version 1.0.0 is good. Version 2.0.0 lacks a service, and has another method in <see cref="IChanging"/>.</summary>
-public sealed class BadBuildTests : SiloTest
+public sealed class BadBuildTests : CountingTest
 {
     [Fact]
     public async Task EachKindOfBadBuildIsRolledBack()
@@ -112,18 +112,30 @@ public sealed class BadBuildTests : SiloTest
         TestSilo a = await Start("a");
         TestSilo b = await Start("b", "2.0.0");
         await Operate("rollout start changing unbuilt unstarted 2.0.0 --steps 50%,100% --step-time 1h");
-        string On(TestSilo silo, string type) => Keys.First(key => RolloutSlots.Takes(1, 5000, RolloutSlots.Slot(type, key)) == (silo == b));
 
-        await Assert.ThrowsAsync<TypeLoadException>(Changing(a, On(b, "changing")).OnlyOld);
-        await Assert.ThrowsAsync<TypeLoadException>(Changing(b, On(a, "changing")).OnlyNew);
-        await Changing(a, On(a, "changing")).OnlyOld();
-        await Assert.ThrowsAnyAsync<Exception>(Risky(b, "unbuilt", On(b, "unbuilt")).Call);
+        await Assert.ThrowsAsync<TypeLoadException>(Changing(a, KeyOn("b", "changing")).OnlyOld);
+        await Assert.ThrowsAsync<TypeLoadException>(Changing(b, KeyOn("a", "changing")).OnlyNew);
+        await Changing(a, KeyOn("a", "changing")).OnlyOld();
+        await Assert.ThrowsAnyAsync<Exception>(Risky(b, "unbuilt", KeyOn("b", "unbuilt")).Call);
         await Assert.ThrowsAnyAsync<Exception>(Risky(b, "unstarted", "worker").Call);
 
         await Counted(b, "changing", calls: 2, failed: 2);
         await Counted(a, "changing", calls: 1, failed: 0);
         await Counted(b, "unbuilt", calls: 1, failed: 1);
         await Counted(b, "unstarted", calls: 1, failed: 1);
+    }
+
+    // A silo without the package sets no mark, just as a silo of 0.6.0.
+    [Fact]
+    public async Task AnUnknownMethodCountsIfTheOldSiloSetsNoMark()
+    {
+        await StartHost("a", silo => Configure(silo, "1.0.0"));
+        TestSilo b = await Start("b", "2.0.0");
+        await Qvtctl("rollout start changing 2.0.0 --from 1.0.0 --steps 50%,100% --step-time 1h");
+        await CatchUp(b.Get<TrackerLink>().Watch);
+
+        await Assert.ThrowsAsync<TypeLoadException>(Changing(b, KeyOn("a", "changing")).OnlyNew);
+        await Counted(b, "changing", calls: 1, failed: 1);
     }
 
     protected override void Configure(ISiloBuilder silo, string version)
@@ -152,21 +164,4 @@ public sealed class BadBuildTests : SiloTest
     private static IRisky Risky(TestSilo silo, string type, string key) => silo.Get<IGrainFactory>().GetGrain<IRisky>(GrainId.Create(type, key));
 
     private static IChanging Changing(TestSilo silo, string key) => silo.Get<IGrainFactory>().GetGrain<IChanging>(key);
-
-    private async Task Counted(TestSilo silo, string type, ulong calls, ulong failed) =>
-        Assert.Equal((calls, failed), await Counts(silo, type, seen => seen.Calls >= calls));
-
-    /// <summary>Lets the silo report until the tracker's counts of its version are complete.</summary>
-    private async Task<(ulong Calls, ulong Failed)> Counts(TestSilo silo, string type, Func<(ulong Calls, ulong Failed), bool> areComplete)
-    {
-        (ulong, ulong) counts = default;
-        await Wait.Until(async () =>
-        {
-            silo.Get<TrackerLink>().Lease.RenewNow();
-            var both = (await RolloutOf(type)).Progress.Comparisons.Single(each => each.ActorType == type);
-            var seen = silo.Get<SiloRecord>().Id == "a" ? both.Current : both.Target;
-            return areComplete(counts = (seen?.Calls ?? 0, seen?.Failed ?? 0));
-        });
-        return counts;
-    }
 }

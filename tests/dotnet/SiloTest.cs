@@ -34,7 +34,7 @@ public abstract class SiloTest : TrackerTest
                 (options.Version, options.StopGrace, options.CallTimeout) = (version, TimeSpan.FromMilliseconds(1), TimeSpan.FromMinutes(1));
                 configure?.Invoke(options);
             });
-            orleans.Services.AddSingleton<IGrainInterfacePropertiesProvider>(new ProbeVersion(interfaceVersion));
+            SetInterfaceVersion(orleans.Services, typeof(IProbe), interfaceVersion);
             Configure(orleans, version);
         });
 
@@ -49,7 +49,7 @@ public abstract class SiloTest : TrackerTest
             .Configure<SiloOptions>(options => options.SiloName = name)
             .AddMemoryGrainStorageAsDefault()
             .AddPlacementDirector<OwnPlacement, OwnDirector>()));
-        builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton<Script>();
+        builder.Services.AddSingleton<IHostLifetime, NoSignals>().AddSingleton<Script>().AddSingleton<ParcelCheck>();
 
         var silo = new TestSilo(builder.Build());
         await silo.Host.StartAsync();
@@ -71,11 +71,14 @@ public abstract class SiloTest : TrackerTest
     }
 
     /// <summary>Does what a <c>[Version]</c> on the interface would do in another build.</summary>
-    private sealed class ProbeVersion(int version) : IGrainInterfacePropertiesProvider
+    internal static void SetInterfaceVersion(IServiceCollection services, Type versioned, int version) =>
+        services.AddSingleton<IGrainInterfacePropertiesProvider>(new InterfaceVersion(versioned, version));
+
+    private sealed class InterfaceVersion(Type versioned, int version) : IGrainInterfacePropertiesProvider
     {
         public void Populate(Type interfaceType, GrainInterfaceType grainInterfaceType, Dictionary<string, string> properties)
         {
-            if (interfaceType == typeof(IProbe))
+            if (interfaceType == versioned)
             {
                 properties[WellKnownGrainInterfaceProperties.Version] = $"{version}";
             }

@@ -32,6 +32,9 @@ public abstract class TrackerTest : IAsyncLifetime
 
     protected Task<string> Qvtctl(string words) => Tracker.ControlAsync(words);
 
+    protected Task StatusShows(string rollout, string text) =>
+        Wait.Until(async () => (await Qvtctl($"rollout status {rollout}")).Contains(text), text);
+
     protected Task Register(SiloInfo silo) => Client.CallAsync((tracker, call) => tracker.RegisterSiloAsync(new() { Silo = silo }, call.WithWaitForReady()));
 
     protected async Task<SiloInfo?> RecordOf(string id) =>

@@ -35,11 +35,12 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
     }
 
     [Fact]
-    public async Task AFrontEndWithoutTheOptionGetsAWarning()
+    public async Task AFrontEndWithoutTheOptionGetsAWarningThatNoOtherHides()
     {
         await Start("old", options: silo => silo.WebPort = 0);
         await Qvtctl("policy set orders --step-time 1h --steps 25%,100%");
-        await Start("new", options: silo => silo.WebPort = null);
+        await Start("new", options: silo => silo.WebPort = null, interfaceVersion: 1);
+        await StatusShows("orders", "\"new\" warns: its build changes the [Version]");
         await Wait.Until(async () => (await Qvtctl("rollout status orders")).Contains("\"new\" warns: the rollout does not judge its HTTP requests"));
         Assert.False(silos.Last().Get<WebFrontEnd>().IsUnguarded);
         Assert.DoesNotContain("orders-web", (await RecordOf("old"))!.ActorTypeVersions.Keys);
@@ -146,7 +147,9 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
     }
 
     /// <summary>Each request passes three parts: the handler, a stateless worker, and the grain of the visitor.</summary>
-    private async Task<TestSilo> Start(string build, string? broken = null, Action<QuarkVersionOptions>? options = null, Witness? witness = null)
+    private async Task<TestSilo> Start(
+        string build, string? broken = null, Action<QuarkVersionOptions>? options = null, Witness? witness = null,
+        int interfaceVersion = 0)
     {
         var (port, webPort) = (Places.FreePort(), Places.FreePort());
         primary ??= new IPEndPoint(IPAddress.Loopback, port);
@@ -161,6 +164,7 @@ public sealed class WebTests(ITestOutputHelper output) : TrackerTest
                 (silo.Service, silo.Build, silo.CallTimeout) = ("orders", build, TimeSpan.FromMinutes(1));
                 options?.Invoke(silo);
             }));
+        SiloTest.SetInterfaceVersion(builder.Services, typeof(IProbe), interfaceVersion);
         var script = new Script { OnCall = key => key.Split('-')[0] == broken ? throw new IOException() : Task.CompletedTask };
         builder.Services.AddRouting().AddSingleton<IHostLifetime, NoSignals>().AddSingleton(script);
         if (witness is not null)

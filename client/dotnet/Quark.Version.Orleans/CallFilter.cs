@@ -20,6 +20,16 @@ internal sealed class CallFilter(
         return (grain?.Class ?? classes.Find(context.TargetId.Type)) is { } grainClass ? CountAsync(context, grainClass, grain) : context.Invoke();
     }
 
+    /// <summary>Counts an exception that Orleans has kept from the grain's caller.</summary>
+    public void CountHiddenFailure(Activation grain)
+    {
+        ulong rollout = link.RolloutOf(grain.Class);
+        if (rollout == 0 || !IsOfWorstGrain(grain, rollout))
+        {
+            grain.Counter.CountFailure();
+        }
+    }
+
     private async Task CountAsync(IIncomingGrainCallContext context, GrainClass grainClass, Activation? grain)
     {
         ulong rollout = link.RolloutOf(grainClass);

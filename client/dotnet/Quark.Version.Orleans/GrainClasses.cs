@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using System.Globalization;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -82,11 +81,9 @@ internal sealed class GrainClasses(IServiceProvider services)
 
     private static (GrainInterfaceType, ushort)[] VersionedInterfaces(GrainManifest manifest, GrainProperties grain) =>
     [
-        .. from property in grain.Properties
-           where property.Key.StartsWith(WellKnownGrainTypeProperties.ImplementedInterfacePrefix, StringComparison.Ordinal)
-           let type = GrainInterfaceType.Create(property.Value)
-           let text = manifest.Interfaces.GetValueOrDefault(type)?.Properties.GetValueOrDefault(WellKnownGrainInterfaceProperties.Version)
-           where text is not (null or "0")
-           select (type, ushort.Parse(text, CultureInfo.InvariantCulture)),
+        .. from type in InterfaceVersions.InterfacesOf(grain)
+           let version = InterfaceVersions.VersionIn(manifest, type) ?? 0
+           where version > 0
+           select (type, version),
     ];
 }

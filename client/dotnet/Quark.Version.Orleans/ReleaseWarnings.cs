@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Metadata;
@@ -80,7 +79,8 @@ internal sealed class ReleaseWarnings(
             foreach (var (name, version) in grainClass.Interfaces)
             {
                 if (link.IsTarget(grainClass) && link.RolloutOf(grainClass) is > 0 and ulong rollout
-                    && cluster.Silos.Values.Min(silo => VersionIn(silo, name)) is { } oldest && oldest < version && warned.Add((rollout, name)))
+                    && cluster.Silos.Values.Min(silo => InterfaceVersions.VersionIn(silo, name)) is { } oldest
+                    && oldest < version && warned.Add((rollout, name)))
                 {
                     logger.LogWarning("Rollout {Rollout} raises the interface {Interface} from version {Old} to {New}. Calls of a new method fail "
                         + "on grains of the old version. First release the method, and then its callers", rollout, name, oldest, version);
@@ -88,9 +88,4 @@ internal sealed class ReleaseWarnings(
             }
         }
     }
-
-    private static ushort? VersionIn(GrainManifest silo, GrainInterfaceType name) =>
-        silo.Interfaces.GetValueOrDefault(name)?.Properties.GetValueOrDefault(WellKnownGrainInterfaceProperties.Version) is { } text
-            ? ushort.Parse(text, CultureInfo.InvariantCulture)
-            : null;
 }
