@@ -119,6 +119,23 @@ void api_log_store_state(struct api *api)
     }
 }
 
+static void log_exchange_state(struct cluster *cluster)
+{
+    const struct log *log = cluster->api->options.log;
+    const bool lacks_counts = calls_is_exchange_broken(controller_calls(cluster->controller));
+    if (cluster->lacks_counts == lacks_counts) {
+        return;
+    }
+
+    cluster->lacks_counts = lacks_counts;
+    if (lacks_counts) {
+        log_write(log, LOG_WARN, "rollouts wait for counts", log_text("cluster", cluster->name),
+                  log_text("why", "a tracker cannot read the other trackers' counts, or cannot write its own"));
+    } else {
+        log_write(log, LOG_INFO, "rollouts no longer wait for counts", log_text("cluster", cluster->name));
+    }
+}
+
 /* Logs that all leases were restarted. A pause of expiry because of silent silos is a change, and is logged as one. */
 static void log_new_leases(struct cluster *cluster)
 {
@@ -369,6 +386,7 @@ static void turn_cluster(struct cluster *cluster, int64_t now_us)
     check_waiting_writes(cluster, now_us);
     check_load_failure(cluster, now_us);
     update_degraded_state(cluster);
+    log_exchange_state(cluster);
     log_new_leases(cluster);
 }
 

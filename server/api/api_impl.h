@@ -41,6 +41,7 @@ struct cluster {
     struct list touched; /* in api->touched, if its next deadline may have changed */
     struct list in_turn; /* in api->turning */
     struct deadline due; /* in api->due, as it was after its last turn */
+    bool lacks_counts;   /* the log says that rollouts wait for the counts of other trackers */
     bool degraded;       /* the log says that the store is unreachable */
     int64_t renewed_us;  /* the last restart of all leases that the log has covered */
     struct outage load_outage;

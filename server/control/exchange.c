@@ -8,11 +8,14 @@
 #include "base/wire.h"
 #include "quark/tracker/v1/exchange.fields.h"
 
+/* Values that were asked for longer ago are outdated, and a turn that takes longer counts as hanging. */
+#define FRESH_US INT64_C(3000000)
+
 void exchange_init(struct exchange *exchange, const struct exchange_subject *subject, void *data,
                    struct replica *replica, struct store *store, const char *tracker)
 {
-    *exchange =
-        (struct exchange){.subject = subject, .data = data, .replica = replica, .store = store, .tracker = tracker};
+    *exchange = (struct exchange){
+        .subject = subject, .data = data, .replica = replica, .store = store, .tracker = tracker, .read_us = INT64_MIN};
 }
 
 /* If this fails, it is not repeated, because the next value replaces it. */
@@ -114,8 +117,11 @@ void exchange_ask(struct exchange *exchange, exchange_on_done on_done, void *dat
 static void end_turn(void *data, qvt_status status)
 {
     struct exchange *exchange = data;
-    (void)status;
     exchange->is_asking = false;
+    exchange->has_failed = status != QVT_OK;
+    if (status == QVT_OK) {
+        exchange->read_us = exchange->asked_us;
+    }
 }
 
 void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us)
@@ -127,6 +133,7 @@ void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us)
     }
 
     exchange->next_us = next_us;
+    exchange->asked_us = store_monotonic_us(exchange->store);
     exchange->is_asking = true;
     exchange_ask(exchange, end_turn, exchange);
 }
@@ -134,6 +141,18 @@ void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us)
 bool exchange_knows_others(const struct exchange *exchange)
 {
     return !may_have_others(exchange) || (exchange->is_heard && replica_mirror_age_ms(exchange->replica) == 0);
+}
+
+bool exchange_is_broken(const struct exchange *exchange)
+{
+    const bool hangs = exchange->is_asking && store_monotonic_us(exchange->store) - exchange->asked_us > FRESH_US;
+    return exchange->has_failed || hangs || replica_has_exchange_failed(exchange->replica);
+}
+
+bool exchange_is_fresh(const struct exchange *exchange, int64_t since_us)
+{
+    const int64_t oldest_us = later_of(since_us, store_monotonic_us(exchange->store) - FRESH_US);
+    return !may_have_others(exchange) || exchange->read_us >= oldest_us;
 }
 
 int64_t exchange_deadline_us(const struct exchange *exchange)

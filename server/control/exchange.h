@@ -30,8 +30,11 @@ struct exchange {
     struct store *store;
     const char *tracker; /* the name of this tracker among the others */
     int64_t next_us;     /* when to publish and read again; store_monotonic_us */
+    int64_t asked_us;    /* when exchange_turn last asked */
+    int64_t read_us;     /* when the last turn that succeeded had asked; INT64_MIN: none has */
     bool is_asking;
-    bool is_heard; /* the last try to read the values of the others has succeeded */
+    bool has_failed; /* the last turn has failed */
+    bool is_heard;   /* the last try to read the values of the others has succeeded */
 };
 
 /* Everything is borrowed. The exchange must stay until the replica is closed. */
@@ -51,6 +54,13 @@ void exchange_turn(struct exchange *exchange, int64_t now_us, int64_t every_us);
 
 /* Whether the subject has recent values of all other trackers. True if the store is not shared. */
 bool exchange_knows_others(const struct exchange *exchange);
+
+/* Whether this tracker's turns fail or hang, or the store says that some tracker cannot exchange its values. */
+bool exchange_is_broken(const struct exchange *exchange);
+
+/* Whether a turn has read the others' values both since this time and within the last 3 s. True if the store is not
+ * shared. */
+bool exchange_is_fresh(const struct exchange *exchange, int64_t since_us);
 
 /* When exchange_turn has something to do; INT64_MAX: never. */
 int64_t exchange_deadline_us(const struct exchange *exchange);

@@ -488,6 +488,11 @@ qvt_status replica_publish(struct replica *replica, const char *tracker, const c
     return store_publish(replica->log, tracker, key, value, ttl_ms);
 }
 
+bool replica_has_exchange_failed(const struct replica *replica)
+{
+    return store_has_exchange_failed(replica->log);
+}
+
 /* ---- saved parts ---- */
 
 void replica_read_saved(struct replica *replica, store_on_collect callback, void *data)

@@ -211,6 +211,9 @@ QVT_MUST_CHECK qvt_status replica_publish(struct replica *replica, const char *t
 /* The callback comes exactly once, even if the replica is being closed. It may run before this returns. */
 void replica_collect(struct replica *replica, const char *key, store_on_collect callback, void *data);
 
+/* As store_has_exchange_failed. */
+bool replica_has_exchange_failed(const struct replica *replica);
+
 /* ---- what a tracker leaves for the next process: store_save and store_read_saved ---- */
 
 /* The callbacks come as that of replica_collect. */

@@ -240,6 +240,15 @@ static void describe_callers(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target
     }
 }
 
+static const char *explain_missing_counts(const struct rollout_view *view)
+{
+    if (view->question.is_exchange_broken) {
+        return "a tracker cannot read the other trackers' counts from Redis, or cannot write its own. Look for "
+               "\"counts not exchanged\" in the trackers' logs, and repair Redis";
+    }
+    return "the tracker has not read the other trackers' newest counts yet";
+}
+
 static void describe_wait(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message *rollout,
                           const struct rollout_view *view)
 {
@@ -267,6 +276,9 @@ static void describe_wait(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message
             "reports: the tracker has just started or reached its store again, and waits for two heartbeats of each "
             "silo at %s",
             target);
+        break;
+    case ROLLOUT_WAITS_FOR_COUNTS:
+        utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "counts: %s", explain_missing_counts(view));
         break;
     case ROLLOUT_WAITS_FOR_ADDRESS:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
@@ -406,6 +418,7 @@ static enum proto_rollout_wait find_kind(enum rollout_wait wait)
     case ROLLOUT_WAITS_FOR_TIME: return ROLLOUT_WAIT_TIME;
     case ROLLOUT_WAITS_FOR_SILOS: return ROLLOUT_WAIT_SILOS;
     case ROLLOUT_WAITS_FOR_START: return ROLLOUT_WAIT_START;
+    case ROLLOUT_WAITS_FOR_COUNTS:
     case ROLLOUT_WAITS_FOR_REPORTS: return ROLLOUT_WAIT_REPORTS;
     case ROLLOUT_WAITS_FOR_EXPIRY: return ROLLOUT_WAIT_HEARTBEATS;
     case ROLLOUT_WAITS_FOR_ADDRESS: return ROLLOUT_WAIT_ADDRESS;

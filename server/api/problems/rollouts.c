@@ -217,12 +217,14 @@ static void report_paused_rollout(const struct examined_rollout *subject, bool i
 static void report_wait(const struct examined_rollout *subject, const struct rollout_status *status, const char *wait)
 {
     const struct rollout_plan *plan = &status->view.plan;
+    const bool lacks_counts = plan->waits_for == ROLLOUT_WAITS_FOR_COUNTS && status->view.question.is_exchange_broken;
+
     if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS &&
         mirror_service_awaits_pins(subject->problems->mirror, qvt_slice_text(subject->rollout->service))) {
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_LACKS_SILOS, SEVERITY_NOTICE);
         problems_add(subject->problems, &problem, "%s waits for %s, while a drain waits for pinned users",
                      subject->title, wait);
-    } else if (status->is_stalled) {
+    } else if (status->is_stalled || lacks_counts) {
         const struct problem problem = begin_problem(subject, PROBLEM_KIND_ROLLOUT_STALLED, SEVERITY_WARNING);
         problems_add(subject->problems, &problem, "%s is stalled; it waits for %s", subject->title, wait);
     } else if (plan->waits_for == ROLLOUT_WAITS_FOR_APPROVAL) {

@@ -198,6 +198,17 @@ static void merge_calls(void *data, const struct store_value *values, size_t cou
 static const struct exchange_subject SUBJECT = {
     .key = "calls", .ttl_ms = CALLS_TTL_MS, .encode = encode_calls, .decode = merge_calls};
 
+bool calls_is_exchange_broken(const struct calls *calls)
+{
+    return calls->types.count > 0 && exchange_is_broken(&calls->exchange);
+}
+
+bool calls_are_fresh(const struct calls *calls, int64_t since_us)
+{
+    return exchange_is_fresh(&calls->exchange, since_us) &&
+           (list_is_empty(&calls->ballots.all) || exchange_is_fresh(&calls->ballots.exchange, since_us));
+}
+
 /* ---- life ---- */
 
 void calls_init(struct calls *calls, struct replica *replica, struct store *store, const char *tracker)

@@ -51,6 +51,12 @@ void calls_deinit(struct calls *calls);
 void calls_turn(struct calls *calls, int64_t now_us);
 int64_t calls_deadline_us(const struct calls *calls);
 
+/* Whether a rollout is open, and the trackers cannot exchange their counts. */
+bool calls_is_exchange_broken(const struct calls *calls);
+
+/* As exchange_is_fresh, for the calls and the votes of open rollouts. */
+bool calls_are_fresh(const struct calls *calls, int64_t since_us);
+
 /* Counts the type's calls until calls_remove_type. The type is borrowed. The caller must have reserved room in
  * calls->types (table_reserve). */
 void calls_add_type(struct calls *calls, struct calls_of_type *type);

@@ -82,7 +82,7 @@ struct earlier_wait earlier_wait_judge(struct old_silo_usage *memory, const stru
     }
 
     /* Missing reports show neither that the users have left, nor that their pins have ended. */
-    if (question.has_unseen && (!question.has_proxies || evidence->lacks_reports)) {
+    if (question.has_unseen && (!question.has_proxies || evidence->lacks_reports || evidence->is_exchange_broken)) {
         memory->used_until_us = now_us + longer_of(memory->idle_us, PROXY_SILENT_US);
         question.holds_pins = true;
     }

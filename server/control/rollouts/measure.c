@@ -3,7 +3,7 @@
  *
  * Each tracker keeps the step's time itself, and the record only gets it now and then. The time runs only while the
  * tracker can count calls. It does not run while the store is unreachable, while silos register again after the store
- * was emptied, or while the process stands still. */
+ * was emptied, while the trackers cannot exchange their counts, or while the process stands still. */
 #include "server/control/rollouts/measure.h"
 
 #include <stdlib.h>
@@ -55,6 +55,7 @@ struct rollout_measure {
     uint32_t offers;          /* the target's offered and started silos at the last look, summed over all types */
     int64_t step_began_us;    /* by counted_us */
     int64_t changed_us;       /* by counted_us: when the record last changed */
+    int64_t created_us;       /* store_monotonic_us */
     int64_t ticked_us;        /* store_monotonic_us */
     int64_t reports_since_us; /* monotonic; silos must report after this time; INT64_MAX: they have */
     int64_t counted_us;       /* a clock that runs while the tracker counts */
@@ -283,7 +284,7 @@ qvt_status measure_new(struct rollout_measure **out, const struct measure_source
     measure->head = *mirror_head(mirror_of(measure));
     measure->step = (struct calls_step){.rollout = rollout->number, .started_at_us = timestamp_us(rollout->started_at)};
     measure->evidence = (struct rollout_evidence){.time_us = rollout_recorded_us(rollout), .types = types};
-    measure->ticked_us = store_monotonic_us(store_of(measure));
+    measure->created_us = measure->ticked_us = store_monotonic_us(store_of(measure));
     measure->reports_since_us = measure->waits_since_us = INT64_MAX;
 
     cool_down(measure);
@@ -506,8 +507,8 @@ static void judge_complaints(struct rollout_measure *measure, const rollout_mess
     const bool is_target_gone = !measure->has_silos && !measure->evidence.holds_steps;
     struct complaint_input input = {
         .now_us = measure->counted_us,
-        .lacks_reports =
-            measure->evidence.lacks_reports || !measure->has_silos || !exchange_knows_others(&measure->calls->exchange),
+        .lacks_reports = measure->evidence.lacks_reports || measure->evidence.is_exchange_broken ||
+                         !measure->has_silos || !exchange_knows_others(&measure->calls->exchange),
         .is_excused =
             is_accepted(rollout, COMPARISON_UNREACHABLE) || is_target_gone || rollout_basis_points(rollout) == 0,
     };
@@ -602,6 +603,8 @@ const struct rollout_evidence *measure_evidence(struct rollout_measure *measure,
     advance_clock(measure);
     measure->evidence.is_note_due = is_note_due(measure);
     measure->evidence.lacks_reports = lacks_reports(measure);
+    measure->evidence.is_exchange_broken = calls_is_exchange_broken(measure->calls);
+    measure->evidence.has_old_counts = !calls_are_fresh(measure->calls, measure->created_us);
     measure->evidence.starting = starting_find_targets(measure->proxies, rollout);
     measure->evidence.lacked_type =
         cut_off_lacked_type(mirror_of(measure), measure->callers->demand, &measure->calls->traffic, rollout);

@@ -37,6 +37,7 @@ struct redis_store {
     uv_prepare_t flush;                /* renewals of a turn go out together */
     size_t open;                       /* how many handles and connections are not closed yet */
     struct redis_error_log errors;
+    uint64_t next_exchange_warning_ms; /* by uv_now */
     bool warned_memory;
     bool warned_role;
     bool has_wait; /* Redis has shown that it takes WAIT */
@@ -89,7 +90,8 @@ struct redis_log {
     bool renewing;
     bool refreshing;
 
-    struct list copies; /* the copies of large published values (values.c) */
+    struct list copies;     /* the copies of large published values (values.c) */
+    bool is_noting_failure; /* Redis is being told that a value could not be published or collected */
     char name[];
 };
 
@@ -143,6 +145,9 @@ void redis_call_deinit(struct redis_call *call);
 
 /* on_done comes exactly once, maybe before this returns. */
 void redis_call_start(struct redis_call *call);
+
+/* The same, but if the connection is down, the call waits for the next attempt to connect. */
+void redis_call_start_when_up(struct redis_call *call);
 
 /* Whether the outcome of the script is this word. */
 bool redis_answer_is(const redisReply *reply, const char *outcome);

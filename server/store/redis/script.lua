@@ -33,7 +33,8 @@ local function int(number)
   return string.format('%.0f', number)
 end
 
-local meta = redis.call('HMGET', records, 'head', 'format', 'tick', 'hold', 'turn', 'renewed', 'unshared', 'unshared4')
+local meta = redis.call('HMGET', records, 'head', 'format', 'tick', 'hold', 'turn', 'renewed', 'unshared', 'unshared4',
+  'exchange_failed')
 local head = meta[1] or ''
 local renewed = meta[6] or ''
 
@@ -421,6 +422,29 @@ local function read_value(replica, known)
   return till or first_till, {replica, digest or NO_DIGEST, value}
 end
 
+-- `exchange_failed` says when a replica last could not publish or collect. It is a field of the records, because every replica
+-- that renews leases can write there. Trackers up to 0.6.0 ignore it.
+local FAILURE_KEPT = 10000000
+
+function operations.note_failure()
+  if head ~= '' then
+    redis.call('HSET', records, 'exchange_failed', int(now))
+  end
+  return answer('ok')
+end
+
+local function has_exchange_failed()
+  local failed_at = tonumber(meta[9] or '')
+  if not failed_at then
+    return false
+  end
+  if math.abs(now - failed_at) < FAILURE_KEPT then
+    return true
+  end
+  redis.call('HDEL', records, 'exchange_failed')
+  return false
+end
+
 -- Takes the digests of the values that the caller has.
 function operations.collect()
   local known = {}
@@ -440,7 +464,7 @@ function operations.collect()
       redis.call('HDEL', digests, replica)
     end
   end
-  return answer('ok', rows)
+  return answer('ok', rows, has_exchange_failed() and 1 or 0)
 end
 
 return operations[args[1]]()

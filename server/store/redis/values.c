@@ -4,7 +4,9 @@
  * digest. To collect, it names the digests of its copies, and Redis leaves these values out of its answer.
  *
  * That answer also shows which values Redis lacks. The log drops their copies, so it publishes them whole next time. If
- * memory for a copy is out, the value travels each time. */
+ * memory for a copy is out, the value travels each time.
+ *
+ * If a call fails, the log notes that in Redis. All replicas then know that they may lack values. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -132,15 +134,51 @@ static void *value_call_new(size_t size, struct redis_log *log, const char *oper
     return call;
 }
 
+/* ---- failures ---- */
+
+/* If the note is lost, the next failure sends another one. */
+static void on_failure_noted(struct redis_call *call, enum redis_result result, const redisReply *reply,
+                             const char *why)
+{
+    (void)result;
+    (void)reply;
+    (void)why;
+    call->log->is_noting_failure = false;
+}
+
+static void warn_of_failure(const struct redis_log *log, const char *why)
+{
+    struct redis_store *store = log->store;
+    const uint64_t now_ms = uv_now(store->options.loop);
+    if (now_ms >= store->next_exchange_warning_ms) {
+        store->next_exchange_warning_ms = now_ms + REDIS_ERROR_REPEAT_MS;
+        log_write(store->options.log, LOG_WARN, "counts not exchanged", log_text("cluster", log->name),
+                  log_text("why", why));
+    }
+}
+
+/* An unsent call needs no note. A replica without a connection refuses heartbeats, so it counts no calls. */
+static void note_if_failed(struct redis_log *log, enum redis_result result, const char *why)
+{
+    if (result == REDIS_ANSWERED || result == REDIS_UNSENT || log->closing || log->is_noting_failure) {
+        return;
+    }
+    warn_of_failure(log, why);
+
+    struct redis_call *call = redis_call_new(sizeof *call, log, "note_failure", on_failure_noted);
+    if (call != NULL) {
+        log->is_noting_failure = true;
+        redis_call_start_when_up(call);
+    }
+}
+
 /* ---- publish ---- */
 
 /* The replica publishes again before the value expires, so a lost one needs no second try. */
 static void on_published(struct redis_call *call, enum redis_result result, const redisReply *reply, const char *why)
 {
-    (void)call;
-    (void)result;
     (void)reply;
-    (void)why;
+    note_if_failed(call->log, result, why);
 }
 
 qvt_status redis_publish(struct store_log *base, const char *replica, const char *key, qvt_slice value, uint32_t ttl_ms)
@@ -173,6 +211,8 @@ qvt_status redis_publish(struct store_log *base, const char *replica, const char
 }
 
 /* ---- collect ---- */
+
+enum { ANSWER_ROWS = ANSWER_MORE, ANSWER_HAS_FAILED };
 
 /* The script answers with one row for each value. The row ends before ROW_VALUE if the call has named its digest. */
 enum { ROW_REPLICA, ROW_DIGEST, ROW_VALUE };
@@ -247,10 +287,11 @@ static void on_collected(struct redis_call *call, enum redis_result result, cons
 {
     struct collect_call *asked = (struct collect_call *)(void *)call;
     qvt_status status = QVT_UNAVAILABLE;
-    (void)why;
+    note_if_failed(call->log, result, why);
 
-    if (result == REDIS_ANSWERED && reply->elements > ANSWER_MORE) {
-        status = hand_over(asked, reply->element[ANSWER_MORE]);
+    if (result == REDIS_ANSWERED && reply->elements > ANSWER_HAS_FAILED) {
+        call->log->base.has_exchange_failed = redis_reply_int(reply->element[ANSWER_HAS_FAILED]) != 0;
+        status = hand_over(asked, reply->element[ANSWER_ROWS]);
     }
     if (status != QVT_OK) {
         asked->on_collect(asked->data, status, NULL, 0);
