@@ -263,14 +263,15 @@ qvt_status api_ready(const struct api *api, qvt_error *error)
     return QVT_UNAVAILABLE;
 }
 
-/* Until when a store that is not shared counts as refusing writes; 0: it does not. The refusal must end by itself:
- * while it lasts, load balancers may send no write that could show that the store works again. */
+/* Until when the store counts as refusing writes; 0: it does not. The refusal must end by itself: while it lasts, load
+ * balancers may send no write that could show that the store works again. A shared store that was only out of reach has
+ * refused nothing. */
 static int64_t refuses_until_us(const struct api *api)
 {
     const struct store *store = api->options.store;
     const struct store_metrics *metrics = store_metrics(store);
     int64_t until_us = metrics->failed_us + REFUSAL_KEPT_US;
-    bool refuses = !store_is_shared(store) && metrics->failure.status != QVT_OK;
+    bool refuses = metrics->failure.status != QVT_OK && (!store_is_shared(store) || metrics->refusal[0] != '\0');
     return refuses && until_us > store_monotonic_us(store) ? until_us : 0;
 }
 
@@ -293,7 +294,8 @@ static bool is_store_reachable(const struct api *api)
 
 bool api_is_writable(const struct api *api)
 {
-    return api_ready(api, NULL) == QVT_OK && refuses_until_us(api) == 0 && is_store_reachable(api);
+    const bool refuses = refuses_until_us(api) > 0 || store_append_refusal(api->options.store)[0] != '\0';
+    return api_ready(api, NULL) == QVT_OK && !refuses && is_store_reachable(api);
 }
 
 static void count_holders(struct holder_counts *holders, const struct mirror *mirror)

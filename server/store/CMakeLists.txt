@@ -1,12 +1,15 @@
 qvt_require(uv sqlite3 hiredis)
 
-set(script "${CMAKE_CURRENT_SOURCE_DIR}/redis/script.lua")
-set(embedded "${CMAKE_CURRENT_BINARY_DIR}/redis_script.c")
-add_custom_command(OUTPUT "${embedded}"
-    COMMAND "${CMAKE_COMMAND}" "-DINPUT=${script}" "-DOUTPUT=${embedded}" -DHEADER=server/store/redis/script.h
-            -DNAME=redis_script -P "${PROJECT_SOURCE_DIR}/tools/cmake/embed.cmake"
-    DEPENDS "${script}" "${PROJECT_SOURCE_DIR}/tools/cmake/embed.cmake"
-    VERBATIM)
+foreach(name IN ITEMS script try_append)
+    set(script "${CMAKE_CURRENT_SOURCE_DIR}/redis/${name}.lua")
+    set(embedded "${CMAKE_CURRENT_BINARY_DIR}/redis_${name}.c")
+    add_custom_command(OUTPUT "${embedded}"
+        COMMAND "${CMAKE_COMMAND}" "-DINPUT=${script}" "-DOUTPUT=${embedded}" -DHEADER=server/store/redis/script.h
+                -DNAME=redis_${name} -P "${PROJECT_SOURCE_DIR}/tools/cmake/embed.cmake"
+        DEPENDS "${script}" "${PROJECT_SOURCE_DIR}/tools/cmake/embed.cmake"
+        VERBATIM)
+    list(APPEND embedded_scripts "${embedded}")
+endforeach()
 
 qvt_library(qvt_store
     SOURCES
@@ -27,11 +30,13 @@ qvt_library(qvt_store
         redis/lease_views.c
         redis/leases.c
         redis/load.c
+        redis/nodes.c
         redis/operations.c
         redis/redis.c
         redis/replication.c
         redis/sentinels.c
         redis/stream.c
+        redis/survey.c
         redis/url.c
         redis/values.c
         sqlite/file.c
@@ -39,5 +44,5 @@ qvt_library(qvt_store
         sqlite/saved.c
         sqlite/sqlite.c
         store.c
-        "${embedded}"
+        ${embedded_scripts}
     LINK qvt_propose qvt_rpc qvt_base dep::uv dep::sqlite3 dep::hiredis)

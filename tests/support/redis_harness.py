@@ -209,6 +209,13 @@ class RedisCluster:
         self.close()
 
 
+def join_cluster(owner, other):
+    """Makes a Redis Cluster of two running nodes. `other` gets only slot 0, which has no key of qvt."""
+    assert owner.cli("CLUSTER", "ADDSLOTSRANGE", 1, 16383) == other.cli("CLUSTER", "ADDSLOTS", 0) == "OK"
+    owner.cli("CLUSTER", "MEET", "127.0.0.1", other.port, other.cli("CONFIG", "GET", "cluster-port").split()[1])
+    until(lambda: all("cluster_state:ok" in node.cli("CLUSTER", "INFO") for node in (owner, other)), what="the cluster")
+
+
 class Proxy:
     """Stands between a replica and its Redis: delays each direction, cuts connections, refuses new ones."""
 
@@ -217,6 +224,7 @@ class Proxy:
         self.delay_s = 0.0
         self.open = True
         self.cut_after = None  # bytes to Redis after which the connection is cut
+        self.hangs_at = None  # from these bytes on, Redis gets nothing more on the connection
         self.rewrite = None  # what becomes of a piece of what Redis says
         self.lose_answers = 0  # so many pieces of what Redis says never arrive, and each time the connection is cut
         self.pairs = []
@@ -268,6 +276,9 @@ class Proxy:
                 pause = due - time.monotonic()
                 if pause > 0:
                     time.sleep(pause)
+                if to_redis and self.hangs_at is not None and self.hangs_at in data:
+                    sink.sendall(data.partition(self.hangs_at)[0])
+                    return
                 if to_redis and self.cut_after is not None:
                     data = data[: self.cut_after]
                     self.cut_after -= len(data)
@@ -324,13 +335,14 @@ class TestCase(harness.TestCase):
         return self.serve(*args, store=url)
 
     @staticmethod
-    def expect_in_log(url, pattern, *args):
+    def expect_in_log(url, pattern, *args, times=1):
         """Of a qvtd that does not get so far as to serve."""
         command = [str(harness.BIN_DIR / "qvtd"), "--grpc-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]
         process = subprocess.Popen(command + ["--store", url, *args], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         with harness.LineStream(process) as lines:
-            while not re.search(pattern, lines.read_line()):
-                pass
+            for _ in range(times):
+                while not re.search(pattern, lines.read_line()):
+                    pass
 
 
 def main():

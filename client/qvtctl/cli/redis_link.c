@@ -101,8 +101,8 @@ static bool shake_hands(struct redis_link *link)
 
 /* ---- connecting ---- */
 
-qvt_status redis_link_new(struct redis_link **out, const char *host, int port, struct timeval timeout, qvt_rpc_tls *tls,
-                          qvt_error *error)
+qvt_status redis_link_new(struct redis_link **out, const char *host, int port, const char *first_host,
+                          struct timeval timeout, qvt_rpc_tls *tls, qvt_error *error)
 {
     struct redis_link *link = calloc(1, sizeof *link);
     if (link != NULL) {
@@ -112,6 +112,9 @@ qvt_status redis_link_new(struct redis_link **out, const char *host, int port, s
         (tls != NULL && tls_session_new(&link->tls, tls, TLS_NAMELESS, host) != QVT_OK)) {
         redis_link_free(link);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory");
+    }
+    if (tls != NULL) {
+        tls_session_add_alias(link->tls, first_host);
     }
 
     if (link->context->err != 0 || redisSetTimeout(link->context, timeout) != REDIS_OK ||

@@ -9,9 +9,10 @@
 struct redis_link;
 
 /* Connects. `tls` has a client's credentials, or is NULL for cleartext. `timeout` limits connecting, and each answer.
+ * first_host is the host that the user has named. After a redirection, the certificate may be for it.
  * Fails with NO_MEMORY, or with UNAVAILABLE and the reason in *error. */
-QVT_MUST_CHECK qvt_status redis_link_new(struct redis_link **out, const char *host, int port, struct timeval timeout,
-                                         qvt_rpc_tls *tls, qvt_error *error);
+QVT_MUST_CHECK qvt_status redis_link_new(struct redis_link **out, const char *host, int port, const char *first_host,
+                                         struct timeval timeout, qvt_rpc_tls *tls, qvt_error *error);
 
 /* NULL is fine. */
 void redis_link_free(struct redis_link *link);

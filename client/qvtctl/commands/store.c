@@ -180,7 +180,7 @@ static enum exit_code read_tls(qvt_rpc_tls **out, const struct store_redis *redi
 }
 
 static enum exit_code open_link(const struct store_redis *redis, const struct settings *settings,
-                                const struct server *server, struct redis_link **out)
+                                const struct server *server, const char *first_host, struct redis_link **out)
 {
     struct timeval timeout = {settings->timeout->seconds, settings->timeout->nanos / 1000};
     struct redis_link *link = NULL;
@@ -188,7 +188,8 @@ static enum exit_code open_link(const struct store_redis *redis, const struct se
     qvt_error error;
 
     enum exit_code code = read_tls(&tls, redis);
-    if (code == EXIT_DONE && redis_link_new(&link, server->host, (int)server->port, timeout, tls, &error) != QVT_OK) {
+    if (code == EXIT_DONE &&
+        redis_link_new(&link, server->host, (int)server->port, first_host, timeout, tls, &error) != QVT_OK) {
         code = report(EXIT_UNREACHABLE, "Redis at %s:%ld: %s", server->host, server->port, error.message);
     }
     qvt_rpc_tls_unref(tls);
@@ -248,10 +249,11 @@ static enum exit_code connect_to_owner(const struct invocation *invocation, stru
     }
 
     store_redis_key(invocation->settings, "records", key);
-    enum exit_code code = open_link(redis, invocation->settings, &server, out);
+    const struct server first = server;
+    enum exit_code code = open_link(redis, invocation->settings, &server, first.host, out);
     for (int moves = 0; code == EXIT_DONE && moves < MOVES_MOST && is_elsewhere(*out, key, &server); moves++) {
         redis_link_free(*out);
-        code = open_link(redis, invocation->settings, &server, out);
+        code = open_link(redis, invocation->settings, &server, first.host, out);
     }
     return code;
 }

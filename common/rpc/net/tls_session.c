@@ -156,6 +156,14 @@ qvt_status tls_session_new(struct tls_session **out, qvt_rpc_tls *credentials, e
     return QVT_OK;
 }
 
+void tls_session_add_alias(struct tls_session *session, const char *name)
+{
+    QVT_ASSERT(session->alias_count < TLS_ALIASES_MAX);
+    if (session->credentials->server_name == NULL && is_address(session->host) && !is_address(name)) {
+        session->aliases[session->alias_count++] = name;
+    }
+}
+
 void tls_session_free(struct tls_session *session)
 {
     if (session == NULL) {

@@ -16,6 +16,7 @@
 enum {
     TLS_FAILURE_MAX = 400,
     TLS_HOST_MAX = 256,
+    TLS_ALIASES_MAX = 16,
     TLS_RECORD_BYTES = 16 * 1024 /* the most plain text in a record (RFC 8446 §5.1) */
 };
 
@@ -39,13 +40,20 @@ struct tls_session {
     gnutls_alert_description_t alert; /* sent to a peer with a bad certificate; 0: GnuTLS chooses by the error */
     qvt_slice in;
     struct buf *out;
-    char host[TLS_HOST_MAX]; /* client: whom the server's certificate must name */
+    char host[TLS_HOST_MAX];              /* client: whom the server's certificate must name */
+    const char *aliases[TLS_ALIASES_MAX]; /* client: the certificate may name one of these instead */
+    size_t alias_count;
 };
 
 /* Takes a reference to the credentials, which decide whether this is a client or a server. A client gives a host
  * such as "localhost", "127.0.0.1" or "::1", and a server gives NULL. NO_MEMORY, INTERNAL. */
 QVT_MUST_CHECK qvt_status tls_session_new(struct tls_session **out, qvt_rpc_tls *credentials,
                                           enum tls_protocol protocol, const char *host);
+
+/* For a client that the server `name` has redirected to an IP address: also accepts a certificate for that name. Does
+ * nothing if the session's host is no IP address, if `name` is one, or if the credentials have a server name. Call it
+ * before the handshake, at most TLS_ALIASES_MAX times. The name is borrowed until the handshake has ended. */
+void tls_session_add_alias(struct tls_session *session, const char *name);
 
 /* NULL is fine. */
 void tls_session_free(struct tls_session *session);

@@ -157,15 +157,21 @@ static int refuse_absent(struct tls_session *session)
     return GNUTLS_E_CERTIFICATE_ERROR;
 }
 
+/* Returns the alias that the certificate is for, or else the host. GnuTLS verifies only one name with the chain. */
+static const char *choose_name(const struct tls_session *session, gnutls_x509_crt_t certificate)
+{
+    for (size_t i = 0; i < session->alias_count; i++) {
+        if (gnutls_x509_crt_check_hostname(certificate, session->aliases[i]) != 0) {
+            return session->aliases[i];
+        }
+    }
+    return session->host;
+}
+
 int tls_verify_peer(gnutls_session_t gnutls)
 {
     struct tls_session *session = gnutls_session_get_ptr(gnutls);
     bool is_server = session->credentials->is_server;
-    unsigned verdict = 0;
-    gnutls_typed_vdata_st data[2] = {
-        text_data(GNUTLS_DT_KEY_PURPOSE_OID, is_server ? GNUTLS_KP_TLS_WWW_CLIENT : GNUTLS_KP_TLS_WWW_SERVER),
-        text_data(GNUTLS_DT_DNS_HOSTNAME, session->host),
-    };
 
     unsigned shown = 0;
     if (gnutls_certificate_get_peers(gnutls, &shown) == NULL || shown == 0) {
@@ -176,6 +182,11 @@ int tls_verify_peer(gnutls_session_t gnutls)
         return refuse(session, GNUTLS_A_BAD_CERTIFICATE, "cannot be read");
     }
 
+    unsigned verdict = 0;
+    gnutls_typed_vdata_st data[2] = {
+        text_data(GNUTLS_DT_KEY_PURPOSE_OID, is_server ? GNUTLS_KP_TLS_WWW_CLIENT : GNUTLS_KP_TLS_WWW_SERVER),
+        text_data(GNUTLS_DT_DNS_HOSTNAME, choose_name(session, certificate)),
+    };
     int code = gnutls_certificate_verify_peers(gnutls, data, is_server ? 1 : 2, &verdict);
     if (code < 0) {
         code = refuse(session, GNUTLS_A_BAD_CERTIFICATE, "%s", gnutls_strerror(code));

@@ -196,21 +196,27 @@ static const char *explain_failed_write(const struct store *store)
     return metrics->refusal[0] == '\0' ? "the log of qvtd says why" : metrics->refusal;
 }
 
-/* Only a write shows that a disk works again. A shared store is checked all the time, so find_silent_store names a
- * refusal that lasts. */
+/* Only a write shows that a disk works again. A shared store is checked all the time, so an old failure says
+ * nothing about it. If it renews no leases either, find_silent_store names the cause. */
 static void find_refused_writes(struct problems *problems)
 {
     const struct store *store = problems->cluster->api->options.store;
     const struct store_metrics *metrics = store_metrics(store);
     const int64_t age_us = store_monotonic_us(store) - metrics->failed_us;
+    const struct problem problem = {.kind = PROBLEM_KIND_STORE_REFUSES_WRITES,
+                                    .severity = SEVERITY_CRITICAL,
+                                    .subject = qvt_slice_text(problems->cluster->name)};
+
     if (metrics->failure.status != QVT_OK && (!store_is_shared(store) || age_us < SHARED_REFUSAL_US)) {
-        const struct problem problem = {.kind = PROBLEM_KIND_STORE_REFUSES_WRITES,
-                                        .severity = SEVERITY_CRITICAL,
-                                        .subject = qvt_slice_text(problems->cluster->name)};
         problems_add(problems, &problem,
                      "the store takes no writes, so nobody can roll back or register a silo. The last write failed "
                      "%" PRId64 " s ago (%s): make room or repair the store, and the next write ends this problem",
                      age_us / 1000000, explain_failed_write(store));
+    } else if (store_append_refusal(store)[0] != '\0' && replica_mirror_age_ms(problems->cluster->replica) == 0) {
+        problems_add(problems, &problem,
+                     "the store takes no writes, so nobody can roll back or register a silo. %s. Repair the store, and "
+                     "the tracker goes on by itself",
+                     store_append_refusal(store));
     }
 }
 

@@ -26,6 +26,7 @@ struct redis_append {
     uint64_t until_ms;
     size_t unencoded; /* how many arguments the command has before encode_append */
     bool in_flight;
+    bool is_naming; /* the name of the new cluster is not in the set of clusters yet */
     bool uncertain; /* an attempt may have been applied */
     bool late;      /* another replica appended first, and its changes have not arrived yet */
     struct changes missed;
@@ -216,7 +217,8 @@ static void finish_append(struct redis_log *log, enum store_append_outcome outco
     }
 
     if (outcome == STORE_FAILED || outcome == STORE_UNCERTAIN) {
-        memcpy(log->store->base.metrics.refusal, redis_conn_refusal(log->conn), STORE_REFUSAL_MAX);
+        const struct redis_conn *conn = append->is_naming ? log->store->conn : log->conn;
+        memcpy(log->store->base.metrics.refusal, redis_conn_refusal(conn), STORE_REFUSAL_MAX);
     }
     append->on_append(append->data, outcome, append->missed.items, append->missed.count, error);
 
@@ -553,6 +555,7 @@ static void on_named(void *data, const redisReply *reply)
 
     log->append->in_flight = false;
     if (reply != NULL && reply->type == REDIS_REPLY_INTEGER) {
+        log->append->is_naming = false;
         send_append(log);
         return;
     }
@@ -561,6 +564,7 @@ static void on_named(void *data, const redisReply *reply)
 
 static void name_cluster(struct redis_log *log)
 {
+    log->append->is_naming = true;
     log->append->in_flight = true;
     qvt_status status = redis_conn_ask(log->store->conn, 0, on_named, log, "SADD " REDIS_CLUSTERS_KEY " %s", log->name);
     if (status != QVT_OK) {

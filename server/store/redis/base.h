@@ -37,6 +37,8 @@ struct redis_store {
     uv_prepare_t flush;                /* renewals of a turn go out together */
     size_t open;                       /* how many handles and connections are not closed yet */
     struct redis_error_log errors;
+    struct redis_nodes nodes;
+    uint64_t next_survey_ms;           /* by uv_now */
     uint64_t next_exchange_warning_ms; /* by uv_now */
     bool warned_memory;
     bool warned_role;
@@ -56,6 +58,9 @@ struct redis_replication {
     bool is_asking;
     bool is_refused; /* this Redis does not answer ROLE */
 };
+
+/* The note that tells other replicas that a value could not be published or collected. */
+enum failure_note { FAILURE_NOTE_NONE, FAILURE_NOTE_DUE, FAILURE_NOTE_SENT };
 
 struct redis_log {
     struct store_log base;
@@ -90,8 +95,8 @@ struct redis_log {
     bool renewing;
     bool refreshing;
 
-    struct list copies;     /* the copies of large published values (values.c) */
-    bool is_noting_failure; /* Redis is being told that a value could not be published or collected */
+    struct list copies; /* the copies of large published values (values.c) */
+    enum failure_note failure_note;
     char name[];
 };
 
@@ -145,9 +150,6 @@ void redis_call_deinit(struct redis_call *call);
 
 /* on_done comes exactly once, maybe before this returns. */
 void redis_call_start(struct redis_call *call);
-
-/* The same, but if the connection is down, the call waits for the next attempt to connect. */
-void redis_call_start_when_up(struct redis_call *call);
 
 /* Whether the outcome of the script is this word. */
 bool redis_answer_is(const redisReply *reply, const char *outcome);
@@ -227,6 +229,11 @@ void redis_reset(struct store_log *log, const struct position *seen, const char 
                  void *data);
 void redis_list(struct store *store, store_on_list on_list, void *data);
 
+/* ---- survey.c ---- */
+
+/* Updates store_append_refusal and store->nodes, unless it has just done so. The store's connection must be up. */
+void redis_survey(struct redis_store *store);
+
 /* ---- values.c ---- */
 
 QVT_MUST_CHECK qvt_status redis_publish(struct store_log *log, const char *replica, const char *key, qvt_slice value,
@@ -234,6 +241,9 @@ QVT_MUST_CHECK qvt_status redis_publish(struct store_log *log, const char *repli
 void redis_collect(struct store_log *log, const char *key, store_on_collect on_collect, void *data);
 void redis_save(struct store_log *log, uint32_t number, qvt_slice part, store_on_saved on_saved, void *data);
 void redis_read_saved(struct store_log *log, store_on_collect on_read, void *data);
+
+/* Sends the note if it is due. Call this when the connection has come up, because the failure may have ended it. */
+void redis_send_failure_note(struct redis_log *log);
 
 /* Gives the call the two hashes that hold the saved part. */
 void redis_add_saved_keys(struct redis_call *call);

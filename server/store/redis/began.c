@@ -83,7 +83,7 @@ void redis_restart_began(struct redis_store *store)
 void redis_began(struct store_log *base, store_on_began on_began, void *data)
 {
     struct redis_log *log = redis_log_of(base);
-    if (redis_conn_has_same_target(log->conn, log->store->conn)) {
+    if (redis_address_equal(redis_conn_target(log->conn), redis_conn_target(log->store->conn))) {
         read_mark(&(struct mark_read){log->store, on_began, data});
     } else {
         on_began(data, store_monotonic_us(base->store));

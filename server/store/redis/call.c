@@ -187,12 +187,6 @@ static void on_ready(struct redis_waiter *waiter, bool up)
     }
 }
 
-void redis_call_start_when_up(struct redis_call *call)
-{
-    call->waiter.on_ready = on_ready;
-    redis_conn_wait(call->conn, &call->waiter);
-}
-
 /* ElastiCache Serverless refuses a command with more arguments. */
 enum { ARGUMENTS_MOST = 3999 };
 
@@ -217,7 +211,8 @@ void redis_call_start(struct redis_call *call)
     const char *hash = redis_conn_script(call->conn);
     struct redis_command before = {.count = 0};
     if (redis_conn_is_moving(call->conn)) {
-        redis_call_start_when_up(call);
+        call->waiter.on_ready = on_ready;
+        redis_conn_wait(call->conn, &call->waiter);
         return;
     }
 

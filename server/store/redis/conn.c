@@ -6,7 +6,8 @@
  *
  * If a step fails or an answer takes too long, all open requests end without a reply. The connection then tries the
  * next address, after a pause that grows up to 2 s. If Redis or a Sentinel says that the data is elsewhere, it
- * connects there at once.
+ * connects there at once, and the pause keeps its length. In a Redis Cluster, it tries the nodes of the URL and the
+ * learned nodes in turn.
  *
  * If a look-up is slow, the connection tries the addresses that the name had before, or the next host of the URL. The
  * look-up goes on, and its answer is used when it comes. */
@@ -28,6 +29,8 @@
 
 #define REDIS_SHA_LEN 40
 
+enum { PAUSE_FIRST_MS = 50, PAUSE_LAST_MS = 2000 };
+
 enum conn_state { CONN_DOWN, CONN_RESOLVING, CONN_CONNECTING, CONN_GREETING, CONN_UP };
 
 struct redis_conn {
@@ -44,6 +47,8 @@ struct redis_conn {
     struct sockaddr_storage peer; /* the address of the stream */
     uint32_t pause_ms;
     uint32_t next;                 /* which of the URL's addresses to try */
+    uint32_t next_learned;         /* which of the learned nodes to try */
+    bool tries_learned;            /* this attempt begins at a learned node */
     struct redis_address target;   /* where it connects to */
     struct redis_address redirect; /* by MOVED, ASK or a Sentinel; port 0: none */
     uint64_t awaits_until_ms;      /* until then `redirect` is to become the master, even if connecting fails */
@@ -53,7 +58,7 @@ struct redis_conn {
     uint64_t asking_until_ms;      /* ASKING goes before every command until then */
     size_t address;                /* which of the target's resolved addresses to try */
     size_t address_count;
-    bool has_other; /* the target has another address that has not been tried */
+    bool skips_pause; /* the next attempt goes to an address that has not been tried */
     char sha[REDIS_SHA_LEN + 1];
     size_t open; /* how many handles are not closed yet, those of streams included */
     bool closing;
@@ -207,14 +212,9 @@ static void warn(struct redis_conn *conn, const char *why)
     }
 }
 
-/* Closes the stream, and connects again after a pause. `why` goes to the log. */
-static void conn_go_down(struct redis_conn *conn, const char *why)
+/* Closes the stream, and connects again after a pause. */
+static void conn_reconnect(struct redis_conn *conn)
 {
-    if (conn->closing) {
-        return;
-    }
-
-    warn(conn, why);
     if (!conn->reading) {
         conn->refusal[0] = '\0'; /* no reply has caused this */
     }
@@ -231,10 +231,33 @@ static void conn_go_down(struct redis_conn *conn, const char *why)
     }
 }
 
+/* As conn_reconnect. `why` goes to the log. */
+static void conn_go_down(struct redis_conn *conn, const char *why)
+{
+    if (!conn->closing) {
+        warn(conn, why);
+        conn_reconnect(conn);
+    }
+}
+
 /* Whether the connection still waits for a Redis that the Sentinels are making the master. */
 static bool conn_awaits_master(const struct redis_conn *conn)
 {
     return conn->awaits_until_ms > uv_now(conn->options.loop);
+}
+
+/* The learned nodes may be outdated. So the URL gets the first attempt after a loss, and then every second one. */
+static void choose_next_node(struct redis_conn *conn)
+{
+    const bool has_learned = conn->options.url->kind == REDIS_CLUSTER && conn->options.nodes->count > 0;
+    const bool has_served = conn->pause_ms == 0;
+
+    conn->tries_learned = has_learned && !has_served && !conn->tries_learned;
+    if (conn->tries_learned) {
+        conn->next_learned++;
+    } else {
+        conn->next++;
+    }
 }
 
 /* As conn_go_down, but it moves on to the next address. It forgets a redirection, unless conn_awaits_master. */
@@ -243,8 +266,8 @@ static void conn_fail(struct redis_conn *conn, const char *why)
     /* If it was up, it first tries the same address again. */
     if (conn->state != CONN_UP) {
         conn->address++;
-        conn->has_other = conn->address < conn->address_count;
-        if (!conn->has_other) {
+        conn->skips_pause = conn->address < conn->address_count;
+        if (!conn->skips_pause) {
             conn->address = 0;
         }
     } else if (conn->options.url->kind == REDIS_SENTINEL) {
@@ -252,17 +275,17 @@ static void conn_fail(struct redis_conn *conn, const char *why)
         conn->moving_until_ms = uv_now(conn->options.loop) + conn->options.timeout_ms;
     }
 
-    if (!conn->has_other && !conn_awaits_master(conn)) {
+    if (!conn->skips_pause && !conn_awaits_master(conn)) {
         conn->redirect.port = 0;
         conn->asking_until_ms = 0;
-        conn->next++;
+        choose_next_node(conn);
     }
     conn_go_down(conn, why);
 }
 
-bool redis_conn_has_same_target(const struct redis_conn *a, const struct redis_conn *b)
+const struct redis_address *redis_conn_target(const struct redis_conn *conn)
 {
-    return a->target.port == b->target.port && strcmp(a->target.host, b->target.host) == 0;
+    return &conn->target;
 }
 
 bool redis_conn_is_up(const struct redis_conn *conn)
@@ -326,6 +349,20 @@ static bool is_message(const redisReply *reply)
            reply->element[2]->str != NULL;
 }
 
+/* Whether the reply to the oldest request shows that this Redis serves the data. Any node answers a command without a
+ * key. */
+static bool shows_service(const struct redis_conn *conn, const redisReply *reply)
+{
+    static const char *const keyless[] = {"ASKING", "CLUSTER", "CONFIG", "INFO", "ROLE", "WAIT"};
+    const struct redis_request *request = LIST_ENTRY(conn->requests.next, struct redis_request, link);
+    for (size_t i = 0; i < sizeof keyless / sizeof keyless[0]; i++) {
+        if (strcmp(request->command, keyless[i]) == 0) {
+            return false;
+        }
+    }
+    return conn->state == CONN_UP && reply->type != REDIS_REPLY_ERROR;
+}
+
 static void dispatch_reply(struct redis_conn *conn, const redisReply *reply)
 {
     if (conn->options.on_message != NULL && is_message(reply)) {
@@ -338,8 +375,8 @@ static void dispatch_reply(struct redis_conn *conn, const redisReply *reply)
         return;
     }
 
-    /* A server that greets but does not serve (CLUSTERDOWN, LOADING) is not asked again at once. */
-    if (conn->state == CONN_UP && reply->type != REDIS_REPLY_ERROR) {
+    /* A server that greets but does not serve (CLUSTERDOWN, LOADING, MOVED) is not asked again at once. */
+    if (conn->pause_ms > 0 && shows_service(conn, reply)) {
         conn->pause_ms = 0;
     }
     answer_first(conn, reply);
@@ -616,9 +653,14 @@ static void on_master(void *data, const redisReply *reply)
     memcpy(conn->redirect.host, reply->element[0]->str, reply->element[0]->len + 1);
     conn->address = 0;
 
+    /* While calls wait for a new master, the connection asks for it often. */
+    if (redis_conn_is_moving(conn)) {
+        conn->pause_ms = PAUSE_FIRST_MS;
+    }
+
     conn->state = CONN_DOWN;
     conn_drop_stream(conn);
-    conn->pause_ms = 0;
+    conn->skips_pause = true;
     conn_connect_soon(conn);
 }
 
@@ -686,8 +728,6 @@ static qvt_status conn_greet(struct redis_conn *conn)
 
 /* ---- connecting ---- */
 
-enum { PAUSE_FIRST_MS = 50, PAUSE_LAST_MS = 2000 };
-
 /* A node never says that a slot has arrived. So after this time it is asked as usual, and if it sends us back to the
  * node that the slot comes from, that one sends us here again. */
 enum { ASKING_MS = 1000 };
@@ -707,6 +747,17 @@ static void on_lost(void *data, const char *why)
     conn_fail(data, why);
 }
 
+_Static_assert(REDIS_ADDRESSES_MAX <= TLS_ALIASES_MAX, "each host of the URL can be an alias");
+
+/* A managed Redis has one certificate for its name, but names its nodes by their IP addresses. */
+static void accept_names_of_url(const struct redis_conn *conn)
+{
+    const struct redis_url *url = conn->options.url;
+    for (uint32_t i = 0; i < url->count; i++) {
+        tls_session_add_alias(conn->stream->tls, url->addresses[i].host);
+    }
+}
+
 static void connect_to(struct redis_conn *conn, const struct sockaddr *address)
 {
     static const struct redis_stream_events events = {on_open, conn_on_bytes, on_lost, conn_closed_one};
@@ -721,6 +772,9 @@ static void connect_to(struct redis_conn *conn, const struct sockaddr *address)
         redisReaderFree(reader);
         conn_fail(conn, "out of memory");
         return;
+    }
+    if (tls != NULL && (conn->redirect.port != 0 || conn->tries_learned)) {
+        accept_names_of_url(conn);
     }
 
     conn->open++;
@@ -786,16 +840,24 @@ static void on_pause_over(uv_timer_t *timer)
 {
     struct redis_conn *conn = timer->data;
     const struct redis_url *url = conn->options.url;
+    const struct redis_nodes *learned = conn->options.nodes;
     conn->asks_sentinel = url->kind == REDIS_SENTINEL && conn->redirect.port == 0;
-    conn->target = conn->redirect.port != 0 ? conn->redirect : url->addresses[conn->next % url->count];
+
+    if (conn->redirect.port != 0) {
+        conn->target = conn->redirect;
+    } else if (conn->tries_learned) {
+        conn->target = learned->addresses[conn->next_learned % learned->count];
+    } else {
+        conn->target = url->addresses[conn->next % url->count];
+    }
     resolve(conn);
 }
 
 /* Connects from a timer, because the caller may still be handling a reply of the old stream. */
 static void conn_connect_soon(struct redis_conn *conn)
 {
-    if (conn->has_other) {
-        conn->has_other = false;
+    if (conn->skips_pause) {
+        conn->skips_pause = false;
         (void)uv_timer_start(&conn->timer, on_pause_over, 0, 0);
         return;
     }
@@ -806,15 +868,10 @@ static void conn_connect_soon(struct redis_conn *conn)
     conn->pause_ms = backoff_next_ms(conn->pause_ms, PAUSE_FIRST_MS, PAUSE_LAST_MS);
 }
 
-static bool is_same(const struct redis_address *one, const struct redis_address *other)
-{
-    return one->port == other->port && strcmp(one->host, other->host) == 0;
-}
-
 void redis_conn_move(struct redis_conn *conn, const struct redis_address *from, const struct redis_address *to)
 {
-    bool elsewhere = conn->state == CONN_UP && !is_same(&conn->target, from);
-    bool under_way = conn_awaits_master(conn) && is_same(&conn->redirect, to);
+    bool elsewhere = conn->state == CONN_UP && !redis_address_equal(&conn->target, from);
+    bool under_way = conn_awaits_master(conn) && redis_address_equal(&conn->redirect, to);
     if (conn->closing || elsewhere || under_way) {
         return;
     }
@@ -848,39 +905,26 @@ qvt_status redis_conn_new(struct redis_conn **out, const struct redis_conn_optio
 
 /* ---- errors ---- */
 
-/* `MOVED 3999 host:port`. The host is ? or left out if the node does not know it: then it is the one that we asked. */
-static bool read_redirection(struct redis_conn *conn, const char *error)
+/* Goes to the node that MOVED or ASK names. Nodes may redirect in a circle, so only the first redirection skips the
+ * pause. */
+static void follow_redirection(struct redis_conn *conn, const char *error)
 {
-    const char *slot = strchr(error, ' ');
-    if (slot == NULL) {
-        return false;
+    static const char *const moved[] = {"MOVED ", NULL};
+    const bool is_first = conn->redirect.port == 0;
+    if (!redis_nodes_read_redirection(&conn->redirect, error, &conn->target)) {
+        return;
     }
-    const char *host = strchr(slot + 1, ' ');
-    if (host == NULL) {
-        return false;
-    }
-    const char *colon = strrchr(host, ':');
-    if (colon == NULL || colon - host > (ptrdiff_t)REDIS_HOST_MAX) {
-        return false;
+    if (conn->options.url->kind == REDIS_CLUSTER) {
+        redis_nodes_add(conn->options.nodes, &conn->redirect);
     }
 
-    unsigned long port = strtoul(colon + 1, NULL, 10);
-    int len = (int)(colon - host - 1);
-    if (port == 0 || port > UINT16_MAX) {
-        return false;
-    }
-
-    conn->redirect = conn->target;
-    conn->redirect.port = (uint16_t)port;
-    if (len > 0 && strncmp(host, " ?:", 3) != 0) {
-        (void)snprintf(conn->redirect.host, sizeof conn->redirect.host, "%.*s", len, host + 1);
-    }
-    return true;
+    conn->asking_until_ms = redis_error_is(error, moved) ? 0 : uv_now(conn->options.loop) + ASKING_MS;
+    conn->skips_pause = is_first;
+    conn_reconnect(conn);
 }
 
 void redis_conn_handle_error(struct redis_conn *conn, const char *error)
 {
-    static const char *const moved[] = {"MOVED ", NULL};
     static const char *const redirected[] = {"MOVED ", "ASK ", NULL};
     static const char *const demoted[] = {"READONLY", "UNBLOCKED", NULL};
     static const char *const elsewhere[] = {"READONLY", "MASTERDOWN", "LOADING", "CLUSTERDOWN", "UNBLOCKED", NULL};
@@ -896,10 +940,8 @@ void redis_conn_handle_error(struct redis_conn *conn, const char *error)
     if (redis_error_is(error, elsewhere)) {
         conn->address++;
         conn_fail(conn, error);
-    } else if (redis_error_is(error, redirected) && read_redirection(conn, error)) {
-        conn->asking_until_ms = redis_error_is(error, moved) ? 0 : uv_now(conn->options.loop) + ASKING_MS;
-        conn->pause_ms = 0;
-        conn_go_down(conn, error);
+    } else if (redis_error_is(error, redirected)) {
+        follow_redirection(conn, error);
     }
 }
 

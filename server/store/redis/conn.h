@@ -15,16 +15,18 @@
 #include "server/store/redis/command.h"
 #include "server/store/redis/credentials.h"
 #include "server/store/redis/errors.h"
+#include "server/store/redis/nodes.h"
 #include "server/store/redis/url.h"
 
 struct redis_conn;
 
 struct redis_conn_options {
     uv_loop_t *loop;
-    const struct redis_url *url;    /* must outlive the connection, like tls, log and errors */
+    const struct redis_url *url;    /* must outlive the connection, like tls, log, errors and nodes */
     struct redis_tls *tls;          /* NULL: cleartext */
     const struct log *log;          /* may be NULL */
     struct redis_error_log *errors; /* gets every error reply; may be NULL */
+    struct redis_nodes *nodes;      /* shared by all connections; needed only for a Redis Cluster */
     const char *name;               /* for the log; copied */
     qvt_slice script;               /* loaded before on_up; static; empty: none */
     uint32_t timeout_ms;            /* the limit for connecting, and for each answer */
@@ -43,8 +45,8 @@ void redis_conn_close(struct redis_conn *conn, void (*on_closed)(void *data), vo
 
 bool redis_conn_is_up(const struct redis_conn *conn);
 
-/* Whether both connect to the same host and port. */
-bool redis_conn_has_same_target(const struct redis_conn *a, const struct redis_conn *b);
+/* Where it connects to. Borrowed. */
+const struct redis_address *redis_conn_target(const struct redis_conn *conn);
 
 /* Embedded in what waits for the connection. */
 struct redis_waiter {

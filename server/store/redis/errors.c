@@ -100,6 +100,7 @@ void redis_error_read(struct redis_error *error, redisReply *reply, const struct
 
     secrets_cut_redis_echo(reply->str, origin->password);
     find_script_command(reply->str, origin->script, error->command);
+    copy_command_after(reply->str, REDIS_TRIED, error->command);
     unwrap_script_error(reply->str);
     reply->len = strlen(reply->str);
 }

@@ -61,4 +61,7 @@ struct redis_error_log {
  * held the line back. */
 bool redis_error_log_write(struct redis_error_log *errors, const struct redis_error *error, uint64_t now_ms);
 
+/* In an error of try_append.lua, the name of the refused command follows these words. */
+#define REDIS_TRIED "qvtd tried "
+
 #endif

@@ -218,6 +218,7 @@ static void on_names(void *data, const redisReply *reply)
 {
     struct redis_list *list = data;
     if (reply != NULL && reply->type == REDIS_REPLY_ARRAY) {
+        redis_survey(list->store);
         finish_list(list, reply);
     } else {
         fail_list(list, QVT_UNAVAILABLE, redis_conn_explain(list->store->conn, reply));

@@ -167,6 +167,7 @@ static void on_leases_up(void *data)
     struct redis_log *log = data;
     log->base.connected_us = store_monotonic_us(&log->store->base);
     redis_replication_forget(log);
+    redis_send_failure_note(log);
 }
 
 /* The leases may use this connection too. */
@@ -194,6 +195,7 @@ static qvt_status connect_log(struct redis_log *log, const char *what, qvt_slice
         .tls = options->tls,
         .log = options->log,
         .errors = &log->store->errors,
+        .nodes = &log->store->nodes,
         .name = name,
         .script = script,
         .timeout_ms = options->timeout_ms,
@@ -321,6 +323,7 @@ qvt_status store_redis_new(struct store **out, const struct store_redis_options 
         .tls = options->tls,
         .log = options->log,
         .errors = &store->errors,
+        .nodes = &store->nodes,
         .name = "clusters",
         .timeout_ms = options->timeout_ms,
         .on_up = on_store_up,

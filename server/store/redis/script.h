@@ -1,4 +1,4 @@
-/* script.lua, as the build embeds it. */
+/* script.lua and try_append.lua, as the build embeds them. */
 #ifndef QVT_SERVER_STORE_REDIS_SCRIPT_H
 #define QVT_SERVER_STORE_REDIS_SCRIPT_H
 
@@ -7,5 +7,8 @@
 
 extern const uint8_t redis_script[];
 extern const size_t redis_script_len;
+
+extern const uint8_t redis_try_append[];
+extern const size_t redis_try_append_len;
 
 #endif

@@ -50,6 +50,11 @@ static const struct scheme *find_scheme(const char *rest)
     return NULL;
 }
 
+bool redis_address_equal(const struct redis_address *one, const struct redis_address *other)
+{
+    return one->port == other->port && strcmp(one->host, other->host) == 0;
+}
+
 bool redis_url_matches(const char *text)
 {
     return find_protocol(text) != NULL;

@@ -18,6 +18,8 @@ struct redis_address {
     uint16_t port;
 };
 
+bool redis_address_equal(const struct redis_address *one, const struct redis_address *other);
+
 struct redis_url {
     enum redis_kind kind;
     bool tls;                                            /* to Redis and to the Sentinels */

@@ -136,14 +136,25 @@ static void *value_call_new(size_t size, struct redis_log *log, const char *oper
 
 /* ---- failures ---- */
 
-/* If the note is lost, the next failure sends another one. */
 static void on_failure_noted(struct redis_call *call, enum redis_result result, const redisReply *reply,
                              const char *why)
 {
-    (void)result;
     (void)reply;
     (void)why;
-    call->log->is_noting_failure = false;
+    call->log->failure_note = result == REDIS_ANSWERED ? FAILURE_NOTE_NONE : FAILURE_NOTE_DUE;
+}
+
+void redis_send_failure_note(struct redis_log *log)
+{
+    if (log->failure_note != FAILURE_NOTE_DUE) {
+        return;
+    }
+
+    struct redis_call *call = redis_call_new(sizeof *call, log, "note_failure", on_failure_noted);
+    if (call != NULL) {
+        log->failure_note = FAILURE_NOTE_SENT;
+        redis_call_start(call);
+    }
 }
 
 static void warn_of_failure(const struct redis_log *log, const char *why)
@@ -160,15 +171,14 @@ static void warn_of_failure(const struct redis_log *log, const char *why)
 /* An unsent call needs no note. A replica without a connection refuses heartbeats, so it counts no calls. */
 static void note_if_failed(struct redis_log *log, enum redis_result result, const char *why)
 {
-    if (result == REDIS_ANSWERED || result == REDIS_UNSENT || log->closing || log->is_noting_failure) {
+    if (result == REDIS_ANSWERED || result == REDIS_UNSENT || log->closing) {
         return;
     }
     warn_of_failure(log, why);
 
-    struct redis_call *call = redis_call_new(sizeof *call, log, "note_failure", on_failure_noted);
-    if (call != NULL) {
-        log->is_noting_failure = true;
-        redis_call_start_when_up(call);
+    if (log->failure_note != FAILURE_NOTE_SENT) {
+        log->failure_note = FAILURE_NOTE_DUE;
+        redis_send_failure_note(log);
     }
 }
 

@@ -41,6 +41,20 @@ class SavedCallers(Case):
         until(lambda: redis.cli("EXISTS", "{qvt:default}:soft:saved") == "1")
 
 
+class FailedExchange(Case):
+    before = BEFORE
+
+    def test_a_tracker_of_before_loads_records_with_the_note_of_a_failed_exchange(self):
+        redis = self.enterContext(RedisServer())
+        redis.cli("ACL", "SETUSER", "default", "-hkeys")
+        register_build(self.run_tracker(TODAY, redis.url), "silo-0", "a")
+        until(lambda: redis.cli("HEXISTS", "{qvt:default}:records", "exchange_failed") == "1")
+
+        old = self.run_tracker(BEFORE, redis.url)
+        register_build(old, "silo-1", "a")
+        self.assertEqual({"silo-0", "silo-1"}, found(old))
+
+
 class SharedVotes(Case, since_59506a1.Votes):
     before = BEFORE
 

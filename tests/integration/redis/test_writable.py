@@ -58,6 +58,35 @@ class Writable(redis_harness.TestCase):
             with self.subTest(break_it[0]):
                 self.assert_only_reads_while(server, lambda: redis.cli(*break_it), lambda: redis.cli(*mend_it))
 
+    def test_redis_refuses_appends_and_nobody_writes(self):
+        redis = self.use(RedisServer())
+        server = self.serve_on(redis)
+        server.curl("POST", "/v1/silos", {"silo": {"siloId": "a", "address": "h", "port": 1}})
+
+        def check_status_and_mend():
+            self.assertIn("Redis refuses XADD: the ACL", server.curl("GET", "/v1/status").body)
+            self.assertEqual(server.curl("POST", "/v1/silos/a/heartbeat", {}).status, 200)
+            redis.cli("ACL", "SETUSER", "default", "+xadd")
+
+        self.assert_only_reads_while(
+            server, lambda: redis.cli("ACL", "SETUSER", "default", "-xadd"), check_status_and_mend)
+
+    def test_an_empty_redis_has_no_streams(self):
+        server = self.serve_on(self.use(RedisServer("--rename-command", "XADD", "")))
+        until(lambda: self.checks(server) == ((200, 503), (SERVING, NOT_SERVING)), what="the end of writes")
+        self.assertRegex(server.log(), "level=warn .*command=XADD")
+
+    def test_only_a_write_shows_the_refusal(self):
+        redis = self.use(RedisServer())
+        server = self.serve_on(redis)
+
+        def write_with(right, status):
+            redis.cli("ACL", "SETUSER", "default", right)
+            silo = {"siloId": "a", "address": "h", "port": 1}
+            self.assertEqual(server.curl("POST", "/v1/silos", {"silo": silo}).status, status)
+
+        self.assert_only_reads_while(server, lambda: write_with("-sadd", 503), lambda: write_with("+sadd", 200))
+
     def test_a_tracker_that_loads_refuses_grpc_clients(self):
         """They know other trackers. A tracker that only told them to wait would cost them their calls."""
         redis = self.use(RedisServer())
