@@ -250,6 +250,23 @@ class FirstBuild(WithoutTrial):
         self.assertIn("is current, but GET / answered 500", last_line(output))
         self.assertIn("warning: --try needs curl", self.succeed(f"PATH=/none {again}"))
 
+    def test_a_failure_names_the_proxy_that_curl_has_used(self):
+        self.release(0, f"--try {SITE}", build="a")
+        closed = f"127.0.0.1:{harness.free_port()}"
+        self.old.routes = {"/": answer(status=500)}
+
+        for variables, url, expected in (
+            (f"http_proxy=http://ann:secret@{closed}", SITE, f"with http_proxy=http://{closed}, GET / got no answer"),
+            (f"HTTPS_PROXY=ann:secret@{closed}", "https://127.0.0.1:8000", f"with HTTPS_PROXY={closed}, GET"),
+            (f"all_proxy=odd://ann:a@secret@{closed} no_proxy=shop", SITE, f"with all_proxy=odd://{closed}, GET"),
+            (f"http_proxy={closed} no_proxy=127.0.0.0/8", SITE, "GET / answered 500"),
+            (f"HTTP_PROXY={closed} https_proxy={closed}", SITE, "GET / answered 500"),
+        ):
+            again = f"{variables} qvtctl release shop a --start true --stop true --try {url}"
+            self.succeed(f": >release.log; {again} &>release.log &")
+            self.repeat_until("cat release.log", f"trial: {expected}")
+            self.assertNotRegex(self.succeed("kill $!; cat release.log"), "ann:|secret")
+
 
 class LastingFaults(WithoutTrial):
     def test_a_first_build_may_start_slowly_and_only_a_lasting_5xx_fails_a_current_one(self):

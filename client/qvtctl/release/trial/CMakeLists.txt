@@ -1,6 +1,7 @@
 # --try and --test of `qvtctl release`. Begin reading at trial.c.
 target_sources(qvtctl_parts PRIVATE
     address.c
+    curl_log.c
     current.c
     fetch.c
     judge.c

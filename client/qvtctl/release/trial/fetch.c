@@ -76,6 +76,7 @@ static int write_request(const struct fetch_tester *tester, const struct address
                                 "include\n"
                                 "suppress-connect-headers\n"
                                 "silent\n"
+                                "verbose\n"
                                 "show-error\n",
                                 address->origin, address->target, separator, TOKEN_PREFIXES[tester->asks],
                                 tester->token, accept, timeout_s, cookie_file);
@@ -166,12 +167,13 @@ static void hide_token(void *bytes, size_t len, const char *token)
     }
 }
 
-static void read_error(struct fetch_answer *answer, int errors, const char *token)
+/* Closes the file. */
+static void read_log(struct fetch_answer *answer, int errors, const char *token)
 {
-    char text[1024] = "";
-    (void)!pread(errors, text, sizeof text - 1, 0);
-    hide_token(text, strlen(text), token);
-    utf8_show(qvt_slice_make(text, strcspn(text, "\n")), UTF8_ONE_LINE, answer->error, sizeof answer->error);
+    struct curl_log log = curl_log_read(errors);
+    hide_token(log.error, strlen(log.error), token);
+    utf8_show(qvt_slice_text(log.error), UTF8_ONE_LINE, answer->error, sizeof answer->error);
+    memcpy(answer->proxy, log.proxy, sizeof answer->proxy);
 }
 
 /* Cuts the next line off the front of the body, without the blanks at its end. NULL: no whole line is left. */
@@ -238,9 +240,8 @@ void fetch_get(struct fetch_answer *answer, const struct fetch_tester *tester, c
     const int request = write_request(tester, address, accept, cookie_file), errors = new_memory_file();
     buf_clear(&answer->bytes);
     answer->end = run_curl(&answer->bytes, request, errors);
-    read_error(answer, errors, tester->token);
+    read_log(answer, errors, tester->token);
     (void)close(request);
-    (void)close(errors);
     (void)close(cookie_file);
 
     take_cookies(&answer->bytes, cookies);

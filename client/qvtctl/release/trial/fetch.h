@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "client/qvtctl/release/trial/address.h"
+#include "client/qvtctl/release/trial/curl_log.h"
 
 /* These limits end an answer that hangs or never ends. The size counts after unpacking. */
 enum { FETCH_TIMEOUT_S = 20, FETCH_MIB_MAX = 32 };
@@ -28,11 +29,12 @@ enum fetch_end { FETCH_COMPLETE, FETCH_TOO_SLOW, FETCH_TOO_LARGE, FETCH_BROKEN }
 /* Start from {0}. The texts point into `bytes`. Wherever the server has repeated the token, it is overwritten. */
 struct fetch_answer {
     enum fetch_end end;
-    char error[128];      /* with FETCH_BROKEN: what curl has said */
-    unsigned status;      /* 0: no head has arrived */
-    bool is_from_target;  /* it has the header `qvt-tester: target` */
-    const char *type;     /* in lower case and without parameters, or "" */
-    const char *location; /* or "" */
+    char proxy[CURL_LOG_PROXY_MAX]; /* as in curl_log */
+    char error[128];                /* with FETCH_BROKEN: what curl has said */
+    unsigned status;                /* 0: no head has arrived */
+    bool is_from_target;            /* it has the header `qvt-tester: target` */
+    const char *type;               /* in lower case and without parameters, or "" */
+    const char *location;           /* or "" */
     qvt_slice body;
     struct buf bytes; /* the caller frees it */
 };

@@ -111,6 +111,14 @@ static void load_assets(struct visitor *visitor, struct visit *visit)
     }
 }
 
+/* The proxy comes first, because a long verdict loses its end. */
+static void name_proxy(struct trial_verdict *verdict, const char *proxy)
+{
+    if (verdict->result != TRIAL_PASSED && proxy[0] != '\0') {
+        *verdict = trial_verdict_make(verdict->result, "with %s, %s", proxy, verdict->text);
+    }
+}
+
 void visit_url(struct tried_url *url, const struct fetch_tester *tester, bool has_old_build)
 {
     struct visitor visitor = {.tester = *tester};
@@ -131,6 +139,7 @@ void visit_url(struct tried_url *url, const struct fetch_tester *tester, bool ha
     } else {
         url->verdict = judge_visits(new, old);
     }
+    name_proxy(&url->verdict, visitor.answer.proxy);
     url->has_shown_page = new->load.result == LOAD_WORKS;
 
     free(old);
