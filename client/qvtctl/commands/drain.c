@@ -12,6 +12,7 @@
 
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/columns.h"
+#include "client/qvtctl/cli/output/closed_calls.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/show.h"
 #include "client/qvtctl/cli/own_advice.h"
@@ -184,7 +185,9 @@ static enum exit_code end_of(const struct awaited_drain *awaited, const drain_me
     }
 
     switch (phase) {
-    case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY: return EXIT_DONE;
+    case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_EMPTY:
+        closed_calls_report(drain->closed_grpc_calls, "silo", awaited->silo_id);
+        return EXIT_DONE;
     case QUARK__VERSION__V1__DRAIN_PHASE__DRAIN_PHASE_TIMED_OUT:
         return report(EXIT_REFUSED,
                       "%sthe silo was not empty in time. It stays DRAINING: stop it, or end this with %s. If its "

@@ -19,6 +19,7 @@ target_sources(qvtctl_parts PRIVATE
     haproxy/checks.c
     haproxy/child.c
     haproxy/config.c
+    haproxy/cookie_attributes.c
     haproxy/driver.c
     haproxy/drop_detector.c
     haproxy/files.c

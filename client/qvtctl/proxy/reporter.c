@@ -82,6 +82,7 @@ static proxied_calls *describe_silo(struct arena *memory, const struct voter *vo
     calls->busy_slots = roster_busy_slots(entry, now_ms);
     calls->routed = entry->is_routed;
     calls->idle = entry->is_idle;
+    calls->closed_grpc_calls = entry->closed_grpc_calls;
     calls->starting = entry->is_starting;
     calls->taken_out = entry->is_taken_out;
     calls->failing = entry->health == HEALTH_FAILING;
@@ -335,7 +336,8 @@ static bool update_entry(struct roster_entry *entry, const proxied_silo *silo)
 {
     const bool is_same = entry->is_draining == silo->draining && entry->is_rolled_back == silo->rolled_back &&
                          entry->holds_moves == silo->holds_moves && entry->holds_drain == silo->holds_drain &&
-                         entry->keeps_pins == silo->keeps_pins && entry->has_ended_pins == silo->pins_ended;
+                         entry->keeps_pins == silo->keeps_pins && entry->has_ended_pins == silo->pins_ended &&
+                         entry->is_drain_ending == silo->drain_ending;
 
     entry->pin_users.idle_limit_ms = command_milliseconds(silo->pin_idle_limit, 0);
     entry->keeps_pins = silo->keeps_pins;
@@ -344,6 +346,11 @@ static bool update_entry(struct roster_entry *entry, const proxied_silo *silo)
     entry->is_rolled_back = silo->rolled_back;
     entry->holds_moves = silo->holds_moves;
     entry->holds_drain = silo->holds_drain;
+
+    entry->is_drain_ending = silo->drain_ending;
+    if (!silo->draining) {
+        entry->closed_grpc_calls = 0;
+    }
     return !is_same;
 }
 

@@ -29,6 +29,8 @@ struct roster_entry {
     struct voter_process process;
     struct pin_users pin_users;
     bool is_draining, is_rolled_back; /* what the tracker says of the silo */
+    bool is_drain_ending;             /* the tracker says that the drain's time is over, or nearly over */
+    uint32_t closed_grpc_calls;       /* how many gRPC calls the proxy has closed for that reason */
     bool has_passed;                  /* this incarnation has passed a check */
     int64_t entered_ms;               /* when a plan first had this incarnation */
     bool keeps_pins;                  /* the tracker says that the silo's drain waits for pinned users */
@@ -43,6 +45,7 @@ struct roster_entry {
     bool is_idle;                     /* the silo was seen without open requests since the plan last changed */
     bool is_cleared;                  /* roster_closes_streams is true, and the silo was seen idle with this map */
     int64_t open;                     /* the silo's open requests; valid only while they are being counted */
+    int64_t open_grpc_calls;          /* how many of them are gRPC calls */
     int64_t moving_ms;                /* when a slot was last seen moving away from the silo; 0: never */
     int64_t needed_ms;                /* when the silo was last in the plan, or not idle */
     struct roster_keep_answer {       /* the last answer of the silo's wrapper to KeepSlots */

@@ -146,6 +146,18 @@ static void encode_queue(struct encoder *encoder, const struct drains_place *que
     encode_bytes(encoder, DRAIN_FIELD_WAITS_FOR, qvt_slice_text(words));
 }
 
+static uint32_t count_closed_grpc_calls(const struct proxies *proxies, const struct mirror_silo *silo)
+{
+    uint32_t count = 0;
+    for (size_t i = 0; i < proxies->count; i++) {
+        const Quark__Version__V1__ProxiedCalls *calls = proxy_report_find(proxies->list[i].report, silo->incarnation);
+        if (calls != NULL) {
+            count += calls->closed_grpc_calls;
+        }
+    }
+    return count;
+}
+
 /* Encodes the record as the body of an answer, with what only this tracker knows of the drain. */
 static void encode_drain(struct encoder *encoder, const struct cluster *cluster, const struct image *image)
 {
@@ -160,6 +172,8 @@ static void encode_drain(struct encoder *encoder, const struct cluster *cluster,
     encode_queue(encoder, &queue);
     if (mirror_silo_drains(silo)) {
         encode_uint(encoder, DRAIN_FIELD_ACTORS, replica_actors(cluster->replica, silo));
+        encode_uint(encoder, DRAIN_FIELD_CLOSED_GRPC_CALLS,
+                    count_closed_grpc_calls(controller_proxies(cluster->controller), silo));
     }
     encode_end(encoder, ANSWER_BODY, offset);
 }

@@ -188,6 +188,8 @@ static void encode_silo(struct read *read, uint64_t incarnation, const char *act
     const size_t offset = encode_begin(encoder);
     encode_uint(encoder, PROXIED_SILO_FIELD_INCARNATION, incarnation);
     encode_uint(encoder, PROXIED_SILO_FIELD_DRAINING, mirror_silo_drains(silo));
+    encode_uint(encoder, PROXIED_SILO_FIELD_DRAIN_ENDING,
+                drains_is_ending(controller_drains(read->cluster->controller), silo));
     encode_uint(encoder, PROXIED_SILO_FIELD_ROLLED_BACK,
                 is_rolled_back(read->mirror, silo, qvt_slice_text(actor_type)));
 

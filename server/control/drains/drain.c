@@ -27,6 +27,9 @@ enum { CHECKS_MAX = 8 };
 #define CHECK_EVERY_US INT64_C(2000000) /* whether the silos of a short queue may stop */
 #define RETRY_US INT64_C(1000000)       /* after a step that could not be written */
 
+/* Within this time, proxies learn that a drain is ending, close its gRPC calls, and the silo says that it is empty. */
+#define ENDING_US INT64_C(3000000)
+
 /* ---- the open drains ---- */
 
 static bool is_drain_of(const void *item, const void *key)
@@ -571,6 +574,21 @@ int64_t drains_fixed_left_us(const struct drains *drains, qvt_slice silo_id)
         return -1;
     }
     return left_us(drains, open);
+}
+
+bool drains_is_ending(const struct drains *drains, const struct mirror_silo *silo)
+{
+    if (!mirror_silo_drains(silo)) {
+        return false;
+    }
+
+    const struct open_drain *open = open_drains_find(&drains->open, silo->id);
+    if (open != NULL && drain_runs(open->drain.phase)) {
+        return !open->drain.is_by_silo && left_us(drains, open) <= shorter_of(ENDING_US, open->drain.timeout_us / 2);
+    }
+
+    const struct mirror_drain last = mirror_drain(replica_mirror(drains->replica), silo->id);
+    return !last.is_by_silo && drain_is_stuck(&last, silo);
 }
 
 /* The silo of a drain that has timed out is empty now. The drain joins the open ones until its step to EMPTY is

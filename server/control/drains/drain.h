@@ -73,6 +73,10 @@ int64_t drains_deadline_us(const struct drains *drains);
 /* The rest of the time of the silo's drain. Negative: no drain runs, or its request has named no time. */
 int64_t drains_fixed_left_us(const struct drains *drains, qvt_slice silo_id);
 
+/* Whether the time of the silo's drain is over, or nearly over. False for a drain that the silo began itself: its
+ * program gets its stop signal in any case, and may then finish its calls. */
+bool drains_is_ending(const struct drains *drains, const struct mirror_silo *silo);
+
 /* What the answer to a heartbeat says. */
 struct drains_answer {
     enum proto_drain_phase phase; /* DRAIN_PHASE_UNSPECIFIED: nothing */

@@ -13,7 +13,7 @@ qvtctl_tests(quick FILES homes)
 qvtctl_tests(FILES
     slips unregister upgrades text people balance pipelines release guard pin_guard earlier_users services going_back problems
     findings apply settings pins starting proxy_role proxy_listener route pin_cookie run sites)
-qvtctl_tests(FILES policy_update)
+qvtctl_tests(FILES policy_update cookie_prefixes)
 qvtctl_tests(slow FILES release_output endpoints choice testers proxy proxy_run any_program)
 qvtctl_tests(soak FILES idle_connections many_streams advice_obstacles)
 
@@ -22,11 +22,14 @@ qvt_script_test(integration_qvtctl_advice
     COMMAND ${run} Silos Silence Rollouts Approvals Versions SecondService Homes Formats Sources LABELS integration)
 qvt_script_test(integration_qvtctl_advice_slow COMMAND ${run} Slow LABELS integration soak TIMEOUT 1200)
 
-foreach(name IN ITEMS holds pin_drains)
+foreach(name IN ITEMS grpc holds pin_drains)
     set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py")
     qvt_script_test(integration_qvtctl_${name} COMMAND ${run} Quick LABELS integration slow)
     qvt_script_test(integration_qvtctl_${name}_slow COMMAND ${run} Slow LABELS integration soak)
 endforeach()
+
+qvt_script_test(integration_qvtctl_grpc_manual COMMAND ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_grpc.py" Manual
+    LABELS integration slow)
 
 set(run ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/test_harms.py")
 qvt_script_test(integration_qvtctl_harms COMMAND ${run} Commands OtherTrackers Rollouts NEEDS qvtd qvtctl LABELS integration)

@@ -17,7 +17,7 @@ fi
 export PATH=$prefix/path:$PATH QVT_BIN_DIR=$build/bin
 haproxy -v
 status=0
-for file in "$tests"/test_{route,proxy*,pin*,testers,endpoints,sites,choice,holds,idle_connections}.py; do
+for file in "$tests"/test_{route,proxy*,pin*,testers,endpoints,sites,grpc,choice,holds,idle_connections}.py; do
     echo "# ${file##*/}"
     /usr/bin/python3 -B "$file" || status=1
 done

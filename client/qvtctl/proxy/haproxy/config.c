@@ -220,7 +220,8 @@ static void print_routing_rules(const struct config_printer *printer, const stru
         {"server_for_tester", ALWAYS},
         {"server_from_pin", config->has_pins},
         {"refuse_without_server", ALWAYS},
-        {"detour", ALWAYS},
+        {"detour", !config->is_grpc},
+        {"no_detour", config->is_grpc},
         {.name = NULL},
     };
     print_pieces(printer, pieces);
@@ -255,6 +256,9 @@ static void print_answer_rules(const struct config_printer *printer, const struc
 
         {"answer_to_tester", ALWAYS},
 
+        {"log_grpc_status", config->is_grpc},
+        {"end_for_grpc_call", config->is_grpc},
+
         {"forbid_shared_caches", ALWAYS},
         {.name = NULL},
     };
@@ -271,9 +275,9 @@ static void print_servers(const struct config_printer *printer, const struct hap
     const struct piece pieces[] = {
         {"track_slots", ALWAYS},
         {"track_trials", config->has_pins},
+        {"track_grpc_calls", config->is_grpc},
         {"mark_room_stream", haproxy_config_has_rooms(config)},
         {"track_streams", ALWAYS},
-        {"log_grpc_status", config->is_grpc},
 
         {"checks", ALWAYS},
         {"http_check", config->check_path != NULL},

@@ -64,6 +64,10 @@
  * NEW-ID is the length of an id that the proxy has made for the request.
  * VOTER is the field of voters.h. An earlier configuration lacks it. */
 
+/* With --grpc, that table has two more kinds of keys. The key of a call of Health/Watch has only this word after its |.
+ * The key SERVER counts all other gRPC calls. In both, SERVER is the server that the map chose. */
+#define HAPROXY_HEALTH_WATCH "watch"
+
 /* Short names for the things that belong to one backend. */
 struct haproxy_names {
     char file[64];                            /* its files have this name, with .map and .lua */

@@ -2,7 +2,6 @@
  * line, or an expression from expressions.cfg.in. It is never a whole rule: config.c chooses those.
  *
  * An optional value begins with its own blank, and is empty if it does not apply. Only lack of memory can fail here. */
-#define _GNU_SOURCE /* strcasestr */
 #include "client/qvtctl/proxy/haproxy/placeholders.h"
 
 #include <string.h>
@@ -10,6 +9,7 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/proxy/haproxy/cookie_attributes.h"
 #include "client/qvtctl/proxy/haproxy/listener.h"
 #include "client/qvtctl/proxy/haproxy/templates/embedded.h"
 #include "rules/rollouts/rollout_plan.h"
@@ -49,6 +49,7 @@ static void set_constants(struct template_values *values)
     template_set(values, "PURPOSE_TRIAL", HAPROXY_PURPOSE_TRIAL);
     template_set(values, "TRIAL_USER_AGENT", TRIAL_USER_AGENT);
 
+    template_set(values, "HEALTH_WATCH", HAPROXY_HEALTH_WATCH);
     template_set_format(values, "UPLOAD_WAIT_MS", "%d", HAPROXY_UPLOAD_WAIT_MS);
 }
 
@@ -157,11 +158,11 @@ static void set_cookies(struct template_values *values, const struct haproxy_con
     const unsigned suffix = (unsigned)(haproxy_hash("cookie", config->actor_type) & 0xFFFFFF);
     template_set_format(values, "COOKIE_SUFFIX", "%06x", suffix);
 
-    /* The user's attributes replace the defaults with the same name. */
     const char *own = config->cookie_attributes != NULL ? config->cookie_attributes : "";
-    template_set_format(values, "COOKIE_ATTRIBUTES", "%s%s%s%s%s", strcasestr(own, "Path=") != NULL ? "" : "; Path=/",
-                        strcasestr(own, "HttpOnly") != NULL ? "" : "; HttpOnly",
-                        strcasestr(own, "SameSite=") != NULL ? "" : "; SameSite=Lax", own[0] == '\0' ? "" : "; ", own);
+    const struct cookie_attributes usual = cookie_attributes_choose("", own);
+    const struct cookie_attributes for_id = cookie_attributes_choose(config->cookie != NULL ? config->cookie : "", own);
+    template_set(values, "COOKIE_ATTRIBUTES", usual.text);
+    template_set(values, "ID_COOKIE_ATTRIBUTES", for_id.text);
 }
 
 static void set_servers(struct template_values *values, const struct haproxy_config *config)

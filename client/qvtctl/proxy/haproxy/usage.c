@@ -3,7 +3,10 @@
  * tables.
  *
  * The list also has the requests that wait to repeat a connection. HAProxy 2.6 does not count these for their server.
- * It would let us delete that server, and then crash (haproxy #2298). */
+ * It would let us delete that server, and then crash (haproxy #2298).
+ *
+ * A gRPC stream looks like a slow unary call, except for the health service's Watch. So any other gRPC call holds a
+ * drain until its time is nearly over. The proxy then closes these calls, unless the silo has other requests too. */
 #include "client/qvtctl/proxy/haproxy/usage.h"
 
 #include <stdlib.h>
@@ -12,6 +15,7 @@
 #include "base/check.h"
 #include "base/minmax.h"
 #include "client/qvtctl/cli/command.h"
+#include "client/qvtctl/cli/output/closed_calls.h"
 
 enum { LONG_REQUEST_S = 2 };
 
@@ -34,6 +38,7 @@ struct survey {
     struct session_line *sessions; /* in the order of their clients */
     size_t count;
     struct stream_closer *closer;
+    bool is_stopping; /* as in the worker */
     bool is_busy;
     int64_t vote_from, vote_below, seen_below; /* request numbers, for usage_vote */
     const struct request_log *log;             /* for usage_vote */
@@ -81,6 +86,23 @@ static bool must_cut(const struct proxy_plan *plan, const struct roster_entry *e
     return false;
 }
 
+/* Whether the silo drains, and other silos get all new requests. `entry` may be NULL. */
+static bool is_replaced(const struct roster_entry *entry)
+{
+    return entry != NULL && entry->is_draining && !entry->is_routed;
+}
+
+static bool may_close_grpc_calls(const struct roster_entry *entry)
+{
+    return entry->is_drain_ending && is_replaced(entry);
+}
+
+/* After a reload, the old process refuses the command of close_grpc_calls_if_due. So its calls end one by one. */
+static bool has_missed_closing(const struct survey *survey, const struct roster_entry *entry)
+{
+    return survey->is_stopping && entry->closed_grpc_calls > 0 && may_close_grpc_calls(entry);
+}
+
 /* A line is: 0x55e1c8: proto=tcpv4 src=10.0.0.1:5000 fe=NAME be=NAME srv=NAME, and more. */
 static void read_session(struct survey *survey, char *line)
 {
@@ -93,7 +115,7 @@ static void read_session(struct survey *survey, char *line)
         struct roster_entry *entry = roster_find(survey->roster, session.server);
         if (entry != NULL) {
             entry->open++;
-            if (must_cut(survey->plan, entry, haproxy_cut_value(&rest, " age="))) {
+            if (must_cut(survey->plan, entry, haproxy_cut_value(&rest, " age=")) || has_missed_closing(survey, entry)) {
                 session.fate = FATE_ENDS;
             }
         }
@@ -202,6 +224,12 @@ static struct stream_key read_stream_key(char *text)
     return key;
 }
 
+static bool is_health_watch(const struct stream_key *key)
+{
+    return key->details != NULL && strcmp(key->details, HAPROXY_HEALTH_WATCH) == 0;
+}
+
+/* A gRPC server that stops gracefully waits for its streams. So a drain closes a health watch, and waits for its end. */
 static void survey_stream(struct survey *survey, char *text, long requests)
 {
     const struct stream_key key = read_stream_key(text);
@@ -211,10 +239,24 @@ static void survey_stream(struct survey *survey, char *text, long requests)
 
     struct roster_entry *entry = roster_find(survey->roster, key.server);
     const struct plan_slot *slot = &survey->plan->slots[key.slot];
-    if (must_close(survey, slot, key.server, key.room)) {
+    if (must_close(survey, slot, key.server, key.room) || (is_health_watch(&key) && is_replaced(entry))) {
         mark_sessions_to_close(survey, client_of(key.client), key.server, key.request);
     } else if (entry != NULL && !slot->is_held) {
         entry->open -= requests;
+    }
+}
+
+/* A key without a slash is the name of a server, and counts its gRPC calls. */
+static void survey_stream_or_calls(struct survey *survey, char *key, long requests)
+{
+    if (strchr(key, '/') != NULL) {
+        survey_stream(survey, key, requests);
+        return;
+    }
+
+    struct roster_entry *entry = roster_find(survey->roster, key);
+    if (entry != NULL) {
+        entry->open_grpc_calls += requests;
     }
 }
 
@@ -252,10 +294,30 @@ static qvt_status run_survey(struct survey *survey, const struct worker *worker)
     QVT_TRY(read_sessions(survey));
     if (worker->printed_by != PRINTED_BY_0_2) {
         QVT_TRY(read_table(survey, "", mark_slot_busy));
-        QVT_TRY(read_table(survey, HAPROXY_STREAMS, survey_stream));
+        QVT_TRY(read_table(survey, HAPROXY_STREAMS, survey_stream_or_calls));
         list_sessions_to_close(survey);
     }
     return delete_unused(survey, &worker->others);
+}
+
+static qvt_status close_grpc_calls_if_due(struct worker *newest, struct roster_entry *entry, qvt_error *error)
+{
+    const bool has_only_grpc_calls = entry->open > 0 && entry->open <= entry->open_grpc_calls;
+    if (!may_close_grpc_calls(entry) || !has_only_grpc_calls) {
+        return QVT_OK;
+    }
+
+    for (struct worker *worker = newest; worker != NULL; worker = worker->older) {
+        QVT_TRY(haproxy_ask(&worker->socket, error, "shutdown sessions server %s/%.1000s", worker->config->backend,
+                            entry->server));
+    }
+
+    /* The next survey may still find some of these calls. */
+    if (entry->closed_grpc_calls == 0) {
+        entry->closed_grpc_calls = (uint32_t)entry->open;
+        closed_calls_report(entry->closed_grpc_calls, "server", entry->server);
+    }
+    return QVT_OK;
 }
 
 qvt_status usage_survey(struct worker *newest, const struct proxy_plan *plan, struct roster *roster, bool *is_busy,
@@ -263,6 +325,7 @@ qvt_status usage_survey(struct worker *newest, const struct proxy_plan *plan, st
 {
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->open = 0;
+        roster->entries[i]->open_grpc_calls = 0;
     }
     for (size_t i = 0; i < QVT_ROUTES_SLOTS; i++) {
         roster->is_quiet[i] = plan->slots[i].is_held || plan->slots[i].count == 0;
@@ -273,6 +336,7 @@ qvt_status usage_survey(struct worker *newest, const struct proxy_plan *plan, st
                                 .backend = worker->config->backend,
                                 .plan = plan,
                                 .closer = &worker->closer,
+                                .is_stopping = worker->is_stopping,
                                 .roster = roster,
                                 .error = error};
         const qvt_status status = run_survey(&survey, worker);
@@ -285,6 +349,7 @@ qvt_status usage_survey(struct worker *newest, const struct proxy_plan *plan, st
     for (size_t i = 0; i < roster->count; i++) {
         roster->entries[i]->is_idle = roster->entries[i]->open <= 0;
         roster->entries[i]->is_cleared = roster->entries[i]->is_idle && roster_closes_streams(roster->entries[i]);
+        QVT_TRY(close_grpc_calls_if_due(newest, roster->entries[i], error));
     }
     return QVT_OK;
 }
@@ -295,7 +360,7 @@ static void vote_for_stream(struct survey *survey, char *text, long requests)
     const struct stream_key key = read_stream_key(text);
     const int64_t number = key.request == NULL ? -1 : (int64_t)(uint32_t)strtoul(key.request, NULL, 10);
     survey->seen_below = later_of(survey->seen_below, number + 1);
-    if (number >= survey->vote_from && number < survey->vote_below) {
+    if (number >= survey->vote_from && number < survey->vote_below && !is_health_watch(&key)) {
         request_log_vote_for_stream(survey->log, survey->roster, key.server, key.slot, key.details);
     }
 }

@@ -10,8 +10,9 @@ bool usage_is_wanted(const struct worker *newest, const struct proxy_plan *plan,
 /* Surveys this process and all older ones, after backend_apply. Sets is_idle and is_quiet in the roster, and sets
  * *is_busy if any request is open. Fills each worker's `closer` with the streams of held slots, of rooms that have
  * moved, of pins that a drain or a rollout has ended, and of slots that have left a rejected build. Adds long
- * requests if a silo asks for that. Deletes the servers that the plan lacks, unless a request uses them. The errors
- * are those of socket.h; call roster_forget_usage after one. */
+ * requests if a silo asks for that, and the health watches of draining silos. Closes the gRPC calls that outlast a
+ * drain. Deletes the servers that the plan lacks, unless a request uses them.
+ * The errors are those of socket.h; call roster_forget_usage after one. */
 QVT_MUST_CHECK qvt_status usage_survey(struct worker *newest, const struct proxy_plan *plan, struct roster *roster,
                                        bool *is_busy, qvt_error *error);
 
