@@ -79,6 +79,7 @@ qvt_script_test(golden_haproxy COMMAND ${QVT_PYTHON} tests/golden/haproxy/compar
 # The checked-in files are what `./dev generate` writes.
 qvt_script_test(generated_by_qvt COMMAND tests/golden/generated.sh own ${plugin} NEEDS protoc-gen-qvt LABELS generated)
 qvt_script_test(generated_by_others COMMAND tests/golden/generated.sh all ${plugin} LABELS generated long MAY_SKIP)
+qvt_script_test(generated_chart_files COMMAND tools/chart_files.sh --check LABELS generated)
 qvt_script_test(generated_libqvt_reference COMMAND ${QVT_PYTHON} tools/reference.py --check LABELS generated)
 qvt_script_test(generated_qvtctl_reference COMMAND ${QVT_PYTHON} tools/qvtctl_reference.py --check "$<TARGET_FILE:qvtctl>"
     NEEDS qvtctl LABELS generated)

@@ -1,7 +1,8 @@
 # The checks of `./dev lint`. They read the sources, and need nothing built.
-foreach(name IN ITEMS layers sources conditionals reasons clocks references advice)
+foreach(name IN ITEMS layers sources paths conditionals reasons clocks references advice)
     qvt_script_test(lint_${name} COMMAND ${QVT_PYTHON} tools/lint/${name}.py LABELS lint)
 endforeach()
+qvt_script_test(lint_windows_checkout COMMAND tests/packaging/windows_checkout.sh LABELS lint)
 qvt_script_test(lint_itself COMMAND ${QVT_PYTHON} tools/lint/test_lint.py LABELS lint)
 
 qvt_script_test(lint_format COMMAND tools/lint/linters.sh c LABELS lint MAY_SKIP)

@@ -44,11 +44,16 @@ def check_text(path, text):
         yield f"{path}:{len(lines)}: no new line at the end of the file"
 
 
-def files(root):
+def all_files(root: Path) -> list[str]:
+    """The files that git knows or would add."""
     listing = subprocess.run(
         ["git", "-C", str(root), "ls-files", "-z", "-co", "--exclude-standard"], check=True, capture_output=True
     )
-    for path in sorted(listing.stdout.decode().split("\0")):
+    return sorted(listing.stdout.decode().split("\0")[:-1])
+
+
+def files(root):
+    for path in all_files(root):
         if path.startswith(NOT_OURS) or not (path.endswith(TEXT) or path in NAMED):
             continue
         if (root / path).is_file():

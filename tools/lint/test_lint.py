@@ -9,6 +9,7 @@ from pathlib import Path
 import clocks
 import conditionals
 import layers
+import paths
 import reasons
 import references
 import sources
@@ -172,6 +173,27 @@ class Layers(Scratch):
         self.expect_clean("server/app/a.c", '"server/api/find.h"', '"rpc/call/call.h"', "<uv.h>", "<time.h>")
         self.expect_clean("server/mirror/a.c", '"base/buf.h"', '"qvt/status.h"', '"generated/silo.pb-c.h"')
         self.expect_clean("client/lib/core/a.c", '"qvt/client.h"', '"qvt/rpc/server.h"', '"rules/semver.h"')
+
+
+class Paths(Scratch):
+    def faulty(self):
+        return {fault.split(": ")[0] for fault in paths.check(self.root)}
+
+    def test_names_that_windows_refuses_are_found(self):
+        refused = {"a/nul", "AUX.c", "com1.tar.gz", "a:b", "what?", "a\\b", "dot.", "blank "}
+        for path in (*refused, "con/file", "null", "console.js", "nul-byte", ".hidden"):
+            self.write(path, "")
+        self.assertEqual(refused | {"con"}, self.faulty())
+
+    def test_links_are_found(self):
+        (self.root / "to-folder").symlink_to("common")
+        (self.root / "to-nothing").symlink_to("missing")
+        self.assertEqual({"to-folder", "to-nothing"}, self.faulty())
+
+    def test_names_that_differ_only_in_case_are_found(self):
+        self.write("common/base/Buf.h", "")
+        self.write("Server/other.h", "")
+        self.assertEqual({"common/base/buf.h", "server"}, self.faulty())
 
 
 class Sources(Scratch):

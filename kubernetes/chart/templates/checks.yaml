@@ -35,8 +35,7 @@
 {{- range $flag, $value := .Values.settings }}
   {{- if has $flag $ours }}
     {{- fail (printf "settings.%s: the chart sets this flag itself. See its other values" $flag) }}
-  {{- /* files/flags links to the page whose table is generated from the flags of qvtd. */}}
-  {{- else if not (contains (printf "\n| `%s` " $flag) ($.Files.Get "files/flags")) }}
+  {{- else if not (has $flag ($.Files.Lines "files/flags" | compact)) }}
     {{- fail (printf "settings.%s: qvtd has no such flag. Write a name from qvtd --help, without the first two dashes" $flag) }}
   {{- else if and (eq $flag "tls-client-auth") (eq (toString $value) "require") }}
     {{- fail "settings.tls-client-auth: with require, the probes would fail, because they show no certificate. Use request" }}
