@@ -27,12 +27,14 @@ HEAVY_PACKAGES = {"chromium", "git", "nodejs", "npm", "systemd"}
 SETTINGS = ("QVT_SEED", "http_proxy", "https_proxy", "no_proxy")
 
 # The mounts end with their namespace. /proc/sys is read-only, so that no package changes the settings of this machine's kernel.
+# The shell stays as the first process of the namespace, because a change of user would clear the signal of --kill-child.
 ENTER = f"""
 mount --bind "$0" "$0"
 mount -t proc proc "$0/proc"
 mount --bind -o ro "$0/proc/sys" "$0/proc/sys"
 mount --rbind /dev "$0/dev"
-exec chroot --userspec={USER}:{USER} "$0" env -C {SOURCES} "$@"
+chroot --userspec={USER}:{USER} "$0" env -C {SOURCES} "$@"
+exit
 """
 
 
@@ -74,10 +76,10 @@ class Machine:
         subprocess.run(["chown", "-R", f"{USER}:{USER}", target.parent], check=True)
 
     def start(self, *command, **variables):
-        """Killing the process ends all that the command has started."""
+        """Killing the process ends all that the command has started. So does the end of this test."""
         environment = {"PATH": "/usr/bin:/bin:/usr/sbin:/sbin", "HOME": "/home/reader", **variables}
         environment.update((name, os.environ[name]) for name in SETTINGS if name in os.environ)
-        namespaces = ["unshare", "--mount", "--pid", "--kill-child"]
+        namespaces = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--pid", "--kill-child"]
         return subprocess.Popen([*namespaces, "sh", "-ec", ENTER, self.root, *command], env=environment, text=True,
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
@@ -115,6 +117,8 @@ class FreshMachine(manual.Reader):
 
         self.follow(manual.section(manual.read("../README.md"), "Register and find with curl", "Let an old version go"))
         tracker.kill()
+        # The output ends only when no process has it open any more.
+        tracker.communicate(timeout=60)
 
     def pass_the_quick_tests(self):
         tests = self.start("./dev", "test")
