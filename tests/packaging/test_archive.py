@@ -5,6 +5,7 @@ usage: test_archive.py FOLDER-WITH-PACKAGES
 """
 
 import os
+import platform
 import re
 import shutil
 import subprocess
@@ -68,6 +69,13 @@ class Archive(unittest.TestCase):
         self.assertIn("share/qvt/prometheus/alerts.yaml", paths)
         self.assertEqual([], [path for path in paths if not (self.top / path).exists()])
         self.assertRegex(self.readme, r"glibc 2\.\d+ or newer")
+
+    def test_needs_no_newer_glibc_than_that_of_rhel_9(self):
+        self.assertNotIn("GLIBC_ABI_DT_RELR", self.shell("readelf --version-info lib/lib*.so"))
+
+        # On a newer system, the headers and the libraries of others ask for more.
+        if platform.libc_ver() == ("glibc", "2.36"):
+            self.assertIn("glibc 2.34 or newer", self.readme)
 
 
 if __name__ == "__main__":

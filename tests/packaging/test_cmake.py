@@ -146,6 +146,11 @@ class CMake(unittest.TestCase):
         said = run("pkg-config", "--variable=includedir", config, env={**os.environ, "PKG_CONFIG_PATH": str(config.parent)})
         self.assertEqual((prefix / "include").resolve(), Path(said.strip()).resolve())
 
+    def test_link_time_optimisation(self):
+        """Distributions ask for it by a flag, and projects by CMake's variable."""
+        shop = self.shop(f'add_subdirectory("{self.source}" qvt)')
+        self.check_shop(self.build(shop, "Ninja", "-DCMAKE_C_FLAGS=-flto", "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON"), "")
+
     def test_nanopb_that_has_only_a_shared_library(self):
         """Debian has only an archive, so the test makes the shared library from it."""
         nanopb = Path(tempfile.mkdtemp(dir=self.work))

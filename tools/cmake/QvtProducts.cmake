@@ -50,8 +50,8 @@ function(qvt_shared name)
     # The sanitizers' run time is linked to programs only and leaves names open in a library.
     if(NOT QVT_SANITIZE)
         target_link_options(${target} PRIVATE "LINKER:-z,defs")
-        # These save 18 KB: packed relocations, no gaps between segments, and all names bound when the library is loaded.
-        target_link_options(${target} PRIVATE "LINKER:-z,pack-relative-relocs,-z,noseparate-code,-z,now")
+        # These make the file smaller. Packed relocations would too, but they need glibc 2.36, and RHEL 9 has 2.34.
+        target_link_options(${target} PRIVATE "LINKER:-z,noseparate-code,-z,now")
     endif()
     install(TARGETS ${target} LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}")
     list(TRANSFORM arg_HEADERS PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
@@ -63,6 +63,13 @@ function(qvt_shared name)
     endforeach()
 endfunction()
 
+# With link-time optimisation, an object holds the compiler's own code, whose symbols objcopy cannot make local.
+function(qvt_compile_without_lto)
+    foreach(target IN LISTS ARGN)
+        target_compile_options(${target} PRIVATE -fno-lto)
+    endforeach()
+endfunction()
+
 function(qvt_archive name)
     cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "PARTS;ABSORB;EXPORTS")
     if(NOT arg_EXPORTS)
@@ -70,6 +77,8 @@ function(qvt_archive name)
     endif()
     list(TRANSFORM arg_EXPORTS PREPEND --keep-global-symbol= OUTPUT_VARIABLE keep)
     list(TRANSFORM QVT_BASE_EXPORTS PREPEND --weaken-symbol= OUTPUT_VARIABLE weaken)
+    # A later folder may define a part.
+    cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${PROJECT_SOURCE_DIR}]] CALL qvt_compile_without_lto ${arg_PARTS})")
     set(parts)
     foreach(part IN LISTS arg_PARTS)
         list(APPEND parts "$<TARGET_FILE:${part}>")
