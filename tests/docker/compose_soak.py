@@ -191,5 +191,118 @@ class Recipe(unittest.TestCase):
         self.assertNotRegex(shop.compose("logs qvt-proxy qvt-agent"), "PERMISSION_DENIED|NOT_ALLOWED")
 
 
+class Advice(WithAgent):
+    """Each test pastes the printed commands. Only the release's flags name the project, so the advice must repeat them."""
+
+    def paste(self, command, code=0):
+        return self.project.shell(f"PATH=$PWD:$PATH; export COMPOSE_FILE=missing COMPOSE_PROJECT_NAME=other; {command}", code)
+
+    def flags(self):
+        return f"-f compose.yaml -p {self.project.name}"
+
+    def release(self, code=0, flags=""):
+        return self.paste(f"qvtctl release compose shop {self.flags()} {flags}", code)
+
+    def follow(self, output, words, code=0):
+        """Pastes the last command with these words. The advice has "..." in place of the user's flags."""
+        commands = [command for command in re.findall("`(.*?)`", output) if words in command]
+        self.assertTrue(commands, output)
+        return self.paste(commands[-1].replace("...", self.flags()), code)
+
+    def test_a_wrong_name_and_a_wrong_cluster(self):
+        self.start()
+        with Visitors(self.proxy) as answers:
+            refusal = self.paste(f"qvtctl release compose shoe {self.flags()}", None)
+            self.assertIn("shop", self.follow(refusal, "config").split())
+
+            refusal = self.release(1, "--cluster elsewhere --start-timeout 10s")
+            self.assertIn("qvt-agent-1", self.follow(refusal, "logs"))
+        self.assertEqual({"1"}, set(answers))
+
+    def test_an_agent_that_stops_before_and_during_a_release(self):
+        self.start("0%:approval,100%:1s")
+        self.build(2)
+        with Visitors(self.proxy) as answers:
+            self.project.compose("stop qvt-agent")
+            self.follow(self.release(1), "up -d")
+
+            release = self.begin_release("approv")
+            self.project.compose("kill qvt-agent")
+            warning = next(line for line in release.stdout if "the agent has stopped" in line)
+            self.project.shell(re.search("`(.*)`", warning)[1])
+            self.project.shell("./qvtctl rollout approve shop")
+            self.end_release(release, 0)
+        self.assertEqual({"1", "2"}, set(answers))
+
+    def test_a_new_volume_and_a_migration_that_hangs_and_fails(self):
+        project = self.project
+        self.start()
+        self.build(2)
+        with Visitors(self.proxy) as answers:
+            project.write("journal/hang", "")
+            self.follow(self.release(1, "--start-timeout 20s"), "stop migrate")
+            self.assertEqual("", project.compose("ps -q migrate"))
+
+            project.shell("mv journal/hang journal/fail")
+            refusal = self.release(1)
+            project.shell("rm journal/fail")
+            self.follow(refusal, "release compose")
+
+            project.replace("USER root", "USER root\nVOLUME /cache", "image/Dockerfile")
+            self.build(3)
+            self.follow(self.release(2), "--empty-volume")
+        self.assertEqual({"1", "2", "3"}, set(answers))
+
+    def test_a_rejected_image_and_images_that_differ(self):
+        project = self.project
+        self.start("0%:approval,100%:1s")
+        self.build(2)
+        with Visitors(self.proxy) as answers:
+            project.replace("VERSION=2", "VERSION=3", "image/Dockerfile")
+            warning = re.search(".*the images of.*", self.release(None, "--for 1s"))[0]
+            project.shell("./qvtctl rollout rollback shop")
+            rejection = self.release(21)
+
+            self.follow(warning, " build")
+            self.assertEqual("3", project.shell(f"docker run --rm {project.name}-shop printenv VERSION"))
+
+            project.replace("VERSION=3", "VERSION=1", "image/Dockerfile")
+            self.follow(rejection, " build")
+            self.assertEqual("1", project.shell(f"docker run --rm {project.name}-shop printenv VERSION"))
+        self.assertEqual({"1"}, set(answers))
+
+    def test_a_missing_network_and_a_changed_one(self):
+        project = self.project
+        self.add_to_shop("networks: [default, back]")
+        project.replace("\nsecrets:", "\nnetworks: {back: {}}\nsecrets:")
+        self.start()
+
+        project.replace("[default, back]", "[back]")
+        refusal = self.release(2)
+        self.assertIn("requests then fail", refusal)
+        project.shell("echo QVT_APP_NETWORK=back >>qvt.env")
+        self.follow(refusal, "up -d")
+        self.proxy = project.compose("port qvt-proxy 8080")
+        self.await_version("1")
+        self.release()
+
+        self.build(2)
+        project.replace("{back: {}}", "{back: {labels: {colour: red}}}")
+        refusal = self.release(2)
+        self.assertIn("takes the site away", refusal)
+        self.follow(refusal, " down")
+        self.proxy = project.compose("port qvt-proxy 8080")
+        self.await_version("2")
+
+    def test_a_first_build_that_fails_the_check_of_docker(self):
+        project = self.project
+        self.add_to_shop("profiles: [released]", "healthcheck: {test: 'expr 6000 + 789; false', interval: 1s, retries: 1}")
+        project.up()
+
+        output = self.release()
+        self.assertIn("has not passed Docker's health check", output)
+        until(lambda: '"Output": "6789' in self.follow(output, "docker inspect"), "the output of the check")
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -5,6 +5,7 @@ A story that needs a rollout to stay in one step gives that step an approval.
 """
 
 import json
+import re
 import signal
 import subprocess
 from collections import Counter
@@ -460,6 +461,47 @@ class Release(LongCase):
         self.expect_deployed(BROKEN)
         allow("patch", "deployments")
         self.assertNotIn("forbidden", self.shell(release, 21))
+        self.expect_all(OLD)
+
+
+class Advice(LongCase):
+    """Each test pastes the printed command after kubectl has turned to another namespace."""
+
+    keeps_current = True
+    replicas = 2
+
+    def follow(self, output):
+        """The pods of the old build must go on serving all actors."""
+        advice = re.findall("`(kubectl .*?)`", output)[-1]
+        turn = "kubectl config set-context test --namespace"
+        shown = self.shell(f"{turn}=default\n{advice}\n{turn}={self.kubelet.namespace}")
+
+        self.assertEqual(1, self.share(lambda pod: pod.tag == OLD))
+        return shown
+
+    def test_a_paused_deployment(self):
+        self.begin()
+        self.follow(self.shell(f"kubectl rollout pause deployment/orders\n{RELEASE}", 1))
+        self.shell(RELEASE)
+
+    def test_pods_that_do_not_become_ready(self):
+        self.begin()
+        self.kubelet.starts_pods = False
+        output = self.shell(f"kubectl scale deployment/orders --replicas=3\n{RELEASE} --start-timeout 10s", 1)
+        self.assertIn("1 unavailable", self.follow(output))
+
+    def test_an_undo_that_was_not_allowed(self):
+        self.begin(LONG)
+        self.shell(f"""kubectl config set-credentials reader --token="$(kubectl create token default)"
+            kubectl config set-context 'the reader' --cluster=test --user=reader --namespace={self.kubelet.namespace}
+            kubectl create role reader --verb=get,list --resource=deployments,replicasets,pods,pods/log
+            kubectl create rolebinding reader --role=reader --serviceaccount={self.kubelet.namespace}:default""")
+        self.deploy(BROKEN)
+        output = self.shell(f"{RELEASE} --context 'the reader'", 21)
+
+        self.shell(f"""kubectl create role writer --verb=patch --resource=deployments
+            kubectl create rolebinding writer --role=writer --serviceaccount={self.kubelet.namespace}:default""")
+        self.follow(output)
         self.expect_all(OLD)
 
 

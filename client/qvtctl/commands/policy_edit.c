@@ -5,6 +5,7 @@
 #include "base/message.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "protobuf-c/quark/version/v1/version_tracker.pb-c.h"
 
 /* ---- the keys that the user names ---- */
@@ -66,8 +67,8 @@ static enum exit_code read_removal(struct policy_edit *edit, const struct invoca
     }
 
     if (edit->count == named_before) {
-        return report(EXIT_USAGE, "--remove: a policy has no key '%s'; `qvtctl policy get -o wide` lists the keys",
-                      UTF8_SHORT_TEXT(name));
+        return report(EXIT_USAGE, "--remove: a policy has no key '%s'; %s lists the keys", UTF8_SHORT_TEXT(name),
+                      OWN_ADVICE("policy get -o wide"));
     }
     return EXIT_DONE;
 }

@@ -15,6 +15,7 @@
 #include "base/utf8.h"
 #include "client/qvtctl/cli/document.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/own_advice.h"
 #include "client/qvtctl/cli/request.h"
 #include "client/qvtctl/cli/steps.h"
 #include "json/message.h"
@@ -325,8 +326,8 @@ static bool read_document(struct reader *reader, const struct document_node *doc
 
         const char *name = type->descriptor->fields[index].name;
         if (strcmp(name, "next_page_token") == 0 && member->text != NULL && member->text[0] != '\0') {
-            return document_fail(&reader->error, member->line,
-                                 "this is only one page of a longer list; `qvtctl policy list -o yaml` prints all");
+            return document_fail(&reader->error, member->line, "this is only one page of a longer list; %s prints all",
+                                 OWN_ADVICE("policy list -o yaml"));
         }
         if (strcmp(name, "policies") == 0) {
             *has_list = true;

@@ -14,6 +14,7 @@
 #include "base/minmax.h"
 #include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
+#include "client/qvtctl/cli/shell_line.h"
 #include "client/qvtctl/release/lost_pins.h"
 #include "client/qvtctl/release/needed.h"
 
@@ -58,6 +59,29 @@ static bool has_text(const struct document_node *node, const char *keys, const c
     return strcmp(document_text(node, keys), text) == 0;
 }
 
+static void add_flag(struct shell_line *line, const char *flag, const char *value)
+{
+    if (value == NULL) {
+        return;
+    }
+
+    struct shell_line quoted = {.memory = line->memory};
+    shell_line_add_word(&quoted, value);
+
+    shell_line_add_word(line, flag);
+    shell_line_add_text(line, "=");
+    shell_line_add_text(line, quoted.text + strlen(" "));
+}
+
+/* The flags with which an advised kubectl reaches this Deployment, each behind a blank. */
+static const char *place_flags(const struct kubernetes *self, const char *namespace)
+{
+    struct shell_line flags = {.memory = self->kubectl.memory};
+    add_flag(&flags, "--context", self->context);
+    add_flag(&flags, "--namespace", namespace);
+    return command_or_empty(flags.text);
+}
+
 /* Whether the controller has given the last change its revision. If a change also sets the replicas, the controller
  * first only scales the old pods. No pod counts as updated then. */
 static bool is_observed(const struct document_node *deployment)
@@ -80,8 +104,9 @@ static enum outcome get_observed(const struct kubernetes *self, const struct doc
     for (const int64_t end_ms = session_now_ms() + self->kubectl.timeout_ms;; rollout_waiter_sleep()) {
         OUTCOME_TRY(get_deployment(self, out));
         if (has_text(*out, "spec paused", "true")) {
-            failure_advise(self->kubectl.failure, "run `kubectl rollout resume deployment/%s`, and then `%s` again",
-                           self->name, self->release.command);
+            failure_advise(self->kubectl.failure, "run `kubectl rollout resume deployment/%s%s`, and then `%s` again",
+                           self->name, place_flags(self, document_text(*out, "metadata namespace")),
+                           self->release.command);
             return failure_add(self->kubectl.failure, OUTCOME_FAILED, "deployment %s is paused", self->name);
         }
 
@@ -241,11 +266,8 @@ static enum outcome go_back_to(const struct kubernetes *self, const struct docum
 {
     const struct document_node *deployment;
     const char *revision = document_text(set, "revision");
-    failure_advise(
-        self->kubectl.failure,
-        "run `%s` again, or `kubectl rollout undo deployment %s --to-revision %s --context=%s --namespace=%s`",
-        self->release.command, self->name, revision, command_or_empty(self->context),
-        command_or_empty(self->namespace));
+    failure_advise(self->kubectl.failure, "run `%s` again, or `kubectl rollout undo deployment %s --to-revision %s%s`",
+                   self->release.command, self->name, revision, place_flags(self, self->namespace));
 
     release_print(&self->release, "going back to build %s", document_text(set, "build"));
     OUTCOME_TRY(
@@ -364,7 +386,8 @@ static enum outcome wait_for_pods(struct kubernetes *self, bool is_current)
         }
     }
 
-    failure_advise(self->kubectl.failure, "find the cause with `kubectl describe deployment %s`", self->name);
+    failure_advise(self->kubectl.failure, "find the cause with `kubectl describe deployment %s%s`", self->name,
+                   place_flags(self, self->namespace));
     return failure_add(self->kubectl.failure, OUTCOME_FAILED,
                        "not all pods of deployment %s have become ready within --start-timeout", self->name);
 }

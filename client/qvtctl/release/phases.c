@@ -155,8 +155,8 @@ static void report_success(const struct release *release, const char *success, c
     if (has_harm && release->invocation->settings->json) {
         report_notice("warning: build %s is current, but %s", release->build, harm);
     }
-    release_print(release, "build %s %s%s%s; `qvtctl services %s` shows what runs now", release->build, success,
-                  has_harm ? "; " : "", harm, UTF8_WORD(qvt_slice_text(release->service)));
+    release_print(release, "build %s %s%s%s; %s shows what runs now", release->build, success, has_harm ? "; " : "",
+                  harm, OWN_ADVICE("services", .arguments = {qvt_slice_text(release->service)}));
 }
 
 static enum outcome remove_old_builds(struct release *release)

@@ -14,6 +14,7 @@
 #include "client/qvtctl/cli/output/output.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/session.h"
+#include "client/qvtctl/cli/shell_line.h"
 #include "client/qvtctl/wrapper/process.h"
 
 enum { TOO_LATE = -1, CANNOT_RUN = 127, KILL_AFTER_MS = 2000, LOG_TIMEOUT_MS = 10000, LOG_BYTES = 16384 };
@@ -49,6 +50,18 @@ void tool_add_flag(struct tool *tool, const char *flag, const char *value)
     if (value != NULL) {
         tool_add(tool, WORDS(flag, value));
     }
+}
+
+const char *tool_command(const struct tool *tool, const char *const *words)
+{
+    const struct tool whole = tool_extend(tool, words);
+    struct shell_line line = {.memory = tool->memory};
+
+    shell_line_add_text(&line, whole.words[0]);
+    for (size_t i = 1; i < whole.count; i++) {
+        shell_line_add_word(&line, whole.words[i]);
+    }
+    return line.text;
 }
 
 static bool ends_within(pid_t pid, int64_t ms, int *status)

@@ -28,6 +28,9 @@ struct tool tool_extend(const struct tool *tool, const char *const *words);
 /* Adds nothing if the value is NULL. */
 void tool_add_flag(struct tool *tool, const char *flag, const char *value);
 
+/* Returns the command line of the tool with further words, for a user to paste. It lives in the tool's memory. */
+const char *tool_command(const struct tool *tool, const char *const *words);
+
 /* Runs the tool with further words. All its output goes to stderr. Returns OUTCOME_OK, or adds to the failure. */
 enum outcome tool_run(const struct tool *tool, const char *const *words);
 

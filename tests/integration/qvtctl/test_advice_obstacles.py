@@ -72,6 +72,12 @@ class Releases(RolloutCase):
         self.assertIn("current", last_line(shown))
         self.assertEqual("COMPLETED", self.state())
 
+    def test_the_hint_after_a_success(self):
+        self.rollout("100%:1ms")
+        self.keep_alive("v1", empty=True)
+        self.call()
+        self.assertRegex(self.follow(last_line(self.do(RELEASE)), "services"), "v2 +PROVEN")
+
     def test_a_drain_that_times_out(self):
         self.rollout("100%:1ms")
         self.call()
@@ -288,6 +294,16 @@ class PinnedUsers(GuardCase):
 
 
 class Refusals(RolloutCase):
+    def test_an_unknown_key_and_one_page_of_policies(self):
+        self.do("policy set --mode backward")
+        self.build("v1")
+        self.call()
+        self.assertIn("BACKWARD", self.follow(self.output_of("policy update --remove colour"), "policy get").upper())
+
+        page = Path(self.folder, "page.yaml")
+        page.write_text("policies: []\nnextPageToken: more\n")
+        self.assertIn("BACKWARD", self.follow(self.output_of(f"apply -f {page}"), "policy list").upper())
+
     def test_no_earlier_build_can_read_the_saved_states(self):
         self.do("policy set --steps 100%:1ms")
         self.build("v1", info=schema(1))

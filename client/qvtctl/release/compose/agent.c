@@ -29,15 +29,19 @@ static bool has_working_container(const struct containers *all)
     return false;
 }
 
+/* A plain `up -d` would replace the service's containers too. */
+static const char *start_command(const struct compose *self)
+{
+    return tool_command(&self->plain_compose, WORDS("up", "-d", "--no-deps", self->agent->key));
+}
+
 static enum outcome fail_without_agent(const struct compose *self, const struct containers *agents)
 {
     if (agents->count > 0) {
         container_show_log(self, &agents->items[0]);
     }
 
-    /* A plain `up -d` would replace the service's containers too. */
-    failure_advise(self->release.failure, "run `docker compose up -d --no-deps %s`, and then `%s` again",
-                   self->agent->key, self->release.command);
+    failure_advise(self->release.failure, "run `%s`, and then `%s` again", start_command(self), self->release.command);
     return failure_add(self->release.failure, OUTCOME_FAILED,
                        "the agent %s does not run, so no container can register or drain", self->agent->key);
 }
@@ -76,8 +80,7 @@ enum outcome agent_watch(struct compose *self)
         self->agent_lost_ms = 0;
     } else if (self->agent_lost_ms == 0) {
         self->agent_lost_ms = now_ms;
-        report_notice("warning: the agent has stopped; start it with `docker compose up -d --no-deps %s`",
-                      self->agent->key);
+        report_notice("warning: the agent has stopped; start it with `%s`", start_command(self));
     } else if (now_ms - self->agent_lost_ms >= AGENT_DOWN_TIMEOUT_MS) {
         return fail_without_agent(self, &agents);
     }
@@ -124,9 +127,8 @@ static enum outcome await_silos(struct compose *self)
         }
 
         if (session_now_ms() >= end_ms) {
-            failure_advise(release->failure,
-                           "check that $QVT_ENDPOINTS names this project's tracker, and read `docker compose logs %s`",
-                           self->agent->key);
+            failure_advise(release->failure, "check that $QVT_ENDPOINTS names this project's tracker, and read `%s`",
+                           tool_command(&self->plain_compose, WORDS("logs", self->agent->key)));
             return failure_add(release->failure, OUTCOME_FAILED,
                                "the tracker at %s has no silo for the running container %s",
                                release->invocation->settings->endpoints, unknown->name);

@@ -130,9 +130,9 @@ enum outcome build_align_image(const struct compose *self, const struct document
     OUTCOME_TRY(tool_run(&self->compose, WORDS("build", other->key)));
 
     if (name_image(self, other)[0] != '\0' && !has_same_content(self, other)) {
-        report_notice(
-            "warning: the images of %s and %s differ; `docker compose build` makes both from the same sources",
-            self->service->key, other->key);
+        report_notice("warning: the images of %s and %s differ; `%s` makes both from the same sources",
+                      self->service->key, other->key,
+                      tool_command(&self->plain_compose, WORDS("build", self->service->key, other->key)));
     }
     return OUTCOME_OK;
 }

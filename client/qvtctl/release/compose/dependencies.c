@@ -99,8 +99,8 @@ static enum outcome give_up_waiting(const struct compose *self, const char *name
         return failure_add(failure, OUTCOME_FAILED, "the dependency %s is not healthy within --start-timeout", name);
     }
 
-    failure_advise(failure, "run `%s` again to wait longer, or end the migration with `docker compose stop %s`",
-                   self->release.command, name);
+    failure_advise(failure, "run `%s` again to wait longer, or end the migration with `%s`", self->release.command,
+                   tool_command(&self->plain_compose, WORDS("stop", name)));
     return failure_add(failure, OUTCOME_FAILED, "the migration %s has not ended within --start-timeout, and still runs",
                        name);
 }

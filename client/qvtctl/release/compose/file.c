@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/minmax.h"
+#include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/release/compose/compose.h"
 
@@ -192,18 +193,37 @@ bool file_shares_network(const struct compose *self, const struct document_node 
     return false;
 }
 
-static enum outcome check_shared_network(const struct compose *self, const struct document_node *other)
+/* Whether `other` is the agent or a proxy of the service, and cannot reach it. */
+static bool lacks_network(const struct compose *self, const struct document_node *other)
 {
+    if (other != self->agent && !runs_words(other, WORDS("route", "haproxy", self->service->key))) {
+        return false;
+    }
+
     /* The file does not tell which networks a service with a network_mode reaches. */
-    if (document_find(other, "network_mode") != NULL || file_shares_network(self, other)) {
+    return document_find(other, "network_mode") == NULL && !file_shares_network(self, other);
+}
+
+static enum outcome check_shared_networks(const struct compose *self)
+{
+    struct tool restart = tool_extend(&self->plain_compose, WORDS("up", "-d", "--no-deps"));
+    char names[FAILURE_TEXT_MAX] = "";
+    for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
+        if (lacks_network(self, each)) {
+            tool_add(&restart, WORDS(each->key));
+            (void)utf8_append(names, sizeof names, "%s%s", names[0] == '\0' ? "" : " and ", each->key);
+        }
+    }
+    if (names[0] == '\0') {
         return OUTCOME_OK;
     }
 
     failure_advise(self->release.failure,
-                   "add the network %s to %s (QVT_APP_NETWORK in qvt.env), and run `docker compose up -d %s`",
-                   first_network(self->service)->key, other->key, other->key);
+                   "add the network %s to %s (QVT_APP_NETWORK in qvt.env), and run `%s`; requests then fail until a "
+                   "container of %s runs on that network",
+                   first_network(self->service)->key, names, tool_command(&restart, WORDS(NULL)), self->service->key);
     return failure_add(self->release.failure, OUTCOME_BAD_USAGE, "service %s shares no network with %s",
-                       self->service->key, other->key);
+                       self->service->key, names);
 }
 
 static enum outcome check_own_network(const struct compose *self, const struct document_node *other)
@@ -259,11 +279,8 @@ static enum outcome check_service(const struct compose *self)
     }
     for (const struct document_node *each = document_first(self->file, "services"); each != NULL; each = each->next) {
         OUTCOME_TRY(check_own_network(self, each));
-        if (each == self->agent || runs_words(each, WORDS("route", "haproxy", name))) {
-            OUTCOME_TRY(check_shared_network(self, each));
-        }
     }
-    return OUTCOME_OK;
+    return check_shared_networks(self);
 }
 
 /* ---- reading ---- */
@@ -346,7 +363,8 @@ enum outcome file_open(struct compose *self)
 
     self->service = file_find_service(self, name);
     if (self->service == NULL) {
-        failure_advise(self->release.failure, "take a name from `docker compose config --services`");
+        failure_advise(self->release.failure, "take a name from `%s`",
+                       tool_command(&self->plain_compose, WORDS("config", "--services")));
         return failure_add(self->release.failure, OUTCOME_NOT_FOUND, "the Compose file has no service '%s'", name);
     }
 

@@ -151,8 +151,10 @@ static bool fits_hash(const char *settings, const char *hash)
 static enum outcome refuse_change(const struct compose *self)
 {
     failure_advise(self->release.failure,
-                   "undo that change and release again; to change a network, run `docker compose down` and `up -d`, "
-                   "which takes the site away and starts your file's build without a trial");
+                   "undo that change and release again; to change a network, run `%s && %s`, "
+                   "which takes the site away and starts your file's build without a trial",
+                   tool_command(&self->plain_compose, WORDS("down")),
+                   tool_command(&self->plain_compose, WORDS("up", "-d")));
     return failure_add(self->release.failure, OUTCOME_BAD_USAGE,
                        "a release cannot change a network while containers run on it");
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/minmax.h"
+#include "base/utf8.h"
 #include "client/qvtctl/cli/output/report.h"
 #include "client/qvtctl/cli/output/table.h"
 #include "client/qvtctl/release/compose/compose.h"
@@ -354,12 +355,18 @@ static void explain_leftovers(struct release *release, enum outcome outcome)
     if (self->migrated[0] != '\0' && (outcome == OUTCOME_ROLLED_BACK || outcome == OUTCOME_FAILED)) {
         (void)failure_add(release->failure, outcome, "the migration stays (%s)", self->migrated);
     }
-    if (outcome == OUTCOME_ROLLED_BACK) {
-        const bool is_built = document_find(self->service, "build") != NULL;
-        (void)failure_add(release->failure, outcome,
-                          "the Compose file still names the bad image or settings, so %s before `docker compose up`",
-                          is_built ? "undo your change and run `docker compose build`" : "change it");
+    if (outcome != OUTCOME_ROLLED_BACK) {
+        return;
     }
+
+    char remedy[FAILURE_TEXT_MAX] = "change it";
+    if (document_find(self->service, "build") != NULL) {
+        (void)utf8_format(remedy, sizeof remedy, "undo your change and run `%s`",
+                          tool_command(&self->plain_compose, WORDS("build")));
+    }
+    (void)failure_add(release->failure, outcome,
+                      "the Compose file still names the bad image or settings, so %s before `docker compose up`",
+                      remedy);
 }
 
 /* ---- the platform ---- */
