@@ -7,3 +7,9 @@ set(prove ${QVT_PYTHON} "${CMAKE_CURRENT_SOURCE_DIR}/prove.py")
 qvt_script_test(integration_failures_proxy COMMAND ${prove} "(Http2.test_hang|Grpc.test_hang|Http2.test_missing_method)$"
     LABELS integration slow)
 qvt_script_test(integration_failures_proxy_all COMMAND ${prove} row_proxy LABELS integration soak TIMEOUT 2400)
+
+foreach(program IN ITEMS picker silo)
+    qvt_program(failures_${program} SOURCES libqvt_${program}.c LINK qvt_shared)
+    set_target_properties(failures_${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${QVT_TEST_DIR}")
+endforeach()
+qvt_script_test(integration_failures_libqvt COMMAND ${prove} row_libqvt LABELS integration soak TIMEOUT 2400)
