@@ -13,16 +13,16 @@ from imports import harness
 from table import Counted, Fault, Habit, Limit, Outcome, Row, Stopped, rollout_state, told_failures
 
 PROGRAMS = Path(os.environ.get("QVT_TEST_BIN_DIR", harness.BIN_DIR.parent / "tests/bin"))
-CALLERS = 4
 ACTORS = 1000
-STEPS = "50%:30s,100%:10s"
 DEADLINE_S = 5
 HEARTBEAT_S = 3
 HANG_S = 30
-RELEASE_TIMEOUT_S = 360
+RELEASE_TIMEOUT_S = 900
 
 REPORTED = Counted("libqvt does not see your connections. The fault is **missed** unless the silo "
                    "[counts such a call as failed](../actors/life.md#which-calls-count-as-failed).")
+AVOIDED = Counted("After each unanswered call, its caller [avoids the silo](../actors/caller.md#when-a-silo-does-not-answer) "
+                  "for up to 80 s. With only one caller, steps that are shorter than the default can end before the guard has enough failures.")
 UNREACHED = Stopped("The silo has no calls to count. But its callers "
                     "[report that it does not answer](guard.md#builds-that-callers-cannot-reach).")
 
@@ -78,8 +78,10 @@ class Caller:
 class Libqvt(Row):
     caller = "libqvt"
     cells = {Fault.CLOSED_BEFORE_ANSWER: REPORTED, Fault.CLOSED_DURING_ANSWER: REPORTED, Fault.MISSING_METHOD: REPORTED,
-             Fault.UNREADABLE_REQUEST: REPORTED, Fault.CLOSED_PORT: UNREACHED}
+             Fault.UNREADABLE_REQUEST: REPORTED, Fault.HANG: AVOIDED, Fault.CLOSED_PORT: UNREACHED}
     silo_options = ()
+    caller_count = 4
+    policy = ("--steps=50%:30s,100%:10s",)
 
     def start(self, program, *words, **variables):
         environment = {**os.environ, "QVT_ENDPOINTS": self.server.grpc, **variables}
@@ -112,13 +114,13 @@ class Libqvt(Row):
 
     def play(self, case):
         self.server = self.serve()
-        self.qvtctl("policy", "set", "shop", f"--steps={STEPS}")
+        self.qvtctl("policy", "set", "shop", *self.policy)
         self.deploy("old", "none")
 
         self.results, self.is_over = [], threading.Event()
         seed = harness.seed()
-        callers = [Caller(self.start("failures_picker"), random.Random(f"{seed}/{number}")) for number in range(CALLERS)]
-        with ThreadPoolExecutor(CALLERS) as pool:
+        callers = [Caller(self.start("failures_picker"), random.Random(f"{seed}/{number}")) for number in range(self.caller_count)]
+        with ThreadPoolExecutor(self.caller_count) as pool:
             loops = [pool.submit(self.keep_calling, caller, case) for caller in callers]
             try:
                 self.release(case)
@@ -133,6 +135,11 @@ class Libqvt(Row):
             time.sleep(HANG_S)
         time.sleep(2 * HEARTBEAT_S)
         return Outcome(calls=len(self.results), seen=self.results.count(False), told=told_failures(self.server), state=state)
+
+    def test_a_hang_with_one_caller_and_the_default_steps(self):
+        """The caller avoids the silo after each hang, so the failures come slowly."""
+        self.caller_count, self.policy = 1, ()
+        self.prove(Fault.HANG, Counted())
 
     def test_a_closed_connection_that_the_silo_does_not_count(self):
         self.silo_options = ["uncounted"]
