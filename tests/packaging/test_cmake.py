@@ -73,7 +73,7 @@ def run(*command, **more):
 
 
 class CMake(unittest.TestCase):
-    # The ways differ in how the library is built, not in its code. It is compiled once, without optimization, and from one
+    # The ways differ in how the library is built, not in its code. It is compiled without optimization, and from one
     # folder, so that ccache knows it the next time.
     OPTIONS = ["-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_C_FLAGS_RELEASE=-O0"]
 
