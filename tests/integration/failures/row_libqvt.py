@@ -22,7 +22,8 @@ RELEASE_TIMEOUT_S = 900
 REPORTED = Counted("libqvt does not see your connections. The fault is **missed** unless the silo "
                    "[counts such a call as failed](../actors/life.md#which-calls-count-as-failed).")
 AVOIDED = Counted("After each unanswered call, its caller [avoids the silo](../actors/caller.md#when-a-silo-does-not-answer) "
-                  "for up to 80 s. With only one caller, steps that are shorter than the default can end before the guard has enough failures.")
+                  "for up to 80 s. With only one caller, steps that are shorter than the default can end "
+                  "before the guard has enough failures.")
 UNREACHED = Stopped("The silo has no calls to count. But its callers "
                     "[report that it does not answer](guard.md#builds-that-callers-cannot-reach).")
 
@@ -119,7 +120,8 @@ class Libqvt(Row):
 
         self.results, self.is_over = [], threading.Event()
         seed = harness.seed()
-        callers = [Caller(self.start("failures_picker"), random.Random(f"{seed}/{number}")) for number in range(self.caller_count)]
+        callers = [Caller(self.start("failures_picker"), random.Random(f"{seed}/{number}"))
+                   for number in range(self.caller_count)]
         with ThreadPoolExecutor(self.caller_count) as pool:
             loops = [pool.submit(self.keep_calling, caller, case) for caller in callers]
             try:
