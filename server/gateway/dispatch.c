@@ -338,7 +338,10 @@ static void serve_match(struct request *request, enum json_verb verb, const stru
                        UTF8_SHORT_TEXT(find_encoding(request)));
     } else if (verb != JSON_VERB_GET && browser_origin_is_foreign(request)) {
         request_refuse(request, 0, QVT_PERMISSION_DENIED, "CROSS_ORIGIN",
-                       "writes from pages of other origins are refused");
+                       "writes from pages of other origins are refused: the Origin \"%s\" does not match the Host "
+                       "\"%s\"; a reverse proxy must pass on the browser's Host header, with its port",
+                       UTF8_SHORT_TEXT(request_header(request, MHD_HTTP_HEADER_ORIGIN)),
+                       UTF8_SHORT_TEXT(request_header(request, MHD_HTTP_HEADER_HOST)));
     } else {
         call_method(request, match, query);
     }

@@ -85,6 +85,17 @@ class Origins(harness.TestCase):
         answer = server.curl("GET", "/v1/status", headers=["Host: evil.example", "Origin: http://evil.example"])
         self.assertEqual((403, "HOST_NOT_ALLOWED"), (answer.status, answer.reason))
 
+    def test_a_refusal_names_origin_and_host(self):
+        server = self.serve()
+        cases = (("http://qvt.internal", '"http://qvt.internal"'), ("%s<b>\udcff", r'"%s<b>\xff"'), ("x" * 900, 'x…"'))
+        for origin, shown in cases:
+            answer = server.curl("POST", "/v1/silos", SILO, headers=[f"Origin: {origin}"])
+            self.assertEqual((403, "CROSS_ORIGIN"), (answer.status, answer.reason))
+            self.assertIn(f'{shown} does not match the Host "{server.http}"', answer.json["message"])
+
+        answer = server.curl("POST", "/v1/silos", SILO, headers=[OTHER, "Host:"], args=["--http1.0"])
+        self.assertIn('the Origin "https://other.example" does not match the Host ""', answer.json["message"])
+
     def test_a_proxy_may_replace_the_host(self):
         server = self.serve()
         page = ["Origin: https://tracker.example", "Host: 127.0.0.1:7080"]
