@@ -98,9 +98,10 @@ internal static partial class Channels
 
         string host = endpoint.HostNameType == UriHostNameType.IPv6 ? endpoint.Host : endpoint.IdnHost;
         string authority = endpoint.IsDefaultPort ? host : $"{host}:{endpoint.Port}";
+        var named = new ServerName(options.TlsServerName ?? authority, sockets);
         return GrpcChannel.ForAddress($"{endpoint.Scheme}://{new IPEndPoint(ip, endpoint.Port)}", new GrpcChannelOptions
         {
-            HttpHandler = new ProtobufOnly(new ServerName(options.TlsServerName ?? authority, sockets)),
+            HttpHandler = new ProtobufOnly(new ProxyAnswers(named)),
             DisposeHttpClient = true,
             MaxReconnectBackoff = TimeSpan.FromSeconds(1),
             MaxReceiveMessageSize = null, // flags of the tracker limit its messages
@@ -121,6 +122,28 @@ internal static partial class Channels
                 throw new RpcException(new Status(StatusCode.Internal, "the server's content-type names another codec than protobuf"));
             }
             return response;
+        }
+    }
+
+    /// <summary>
+    /// A proxy that has no tracker answers 404 or 5xx without grpc-status. This makes the call Unavailable.
+    /// By gRPC's table, 404 would mean that the tracker lacks the method.
+    /// </summary>
+    private sealed class ProxyAnswers(HttpMessageHandler inner) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            HttpResponseMessage response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            int code = (int)response.StatusCode;
+            bool lacksTracker = code is 404 or (>= 500 and < 600) && !response.Headers.Contains("grpc-status");
+            if (!lacksTracker)
+            {
+                return response;
+            }
+
+            response.Dispose();
+            throw new RpcException(new Status(StatusCode.Unavailable, $"the server answered with HTTP status {code}"));
         }
     }
 

@@ -53,6 +53,7 @@ public sealed class TrackerException : Exception
     public bool IsTransient => RetryAfter is not null || IsFromOtherServer || Code is StatusCode.Unavailable or StatusCode.DeadlineExceeded
         or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled;
 
-    // Another gRPC service gives these codes, and so do the HTTP statuses 404, 401 and 403. A tracker that denies a call names a reason.
+    // Another gRPC service gives these codes, and so do the HTTP statuses 401 and 403.
+    // A tracker that denies a call names a reason.
     private bool IsFromOtherServer => Reason.Length == 0 && Code is StatusCode.Unimplemented or StatusCode.Unauthenticated or StatusCode.PermissionDenied;
 }

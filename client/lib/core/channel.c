@@ -11,6 +11,7 @@
 #include "base/utf8.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/remote_call.h"
+#include "rpc/call/channel.h"
 
 #define RECONNECT_FIRST_MS 1000
 
@@ -172,6 +173,7 @@ qvt_status channel_open(qvt_client *client, const char *const *endpoints, size_t
     qvt_rpc_tls_unref(channel.tls);
     QVT_TRY(status);
 
+    channel_expect_proxy(client->link.channel);
     client->link.transport = &transport;
     client->link.headers = &client->headers;
     return QVT_OK;

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "client/lib/core/options.h"
+#include "client/lib/core/remote_call.h"
 #include "client/lib/core/watch.h"
 #include "rules/validate.h"
 
@@ -121,6 +122,7 @@ qvt_status client_new(qvt_client **out, const qvt_client_options *given, link_op
     client->forks = fork_count();
     list_init(&client->watches);
     list_init(&client->pursuits);
+    list_init(&client->paused_calls);
     facts_init(&client->facts);
     registration_init(&client->registration, client);
     cache_init(&client->cache, client, !options.without_cache);
@@ -187,6 +189,8 @@ static void on_leave(struct job *job)
     watch_close_all(client);
     pursuit_end_all(client);
     registration_stop(&client->registration);
+    remote_call_cancel_paused(client);
+
     if (!client->notice.is_asking) {
         say_farewell(client);
     }

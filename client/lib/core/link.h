@@ -67,6 +67,8 @@ struct unary {
     /* Called once per start, as the last step, possibly before unary_start returns. error->status is OK if the answer
      * was decoded. */
     void (*on_done)(struct unary *unary, const qvt_error *error);
+    /* May be NULL. No tracker has answered, and the call pauses before its next attempt. */
+    void (*on_pause)(struct unary *unary, const qvt_error *error);
     struct trace trace; /* all zero: none */
 
     const struct link *link;
@@ -76,8 +78,7 @@ struct unary {
 };
 
 /* Calls the method with the encoded request, copied. timeout_ms > 0. If the tracker is silent or unavailable, the call
- * is repeated on a new connection, so it must be safe to repeat. fail_fast: the call is not repeated, and waits for no
- * connection. */
+ * is repeated, so it must be safe to repeat. fail_fast: the call is not repeated, and waits for no connection. */
 void unary_start(struct unary *unary, const struct link *link, const qvt_rpc_method *method, qvt_slice request,
                  uint32_t timeout_ms, bool fail_fast);
 

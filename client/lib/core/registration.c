@@ -379,6 +379,13 @@ static void on_write_done(struct unary *unary, const qvt_error *error)
     finish_write(registration, error);
 }
 
+/* Writes that are to fail fast must not wait in the queue for a tracker. */
+static void on_write_pause(struct unary *unary, const qvt_error *error)
+{
+    struct registration *registration = LIST_ENTRY(unary, struct registration, write_call);
+    write_queue_end(&registration->queue, true, error);
+}
+
 static void send_write(struct registration *registration, const struct write *write, uint32_t timeout_ms)
 {
     struct buf request = BUF_INIT;
@@ -507,6 +514,7 @@ void registration_init(struct registration *registration, qvt_client *client)
 
     registration->write_call.decode = on_write_answer;
     registration->write_call.on_done = on_write_done;
+    registration->write_call.on_pause = on_write_pause;
     registration->recovery.kind = WRITE_REGISTER;
     registration->recovery.timeout_ms = client->options.default_timeout_ms;
     registration->recovery.on_done = on_recovered;

@@ -1,8 +1,11 @@
-/* A call has one or more attempts. Each attempt uses another connection, and all have the same deadline.
+/* A call has one or more attempts. All have the same deadline.
  *
- * The next attempt begins if the last one fails by a fault of its tracker, or is silent for half of the time that was
- * left. A silent attempt stays open, because its tracker may only be slow. The first answer or refusal of the request
- * ends the call, and cancels the other attempts. If all attempts fail, the caller gets the last error. */
+ * The next attempt begins on another connection if the last one fails by a fault of its tracker, or is silent for half
+ * of the time that was left. A silent attempt stays open, because its tracker may only be slow. The first answer or
+ * refusal of the request ends the call, and cancels the other attempts.
+ *
+ * If all attempts fail, the caller gets the last error. But a proxy accepts connections while its tracker restarts. So
+ * if that error shows that the tracker is away, the call pauses and begins again, until its deadline. */
 #include "client/lib/core/remote_call.h"
 
 #include <stdlib.h>
@@ -10,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/minmax.h"
+#include "base/utf8.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/tracker_error.h"
 
@@ -18,7 +22,8 @@ enum {
      * some time passes before a call is sent. */
     SILENCE_MIN_MS = 900,
     REPEAT_MIN_MS = 10, /* the time that a call must have left to be repeated */
-    ATTEMPTS_MAX = 16
+    PAUSE_MS = 400,     /* short, because a silo that stops waits only seconds for a tracker */
+    ATTEMPTS_MAX = 16   /* between two pauses */
 };
 
 struct attempt {
@@ -39,13 +44,22 @@ struct remote_call {
     size_t started, running;
     int64_t sent_us;               /* when the last attempt began */
     const struct attempt *decider; /* the attempt whose end ends the call; NULL: not chosen yet */
-    uv_timer_t silence;
+    uv_timer_t timer;              /* for the silence of an attempt, or for a pause */
+
+    bool is_paused; /* no attempt runs, and the call is in client->paused_calls */
+    struct list node;
+    qvt_error pause_cause; /* the error before the last pause; OK: the call has not paused */
 
     size_t request_len;
     uint8_t request[];
 };
 
 static qvt_status start_attempt(struct remote_call *call);
+
+static bool has_paused(const struct remote_call *call)
+{
+    return call->pause_cause.status != QVT_OK;
+}
 
 /* --- the end of a call --- */
 
@@ -56,8 +70,8 @@ static void on_timer_closed(uv_handle_t *handle)
 
 static void free_if_unused(struct remote_call *call)
 {
-    if (call->running == 0) {
-        uv_close((uv_handle_t *)&call->silence, on_timer_closed);
+    if (call->running == 0 && !call->is_paused) {
+        uv_close((uv_handle_t *)&call->timer, on_timer_closed);
     }
 }
 
@@ -65,22 +79,12 @@ static void free_if_unused(struct remote_call *call)
 static void decide(struct remote_call *call, const struct attempt *decider)
 {
     call->decider = decider;
-    uv_timer_stop(&call->silence);
+    uv_timer_stop(&call->timer);
     for (const struct attempt *other = call->attempts; other < call->attempts + call->started; other++) {
         if (other != decider && other->rpc != NULL) {
             qvt_rpc_client_call_cancel(other->rpc);
         }
     }
-}
-
-void remote_call_cancel(struct remote_call *call)
-{
-    for (size_t i = 0; call->decider == NULL; i++) {
-        if (call->attempts[i].rpc != NULL) {
-            decide(call, &call->attempts[i]);
-        }
-    }
-    qvt_rpc_client_call_cancel(call->decider->rpc);
 }
 
 /* If a call waited for a connection until its deadline, its error says why there was none. */
@@ -110,6 +114,9 @@ static void deliver_result(const struct attempt *attempt, const qvt_error *recei
     if (received->status != QVT_OK) {
         tracker_error_keep(&error, received);
         explain_deadline(attempt, &error);
+    }
+    if (error.status == QVT_DEADLINE_EXCEEDED && has_paused(attempt->call)) {
+        utf8_append(error.message, sizeof error.message, "; before that, %s", attempt->call->pause_cause.message);
     }
 
     attempt->call->unary = NULL;
@@ -158,7 +165,7 @@ static void await_answer(struct remote_call *call)
 {
     const int64_t half_ms = time_left_ms(call) / 2;
     if (!call->fail_fast && half_ms >= SILENCE_MIN_MS) {
-        uv_timer_start(&call->silence, on_silence, (uint64_t)half_ms, 0);
+        uv_timer_start(&call->timer, on_silence, (uint64_t)half_ms, 0);
     }
 }
 
@@ -168,6 +175,95 @@ static void on_silence(uv_timer_t *timer)
     await_answer(call);
     if (leave_silent_tracker(call)) {
         repeat(call);
+    }
+}
+
+/* --- pausing and cancelling --- */
+
+static bool is_tracker_away(const struct remote_call *call, const qvt_error *error)
+{
+    if (error->status != QVT_UNAVAILABLE) {
+        return false;
+    }
+
+    /* An error without a reason comes from a proxy, or from a broken connection. */
+    if (error->reason == NULL || strcmp(error->reason, "SHUTTING_DOWN") == 0) {
+        return true;
+    }
+
+    /* A call that has waited for a restart must not fail in the last moment of that restart. */
+    return has_paused(call) && strcmp(error->reason, "WARMING_UP") == 0;
+}
+
+static bool may_pause(const struct remote_call *call, const qvt_error *error)
+{
+    if (call->fail_fast || call->running > 0 || !is_tracker_away(call, error)) {
+        return false;
+    }
+
+    /* A client that is being freed waits only for its silo to unregister. */
+    return !call->client->is_leaving || call->method == METHOD(UNREGISTER_SILO);
+}
+
+static void end_pause(struct remote_call *call)
+{
+    call->is_paused = false;
+    list_remove(&call->node);
+}
+
+static void fail_after_pause(struct remote_call *call, const qvt_error *error)
+{
+    deliver_result(&call->attempts[0], error);
+    free_if_unused(call);
+}
+
+static void on_pause_over(uv_timer_t *timer)
+{
+    struct remote_call *call = timer->data;
+    end_pause(call);
+
+    call->started = 0;
+    if (time_left_ms(call) < REPEAT_MIN_MS || start_attempt(call) != QVT_OK) {
+        fail_after_pause(call, &call->pause_cause);
+    }
+}
+
+static void begin_pause(struct remote_call *call, const qvt_error *error)
+{
+    call->is_paused = true;
+    list_push_back(&call->client->paused_calls, &call->node);
+    tracker_error_keep(&call->pause_cause, error);
+
+    const int64_t pause_ms = shorter_of(PAUSE_MS, longer_of(time_left_ms(call), 0));
+    uv_timer_start(&call->timer, on_pause_over, (uint64_t)pause_ms, 0);
+
+    if (call->unary->on_pause != NULL) {
+        call->unary->on_pause(call->unary, &call->pause_cause);
+    }
+}
+
+void remote_call_cancel(struct remote_call *call)
+{
+    if (call->is_paused) {
+        qvt_error error;
+        qvt_error_set(&error, QVT_CANCELLED, NULL, "cancelled by the caller");
+        end_pause(call);
+        fail_after_pause(call, &error);
+        return;
+    }
+
+    for (size_t i = 0; call->decider == NULL; i++) {
+        if (call->attempts[i].rpc != NULL) {
+            decide(call, &call->attempts[i]);
+        }
+    }
+    qvt_rpc_client_call_cancel(call->decider->rpc);
+}
+
+void remote_call_cancel_paused(qvt_client *client)
+{
+    while (!list_is_empty(&client->paused_calls)) {
+        remote_call_cancel(LIST_ENTRY(client->paused_calls.next, struct remote_call, node));
     }
 }
 
@@ -184,7 +280,7 @@ static void on_answer(qvt_rpc_client_call *rpc, qvt_slice message, void *data)
     }
 }
 
-/* The attempt has ended without an answer. Repeats the call, waits for other attempts, or decides the call. */
+/* The attempt has ended without an answer. Repeats the call, waits for other attempts, pauses, or decides the call. */
 static void judge_failure(const struct attempt *attempt, const qvt_error *error)
 {
     struct remote_call *call = attempt->call;
@@ -199,7 +295,9 @@ static void judge_failure(const struct attempt *attempt, const qvt_error *error)
         }
     }
 
-    if (!is_of_endpoint || call->running == 0) {
+    if (may_pause(call, error)) {
+        begin_pause(call, error);
+    } else if (!is_of_endpoint || call->running == 0) {
         decide(call, attempt);
     }
 }
@@ -269,8 +367,8 @@ void remote_call_start(struct unary *unary, const qvt_rpc_method *method, qvt_sl
     if (request.len > 0) {
         memcpy(call->request, request.data, request.len);
     }
-    uv_timer_init(&call->client->loop.uv, &call->silence);
-    call->silence.data = call;
+    uv_timer_init(&call->client->loop.uv, &call->timer);
+    call->timer.data = call;
 
     const qvt_status status = start_attempt(call);
     if (status != QVT_OK) {

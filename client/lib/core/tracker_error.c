@@ -89,9 +89,9 @@ bool tracker_error_is_of_cut_tracker(const qvt_error *received)
            (strcmp(received->reason, "STORE_UNAVAILABLE") == 0 || strcmp(received->reason, "BEHIND") == 0);
 }
 
-/* A proxy that has no tracker behind it answers 404, 500 or 503, and gRPC turns these into statuses such as
- * UNIMPLEMENTED, UNKNOWN and PERMISSION_DENIED. So a status alone proves nothing: only a tracker gives a reason with
- * it. INVALID_ARGUMENT needs no reason, because gRPC maps no HTTP status to it. */
+/* A proxy or another server may answer in place of a tracker, with a status such as UNAVAILABLE, UNIMPLEMENTED or
+ * PERMISSION_DENIED. So a status alone proves nothing: only a tracker gives a reason with it.
+ * INVALID_ARGUMENT needs no reason, because gRPC maps no HTTP status to it. */
 enum refusal refusal_of(const qvt_error *error)
 {
     if (error->reason != NULL && strcmp(error->reason, "CREDENTIAL_REVOKED") == 0) {

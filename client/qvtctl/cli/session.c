@@ -57,6 +57,7 @@ static qvt_status add_channels(struct session *session, qvt_rpc_channel_options 
 
     for (size_t i = 0; i < count; i++) {
         QVT_TRY(qvt_rpc_channel_new(&session->channels[i], session->runtime, &endpoints[i], 1, &options, error));
+        channel_expect_proxy(session->channels[i]);
         session->channel_count++;
     }
     return QVT_OK;

@@ -1,5 +1,6 @@
 /* qvtctl health */
 #include <stdio.h>
+#include <string.h>
 
 #include "client/qvtctl/cli/ask.h"
 #include "client/qvtctl/cli/output/output.h"
@@ -35,6 +36,12 @@ static enum exit_code show(const struct session *session, int status)
     return is_serving ? EXIT_DONE : EXIT_REFUSED;
 }
 
+/* A proxy that forwards only the tracker's own service answers 404 for the standard one. */
+static bool lacks_standard_service(const qvt_error *error)
+{
+    return error->status == QVT_UNIMPLEMENTED || strstr(error->message, "HTTP status 404") != NULL;
+}
+
 /* A tracker without the standard service is healthy when it answers for its cluster. */
 static enum exit_code check_health(struct session *session, const struct invocation *invocation)
 {
@@ -48,7 +55,7 @@ static enum exit_code check_health(struct session *session, const struct invocat
     if (status == QVT_OK) {
         return show(session, (int)((const check_response *)answer)->status);
     }
-    if (status != QVT_UNIMPLEMENTED || ((const check_request *)invocation->request)->service[0] != '\0') {
+    if (!lacks_standard_service(&error) || ((const check_request *)invocation->request)->service[0] != '\0') {
         return report_error(&error);
     }
 

@@ -273,6 +273,11 @@ bool channel_has_untried_address(const qvt_rpc_channel *channel)
     return false;
 }
 
+void channel_expect_proxy(qvt_rpc_channel *channel)
+{
+    channel->expects_proxy = true;
+}
+
 size_t channel_address_count(const qvt_rpc_channel *channel)
 {
     size_t count = 0;

@@ -71,6 +71,7 @@ struct qvt_rpc_channel {
     uint64_t attempts; /* how often it has begun to connect to an address */
     bool step_due;     /* the next address or endpoint is to be tried */
     bool closing;
+    bool expects_proxy;    /* see channel_expect_proxy */
     uint32_t backoff_ms;   /* the next pause between rounds */
     uint32_t keepalive_ms; /* from the options; doubled when a server complains of too many PINGs */
     char failure[CHANNEL_ENDPOINT_MAX + TLS_FAILURE_MAX + 32]; /* why the last attempt failed */
@@ -100,6 +101,11 @@ bool channel_has_untried_address(const qvt_rpc_channel *channel);
 
 /* How many addresses the endpoints had at their last look-up. */
 size_t channel_address_count(const qvt_rpc_channel *channel);
+
+/* From now on, a call ends with UNAVAILABLE if a proxy shows that it has no server. The proxy does so with HTTP status
+ * 404 or 5xx without grpc-status. If its answer has begun, it resets the stream with INTERNAL_ERROR. This departs from
+ * gRPC's tables, so it is only for qvt's own channels to trackers. */
+void channel_expect_proxy(qvt_rpc_channel *channel);
 
 /* Counts a new call on the connection. If the server has been silent for long, it gets a PING at once. */
 void channel_conn_begin_call(struct channel_conn *conn);

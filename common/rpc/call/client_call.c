@@ -475,6 +475,14 @@ static void try_again(qvt_rpc_client_call *call)
     channel_soon(call->channel);
 }
 
+static qvt_status status_of_reset(const qvt_rpc_client_call *call, uint32_t code)
+{
+    if (call->channel->expects_proxy && code == HTTP2_INTERNAL_ERROR) {
+        return QVT_UNAVAILABLE;
+    }
+    return mapping_from_http2(code);
+}
+
 /* The stream ended without an END_STREAM of the server. */
 static void set_broken_ending(qvt_rpc_client_call *call, const struct channel_conn *conn, uint32_t code)
 {
@@ -485,7 +493,7 @@ static void set_broken_ending(qvt_rpc_client_call *call, const struct channel_co
     } else if (code == HTTP2_CANCEL && call->deadline_ms != 0 && net_timer_now_ms() >= call->deadline_ms) {
         client_ending_set(ending, QVT_DEADLINE_EXCEEDED, "the deadline passed");
     } else {
-        client_ending_set(ending, mapping_from_http2(code), "the server reset the stream with %s",
+        client_ending_set(ending, status_of_reset(call, code), "the server reset the stream with %s",
                           mapping_http2_name(code));
     }
 }
@@ -604,6 +612,7 @@ static qvt_status new_call(qvt_rpc_client_call **out, qvt_rpc_channel *channel, 
     call->callbacks = *callbacks;
     call->data = data;
     call->replayable = true;
+    call->response.expects_proxy = channel->expects_proxy;
     frame_decoder_init(&call->decoder, channel->options.max_message_bytes);
 
     qvt_status status = apply_options(call, options);

@@ -103,9 +103,18 @@ qvt_status client_response_parse_field(struct client_response *response, qvt_sli
     return QVT_OK;
 }
 
+static qvt_status status_of_foreign_answer(const struct client_response *response)
+{
+    const int code = response->http_status;
+    if (response->expects_proxy && (code == 404 || code / 100 == 5)) {
+        return QVT_UNAVAILABLE;
+    }
+    return mapping_from_http(code);
+}
+
 static void set_foreign_ending(struct client_response *response)
 {
-    qvt_status status = mapping_from_http(response->http_status);
+    const qvt_status status = status_of_foreign_answer(response);
     if (response->http_status == 200 && response->content == MAPPING_OTHER_CODEC) {
         client_ending_set(&response->ending, QVT_INTERNAL,
                           "the server's content-type names another codec than protobuf");

@@ -25,6 +25,7 @@ struct client_response {
     size_t messages;             /* received whole */
     int http_status;
     enum mapping_content content;
+    bool expects_proxy; /* see channel_expect_proxy */
     bool has_grpc_status;
     bool gzip;    /* grpc-encoding says that messages may be compressed with gzip */
     bool started; /* the first final block is complete */
@@ -35,7 +36,7 @@ void client_ending_set(struct client_ending *ending, qvt_status status, const ch
 
 void client_response_deinit(struct client_response *response);
 
-/* Forgets everything, keeps memory. */
+/* Forgets all that was received, and keeps the memory. */
 void client_response_reset(struct client_response *response);
 
 /* Parses one header or trailer field. NO_MEMORY. */

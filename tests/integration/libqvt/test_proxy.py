@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A silo, a watch and the snapshot behind a proxy that answers for a tracker that is not there, while clocks are set."""
 
+import re
 import sys
 import urllib.request
 from pathlib import Path
@@ -33,12 +34,12 @@ class BehindAProxy(harness.TestCase):
         return silo.await_line(answer, since=since).words[1:]
 
     def await_log(self, silo, event, status):
-        """Of an attempt that begins from now on."""
+        """Waits for a new line that names the HTTP status."""
         since = len(silo.lines)
 
         def found():
-            wanted = f'event="{event}" status={status} '
-            return any(wanted in " ".join(line.words) for line in silo.lines[since:] if line.words[0] == "log")
+            wanted = f'event="{event}" status=UNAVAILABLE .*HTTP status {status}'
+            return any(re.search(wanted, " ".join(line.words)) for line in silo.lines[since:] if line.words[0] == "log")
 
         silo.until(found)
 
@@ -59,11 +60,11 @@ class BehindAProxy(harness.TestCase):
     def test_silo_joins_whatever_the_proxy_answered_before(self):
         silo = self.start()
         self.ask(silo, f"clock {HOUR_S}", "clock")
-        self.await_log(silo, "silo not registered", "UNIMPLEMENTED")
+        self.await_log(silo, "silo not registered", 404)
         self.ask(silo, "clock 0", "clock")
-        self.await_log(silo, "silo not registered", "UNIMPLEMENTED")
+        self.await_log(silo, "silo not registered", 404)
         self.proxy.turn(500)
-        self.await_log(silo, "silo not registered", "UNKNOWN")
+        self.await_log(silo, "silo not registered", 500)
         self.proxy.turn(Proxy.SILENT)
         self.ask(silo, f"clock -{HOUR_S}", "clock")
         self.connect(silo)
@@ -75,9 +76,9 @@ class BehindAProxy(harness.TestCase):
         silo.await_line("walked")
         self.await_found(silo, "1", "fresh")
         self.await_snapshot(silo, server)
-        for status, name in (404, "UNIMPLEMENTED"), (500, "UNKNOWN"):
+        for status in 404, 500:
             self.proxy.turn(status)
-            self.await_log(silo, "watch interrupted", name)
+            self.await_log(silo, "watch interrupted", status)
             self.await_found(silo, "1", "aged")
         self.proxy.turn(Proxy.SILENT)
         self.assertEqual(["1", "aged"], self.ask(silo, "find", "found"))

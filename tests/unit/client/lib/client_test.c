@@ -408,8 +408,8 @@ static void find_whose_connection_breaks_is_retried(void)
     unsigned asked;
     EXPECT_EQUAL(find_failing(2, NULL, NULL, false, &asked), QVT_OK);
     EXPECT_EQUAL(asked, 3);
-    EXPECT_EQUAL(find_failing(100, NULL, NULL, false, &asked), QVT_UNAVAILABLE);
-    EXPECT_EQUAL(asked, 4);
+    EXPECT_EQUAL(find_failing(6, NULL, NULL, false, &asked), QVT_OK);
+    EXPECT_EQUAL(asked, 7);
     EXPECT_EQUAL(find_failing(1, NULL, NULL, true, &asked), QVT_UNAVAILABLE);
     EXPECT_EQUAL(asked, 1);
 }

@@ -12,8 +12,9 @@
 #include "client/lib/host/homes/homes.h"
 #include "base/list.h"
 
-/* The header of the real channel declares this, but it also defines the structs that follow. */
+/* The header of the real channel declares these, but it also defines the structs that follow. */
 size_t channel_address_count(const qvt_rpc_channel *channel);
+void channel_expect_proxy(qvt_rpc_channel *channel);
 
 struct qvt_rpc_runtime {
     uv_loop_t *loop;
@@ -371,6 +372,11 @@ void qvt_rpc_channel_try_next(qvt_rpc_channel *channel)
 size_t channel_address_count(const qvt_rpc_channel *channel)
 {
     return channel->endpoint_count;
+}
+
+void channel_expect_proxy(qvt_rpc_channel *channel)
+{
+    (void)channel;
 }
 
 /* --- This runtime has no server, so a silo with homed types cannot start on it. --- */

@@ -199,7 +199,7 @@ static void silo_stays_registered_behind_a_proxy_and_logs_what_fails(void)
 static void clock_set_back_delays_no_attempt(void)
 {
     atomic_store(&ahead_s, 3600);
-    qvt_silo *silo = start_silo(QVT_UNAVAILABLE, NULL);
+    qvt_silo *silo = start_silo(QVT_UNKNOWN, NULL);
 
     pthread_mutex_lock(&tracker.lock);
     AWAIT(tracker.registers >= 3);

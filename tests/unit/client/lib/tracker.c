@@ -95,7 +95,7 @@ static void serve_versions(struct fake_call *call)
         qvt_error_field(&call->error, "actor_type_versions", "none given");
     } else if (tracker.failing_versions > 0) {
         tracker.failing_versions--;
-        qvt_error_set(&call->error, QVT_UNAVAILABLE, NULL, "not now");
+        qvt_error_set(&call->error, QVT_UNAVAILABLE, "STORE_UNAVAILABLE", "not now");
     } else {
         note_versions(&versions, &arena);
     }

@@ -1,6 +1,7 @@
 #include <CUnit/CUnit.h>
 #include <string.h>
 
+#include "rpc/call/channel.h"
 #include "tests/support/certificates.h"
 #include "tests/support/suite.h"
 #include "tests/unit/rpc/call/client_harness.h"
@@ -206,6 +207,49 @@ static void answer_of_a_proxy_ends_the_call_before_its_body_ends(void)
     record_deinit(&record);
 }
 
+static qvt_status call_through_proxy(void (*answer)(struct script_stream *stream))
+{
+    struct harness harness;
+    struct record record = {0};
+    current_answer = answer;
+    harness_start(&harness, answer_at_end, NULL);
+    channel_expect_proxy(harness.channel);
+
+    record_whole_call(&harness, &record);
+    const qvt_status status = record.error.status;
+
+    harness_stop(&harness);
+    record_deinit(&record);
+    return status;
+}
+
+static void answer_404_with_grpc_status(struct script_stream *stream)
+{
+    script_respond(stream, SCRIPT_LAST, ":status", "404", "content-type", "application/grpc", "grpc-status", "12",
+                   NULL);
+}
+
+static void answer_with_reset(struct script_stream *stream)
+{
+    EXPECT_EQUAL(http2_stream_reset(&stream->stream, HTTP2_INTERNAL_ERROR), QVT_OK);
+}
+
+static void proxy_without_a_server_is_unavailable_if_the_channel_expects_a_proxy(void)
+{
+    static const struct {
+        const char *http;
+        qvt_status status;
+    } rows[] = {{"404", QVT_UNAVAILABLE}, {"500", QVT_UNAVAILABLE},       {"599", QVT_UNAVAILABLE},
+                {"400", QVT_INTERNAL},    {"403", QVT_PERMISSION_DENIED}, {"200", QVT_UNKNOWN}};
+    FOR_EACH_ROW(i, rows) {
+        http_status = rows[i].http;
+        EXPECT_EQUAL(call_through_proxy(answer_http), rows[i].status);
+    }
+
+    EXPECT_EQUAL(call_through_proxy(answer_with_reset), QVT_UNAVAILABLE);
+    EXPECT_EQUAL(call_through_proxy(answer_404_with_grpc_status), QVT_UNIMPLEMENTED);
+}
+
 static void answer_without_trailers(struct script_stream *stream)
 {
     script_respond_grpc(stream);
@@ -364,6 +408,7 @@ SUITE_MAIN("rpc/call/client answers", SUITE_CASE(unary_call_gives_message_and_me
            SUITE_CASE(call_over_tls_has_the_scheme_https), SUITE_CASE(trailers_only_answer_is_the_status),
            SUITE_CASE(details_become_the_error), SUITE_CASE(unreadable_details_do_not_hide_the_status),
            SUITE_CASE(http_status_without_grpc_status_is_mapped),
+           SUITE_CASE(proxy_without_a_server_is_unavailable_if_the_channel_expects_a_proxy),
            SUITE_CASE(answer_of_a_proxy_ends_the_call_before_its_body_ends),
            SUITE_CASE(end_without_grpc_status_is_unknown), SUITE_CASE(status_outside_the_list_is_unknown),
            SUITE_CASE(unary_call_with_no_or_two_messages_is_unimplemented), SUITE_CASE(broken_framing_is_internal),
