@@ -160,6 +160,25 @@ static uint16_t open_listener(void)
     return is_open ? ntohs(here.sin_port) : 0;
 }
 
+/* A plain close would drop the calls that wait in the socket, and their callers would get no refusal. Once the socket
+ * is connected to itself, the kernel refuses all further calls. */
+static void close_listener(void)
+{
+    struct sockaddr_in here;
+    socklen_t size = sizeof here;
+    if (getsockname(listener, (struct sockaddr *)&here, &size) != 0 ||
+        connect(listener, (struct sockaddr *)&here, size) != 0) {
+        abort();
+    }
+
+    struct call call;
+    struct reply reply = {.answer = {"refused"}};
+    while (recvfrom(listener, &call, sizeof call, 0, (struct sockaddr *)&reply.caller, &size) > 0) {
+        send_reply(&reply);
+    }
+    close(listener);
+}
+
 static qvt_status start_silo(uint16_t port)
 {
     const qvt_actor_version version = {.actor_type = options_text("hosts"),
@@ -231,7 +250,7 @@ int main(int argc, char **argv)
     for (int i = 0; i < count; i++) {
         pthread_join(threads[i], NULL);
     }
-    close(listener);
+    close_listener();
     qvt_silo_free(silo);
     return 0;
 }
