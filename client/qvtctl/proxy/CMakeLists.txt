@@ -1,6 +1,7 @@
 # The daemon behind `qvtctl route haproxy`.
 target_sources(qvtctl_parts PRIVATE
     choice.c
+    drop_ledger.c
     host_resolver.c
     known_routes.c
     moved_users.c

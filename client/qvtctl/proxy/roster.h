@@ -2,6 +2,7 @@
 #ifndef QVT_CLIENT_QVTCTL_PROXY_ROSTER_H
 #define QVT_CLIENT_QVTCTL_PROXY_ROSTER_H
 
+#include "client/qvtctl/proxy/drop_ledger.h"
 #include "client/qvtctl/proxy/moved_users.h"
 #include "client/qvtctl/proxy/open_tabs.h"
 #include "client/qvtctl/proxy/pin_users.h"
@@ -21,6 +22,7 @@ struct roster_entry {
     bool has_probe, fails_probe;    /* the proxy probes the server by HTTP, because requests have hung */
     int64_t answered_ms;            /* when the server last answered a request, or had no open one */
     int64_t hung_ms;                /* when a request last hung at the server, or 0 */
+    struct drop_account drops;      /* shows the requests that the log lacks */
     uint64_t build, tag;            /* as in plan_server */
     int64_t pinned_ms;              /* when the server last had a pinned user, or 0 */
     struct comparison_calls totals, earlier_users, uncompared, excused; /* as in the message ProxiedCalls */

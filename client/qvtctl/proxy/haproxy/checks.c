@@ -17,7 +17,7 @@ enum {
 };
 
 /* The columns of `show stat` that matter here. */
-enum { NAME = 1, OPEN_REQUESTS = 4, STATUS = 17, LAST_CHECK = 36, CHECK_CODE, COLUMNS };
+enum { NAME = 1, OPEN_REQUESTS = 4, BEGUN_REQUESTS = 7, STATUS = 17, LAST_CHECK = 36, CHECK_CODE, COLUMNS };
 
 /* Cuts the next row of a server out of the text. Returns false at its end. */
 static bool next_row(char **text, char *row[COLUMNS])
@@ -135,7 +135,10 @@ qvt_status checks_update_health(struct worker *worker, const struct proxy_plan *
             continue;
         }
 
-        if (strcmp(row[OPEN_REQUESTS], "0") == 0 || entry->answered_ms == 0) {
+        const int64_t open = strtoll(row[OPEN_REQUESTS], NULL, 10);
+        drop_account_set_ended(&entry->drops, strtoll(row[BEGUN_REQUESTS], NULL, 10) - open);
+
+        if (open == 0 || entry->answered_ms == 0) {
             entry->answered_ms = now_ms;
         } else if (now_ms - entry->answered_ms >= SILENCE_MS) {
             entry->hung_ms = now_ms;

@@ -232,7 +232,7 @@ static qvt_status apply_plan(struct driver *driver, struct proxy_plan *plan, str
         driver->checks_due_ms = session_now_ms() + CHECKS_PAUSE_MS + plan->server_count;
         if (!newest->is_stopping) {
             QVT_TRY(checks_update_health(newest, plan, roster, &out->needs_plan, error));
-            QVT_TRY(drop_detector_poll(newest, plan->rollout != 0, session_now_ms(), error));
+            QVT_TRY(drop_detector_poll(newest, plan, roster, session_now_ms(), error));
         }
         if (plan->has_pins) {
             QVT_TRY(checks_record_connections(newest, roster, error));

@@ -8,7 +8,10 @@
  * and HAProxy logs a drop like any other failure.
  *
  * The detour is for all silos of the backend, so that the guard sees the drops of both builds equally well.
- * Its rules are the piece [detour] in routing.cfg.in. */
+ * Its rules are the piece [detour] in routing.cfg.in.
+ *
+ * With HTTP/2 to the silos, the second frontend logs no drop either. But HTTP/2 announces the end of an idle
+ * connection, so a drop is a failure. drop_ledger.h then finds its silo. */
 #include "client/qvtctl/proxy/haproxy/drop_detector.h"
 
 #include <stdlib.h>
@@ -58,11 +61,15 @@ static int64_t count_unlogged(const char *answer)
     return count;
 }
 
-/* With HTTP/2 to the silos, the second frontend logs no drop either. With the PROXY protocol, a silo would get the
- * wrong address of the client. */
+static bool speaks_http2(const struct worker *worker)
+{
+    return strstr(worker->server_options, "proto h2") != NULL;
+}
+
+/* With the PROXY protocol, a silo would get the wrong address of the client. */
 static bool may_take_detour(const struct worker *worker)
 {
-    return worker->has_spare_connections && strstr(worker->server_options, "proto h2") == NULL &&
+    return worker->has_spare_connections && !speaks_http2(worker) &&
            strstr(worker->server_options, "send-proxy") == NULL;
 }
 
@@ -82,10 +89,17 @@ static qvt_status set_detour(struct worker *worker, bool is_on, qvt_error *error
     return QVT_OK;
 }
 
-qvt_status drop_detector_poll(struct worker *worker, bool has_rollout, int64_t now_ms, qvt_error *error)
+qvt_status drop_detector_poll(struct worker *worker, const struct proxy_plan *plan, struct roster *roster,
+                              int64_t now_ms, qvt_error *error)
 {
     QVT_TRY(haproxy_ask(&worker->socket, error, "show stat %s 2 -1", worker->config->backend));
-    const bool is_wanted =
-        drop_detector_update(&worker->drop_detector, count_unlogged(worker->socket.answer), has_rollout, now_ms);
+    const int64_t drops = count_unlogged(worker->socket.answer);
+
+    if (speaks_http2(worker)) {
+        (void)request_log_count(&worker->log, plan, roster, now_ms);
+        drop_ledger_settle(&worker->drop_detector.ledger, roster, drops);
+    }
+
+    const bool is_wanted = drop_detector_update(&worker->drop_detector, drops, plan->rollout != 0, now_ms);
     return set_detour(worker, is_wanted && may_take_detour(worker), error);
 }

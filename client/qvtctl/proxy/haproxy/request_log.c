@@ -302,6 +302,7 @@ static void count_attempt(struct attempt *attempt, const struct proxy_plan *plan
         return;
     }
 
+    entry->drops.logged++;
     if (strcmp(attempt->chosen, attempt->server) != 0) {
         if (attempt->is_last_there && haproxy_is_next_server(attempt->server)) {
             add_call(choose_sum(entry, attempt, plan, now_ms), true, -1);

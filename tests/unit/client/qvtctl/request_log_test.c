@@ -1,0 +1,138 @@
+/* Which requests count as failed: those that their clients give up, and those that the log lacks. */
+#include "client/qvtctl/proxy/haproxy/request_log.h"
+
+#include <CUnit/CUnit.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "tests/support/suite.h"
+
+/* The fields of a line of HAProxy 2.6 that differ between the tests. */
+struct line {
+    const char *request, *ending, *grpc_status;
+    int upload_ms, total_ms, bytes;
+};
+
+static const struct line QUICK_CANCEL = {"POST /a HTTP/2.0", "CD", "0", 0, 1, 200};
+
+static struct roster roster;
+static struct roster_entry *new_silo, *old_silo;
+
+static struct roster_entry *entry_new(const char *server)
+{
+    struct roster_entry *entry = calloc(1, sizeof *entry + strlen(server) + 1);
+    QVT_ASSERT(entry != NULL);
+    memcpy(entry->server, server, strlen(server));
+    return entry;
+}
+
+static void reset_roster(void)
+{
+    static struct roster_entry *entries[2];
+    free(new_silo);
+    free(old_silo);
+
+    entries[0] = new_silo = entry_new("new");
+    entries[1] = old_silo = entry_new("old");
+    roster.entries = entries;
+    roster.count = 2;
+}
+
+static void log_line(const struct roster_entry *silo, const struct line *line)
+{
+    static struct proxy_plan plan = {.slots[0].blamed = PLAN_NO_SERVER};
+    static struct request_log log = {.backend = "shop"};
+    int ends[2];
+    QVT_ASSERT(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0);
+
+    dprintf(ends[1], "::1:1 [date] shop:in shop/%s %d/0/0/-1/%d -1 0 - - %s-- 1/1/0/0/0 0/0 ", silo->server,
+            line->upload_ms, line->total_ms, line->ending);
+    dprintf(ends[1], "{0|%s|-|%s|-|7/-/-|-/-|%d|-} \"%s\"\n", silo->server, line->grpc_status, line->bytes,
+            line->request);
+    close(ends[1]);
+
+    log.socket.fd = ends[0];
+    log.is_open = true;
+    CU_ASSERT_TRUE(request_log_count(&log, &plan, &roster, 1));
+}
+
+static void client_that_gives_up_counts_if_it_has_sent_all_and_waited(void)
+{
+    static const struct {
+        struct line line;
+        uint64_t failed;
+    } rows[] = {
+        {{"GET /a HTTP/2.0", "CD", "-", 0, 1000, 200}, 1},
+        {{"GET /a HTTP/2.0", "CD", "-", 0, 999, 200}, 0},
+        {{"POST /a HTTP/2.0", "CD", "-", 0, 1000, 30000}, 1},
+        {{"POST /a HTTP/2.0", "CD", "-", 0, 999, 200}, 0},
+        {{"POST /a HTTP/1.1", "CH", "-", 0, 1000, 200000}, 1},
+        {{"POST /a HTTP/1.1", "CD", "-", 0, 1000, 200}, 1},
+
+        /* uploads */
+        {{"POST /a HTTP/2.0", "CD", "-", 100, 5000, 200}, 0},
+        {{"POST /a HTTP/2.0", "CD", "-", 0, 5000, 200000}, 0},
+        {{"POST /a HTTP/2.0", "cD", "-", 0, 60000, 30000}, 0},
+        {{"POST /a HTTP/1.1", "CD", "-", 0, 5000, 30000}, 0},
+
+        /* with --grpc */
+        {{"POST /a HTTP/2.0", "CD", "0", 0, 100, 200}, 1},
+        {{"POST /a HTTP/2.0", "CD", "0", 0, 99, 200}, 0},
+        {{"GET /a HTTP/2.0", "CD", "0", 0, 999, 200}, 0},
+    };
+
+    FOR_EACH_ROW(i, rows) {
+        reset_roster();
+        log_line(new_silo, &rows[i].line);
+        EXPECT_EQUAL(new_silo->totals.failed, rows[i].failed);
+        EXPECT_EQUAL(new_silo->totals.ok, 0);
+    }
+}
+
+static void drop_counts_once_against_the_silo_whose_line_is_missing(void)
+{
+    struct drop_ledger ledger = {0};
+    reset_roster();
+    drop_ledger_settle(&ledger, &roster, 0);
+
+    for (int reading = 1; reading <= 2; reading++) {
+        drop_account_set_ended(&new_silo->drops, 3);
+        drop_account_set_ended(&old_silo->drops, reading);
+        log_line(old_silo, &QUICK_CANCEL);
+        drop_ledger_settle(&ledger, &roster, 3);
+
+        EXPECT_EQUAL(new_silo->totals.failed, 3);
+        EXPECT_EQUAL(old_silo->totals.failed, 0);
+    }
+}
+
+static void earlier_drops_and_lost_lines_do_not_count(void)
+{
+    static const struct {
+        int64_t ended, drops;
+        uint64_t failed;
+    } readings[] = {
+        {5, 5, 0},  /* from before the start of qvtctl */
+        {50, 5, 0}, /* lost lines */
+        {90, 6, 0}, /* lost lines, and a drop of any silo */
+        {92, 8, 2}, /* two drops */
+        {0, 8, 2},  /* the server was added again */
+        {1, 9, 3},
+    };
+    struct drop_ledger ledger = {0};
+    reset_roster();
+
+    FOR_EACH_ROW(i, readings) {
+        drop_account_set_ended(&new_silo->drops, readings[i].ended);
+        drop_ledger_settle(&ledger, &roster, readings[i].drops);
+        EXPECT_EQUAL(new_silo->totals.failed, readings[i].failed);
+    }
+}
+
+SUITE_MAIN("proxy/request_log", SUITE_CASE(client_that_gives_up_counts_if_it_has_sent_all_and_waited),
+           SUITE_CASE(drop_counts_once_against_the_silo_whose_line_is_missing),
+           SUITE_CASE(earlier_drops_and_lost_lines_do_not_count))
