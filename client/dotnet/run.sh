@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds, checks and runs everything that is written in C#. Tests and the demo need qvtd and qvtctl in build/release/bin.
-# usage: run.sh pack | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | demo [FLAG...]
+# usage: run.sh pack | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]
 # Without the .NET SDK, the exit code is 77, which ./dev shows as a skip. With CI=true, it is 1.
 set -euo pipefail
 
@@ -35,6 +35,9 @@ run_tests() {
         --results-directory "$root/build/dotnet/results" -- RunConfiguration.TreatNoTestsAsError=true
 }
 
+# $1: which cells of the table of failures. Each cell has three .NET processes.
+prove_cells() { /usr/bin/python3 -B "$root/tests/integration/failures/prove.py" --at-once 2 "$1"; }
+
 case ${1-} in
 pack)
     build "$here/Quark.Version.Orleans"
@@ -44,13 +47,16 @@ pack)
     ;;
 lint)
     # The rules of style and the analyzers run in every build, where their warnings are errors.
-    for folder in client/dotnet examples tests/dotnet tests/bench/peers; do
+    for folder in client/dotnet examples tests/dotnet tests/bench/peers tests/integration/failures/orleans; do
         dotnet format whitespace "$root/$folder" --folder --verify-no-changes
     done
     ;;
 test) run_tests 'Length!=slow&Length!=soak' ;;
 test-oldest) UseOldestOrleans=true run_tests 'Length!=slow&Length!=soak' ;;
-test-slow) run_tests Length=slow ;;
+test-slow)
+    run_tests Length=slow
+    prove_cells Orleans.test_unreadable_request
+    ;;
 only) run_tests "$(printf 'FullyQualifiedName=%s\n' "${@:2}" | paste -sd'|')" ;;
 soak)
     # The scenes would build the earlier releases by themselves, but a test waits only three minutes for a program.
@@ -58,15 +64,17 @@ soak)
         "$root/tests/dotnet/Scenes/build_earlier.sh" "$release" >/dev/null
     done
     run_tests Length=soak
+    prove_cells row_orleans
     ;;
 build-example) build "$root/examples/dotnet" ;;
+build-shops) build "$root/tests/integration/failures/orleans/Shops.slnx" ;;
 demo)
     build "$root/examples/orleans/Upgrade"
     stop_compiler
     exec dotnet "$root/build/dotnet/bin/Upgrade/release/Upgrade.dll" "${@:2}"
     ;;
 *)
-    echo "usage: $0 pack | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | demo [FLAG...]" >&2
+    echo "usage: $0 pack | lint | test | test-slow | test-oldest | soak | only TEST... | build-example | build-shops | demo [FLAG...]" >&2
     exit 2
     ;;
 esac
