@@ -57,7 +57,7 @@ class Orleans(Row):
         Fault.CLOSED_BEFORE_ANSWER: CRASH,
         Fault.CLOSED_DURING_ANSWER: CRASH,
         Fault.CLOSED_PORT: Limit("If the gateways of the new silos are closed, clients use those of the old silos. "
-                                 "Their calls fail only when the old silos have stopped."),
+                                 "Clients report nothing, and all their calls fail when the old silos stop."),
         Habit.BROKEN_UPLOAD: CannotOccur("Orleans gives a grain only whole requests."),
     }
 
