@@ -6,6 +6,9 @@ namespace Tests;
 /// <summary>A reverse proxy answers in place of the tracker.</summary>
 public sealed class IngressTests : TrackerTest
 {
+    // Without this line, HAProxy may reset a call's stream before .NET has read the HTTP status.
+    private const string AwaitRequest = "http-request wait-for-body time 1m unless { path_end /Watch }";
+
     [Theory]
     [InlineData(404)]
     [InlineData(500)]
@@ -14,7 +17,7 @@ public sealed class IngressTests : TrackerTest
     {
         using var proxy = new Haproxy();
         string answer = $"http-request return status {status} content-type text/plain string gone";
-        await proxy.StartAsync(Tracker.Folder, "http", answer);
+        await proxy.StartAsync(Tracker.Folder, "http", AwaitRequest, answer);
         using TrackerClient client = ClientOf(proxy);
 
         foreach (var ask in new[] { List, Watch })
@@ -25,13 +28,26 @@ public sealed class IngressTests : TrackerTest
         }
     }
 
+    [Fact]
+    public async Task AnAnswerBeforeTheEndOfTheRequestIsUnavailableToo()
+    {
+        using var proxy = new Haproxy();
+        await proxy.StartAsync(Tracker.Folder, "http", "http-request return status 500");
+        using TrackerClient client = ClientOf(proxy);
+
+        var large = new GetSiloRequest { SiloId = new string('x', 1_000_000) };
+        var error = await Assert.ThrowsAsync<TrackerException>(
+            () => client.CallAsync((tracker, call) => tracker.GetSiloAsync(large, call)));
+        Assert.Equal(StatusCode.Unavailable, error.Code);
+    }
+
     [Theory]
     [InlineData("status 403", StatusCode.PermissionDenied)]
     [InlineData("status 404 content-type application/grpc string x hdr grpc-status 12", StatusCode.Unimplemented)]
     public async Task OtherAnswersKeepTheirCodes(string answer, StatusCode code)
     {
         using var proxy = new Haproxy();
-        await proxy.StartAsync(Tracker.Folder, "http", $"http-request return {answer}");
+        await proxy.StartAsync(Tracker.Folder, "http", AwaitRequest, $"http-request return {answer}");
         using TrackerClient client = ClientOf(proxy);
 
         Assert.Equal(code, (await Assert.ThrowsAsync<TrackerException>(() => List(client))).Code);
@@ -76,7 +92,10 @@ public sealed class IngressTests : TrackerTest
     private static Task Watch(TrackerClient client) => client.StreamAsync(async (tracker, call) =>
     {
         using var watch = tracker.Watch(call);
-        await watch.RequestStream.WriteAsync(new());
+
+        // The proxy's answer may cancel the write. As in ClusterWatch, the read tells why the call has ended.
+        await watch.RequestStream.WriteAsync(new()).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         await watch.ResponseStream.MoveNext();
     }, CancellationToken.None);
 }

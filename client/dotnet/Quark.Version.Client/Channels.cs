@@ -131,10 +131,22 @@ internal static partial class Channels
     /// </summary>
     private sealed class ProxyAnswers(HttpMessageHandler inner) : DelegatingHandler(inner)
     {
+        private const long Http2Cancel = 8;
+
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            HttpResponseMessage response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            HttpResponseMessage response;
+            try
+            {
+                response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            }
+            catch (Exception error) when (error.GetBaseException() is HttpProtocolException { ErrorCode: Http2Cancel })
+            {
+                // If HAProxy answers before the request has ended, it resets the stream. .NET may then drop the answer.
+                throw new RpcException(new Status(StatusCode.Unavailable, "the server reset the stream with CANCEL"));
+            }
+
             int code = (int)response.StatusCode;
             bool lacksTracker = code is 404 or (>= 500 and < 600) && !response.Headers.Contains("grpc-status");
             if (!lacksTracker)
