@@ -72,7 +72,7 @@ def run(*command, **more):
     return done.stdout
 
 
-class CMake(unittest.TestCase):
+class Projects(unittest.TestCase):
     # The ways differ in how the library is built, not in its code. It is compiled without optimization, and from one
     # folder, so that ccache knows it the next time.
     OPTIONS = ["-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_C_FLAGS_RELEASE=-O0"]
@@ -124,6 +124,8 @@ class CMake(unittest.TestCase):
         self.assertEqual(["bin/shop"], self.files_of(prefix))
         self.assertEqual([], [*build.rglob("qvtd"), *build.rglob("libqvtrpc.so")])
 
+
+class CMake(Projects):
     def test_fetch_content(self):
         declared = f'FetchContent_Declare(qvt GIT_REPOSITORY {self.url} GIT_TAG main SOURCE_DIR "{self.source}")'
         shop = self.shop(f"include(FetchContent)\n{declared}\nFetchContent_MakeAvailable(qvt)")
@@ -145,11 +147,6 @@ class CMake(unittest.TestCase):
         config = next(prefix.rglob("qvt.pc"))
         said = run("pkg-config", "--variable=includedir", config, env={**os.environ, "PKG_CONFIG_PATH": str(config.parent)})
         self.assertEqual((prefix / "include").resolve(), Path(said.strip()).resolve())
-
-    def test_link_time_optimisation(self):
-        """Distributions ask for it by a flag, and projects by CMake's variable."""
-        shop = self.shop(f'add_subdirectory("{self.source}" qvt)')
-        self.check_shop(self.build(shop, "Ninja", "-DCMAKE_C_FLAGS=-flto", "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON"), "")
 
     def test_nanopb_that_has_only_a_shared_library(self):
         """Debian has only an archive, so the test makes the shared library from it."""
@@ -182,6 +179,15 @@ class CMake(unittest.TestCase):
         text = SUPERBUILD.format(url=self.url, source=self.source, shop=shop, options=options)
         (folder / "CMakeLists.txt").write_text(text)
         self.check_shop(self.build(folder, "Unix Makefiles") / "shop", "")
+
+
+class Slow(Projects):
+    """The soak runs this, because it must compile the library again."""
+
+    def test_link_time_optimisation(self):
+        """Distributions ask for it by a flag, and projects by CMake's variable."""
+        shop = self.shop(f'add_subdirectory("{self.source}" qvt)')
+        self.check_shop(self.build(shop, "Ninja", "-DCMAKE_C_FLAGS=-flto", "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=ON"), "")
 
 
 if __name__ == "__main__":
