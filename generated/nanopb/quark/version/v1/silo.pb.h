@@ -35,7 +35,7 @@ typedef enum _quark_version_v1_Scheduling {
     quark_version_v1_Scheduling_SCHEDULING_DRAINING = 4
 } quark_version_v1_Scheduling;
 
-/* What a BuildClaim says of a build. */
+/* The state of a build, as a silo remembers it in its BuildClaim. */
 typedef enum _quark_version_v1_Claimed {
     quark_version_v1_Claimed_CLAIMED_UNSPECIFIED = 0,
     quark_version_v1_Claimed_CLAIMED_CURRENT = 1,
@@ -47,7 +47,7 @@ typedef enum _quark_version_v1_Claimed {
     quark_version_v1_Claimed_CLAIMED_UNTRIED = 4,
     /* The build is rejected, or its rollout is frozen. */
     quark_version_v1_Claimed_CLAIMED_REJECTED = 5,
-    /* The build is rejected and `absolute`. */
+    /* An operator has rolled the build back. It gets actors only while no other build has an eligible silo. */
     quark_version_v1_Claimed_CLAIMED_ABSOLUTE = 6
 } quark_version_v1_Claimed;
 
@@ -108,7 +108,8 @@ typedef struct _quark_version_v1_Predecessor {
     bool ended;
 } quark_version_v1_Predecessor;
 
-/* One build in a claim. The fields without a comment are those of Build. */
+/* What the tracker has decided about one build. A silo keeps this in its BuildClaim, in case the store loses it.
+ The message Build in upgrade.proto describes the fields that have no comment here. */
 typedef struct _quark_version_v1_ClaimedBuild {
     uint64_t key;
     /* What was decided. */

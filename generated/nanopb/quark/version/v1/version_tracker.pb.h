@@ -92,7 +92,8 @@ typedef enum _quark_version_v1_ProblemKind {
     quark_version_v1_ProblemKind_PROBLEM_KIND_EXPIRY_PAUSED = 3,
     /* A service or actor type: a finding or an operator froze its rollout. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_ROLLOUT_FROZEN = 4,
-    /* A service or actor type: its rollout has waited for silos or for evidence for too long. */
+    /* A service or actor type: its rollout has waited for silos or for evidence for too long.
+ Or the trackers cannot exchange their counts. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_ROLLOUT_STALLED = 5,
     /* A service or actor type: the step of its rollout lacks nothing but an approval. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_ROLLOUT_NEEDS_APPROVAL = 6,
@@ -124,7 +125,7 @@ typedef enum _quark_version_v1_ProblemKind {
     quark_version_v1_ProblemKind_PROBLEM_KIND_TYPE_LOST = 19,
     /* The actor type that was asked for last: callers get no silo. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_CALLERS_UNSERVED = 20,
-    /* The cluster: callers ask more different questions than the tracker keeps. */
+    /* The cluster: callers send more different queries than the tracker keeps. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_TOO_MANY_QUESTIONS = 21,
     /* An actor type: silos offer one version of it with different contract fingerprints. `silo_ids` are those that differ from most. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_CONTRACT_CONFLICT = 22,
@@ -164,7 +165,7 @@ typedef enum _quark_version_v1_ProblemKind {
     quark_version_v1_ProblemKind_PROBLEM_KIND_SKIP_ORDERED = 39,
     /* An actor type: proxies have stopped reporting, and have not said that they leave. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_PROXY_SILENT = 40,
-    /* A silo: its drain waits for pinned users. This is no fault. */
+    /* A silo: its drain waits for pinned users. This is not a fault. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_DRAIN_AWAITS_USERS = 41,
     /* An actor type: all its silos fail the checks of a proxy. */
     quark_version_v1_ProblemKind_PROBLEM_KIND_ALL_CHECKS_FAIL = 42,
@@ -208,7 +209,8 @@ typedef enum _quark_version_v1_RolloutWait {
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_TIME = 2,
     /* The target has too few silos. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_SILOS = 3,
-    /* The tracker has just begun to count calls, and has not heard all silos of the target yet. */
+    /* The tracker has just begun to count calls, and has not heard all silos of the target yet.
+ Or the trackers cannot exchange their counts. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_REPORTS = 4,
     /* Silos of the target are suspect while expiry is paused. */
     quark_version_v1_RolloutWait_ROLLOUT_WAIT_HEARTBEATS = 5,
@@ -744,7 +746,7 @@ typedef struct _quark_version_v1_FindCompatibleSilosRequest {
     /* Answer with the route of the actor's slot, as GetRoutes has it. Call its first silo. Without an actor id, each pick takes a
  random slot. */
     bool pick;
-    /* The silo whose process asks, whatever `caller` says. Empty: the process is no silo, or `caller` is the silo's id. */
+    /* The silo whose process asks, whatever `caller` says. Empty: the process is not a silo, or `caller` is the silo's id. */
     pb_callback_t silo_id;
     /* The answer is not older than this position. */
     bool has_min_position;
@@ -1650,7 +1652,7 @@ typedef struct _quark_version_v1_ListVersionsResponse {
     google_protobuf_Timestamp counted_since;
 } quark_version_v1_ListVersionsResponse;
 
-/* A percentage for the open rollout of an actor type, in a question *what if*. */
+/* A percentage that the check assumes for the open rollout of an actor type. */
 typedef struct _quark_version_v1_AssumedShare {
     pb_callback_t actor_type;
     uint32_t basis_points;
@@ -1671,7 +1673,7 @@ typedef struct _quark_version_v1_CheckStopRequest {
     bool linearizable;
 } quark_version_v1_CheckStopRequest;
 
-/* A question that callers asked, and how many silos would be left for it. A row with `why` is about the actors of one
+/* A query that callers sent, and how many silos would be left for it. A row with `why` is about the actors of one
  version instead, and has no callers. */
 typedef struct _quark_version_v1_StopCheckRow {
     quark_version_v1_StopResult result;
@@ -1686,7 +1688,7 @@ typedef struct _quark_version_v1_StopCheckRow {
     /* Silos that missed heartbeats are counted here, but not as eligible. */
     uint32_t silos_left;
     /* Nobody was seen to ask this. The tracker assumes it, because it has not counted finds for 10 minutes yet, because
- nobody called the type, or because it had no room for all questions about the type. Only the last reason can block. */
+ nobody called the type, or because it had no room for all queries about the type. Only the last reason can block. */
     bool assumed;
     /* For people: what the stop would mean for the actors of `version`. */
     pb_callback_t why;
@@ -1700,7 +1702,7 @@ typedef struct _quark_version_v1_CheckStopResponse {
     bool has_age;
     google_protobuf_Duration age;
     quark_version_v1_StopResult result;
-    /* The worst first. Questions that keep enough silos are left out. */
+    /* The worst first. Queries that keep enough silos are left out. */
     pb_callback_t rows;
     /* Since when the tracker counts finds without a gap. */
     bool has_counted_since;
@@ -2130,7 +2132,7 @@ typedef struct _quark_version_v1_DemandCount {
     /* As in a find. */
     pb_callback_t silo_id;
     /* The process has asked this earlier and may ask it again, although `finds` is 0. This keeps a build that only such a
- question needs, but holds no rollout. */
+ query needs, but holds no rollout. */
     bool idle;
     /* The finds had no actor id, and were no picks. */
     bool without_actor;

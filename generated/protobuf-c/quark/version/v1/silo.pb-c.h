@@ -65,7 +65,7 @@ typedef enum _Quark__Version__V1__Scheduling {
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__SCHEDULING)
 } Quark__Version__V1__Scheduling;
 /*
- * What a BuildClaim says of a build.
+ * The state of a build, as a silo remembers it in its BuildClaim.
  */
 typedef enum _Quark__Version__V1__Claimed {
   QUARK__VERSION__V1__CLAIMED__CLAIMED_UNSPECIFIED = 0,
@@ -87,7 +87,7 @@ typedef enum _Quark__Version__V1__Claimed {
    */
   QUARK__VERSION__V1__CLAIMED__CLAIMED_REJECTED = 5,
   /*
-   * The build is rejected and `absolute`.
+   * An operator has rolled the build back. It gets actors only while no other build has an eligible silo.
    */
   QUARK__VERSION__V1__CLAIMED__CLAIMED_ABSOLUTE = 6
     PROTOBUF_C__FORCE_ENUM_TO_BE_INT_SIZE(QUARK__VERSION__V1__CLAIMED)
@@ -217,7 +217,8 @@ struct  Quark__Version__V1__Predecessor
 
 
 /*
- * One build in a claim. The fields without a comment are those of Build.
+ * What the tracker has decided about one build. A silo keeps this in its BuildClaim, in case the store loses it.
+ * The message Build in upgrade.proto describes the fields that have no comment here.
  */
 struct  Quark__Version__V1__ClaimedBuild
 {

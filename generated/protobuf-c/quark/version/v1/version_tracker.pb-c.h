@@ -295,6 +295,7 @@ typedef enum _Quark__Version__V1__ProblemKind {
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ROLLOUT_FROZEN = 4,
   /*
    * A service or actor type: its rollout has waited for silos or for evidence for too long.
+   * Or the trackers cannot exchange their counts.
    */
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_ROLLOUT_STALLED = 5,
   /*
@@ -358,7 +359,7 @@ typedef enum _Quark__Version__V1__ProblemKind {
    */
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_CALLERS_UNSERVED = 20,
   /*
-   * The cluster: callers ask more different questions than the tracker keeps.
+   * The cluster: callers send more different queries than the tracker keeps.
    */
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_TOO_MANY_QUESTIONS = 21,
   /*
@@ -438,7 +439,7 @@ typedef enum _Quark__Version__V1__ProblemKind {
    */
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_PROXY_SILENT = 40,
   /*
-   * A silo: its drain waits for pinned users. This is no fault.
+   * A silo: its drain waits for pinned users. This is not a fault.
    */
   QUARK__VERSION__V1__PROBLEM_KIND__PROBLEM_KIND_DRAIN_AWAITS_USERS = 41,
   /*
@@ -517,6 +518,7 @@ typedef enum _Quark__Version__V1__RolloutWait {
   QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_SILOS = 3,
   /*
    * The tracker has just begun to count calls, and has not heard all silos of the target yet.
+   * Or the trackers cannot exchange their counts.
    */
   QUARK__VERSION__V1__ROLLOUT_WAIT__ROLLOUT_WAIT_REPORTS = 4,
   /*
@@ -1425,7 +1427,7 @@ struct  Quark__Version__V1__FindCompatibleSilosRequest
    */
   protobuf_c_boolean pick;
   /*
-   * The silo whose process asks, whatever `caller` says. Empty: the process is no silo, or `caller` is the silo's id.
+   * The silo whose process asks, whatever `caller` says. Empty: the process is not a silo, or `caller` is the silo's id.
    */
   char *silo_id;
   /*
@@ -3078,7 +3080,7 @@ struct  Quark__Version__V1__ListVersionsResponse
 
 
 /*
- * A percentage for the open rollout of an actor type, in a question *what if*.
+ * A percentage that the check assumes for the open rollout of an actor type.
  */
 struct  Quark__Version__V1__AssumedShare
 {
@@ -3124,7 +3126,7 @@ struct  Quark__Version__V1__CheckStopRequest
 
 
 /*
- * A question that callers asked, and how many silos would be left for it. A row with `why` is about the actors of one
+ * A query that callers sent, and how many silos would be left for it. A row with `why` is about the actors of one
  * version instead, and has no callers.
  */
 struct  Quark__Version__V1__StopCheckRow
@@ -3150,7 +3152,7 @@ struct  Quark__Version__V1__StopCheckRow
   uint32_t silos_left;
   /*
    * Nobody was seen to ask this. The tracker assumes it, because it has not counted finds for 10 minutes yet, because
-   * nobody called the type, or because it had no room for all questions about the type. Only the last reason can block.
+   * nobody called the type, or because it had no room for all queries about the type. Only the last reason can block.
    */
   protobuf_c_boolean assumed;
   /*
@@ -3171,7 +3173,7 @@ struct  Quark__Version__V1__CheckStopResponse
   Google__Protobuf__Duration *age;
   Quark__Version__V1__StopResult result;
   /*
-   * The worst first. Questions that keep enough silos are left out.
+   * The worst first. Queries that keep enough silos are left out.
    */
   size_t n_rows;
   Quark__Version__V1__StopCheckRow **rows;
@@ -3932,7 +3934,7 @@ struct  Quark__Version__V1__DemandCount
   char *silo_id;
   /*
    * The process has asked this earlier and may ask it again, although `finds` is 0. This keeps a build that only such a
-   * question needs, but holds no rollout.
+   * query needs, but holds no rollout.
    */
   protobuf_c_boolean idle;
   /*
