@@ -21,6 +21,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         if self.path == "/crash":
             os._exit(3)
+        if self.path == "/close-port":
+            os.execvp("sh", ["sh", "-c", "until test -e /tmp/crash; do sleep 0.1; done; exit 3"])
         self.send_response(500 if os.environ["VERSION"] == "broken" else 200)
         self.end_headers()
         self.wfile.write(f"{os.environ['VERSION']} {socket.gethostname()}".encode())
@@ -78,6 +80,10 @@ class AgentCase(unittest.TestCase):
         found = self.wait(lambda: [silo for name, silo in self.silos().items()
                                    if name.endswith(short_id) and silo["status"].endswith(status)], f"{container} is {status}")
         return found[0]
+
+    def await_crash(self, container):
+        """If the port closes before Docker reports the end, the silo withdraws first. It is then briefly DEAD without a crash."""
+        self.wait(lambda: "crashedAt" in self.await_status(container, "DEAD"), f"the crash of {container} is reported")
 
     def await_log(self, text):
         self.wait(lambda: text in docker("logs", self.agent).stderr, f"the agent logs '{text}'")
@@ -184,7 +190,14 @@ class Health(AgentCase):
 
         docker("kill", "-s", "HUP", second)
         docker("exec", second, "curl", "--noproxy", "*", "localhost:8080/crash", check=False)
-        self.assertIn("crashedAt", self.await_status(second, "DEAD"))
+        self.await_crash(second)
+
+        docker("start", first)
+        self.await_status(first, "ACTIVE")
+        docker("exec", first, "curl", "--noproxy", "*", "localhost:8080/close-port", check=False)
+        self.assertNotIn("crashedAt", self.await_status(first, "JOINING"))
+        docker("exec", first, "touch", "/tmp/crash", check=False)
+        self.await_crash(first)
 
 
 class Builds(AgentCase):
