@@ -2,6 +2,7 @@
 
 import shutil
 import statistics
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 
 import h2load
@@ -14,6 +15,7 @@ ACTOR_TYPE = "Acme.Shop.ShoppingCartActor"
 VERSION = "2.1.0"
 SILOS = 3
 REQUEST_BYTES = 36
+NO_CACHE = ("--find-cache-bytes", "0")  # every find misses the cache, so the tracker computes its answer
 ASPNET = "ASP.NET Core"
 JIT_CALLS = 500000  # .NET optimizes its code during the first calls, which must not count
 
@@ -41,10 +43,11 @@ def framed(message):
 class Finder:
     """qvtd with the silos that the answer names."""
 
-    def __init__(self, qvtd, work, messages):
+    def __init__(self, name, qvtd, folder, messages, flags=()):
         self.messages = messages
-        self.tracker = tracker.Tracker(qvtd, work / "unary", messages)
+        self.tracker = tracker.Tracker(qvtd, folder, messages, flags)
         self.server = self.tracker.server
+        self.server.name = name
 
     def register_silos(self):
         for number in range(SILOS):
@@ -147,25 +150,27 @@ def print_shape(shape, figures):
 def run(bench):
     """Prints a table for every shape; returns what did not run, as sentences."""
     work = bench.work
-    finder = Finder(bench.qvtd, work, bench.messages)
-    servers, missing = [], []
-    try:
+    with ExitStack() as stops:
+        finder = Finder("qvtd", bench.qvtd, work / "unary", bench.messages)
+        stops.callback(finder.stop)
+        uncached = Finder("qvtd, cache miss", bench.qvtd, work / "unary-uncached", bench.messages, NO_CACHE)
+        stops.callback(uncached.stop)
         finder.register_silos()
+        uncached.register_silos()
         answer = finder.answer()
         request_file = work / "request"
         request_file.write_bytes(framed(finder.request().SerializeToString()))
         servers, missing = start_peers(work, answer)
+        for server in servers:
+            stops.callback(server.stop)
         print(f"request {REQUEST_BYTES} bytes, answer {len(answer)} bytes with {SILOS} silos")
         for server in servers:
             if server.name == ASPNET:
                 measure_once(server, SHAPES[0], request_file, JIT_CALLS, len(framed(answer)))
         for shape in SHAPES:
             rounds, seconds = (1, 0.3) if bench.quick else (3, 2.0)
-            everyone = [finder.server, *servers]
+            everyone = [finder.server, uncached.server, *servers]
             print_shape(shape, measure_shape(everyone, shape, request_file, rounds, seconds, len(framed(answer))))
             finder.answer()
-    finally:
-        for server in servers:
-            server.stop()
-        finder.stop()
+            uncached.answer()
     return missing
