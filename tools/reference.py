@@ -130,6 +130,7 @@ def prose(comment):
 def blocks(path):
     """What the header says of itself, and its blocks."""
     lines = path.read_text(encoding="utf-8").split("\n")
+    lines = ["" if line.startswith("/* clang-format ") else line for line in lines]
     end = next(i for i, line in enumerate(lines) if line.endswith("*/"))
     about = prose("\n".join(lines[: end + 1]))
     found, i = [], end + 1

@@ -11,7 +11,7 @@
  * Step 3 does nothing unless a silo belongs to a service, or the type has a state from rollouts. Each actor hashes to
  * one of 1,024 slots, and rollouts give each slot to a build or a version. This file only reads that assignment.
  *
- * An answer cannot fail: if it is empty, it says why. placement_check refuses a question that contradicts itself. */
+ * An answer cannot fail: if it is empty, it says why. placement_check refuses a query that contradicts itself. */
 #include "rules/placement.h"
 
 #include "base/minmax.h"
@@ -21,35 +21,34 @@
 /* ---- whether a version may serve ---- */
 
 /* Returns the compatibility mode that applies. UNSPECIFIED: every version may serve. */
-static enum proto_compatibility_mode placement_match_mode(const struct placement_question *question)
+static enum proto_compatibility_mode placement_match_mode(const struct placement_query *query)
 {
-    if (question->version == NULL) {
-        bool ranged = question->range != NULL;
+    if (query->version == NULL) {
+        bool ranged = query->range != NULL;
         return ranged ? COMPATIBILITY_MODE_RANGE : COMPATIBILITY_MODE_UNSPECIFIED;
     }
 
-    if (question->mode != COMPATIBILITY_MODE_UNSPECIFIED) {
-        return question->mode;
+    if (query->mode != COMPATIBILITY_MODE_UNSPECIFIED) {
+        return query->mode;
     }
-    return question->range != NULL ? COMPATIBILITY_MODE_RANGE : COMPATIBILITY_MODE_STRICT;
+    return query->range != NULL ? COMPATIBILITY_MODE_RANGE : COMPATIBILITY_MODE_STRICT;
 }
 
 /* Whether callers get this pre-release without naming one. A target that is a pre-release opens all pre-releases of
  * its numbers. The current version is offered like a release. */
-static bool is_open_prerelease(const struct placement_question *question, const struct semver *version)
+static bool is_open_prerelease(const struct placement_query *query, const struct semver *version)
 {
-    const struct semver *target = question->ramp_target;
-    const struct semver *current = question->state == NULL ? NULL : question->state->current;
+    const struct semver *target = query->ramp_target;
+    const struct semver *current = query->state == NULL ? NULL : query->state->current;
     return (target != NULL && semver_is_prerelease(target) && semver_same_numbers(target, version)) ||
            (current != NULL && semver_compare(current, version) == 0);
 }
 
-static bool is_unasked_prerelease(const struct placement_question *question,
-                                  const struct placement_candidate *candidate)
+static bool is_unasked_prerelease(const struct placement_query *query, const struct placement_candidate *candidate)
 {
-    bool asked = question->version != NULL && semver_is_prerelease(question->version);
+    bool asked = query->version != NULL && semver_is_prerelease(query->version);
     return semver_is_prerelease(candidate->version) && !asked && placement_uses_type_state(candidate) &&
-           !is_open_prerelease(question, candidate->version);
+           !is_open_prerelease(query, candidate->version);
 }
 
 static bool mode_accepts(enum proto_compatibility_mode mode, const struct semver *wanted, const struct semver *offered)
@@ -67,47 +66,46 @@ static bool mode_accepts(enum proto_compatibility_mode mode, const struct semver
     return semver_compare(wanted, offered) == 0;
 }
 
-static bool fingerprints_differ(const struct placement_question *question, const struct placement_candidate *candidate)
+static bool fingerprints_differ(const struct placement_query *query, const struct placement_candidate *candidate)
 {
-    return question->has_fingerprint && candidate->has_fingerprint && question->fingerprint != candidate->fingerprint;
+    return query->has_fingerprint && candidate->has_fingerprint && query->fingerprint != candidate->fingerprint;
 }
 
-static enum proto_drop_reason match_range(const struct placement_question *question,
+static enum proto_drop_reason match_range(const struct placement_query *query,
                                           const struct placement_candidate *candidate)
 {
-    if (range_contains(question->range, candidate->version)) {
+    if (range_contains(query->range, candidate->version)) {
         return DROP_REASON_UNSPECIFIED;
     }
-    if (!range_covers(question->range, candidate->version)) {
+    if (!range_covers(query->range, candidate->version)) {
         return DROP_REASON_VERSION;
     }
 
     /* The version is a pre-release within the range's bounds, but the range does not name it. */
-    return is_unasked_prerelease(question, candidate) ? DROP_REASON_PRERELEASE : DROP_REASON_UNSPECIFIED;
+    return is_unasked_prerelease(query, candidate) ? DROP_REASON_PRERELEASE : DROP_REASON_UNSPECIFIED;
 }
 
-static enum proto_drop_reason match_version(const struct placement_question *question,
-                                            enum proto_compatibility_mode mode,
+static enum proto_drop_reason match_version(const struct placement_query *query, enum proto_compatibility_mode mode,
                                             const struct placement_candidate *candidate)
 {
     if (mode == COMPATIBILITY_MODE_UNSPECIFIED) {
         return DROP_REASON_UNSPECIFIED;
     }
-    if (question->no_older && question->version != NULL && semver_compare(candidate->version, question->version) < 0) {
+    if (query->no_older && query->version != NULL && semver_compare(candidate->version, query->version) < 0) {
         return DROP_REASON_VERSION;
     }
 
     if (mode == COMPATIBILITY_MODE_RANGE) {
-        return match_range(question, candidate);
+        return match_range(query, candidate);
     }
 
-    if (!mode_accepts(mode, question->version, candidate->version)) {
+    if (!mode_accepts(mode, query->version, candidate->version)) {
         return DROP_REASON_VERSION;
     }
-    if (is_unasked_prerelease(question, candidate)) {
+    if (is_unasked_prerelease(query, candidate)) {
         return DROP_REASON_PRERELEASE;
     }
-    if (mode == COMPATIBILITY_MODE_STRICT && fingerprints_differ(question, candidate)) {
+    if (mode == COMPATIBILITY_MODE_STRICT && fingerprints_differ(query, candidate)) {
         return DROP_REASON_FINGERPRINT;
     }
     return DROP_REASON_UNSPECIFIED;
@@ -124,18 +122,17 @@ bool placement_reads_states(const struct placement_state *state, const struct pl
 
 /* Checks version, pre-release, fingerprint and state schema, in this order. UNSPECIFIED: the silo may serve. `mode`
  * comes from placement_match_mode. */
-static enum proto_drop_reason placement_match(const struct placement_question *question,
-                                              enum proto_compatibility_mode mode,
+static enum proto_drop_reason placement_match(const struct placement_query *query, enum proto_compatibility_mode mode,
                                               const struct placement_candidate *candidate)
 {
-    enum proto_drop_reason drop = match_version(question, mode, candidate);
-    if (drop == DROP_REASON_UNSPECIFIED && !placement_reads_states(question->state, candidate)) {
+    enum proto_drop_reason drop = match_version(query, mode, candidate);
+    if (drop == DROP_REASON_UNSPECIFIED && !placement_reads_states(query->state, candidate)) {
         return DROP_REASON_STATE_SCHEMA;
     }
     return drop;
 }
 
-/* ---- the question ---- */
+/* ---- the query ---- */
 
 static qvt_status refuse(const char **field, const char **why, const char *at, const char *rule)
 {
@@ -144,29 +141,29 @@ static qvt_status refuse(const char **field, const char **why, const char *at, c
     return QVT_INVALID_ARGUMENT;
 }
 
-qvt_status placement_check(const struct placement_question *question, const char **field, const char **why)
+qvt_status placement_check(const struct placement_query *query, const char **field, const char **why)
 {
-    if (question->mode > PLACEMENT_MODE_LAST) {
+    if (query->mode > PLACEMENT_MODE_LAST) {
         return refuse(field, why, "mode", "this tracker does not know the mode");
     }
-    if (question->selector > PLACEMENT_SELECTOR_LAST) {
+    if (query->selector > PLACEMENT_SELECTOR_LAST) {
         return refuse(field, why, "selector", "this tracker does not know the selector");
     }
 
-    if (question->mode == COMPATIBILITY_MODE_RANGE && question->range == NULL) {
+    if (query->mode == COMPATIBILITY_MODE_RANGE && query->range == NULL) {
         return refuse(field, why, "range", "the mode RANGE needs a range in the request or the policy");
     }
-    if (question->selector == SELECTOR_CLOSEST && question->version == NULL) {
+    if (query->selector == SELECTOR_CLOSEST && query->version == NULL) {
         return refuse(field, why, "version", "the selector CLOSEST needs a version");
     }
-    if (question->selector == SELECTOR_RAMP) {
+    if (query->selector == SELECTOR_RAMP) {
         return refuse(field, why, "selector", "leave out the selector RAMP: finds follow rollouts with every selector");
     }
     return QVT_OK;
 }
 
-qvt_status placement_combine(struct placement_question *request, const struct placement_policy *policy,
-                             const char **field, const char **why)
+qvt_status placement_combine(struct placement_query *request, const struct placement_policy *policy, const char **field,
+                             const char **why)
 {
     bool ranged = request->range != NULL;
     if (ranged && request->mode != COMPATIBILITY_MODE_UNSPECIFIED && request->mode != COMPATIBILITY_MODE_RANGE) {
@@ -194,13 +191,13 @@ qvt_status placement_combine(struct placement_question *request, const struct pl
 
 /* ---- steps 1 and 2: the silos that can serve ---- */
 
-static bool is_exactly_asked(const struct placement_question *question, const struct placement_candidate *candidate)
+static bool is_exactly_asked(const struct placement_query *query, const struct placement_candidate *candidate)
 {
-    return question->version != NULL && semver_compare(question->version, candidate->version) == 0;
+    return query->version != NULL && semver_compare(query->version, candidate->version) == 0;
 }
 
 /* Checks the silo's status and scheduling. UNSPECIFIED: the silo may serve. */
-static enum proto_drop_reason check_eligible(const struct placement_question *question,
+static enum proto_drop_reason check_eligible(const struct placement_query *query,
                                              const struct placement_candidate *candidate)
 {
     if (candidate->status == SILO_STATUS_DEAD) {
@@ -213,7 +210,7 @@ static enum proto_drop_reason check_eligible(const struct placement_question *qu
     switch (candidate->scheduling) {
     case SCHEDULING_UNSPECIFIED:
     case SCHEDULING_SCHEDULABLE: return DROP_REASON_UNSPECIFIED;
-    case SCHEDULING_STAGED: return is_exactly_asked(question, candidate) ? DROP_REASON_UNSPECIFIED : DROP_REASON_STAGED;
+    case SCHEDULING_STAGED: return is_exactly_asked(query, candidate) ? DROP_REASON_UNSPECIFIED : DROP_REASON_STAGED;
     case SCHEDULING_DRAINING: return DROP_REASON_DRAINING;
     case SCHEDULING_CORDONED: break;
     }
@@ -222,7 +219,7 @@ static enum proto_drop_reason check_eligible(const struct placement_question *qu
 
 /* Lists the silos that may serve; returns how many. Neighbours often share their version, which is then matched
  * once. */
-static uint32_t keep_compatible(const struct placement_question *question, enum proto_compatibility_mode mode,
+static uint32_t keep_compatible(const struct placement_query *query, enum proto_compatibility_mode mode,
                                 const struct placement_candidate *candidates, uint32_t count, uint32_t *order,
                                 enum proto_drop_reason *drops)
 {
@@ -231,14 +228,14 @@ static uint32_t keep_compatible(const struct placement_question *question, enum 
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < count; i++) {
-        drops[i] = check_eligible(question, &candidates[i]);
+        drops[i] = check_eligible(query, &candidates[i]);
         if (drops[i] != DROP_REASON_UNSPECIFIED) {
             continue;
         }
 
         if (matched == NULL || candidates[i].version != matched->version || candidates[i].build != matched->build) {
             matched = &candidates[i];
-            match = placement_match(question, mode, &candidates[i]);
+            match = placement_match(query, mode, &candidates[i]);
         }
         drops[i] = match;
         if (match == DROP_REASON_UNSPECIFIED) {
@@ -286,20 +283,20 @@ static uint32_t remove_dropped_silos(uint32_t *order, uint32_t count, const enum
 /* ---- step 3: the actor's build and version ---- */
 
 /* Whether the service gives the actor's slot to the build. Without an actor, any slot will do. */
-static bool has_the_slot(const struct placement_question *question, const struct placement_build *build)
+static bool has_the_slot(const struct placement_query *query, const struct placement_build *build)
 {
-    if (!question->has_slot || build->slots == 0 || build->slots == ROLLOUT_SLOTS) {
+    if (!query->has_slot || build->slots == 0 || build->slots == ROLLOUT_SLOTS) {
         return build->slots > 0;
     }
 
     /* rollout_rank shuffles the slots, and a build has a range of the ranks. A rank below that range wraps around to a
      * large number. */
-    return rollout_rank(build->slot_order, question->slot) - build->first_rank < build->slots;
+    return rollout_rank(build->slot_order, query->slot) - build->first_rank < build->slots;
 }
 
-/* Ranks the builds of a service for one question. Neighbours mostly share their build, which is then judged once. */
+/* Ranks the builds of a service for one query. Neighbours mostly share their build, which is then judged once. */
 struct build_judge {
-    const struct placement_question *question;
+    const struct placement_query *query;
     const struct placement_build *build;
     uint32_t cost;
 };
@@ -309,7 +306,7 @@ static uint32_t cost_of(struct build_judge *judge, const struct placement_build 
 {
     if (build != judge->build) {
         judge->build = build;
-        judge->cost = has_the_slot(judge->question, build) ? 0 : 1 + build->trust;
+        judge->cost = has_the_slot(judge->query, build) ? 0 : 1 + build->trust;
     }
     return judge->cost;
 }
@@ -359,10 +356,10 @@ static uint32_t drop_last_resorts(struct build_judge *judge, const struct placem
 }
 
 /* Keeps the best build of each service, and all silos without a service; returns how many are left. */
-static uint32_t keep_builds(const struct placement_question *question, const struct placement_candidate *candidates,
+static uint32_t keep_builds(const struct placement_query *query, const struct placement_candidate *candidates,
                             uint32_t *order, uint32_t count, enum proto_drop_reason *drops)
 {
-    struct build_judge judge = {.question = question};
+    struct build_judge judge = {.query = query};
     const void *judged = NULL;
     for (uint32_t i = 0; i < count; i++) {
         const struct placement_build *build = candidates[order[i]].build;
@@ -450,8 +447,7 @@ static bool is_every_one_dead(const struct placement_candidate *candidates, uint
 
 /* Why nothing was found. Only silos of a compatible version count, unless every silo is dead. Dead silos count only
  * if there are no others, because their records stay for days. */
-static enum proto_empty_reason explain_empty(const struct placement_question *question,
-                                             enum proto_compatibility_mode mode,
+static enum proto_empty_reason explain_empty(const struct placement_query *query, enum proto_compatibility_mode mode,
                                              const struct placement_candidate *candidates, uint32_t count)
 {
     uint32_t dead = 0;
@@ -459,7 +455,7 @@ static enum proto_empty_reason explain_empty(const struct placement_question *qu
     uint32_t draining = 0;
     uint32_t staged = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (placement_match(question, mode, &candidates[i]) != DROP_REASON_UNSPECIFIED) {
+        if (placement_match(query, mode, &candidates[i]) != DROP_REASON_UNSPECIFIED) {
             continue;
         }
         if (candidates[i].status == SILO_STATUS_DEAD) {
@@ -484,49 +480,48 @@ static enum proto_empty_reason explain_empty(const struct placement_question *qu
     return EMPTY_REASON_NONE_ELIGIBLE;
 }
 
-static struct placement_order order_of(const struct placement_question *question,
+static struct placement_order order_of(const struct placement_query *query,
                                        const struct placement_candidate *candidates)
 {
     return (struct placement_order){
         .candidates = candidates,
-        .wanted = question->version,
-        .selector = question->selector,
-        .state = question->state,
-        .prefers_current = question->selector == SELECTOR_LATEST || question->actor_version != NULL,
-        .has_actor = question->has_slot,
+        .wanted = query->version,
+        .selector = query->selector,
+        .state = query->state,
+        .prefers_current = query->selector == SELECTOR_LATEST || query->actor_version != NULL,
+        .has_actor = query->has_slot,
     };
 }
 
-bool placement_is_tie(const struct placement_question *question, const struct placement_candidate *a,
+bool placement_is_tie(const struct placement_query *query, const struct placement_candidate *a,
                       const struct placement_candidate *b)
 {
-    const struct placement_order rule = order_of(question, NULL);
+    const struct placement_order rule = order_of(query, NULL);
     return placement_order_kinds(&rule, a, b) == 0;
 }
 
-bool placement_is_tie_but_for_versions(const struct placement_question *question, const struct placement_candidate *a,
+bool placement_is_tie_but_for_versions(const struct placement_query *query, const struct placement_candidate *a,
                                        const struct placement_candidate *b)
 {
-    const struct placement_order rule = order_of(question, NULL);
+    const struct placement_order rule = order_of(query, NULL);
     return placement_order_turns(&rule, a, b) == 0 && a->unhealthy == b->unhealthy;
 }
 
-void placement_answer(const struct placement_question *question, const struct placement_candidate *candidates,
-                      uint32_t count, uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen,
-                      enum proto_empty_reason *empty)
+void placement_answer(const struct placement_query *query, const struct placement_candidate *candidates, uint32_t count,
+                      uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen, enum proto_empty_reason *empty)
 {
-    const enum proto_compatibility_mode mode = placement_match_mode(question);
-    const struct placement_order rule = order_of(question, candidates);
+    const enum proto_compatibility_mode mode = placement_match_mode(query);
+    const struct placement_order rule = order_of(query, candidates);
 
-    uint32_t kept = keep_compatible(question, mode, candidates, count, order, drops);
+    uint32_t kept = keep_compatible(query, mode, candidates, count, order, drops);
     kept = drop_suspects(candidates, order, kept, drops);
-    kept = keep_builds(question, candidates, order, kept, drops);
-    kept = keep_actor_version(question->actor_version, candidates, order, kept, drops);
+    kept = keep_builds(query, candidates, order, kept, drops);
+    kept = keep_actor_version(query->actor_version, candidates, order, kept, drops);
     kept = keep_selected_version(&rule, order, kept, drops);
 
     *chosen = kept;
-    if (question->limit > 0) {
-        *chosen = min_u32(question->limit, kept);
+    if (query->limit > 0) {
+        *chosen = min_u32(query->limit, kept);
     }
     placement_order_best(&rule, order, kept, *chosen);
     for (uint32_t i = *chosen; i < kept; i++) {
@@ -538,11 +533,11 @@ void placement_answer(const struct placement_question *question, const struct pl
     } else if (count == 0) {
         *empty = EMPTY_REASON_UNKNOWN_TYPE;
     } else {
-        *empty = explain_empty(question, mode, candidates, count);
+        *empty = explain_empty(query, mode, candidates, count);
     }
 }
 
-bool placement_is_other_version(const struct placement_question *question, const struct placement_candidate *candidates,
+bool placement_is_other_version(const struct placement_query *query, const struct placement_candidate *candidates,
                                 const uint32_t *order, uint32_t chosen)
 {
     if (chosen == 0) {
@@ -550,9 +545,9 @@ bool placement_is_other_version(const struct placement_question *question, const
     }
 
     const struct placement_candidate *first = &candidates[order[0]];
-    if (first->build != NULL && question->has_slot && !has_the_slot(question, first->build)) {
+    if (first->build != NULL && query->has_slot && !has_the_slot(query, first->build)) {
         return true;
     }
-    return question->actor_version != NULL && placement_uses_type_state(first) &&
-           !placement_is(question->actor_version, first->version);
+    return query->actor_version != NULL && placement_uses_type_state(first) &&
+           !placement_is(query->actor_version, first->version);
 }

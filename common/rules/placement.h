@@ -1,5 +1,5 @@
 /* Which silos can serve a request, best first: the rules of docs/reference/versions.md as one pure function that the
- * server and the library share. The same question and candidates always give the same answer. */
+ * server and the library share. The same query and candidates always give the same answer. */
 #ifndef QVT_RULES_PLACEMENT_H
 #define QVT_RULES_PLACEMENT_H
 
@@ -62,6 +62,12 @@ struct placement_build {
 
 #define PLACEMENT_UNLISTED UINT16_MAX
 
+/* Whether this is the current build of its service. Pure. */
+static inline bool placement_build_is_current(const struct placement_build *build)
+{
+    return build->trust == 0;
+}
+
 /* One silo that has the actor type. Everything borrowed. */
 struct placement_candidate {
     qvt_slice silo_id;
@@ -95,7 +101,7 @@ static inline bool placement_uses_type_state(const struct placement_candidate *c
  * - a build that is not proven and lacks the slot is offered only if no silo outside its service can serve
  * - without an actor, all builds that have slots are offered, the proven ones first
  * - builds of a service are offered even if their version is a pre-release */
-struct placement_question {
+struct placement_query {
     const struct semver *version; /* NULL: none */
     const struct range *range;    /* NULL: none */
     uint64_t fingerprint;
@@ -109,10 +115,10 @@ struct placement_question {
     const struct semver *actor_version;  /* the version that the actor belongs to; NULL: none */
     const struct placement_state *state; /* NULL: the type had no rollout */
     uint32_t slot;                       /* the actor's slot */
-    bool has_slot;                       /* the question is about an actor */
+    bool has_slot;                       /* the query is about an actor */
 };
 
-/* What the policies in force (rules/placement_rules.h) say about a question; all zero: nothing. */
+/* What the policies in force (rules/placement_rules.h) say about a query; all zero: nothing. */
 struct placement_policy {
     enum proto_compatibility_mode mode;
     enum proto_selector selector;
@@ -124,16 +130,15 @@ struct placement_policy {
  * - A range in the request asks for the mode RANGE.
  * - The policy's mode applies only to requests with a version, and its range only in the mode RANGE.
  * - Its selector and its ramp apply to all requests, but CLOSEST becomes ALL if the request has no version. */
-QVT_MUST_CHECK qvt_status placement_combine(struct placement_question *request, const struct placement_policy *policy,
+QVT_MUST_CHECK qvt_status placement_combine(struct placement_query *request, const struct placement_policy *policy,
                                             const char **field, const char **why);
 
-/* Refuses a question that contradicts itself: RANGE without a range, CLOSEST without a version, RAMP (all selectors
+/* Refuses a query that contradicts itself: RANGE without a range, CLOSEST without a version, RAMP (all selectors
  * follow rollouts), or a value outside its enum. INVALID_ARGUMENT: *field is the request's field, and *why is the
  * rule. Both are static. Pure. */
-QVT_MUST_CHECK qvt_status placement_check(const struct placement_question *question, const char **field,
-                                          const char **why);
+QVT_MUST_CHECK qvt_status placement_check(const struct placement_query *query, const char **field, const char **why);
 
-/* Answers a question that placement_check accepts. `order` and `drops` have room for `count` entries and belong to the
+/* Answers a query that placement_check accepts. `order` and `drops` have room for `count` entries and belong to the
  * caller: on return the first *chosen entries of `order` are indexes into `candidates`, best first, and drops[i] says
  * which rule dropped candidate i. *empty says why nothing was chosen. Beside the rules of docs/reference/versions.md:
  * - a silo that is not suspect can serve even if it is unhealthy, because its heartbeats arrive
@@ -144,21 +149,20 @@ QVT_MUST_CHECK qvt_status placement_check(const struct placement_question *quest
  * - a silo that drains counts as draining even after it has begun to shut down
  * Pure; O(count · log chosen), O(count) when the candidates come best first. To sort hundreds of silos, it allocates
  * memory for a moment. It also works if that allocation fails. */
-void placement_answer(const struct placement_question *question, const struct placement_candidate *candidates,
-                      uint32_t count, uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen,
-                      enum proto_empty_reason *empty);
+void placement_answer(const struct placement_query *query, const struct placement_candidate *candidates, uint32_t count,
+                      uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen, enum proto_empty_reason *empty);
 
 /* Whether only their ids decide which of the two comes first in an answer. */
-bool placement_is_tie(const struct placement_question *question, const struct placement_candidate *a,
+bool placement_is_tie(const struct placement_query *query, const struct placement_candidate *a,
                       const struct placement_candidate *b);
 
 /* Whether only their versions and ids decide which of the two comes first. */
-bool placement_is_tie_but_for_versions(const struct placement_question *question, const struct placement_candidate *a,
+bool placement_is_tie_but_for_versions(const struct placement_query *query, const struct placement_candidate *a,
                                        const struct placement_candidate *b);
 
 /* Whether the answer has silos of another version or build than the one that the actor belongs to. That happens if no
  * silo of the actor's version or build can serve. order, chosen: from placement_answer. */
-bool placement_is_other_version(const struct placement_question *question, const struct placement_candidate *candidates,
+bool placement_is_other_version(const struct placement_query *query, const struct placement_candidate *candidates,
                                 const uint32_t *order, uint32_t chosen);
 
 /* Whether the silo can read the saved states of the type. state: NULL is fine. */

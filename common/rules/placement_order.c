@@ -67,7 +67,7 @@ static enum version_rank turn_of_version(const struct placement_order *order, co
 
 static enum version_rank turn_of_build(const struct placement_order *order, const struct placement_build *build)
 {
-    if (build == NULL || order->has_actor || build->trust == 0) {
+    if (build == NULL || order->has_actor || placement_build_is_current(build)) {
         return first_turn(order);
     }
     if (build->is_target || build->standing == STANDING_PROVEN) {

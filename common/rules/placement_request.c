@@ -5,7 +5,7 @@
 #include "rules/rollouts/rollout.h"
 #include "rules/validate.h"
 
-static qvt_status read_version(struct parsed_question *out, qvt_slice text, qvt_error *error)
+static qvt_status read_version(struct parsed_query *out, qvt_slice text, qvt_error *error)
 {
     const char *why = NULL;
     if (text.len == 0) {
@@ -18,11 +18,11 @@ static qvt_status read_version(struct parsed_question *out, qvt_slice text, qvt_
         return qvt_error_field(error, "version", "version \"%s\": %s%s", UTF8_SHORT(text), why,
                                is_range ? "; give a range as `range`" : "");
     }
-    out->question.version = &out->version;
+    out->query.version = &out->version;
     return QVT_OK;
 }
 
-static qvt_status read_range(struct parsed_question *out, qvt_slice text, qvt_error *error)
+static qvt_status read_range(struct parsed_query *out, qvt_slice text, qvt_error *error)
 {
     const char *why = NULL;
     if (text.len == 0) {
@@ -32,13 +32,12 @@ static qvt_status read_range(struct parsed_question *out, qvt_slice text, qvt_er
     if (range_parse(&out->range, text, &why) != QVT_OK) {
         return qvt_error_field(error, "range", "range \"%s\": %s", UTF8_SHORT(text), why);
     }
-    out->question.range = &out->range;
+    out->query.range = &out->range;
     return QVT_OK;
 }
 
 /* The policy's range and ramp were checked when it was set. A ramp of 0 % opens its pre-release to nobody. */
-static void read_policy(struct parsed_question *out, struct placement_policy *policy,
-                        const struct placement_rules *rules)
+static void read_policy(struct parsed_query *out, struct placement_policy *policy, const struct placement_rules *rules)
 {
     const char *why = NULL;
     *policy = (struct placement_policy){.mode = rules->mode, .selector = rules->selector};
@@ -61,11 +60,11 @@ const struct semver *placement_version_of_slot(const struct placement_state *sta
     return is_taken ? state->target : state->current;
 }
 
-void placement_ask_for_slot(struct placement_question *question, uint32_t slot)
+void placement_ask_for_slot(struct placement_query *query, uint32_t slot)
 {
-    question->actor_version = placement_version_of_slot(question->state, slot);
-    question->slot = slot;
-    question->has_slot = true;
+    query->actor_version = placement_version_of_slot(query->state, slot);
+    query->slot = slot;
+    query->has_slot = true;
 }
 
 /* Splits each group into the slots that have one of these ranks, and the others. */
@@ -107,15 +106,15 @@ void placement_group_slots(struct placement_groups *out, const struct placement_
 }
 
 /* An open rollout decides which pre-releases are offered, whatever ramp the policy has. */
-static void apply_rollout(struct placement_question *question, const struct placement_request *request,
+static void apply_rollout(struct placement_query *query, const struct placement_request *request,
                           const struct placement_state *state)
 {
-    question->state = state;
+    query->state = state;
     if (request->actor_id.len > 0) {
-        placement_ask_for_slot(question, rollout_slot(request->actor_type, request->actor_id));
+        placement_ask_for_slot(query, rollout_slot(request->actor_type, request->actor_id));
     }
     if (state != NULL && state->target != NULL) {
-        question->ramp_target = state->basis_points > 0 ? state->target : NULL;
+        query->ramp_target = state->basis_points > 0 ? state->target : NULL;
     }
 }
 
@@ -132,7 +131,7 @@ static qvt_status check_choices(const struct placement_request *request, qvt_err
     return QVT_OK;
 }
 
-qvt_status placement_request_read(struct parsed_question *out, const struct placement_request *request,
+qvt_status placement_request_read(struct parsed_query *out, const struct placement_request *request,
                                   const struct placement_rules *rules, const struct placement_state *state,
                                   qvt_error *error)
 {
@@ -144,7 +143,7 @@ qvt_status placement_request_read(struct parsed_question *out, const struct plac
     QVT_TRY(validate_actor_id(request->actor_id, "actor_id", error));
     QVT_TRY(check_choices(request, error));
 
-    out->question = (struct placement_question){
+    out->query = (struct placement_query){
         .mode = (enum proto_compatibility_mode)request->mode,
         .selector = (enum proto_selector)request->selector,
         .limit = request->limit,
@@ -156,10 +155,10 @@ qvt_status placement_request_read(struct parsed_question *out, const struct plac
     QVT_TRY(read_range(out, request->range, error));
 
     read_policy(out, &policy, rules);
-    if (placement_combine(&out->question, &policy, &field, &why) != QVT_OK) {
+    if (placement_combine(&out->query, &policy, &field, &why) != QVT_OK) {
         return qvt_error_field(error, field, "%s: %s", field, why);
     }
 
-    apply_rollout(&out->question, request, state);
+    apply_rollout(&out->query, request, state);
     return QVT_OK;
 }

@@ -1,4 +1,4 @@
-/* Turns the request of a find into a question for rules/placement.h: parses it, adds the rules in force, and checks
+/* Turns the request of a find into a query for rules/placement.h: parses it, adds the rules in force, and checks
  * it. The server and the library share it. */
 #ifndef QVT_RULES_PLACEMENT_REQUEST_H
 #define QVT_RULES_PLACEMENT_REQUEST_H
@@ -23,28 +23,28 @@ struct placement_request {
     bool no_older;
 };
 
-/* `question` points into the other members, so do not move this struct. They borrow from request, rules and state. */
-struct parsed_question {
+/* `query` points into the other members, so do not move this struct. They borrow from request, rules and state. */
+struct parsed_query {
     struct semver version;
     struct range range;
     struct range policy_range;
     struct semver ramp_target;
-    struct placement_question question;
+    struct placement_query query;
 };
 
 /* Reads names, version and range, and lets placement_combine complete and judge them. state: what the tracker remembers
  * of the type; NULL: nothing. INVALID_ARGUMENT names field, text and rule; error may be NULL. Pure. */
-QVT_MUST_CHECK qvt_status placement_request_read(struct parsed_question *out, const struct placement_request *request,
+QVT_MUST_CHECK qvt_status placement_request_read(struct parsed_query *out, const struct placement_request *request,
                                                  const struct placement_rules *rules,
                                                  const struct placement_state *state, qvt_error *error);
 
 /* The version that the actors of the slot belong to; NULL: they may be placed on any. state may be NULL. Pure. */
 const struct semver *placement_version_of_slot(const struct placement_state *state, uint32_t slot);
 
-/* Makes the question one about an actor of this slot. */
-void placement_ask_for_slot(struct placement_question *question, uint32_t slot);
+/* Makes the query one about an actor of this slot. */
+void placement_ask_for_slot(struct placement_query *query, uint32_t slot);
 
-/* Slots whose actors get the same answer to any question. */
+/* Slots whose actors get the same answer to any query. */
 struct placement_groups {
     uint32_t count;
     uint16_t of_slot[ROLLOUT_SLOTS]; /* groups are numbered from 0, in the order of their first slots */

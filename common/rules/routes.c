@@ -10,7 +10,7 @@
 /* The input and the working memory of routes_new. */
 struct routes_builder {
     struct routes *routes;
-    struct placement_question question;
+    struct placement_query query;
     const struct placement_candidate *candidates;
     uint32_t count;
     uint32_t *order;
@@ -60,23 +60,22 @@ static uint32_t round_of_wish(uint64_t key, uint32_t slot)
 
 /* The silos that a find has chosen, best first. */
 struct chosen_silos {
-    const struct placement_question *question;
+    const struct placement_query *query;
     const struct placement_candidate *candidates;
     const uint32_t *order;
     uint32_t count;
     bool has_several_services;
 };
 
-static struct chosen_silos ranking_of(const struct placement_question *question,
-                                      const struct placement_candidate *candidates, const uint32_t *order,
-                                      uint32_t count)
+static struct chosen_silos ranking_of(const struct placement_query *query, const struct placement_candidate *candidates,
+                                      const uint32_t *order, uint32_t count)
 {
     /* A find offers one build of each service for a slot. Silos without a service count as one more service. */
     uint32_t same = 0;
     while (same < count && candidates[order[same]].build == candidates[order[0]].build) {
         same++;
     }
-    return (struct chosen_silos){question, candidates, order, count, same < count};
+    return (struct chosen_silos){query, candidates, order, count, same < count};
 }
 
 /* The place of the first silo that is worse than the one at `from`. */
@@ -84,13 +83,13 @@ static uint32_t end_of_tie(const struct chosen_silos *ranking, uint32_t from)
 {
     /* If versions ranked services, a release of one service would take all actors from the others, or lose all to
      * them. */
-    bool (*const is_tie)(const struct placement_question *, const struct placement_candidate *,
+    bool (*const is_tie)(const struct placement_query *, const struct placement_candidate *,
                          const struct placement_candidate *) =
         ranking->has_several_services ? placement_is_tie_but_for_versions : placement_is_tie;
     const struct placement_candidate *first = &ranking->candidates[ranking->order[from]];
 
     uint32_t to = from + 1;
-    while (to < ranking->count && is_tie(ranking->question, first, &ranking->candidates[ranking->order[to]])) {
+    while (to < ranking->count && is_tie(ranking->query, first, &ranking->candidates[ranking->order[to]])) {
         to++;
     }
     return to;
@@ -105,7 +104,7 @@ static void order_tie(const struct chosen_silos *ranking, uint32_t *order, uint3
     uint32_t turns[ROUTE_CHOICE_MAX]; /* by the round, and within a round by the place in the find */
     for (uint32_t i = from; i < to; i++) {
         const uint64_t key = routes_key(ranking->candidates[order[i]].silo_id);
-        turns[i] = round_of_wish(key, ranking->question->slot) * ROUTE_CHOICE_MAX + i;
+        turns[i] = round_of_wish(key, ranking->query->slot) * ROUTE_CHOICE_MAX + i;
     }
 
     for (uint32_t place = from; place < min_u32(to, end); place++) {
@@ -123,13 +122,13 @@ static void order_tie(const struct chosen_silos *ranking, uint32_t *order, uint3
     }
 }
 
-uint32_t routes_order(const struct placement_question *question, const struct placement_candidate *candidates,
+uint32_t routes_order(const struct placement_query *query, const struct placement_candidate *candidates,
                       uint32_t *order, uint32_t count)
 {
-    const struct chosen_silos ranking = ranking_of(question, candidates, order, count);
+    const struct chosen_silos ranking = ranking_of(query, candidates, order, count);
     uint32_t length = min_u32(count, ROUTE_SILOS_MAX);
-    if (question->limit > 0) {
-        length = min_u32(length, question->limit);
+    if (query->limit > 0) {
+        length = min_u32(length, query->limit);
     }
 
     for (uint32_t from = 0, to; from < length; from = to) {
@@ -139,17 +138,16 @@ uint32_t routes_order(const struct placement_question *question, const struct pl
     return length;
 }
 
-bool routes_pick(const struct placement_question *question, const struct placement_candidate *candidates,
-                 uint32_t count, uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen,
-                 enum proto_empty_reason *empty)
+bool routes_pick(const struct placement_query *query, const struct placement_candidate *candidates, uint32_t count,
+                 uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen, enum proto_empty_reason *empty)
 {
     uint32_t found;
-    struct placement_question find = *question;
+    struct placement_query find = *query;
     find.limit = ROUTE_CHOICE_MAX;
     placement_answer(&find, candidates, count, order, drops, &found, empty);
-    const bool is_other_version = placement_is_other_version(question, candidates, order, found);
+    const bool is_other_version = placement_is_other_version(query, candidates, order, found);
 
-    *chosen = routes_order(question, candidates, order, found);
+    *chosen = routes_order(query, candidates, order, found);
     for (uint32_t i = *chosen; i < found; i++) {
         drops[order[i]] = DROP_REASON_LIMIT;
     }
@@ -187,10 +185,10 @@ static void route_group(struct routes_builder *builder, uint32_t first)
     const uint32_t *order = builder->order;
     uint32_t chosen, room = 0;
     enum proto_empty_reason empty;
-    placement_ask_for_slot(&builder->question, first);
-    builder->question.limit = ROUTE_CHOICE_MAX;
-    placement_answer(&builder->question, candidates, builder->count, builder->order, builder->drops, &chosen, &empty);
-    const bool is_other_version = placement_is_other_version(&builder->question, candidates, order, chosen);
+    placement_ask_for_slot(&builder->query, first);
+    builder->query.limit = ROUTE_CHOICE_MAX;
+    placement_answer(&builder->query, candidates, builder->count, builder->order, builder->drops, &chosen, &empty);
+    const bool is_other_version = placement_is_other_version(&builder->query, candidates, order, chosen);
 
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         const bool belongs = builder->groups.of_slot[slot] == builder->groups.of_slot[first];
@@ -202,7 +200,7 @@ static void route_group(struct routes_builder *builder, uint32_t first)
         }
     }
 
-    const struct chosen_silos ranking = ranking_of(&builder->question, candidates, order, chosen);
+    const struct chosen_silos ranking = ranking_of(&builder->query, candidates, order, chosen);
     for (uint32_t from = 0, to; from < chosen && room > 0; from = to) {
         to = end_of_tie(&ranking, from);
         for (uint32_t i = from; i < to; i++) {
@@ -214,7 +212,7 @@ static void route_group(struct routes_builder *builder, uint32_t first)
 
 static void route_groups(struct routes_builder *builder)
 {
-    placement_group_slots(&builder->groups, builder->question.state, builder->candidates, builder->count);
+    placement_group_slots(&builder->groups, builder->query.state, builder->candidates, builder->count);
     for (uint32_t slot = 0, group = 0; slot < ROLLOUT_SLOTS; slot++) {
         if (builder->groups.of_slot[slot] == group) {
             route_group(builder, slot);
@@ -229,7 +227,7 @@ static void route_homes(struct routes_builder *builder, const struct route_home 
         struct route *route = &builder->routes->slots[slot];
         const uint32_t holder = homes[slot].holder;
         route->is_moving = homes[slot].is_moving;
-        route->empty = home_judge(&builder->question, holder < builder->count ? &builder->candidates[holder] : NULL);
+        route->empty = home_judge(&builder->query, holder < builder->count ? &builder->candidates[holder] : NULL);
         if (route->empty == EMPTY_REASON_UNSPECIFIED) {
             add_silo(builder, slot, holder);
         }
@@ -255,7 +253,7 @@ static void number_silos(struct routes_builder *builder)
     }
 }
 
-qvt_status routes_new(struct routes **out, const struct placement_question *question,
+qvt_status routes_new(struct routes **out, const struct placement_query *query,
                       const struct placement_candidate *candidates, uint32_t count, const struct route_home *homes)
 {
     struct routes *routes = calloc(1, sizeof *routes);
@@ -268,7 +266,7 @@ qvt_status routes_new(struct routes **out, const struct placement_question *ques
     }
 
     builder->routes = routes;
-    builder->question = *question;
+    builder->query = *query;
     builder->candidates = candidates;
     builder->count = count;
     builder->order = (void *)(builder + 1);

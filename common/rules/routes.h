@@ -36,23 +36,22 @@ struct route_home {
     bool is_moving;
 };
 
-/* Answers a question without an actor id for each slot. homes has ROLLOUT_SLOTS entries, or is NULL if the type has no
+/* Answers a query without an actor id for each slot. homes has ROLLOUT_SLOTS entries, or is NULL if the type has no
  * homes. The result does not depend on the order of the candidates. The caller frees *out with free. NO_MEMORY. */
-QVT_MUST_CHECK qvt_status routes_new(struct routes **out, const struct placement_question *question,
+QVT_MUST_CHECK qvt_status routes_new(struct routes **out, const struct placement_query *query,
                                      const struct placement_candidate *candidates, uint32_t count,
                                      const struct route_home *homes);
 
-/* Makes the route of the question's slot from the answer to a find. `order` has the `count` indexes that placement_answer
+/* Makes the route of the query's slot from the answer to a find. `order` has the `count` indexes that placement_answer
  * has chosen with the limit ROUTE_CHOICE_MAX. This moves the route to the front of `order`, and returns its length. The
- * question's limit may shorten the route. Pure. */
-uint32_t routes_order(const struct placement_question *question, const struct placement_candidate *candidates,
+ * query's limit may shorten the route. Pure. */
+uint32_t routes_order(const struct placement_query *query, const struct placement_candidate *candidates,
                       uint32_t *order, uint32_t count);
 
-/* As placement_answer, but chooses the route of the question's slot. The other silos of the find are dropped by LIMIT.
+/* As placement_answer, but chooses the route of the query's slot. The other silos of the find are dropped by LIMIT.
  * Returns what placement_is_other_version says of the find. The type has no homes. */
-bool routes_pick(const struct placement_question *question, const struct placement_candidate *candidates,
-                 uint32_t count, uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen,
-                 enum proto_empty_reason *empty);
+bool routes_pick(const struct placement_query *query, const struct placement_candidate *candidates, uint32_t count,
+                 uint32_t *order, enum proto_drop_reason *drops, uint32_t *chosen, enum proto_empty_reason *empty);
 
 /* The slot that the silo with this key asks for in this round. After ROLLOUT_SLOTS rounds, it has asked for each slot
  * once. A slot lists equally good silos in the order in which they ask. Within a round, they ask in the order of their

@@ -98,13 +98,14 @@ static void give_real_shares(struct lineup *lineup, const struct cluster *cluste
 
     /* The tracker is about to cancel the drains that a release began for the current build. */
     if (lineup->count > 0) {
-        build_silos_add(&lineup->builds[0].silos, &lineup->builds[0].reserve);
-        lineup->builds[0].reserve = (struct build_silos){.living = 0};
+        struct build *current = lineup_mutable_current(lineup);
+        build_silos_add(&current->silos, &current->reserve);
+        current->reserve = (struct build_silos){.living = 0};
     }
 
     shares_give(lineup);
     if (lineup->count > 0 && count_offered_silos(lineup, lineup->builds) == 0) {
-        lineup->builds[0].basis_points = 0; /* shares_give gave it the actors that no silo can take */
+        lineup_mutable_current(lineup)->basis_points = 0; /* shares_give gave it the actors that no silo can take */
     }
 }
 
@@ -153,7 +154,7 @@ static void apply_preview(struct owner_shares *scene, const struct cluster *clus
     }
 
     if ((enum proto_rollout_state)after->state == ROLLOUT_STATE_COMPLETED && target->is_barred) {
-        lineup->builds[0].lacks_states = true;
+        lineup_mutable_current(lineup)->lacks_states = true;
     }
     lineup_apply_rollout(lineup, after, &scene->transition, AFTER_ALL_US);
     give_real_shares(lineup, cluster, scene->record);
@@ -207,7 +208,7 @@ static bool append_shares(char out[LOADS_EFFECT_MAX], const struct owner_shares 
 static void append_cause(char out[LOADS_EFFECT_MAX], const struct owner_shares *scene)
 {
     const struct lineup *lineup = &scene->lineup;
-    const struct build *current = lineup_current(lineup), *target = lineup_target(lineup);
+    const struct build *current = lineup_find_current(lineup), *target = lineup_target(lineup);
     const struct build *lacking = NULL;
     if (current != NULL && (shares_unproven(lineup) > 0 || (target == NULL && current->basis_points < ALL))) {
         lacking = current;
@@ -322,7 +323,8 @@ static void encode_scene(struct encoder *encoder, uint32_t field, const struct o
     const rollout_type_message *type = scene->transition.type;
     const struct lineup *lineup = &scene->lineup;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        if (build->silos.running == 0 && build != lineup_current(lineup) && build->key != scene->transition.target) {
+        if (build->silos.running == 0 && build != lineup_find_current(lineup) &&
+            build->key != scene->transition.target) {
             continue;
         }
 

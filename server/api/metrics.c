@@ -400,7 +400,7 @@ static qvt_status add_currents(struct rollout_metrics *metrics, const struct clu
 
 static const char *standing_label(const struct lineup *lineup, const struct build *build)
 {
-    if (build == lineup_current(lineup)) {
+    if (build == lineup_find_current(lineup)) {
         return "CURRENT";
     }
     switch (build->standing) {

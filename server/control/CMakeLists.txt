@@ -2,21 +2,21 @@ qvt_library(qvt_control
     SOURCES
         controller.c
         exchange.c
+        callers/callers.c
+        callers/demand.c
+        callers/demand_builds.c
+        callers/demand_exchange.c
+        callers/demand_part.c
+        callers/demand_quota.c
+        callers/demand_saver.c
+        callers/demand_table.c
+        callers/find_share.c
+        callers/missing_versions.c
+        callers/needing_callers.c
+        callers/needs.c
+        callers/queries.c
         drains/acks.c
-        drains/callers.c
-        drains/demand.c
-        drains/demand_builds.c
-        drains/demand_exchange.c
-        drains/demand_part.c
-        drains/demand_room.c
-        drains/demand_saver.c
-        drains/demand_table.c
         drains/drain.c
-        drains/find_share.c
-        drains/missing_versions.c
-        drains/needing_callers.c
-        drains/needs.c
-        drains/questions.c
         drains/stop_check.c
         drains/type_silos.c
         drains/versions.c

@@ -4,7 +4,7 @@
 #ifndef QVT_SERVER_CONTROL_CONTROLLER_H
 #define QVT_SERVER_CONTROL_CONTROLLER_H
 
-#include "server/control/drains/callers.h"
+#include "server/control/callers/callers.h"
 #include "server/control/drains/drain.h"
 #include "server/control/guard/calls.h"
 #include "server/control/guard/proxies.h"

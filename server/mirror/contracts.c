@@ -11,7 +11,7 @@ static bool is_compared(const struct mirror *mirror, const struct type_set *set)
         return false;
     }
     const struct placement_build *build = mirror_silo_build(mirror, &set->set->members[0]->view);
-    return build == NULL || build->trust == 0;
+    return build == NULL || placement_build_is_current(build);
 }
 
 /* Orders sets by their versions, and then by their fingerprints. */

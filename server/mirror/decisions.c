@@ -584,7 +584,7 @@ static qvt_status keep_rejected_build(const struct loss_search *loss, const stru
     rollout.started_at = build->left_at;
     rollout.target_version = build->build_id;
     rollout.target_build = build;
-    rollout.from_build = service->builds[0];
+    rollout.from_build = service_current_build(service);
     rollout.absolute = build->absolute;
 
     uint8_t *bytes = malloc(protobuf_c_message_get_packed_size(&rollout.base));

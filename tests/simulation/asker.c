@@ -12,10 +12,10 @@ static int64_t now(const struct asker *asker)
     return asker->world->timeline.now_us;
 }
 
-bool asker_question_takes(const struct asker_question *question, unsigned build)
+bool asker_query_takes(const struct asker_query *query, unsigned build)
 {
     const unsigned offered = ask_build_minor(build);
-    return question->is_strict ? offered == question->minor : offered >= question->minor;
+    return query->is_strict ? offered == query->minor : offered >= query->minor;
 }
 
 /* ---- finds ---- */
@@ -37,8 +37,8 @@ static void find(struct asker *asker)
     struct world *world = asker->world;
     struct tracker *tracker = world_any_tracker(world);
     struct ask ask = {
-        .kind = ASK_FIND, .has_version = true, .minor = asker->question.minor, .is_strict = asker->question.is_strict};
-    ask.key[0] = ask_first_type(asker->question.team->deployment.types);
+        .kind = ASK_FIND, .has_version = true, .minor = asker->query.minor, .is_strict = asker->query.is_strict};
+    ask.key[0] = ask_first_type(asker->query.team->deployment.types);
     (void)snprintf(ask.actor_id, sizeof ask.actor_id, "%u", dice_roll(&world->dice, ACTORS));
 
     memcpy(ask.caller, asker->name, sizeof ask.caller);
@@ -52,33 +52,33 @@ static void find(struct asker *asker)
     asker->call = call_new(world, tracker, &ask, CALL_US, on_found, asker);
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
-static void set_question(struct asker *asker, struct asker_question question)
+static void set_query(struct asker *asker, struct asker_query query)
 {
     static const int64_t PAUSES_US[] = {2000000, 8000000, 25000000, 150000000};
     call_cancel(asker->call);
     asker->call = NULL;
-    asker->question = question;
+    asker->query = query;
     asker->since_us = asker->asks_us = now(asker);
     asker->pause_us = PAUSES_US[dice_roll(&asker->world->dice, sizeof PAUSES_US / sizeof PAUSES_US[0])];
-    need_judge_new_question(&asker->world->needs, asker);
+    need_judge_new_query(&asker->world->needs, asker);
 
-    if (question.team != NULL) {
-        world_trace(asker->world, "%s asks %s for 1.%u.0, %s", asker->name, question.team->service, question.minor,
-                    question.is_strict ? "STRICT" : "BACKWARD");
+    if (query.team != NULL) {
+        world_trace(asker->world, "%s asks %s for 1.%u.0, %s", asker->name, query.team->service, query.minor,
+                    query.is_strict ? "STRICT" : "BACKWARD");
     }
 }
 
 /* It names the version of one of the team's last three builds. */
-static struct asker_question pick_question(struct world *world, const struct team *team)
+static struct asker_query pick_query(struct world *world, const struct team *team)
 {
     const unsigned age = dice_roll(&world->dice, team->builds < 3 ? team->builds : 3);
     const bool is_strict = dice_mille(&world->dice, 700);
-    return (struct asker_question){team, ask_build_minor(team->builds - 1 - age), is_strict};
+    return (struct asker_query){team, ask_build_minor(team->builds - 1 - age), is_strict};
 }
 
-/* Half of the questions of a program stay for the whole story. */
+/* Half of the queries of a program stay for the whole story. */
 static void follow_program(struct asker *asker)
 {
     struct world *world = asker->world;
@@ -86,7 +86,7 @@ static void follow_program(struct asker *asker)
         return;
     }
 
-    set_question(asker, pick_question(world, &world->teams[dice_mille(&world->dice, 650) ? TEAM_ORDERS : TEAM_FRONT]));
+    set_query(asker, pick_query(world, &world->teams[dice_mille(&world->dice, 650) ? TEAM_ORDERS : TEAM_FRONT]));
     asker->changes_us = INT64_MAX;
     if (dice_mille(&world->dice, 500)) {
         asker->changes_us = now(asker) + dice_between(&world->dice, 10000000, 80000000);
@@ -98,13 +98,13 @@ static void follow_pod(const struct askers *askers, struct asker *asker)
 {
     const struct silo *silo = &asker->pod->silo;
     const bool runs = pod_runs(asker->pod) && silo->incarnation != 0;
-    if (asker->question.team != NULL && (!runs || silo->started_us > asker->since_us)) {
-        set_question(asker, (struct asker_question){.team = NULL});
+    if (asker->query.team != NULL && (!runs || silo->started_us > asker->since_us)) {
+        set_query(asker, (struct asker_query){.team = NULL});
     }
 
-    if (asker->question.team == NULL && runs && askers->questions[silo->minor].team != NULL) {
+    if (asker->query.team == NULL && runs && askers->queries[silo->minor].team != NULL) {
         (void)snprintf(asker->name, sizeof asker->name, "%.7s", silo->id);
-        set_question(asker, askers->questions[silo->minor]);
+        set_query(asker, askers->queries[silo->minor]);
     }
 }
 
@@ -114,7 +114,7 @@ static void follow_builds(struct askers *askers)
     struct world *world = askers->world;
     for (; askers->builds < world->teams[TEAM_FRONT].builds; askers->builds++) {
         if (dice_mille(&world->dice, 800)) {
-            askers->questions[askers->builds] = pick_question(world, &world->teams[TEAM_ORDERS]);
+            askers->queries[askers->builds] = pick_query(world, &world->teams[TEAM_ORDERS]);
         }
     }
 }
@@ -130,7 +130,7 @@ void askers_turn(struct askers *askers)
         }
 
         const bool is_stopped = asker->pod != NULL && asker->pod->silo.stopped_us > now(asker);
-        if (asker->question.team != NULL && asker->call == NULL && asker->asks_us <= now(asker) && !is_stopped) {
+        if (asker->query.team != NULL && asker->call == NULL && asker->asks_us <= now(asker) && !is_stopped) {
             find(asker);
         }
     }

@@ -11,7 +11,7 @@
 #define ASKERS (ASKER_PROGRAMS + DEPLOYMENT_PODS)
 
 /* A caller asks for the actor type of this team, in the version 1.MINOR.0. */
-struct asker_question {
+struct asker_query {
     const struct team *team; /* NULL: the caller asks nothing now */
     unsigned minor;
     bool is_strict; /* else BACKWARD */
@@ -21,9 +21,9 @@ struct asker {
     struct world *world;
     char name[8];
     const struct pod *pod; /* whose process asks; NULL: it is an outside program */
-    struct asker_question question;
-    int64_t since_us;   /* it has had this question since then */
-    int64_t changes_us; /* a program gets its next question then */
+    struct asker_query query;
+    int64_t since_us;   /* it has had this query since then */
+    int64_t changes_us; /* a program gets its next query then */
     int64_t pause_us;   /* the longest time between two finds */
     int64_t asks_us;
     struct call *call;             /* NULL: none is under way */
@@ -34,8 +34,8 @@ struct asker {
 struct askers {
     struct world *world;
     struct asker list[ASKERS];
-    struct asker_question questions[TEAM_BUILDS]; /* what the silos of each build of `front` ask */
-    unsigned builds;                              /* so many builds have their question */
+    struct asker_query queries[TEAM_BUILDS]; /* what the silos of each build of `front` ask */
+    unsigned builds;                         /* so many builds have their query */
 };
 
 void askers_init(struct askers *askers, struct world *world);
@@ -43,7 +43,7 @@ void askers_init(struct askers *askers, struct world *world);
 /* Does what is due. Call it several times a second. */
 void askers_turn(struct askers *askers);
 
-/* Whether the build of the question's team has a version that the caller takes. */
-bool asker_question_takes(const struct asker_question *question, unsigned build);
+/* Whether the build of the query's team has a version that the caller takes. */
+bool asker_query_takes(const struct asker_query *query, unsigned build);
 
 #endif

@@ -10,7 +10,7 @@
 
 #define NEED_JUDGE_REQUESTS 1024u
 
-/* What a tracker has heard of a caller's question. */
+/* What a tracker has heard of a caller's query. */
 struct need_hearing {
     uint64_t boot; /* of the process that has answered it; 0: none has */
     int64_t first_us;
@@ -40,7 +40,7 @@ struct need_service {
     int64_t spare_place_us; /* when a pod last became ready while a crash or a drain gave it a place; 0: never */
     int64_t fallback_us;    /* since when the current build has had a silo that callers can get */
     int64_t useless_us[TEAM_BUILDS];     /* since when the build has run for nobody, while nothing was wrong */
-    bool was_asked[ASK_BUILD_MINORS][2]; /* for each question that anybody has had, by `minor` and `is_strict` */
+    bool was_asked[ASK_BUILD_MINORS][2]; /* for each query that anybody has had, by `minor` and `is_strict` */
 };
 
 struct need_judge {
@@ -58,8 +58,8 @@ struct need_judge {
     uint64_t excused;   /* last builds for a known caller that an exception let go on Kubernetes */
 };
 
-/* The caller has another question from now on, or none. */
-void need_judge_new_question(struct need_judge *judge, const struct asker *asker);
+/* The caller has another query from now on, or none. */
+void need_judge_new_query(struct need_judge *judge, const struct asker *asker);
 
 /* A tracker has answered the caller's last find. */
 void need_judge_found(struct need_judge *judge, const struct asker *asker, const struct reply *reply);

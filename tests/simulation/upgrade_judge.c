@@ -275,15 +275,15 @@ static void check_actor(struct upgrade_judge *judge, const struct ask *ask, cons
     }
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 void upgrade_judge_tracker_gone(struct upgrade_judge *judge, const struct tracker *tracker)
 {
     for (size_t i = 0; i < UPGRADE_JUDGE_TYPES * (WORLD_MINORS + 1); i++) {
-        struct upgrade_question *question = &judge->questions[i / (WORLD_MINORS + 1)][i % (WORLD_MINORS + 1)];
-        bool was_told = question->last_us[tracker->index] < now(judge) - TOLD_US;
-        question->first_us[tracker->index] = 0;
-        question->last_us[tracker->index] = was_told ? question->last_us[tracker->index] : 0;
+        struct upgrade_query *query = &judge->queries[i / (WORLD_MINORS + 1)][i % (WORLD_MINORS + 1)];
+        bool was_told = query->last_us[tracker->index] < now(judge) - TOLD_US;
+        query->first_us[tracker->index] = 0;
+        query->last_us[tracker->index] = was_told ? query->last_us[tracker->index] : 0;
     }
 }
 
@@ -291,14 +291,14 @@ void upgrade_judge_found(struct upgrade_judge *judge, const struct ask *ask, uns
                          const struct reply *reply, const Quark__Version__V1__FindCompatibleSilosResponse *answer)
 {
     size_t type = type_index(qvt_slice_text(ask->key));
-    struct upgrade_question *question = &judge->questions[type][ask->has_version ? ask->minor : WORLD_MINORS];
+    struct upgrade_query *query = &judge->queries[type][ask->has_version ? ask->minor : WORLD_MINORS];
     const struct tracker *replica = &judge->world->trackers[tracker];
     follow_epoch(judge);
     /* Finds in a cluster that nobody has created are not counted. */
     if (replica->up && replica->boot == boot && reply->position.revision > 0) {
-        question->last_us[tracker] = reply->sent_us;
-        question->hurried_us[tracker] = judge->world->server.hurried_us;
-        question->first_us[tracker] = question->first_us[tracker] == 0 ? now(judge) : question->first_us[tracker];
+        query->last_us[tracker] = reply->sent_us;
+        query->hurried_us[tracker] = judge->world->server.hurried_us;
+        query->first_us[tracker] = query->first_us[tracker] == 0 ? now(judge) : query->first_us[tracker];
     }
     if (strcmp(reply->position.store_id, judge->world->server.primary.head.store_id) == 0) {
         check_actor(judge, ask, reply, answer);
@@ -307,7 +307,7 @@ void upgrade_judge_found(struct upgrade_judge *judge, const struct ask *ask, uns
 
 /* ---- drains ---- */
 
-/* Whether callers with this question get the silo. */
+/* Whether callers with this query get the silo. */
 static bool serves(const struct mirror_silo *silo, size_t type, size_t minor)
 {
     qvt_slice rest = silo->versions;
@@ -321,21 +321,21 @@ static bool serves(const struct mirror_silo *silo, size_t type, size_t minor)
     return false;
 }
 
-/* Whether every replica was asked this question by this time. Replicas close a cluster some seconds after its records
+/* Whether every replica was asked this query by this time. Replicas close a cluster some seconds after its records
  * are gone, and forget then who asked. */
-static bool is_known(const struct upgrade_judge *judge, const struct upgrade_question *question, int64_t by_us)
+static bool is_known(const struct upgrade_judge *judge, const struct upgrade_query *query, int64_t by_us)
 {
     int64_t kept_us = judge->forgot_us == 0 ? 0 : judge->forgot_us + CLOSED_US;
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
-        if (question->first_us[i] == 0 || question->first_us[i] > by_us ||
-            question->last_us[i] < now(judge) - COUNTED_US + WINDOW_US || question->last_us[i] < kept_us) {
+        if (query->first_us[i] == 0 || query->first_us[i] > by_us ||
+            query->last_us[i] < now(judge) - COUNTED_US + WINDOW_US || query->last_us[i] < kept_us) {
             return false;
         }
     }
     return true;
 }
 
-static void check_question(struct upgrade_judge *judge, qvt_slice silo_id, size_t type, size_t minor)
+static void check_query(struct upgrade_judge *judge, qvt_slice silo_id, size_t type, size_t minor)
 {
     const struct truth *truth = &judge->world->server.primary;
     bool had_it = false;
@@ -359,7 +359,7 @@ static void check_question(struct upgrade_judge *judge, qvt_slice silo_id, size_
     }
 }
 
-/* Rule: a drain that was to be careful begins only if every question that has a silo keeps one. A question
+/* Rule: a drain that was to be careful begins only if every query that has a silo keeps one. A query
  * that is first asked while the request is under way may come after the stop check. */
 static void check_begin(struct upgrade_judge *judge, const struct change *change, const struct mirror_drain *drain)
 {
@@ -367,8 +367,8 @@ static void check_begin(struct upgrade_judge *judge, const struct change *change
         change->request_id.len == 0 ? now(judge) : judge->careful_us[world_request_number(change->request_id)];
     for (size_t type = 0; sent_us != 0 && !drain->forced && type < UPGRADE_JUDGE_TYPES; type++) {
         for (size_t minor = 0; minor <= WORLD_MINORS; minor++) {
-            if (is_known(judge, &judge->questions[type][minor], sent_us)) {
-                check_question(judge, drain->silo_id, type, minor);
+            if (is_known(judge, &judge->queries[type][minor], sent_us)) {
+                check_query(judge, drain->silo_id, type, minor);
             }
         }
     }
@@ -489,13 +489,13 @@ static void check_retirable(struct upgrade_judge *judge, unsigned tracker, const
                             const Quark__Version__V1__ActorTypeVersion *version)
 {
     unsigned minor = read_minor(qvt_slice_text(version->version));
-    const struct upgrade_question *question =
-        &judge->questions[type_index(qvt_slice_text(version->actor_type))][minor % WORLD_MINORS];
+    const struct upgrade_query *query =
+        &judge->queries[type_index(qvt_slice_text(version->actor_type))][minor % WORLD_MINORS];
     judge->retirable++;
     for (unsigned i = 0; i < judge->world->tracker_count; i++) {
-        int64_t last_us = question->last_us[i];
+        int64_t last_us = query->last_us[i];
         bool is_told = i == tracker || last_us < reply->sent_us - TOLD_US;
-        int64_t hurried_us = judge->world->server.hurried_us - question->hurried_us[i];
+        int64_t hurried_us = judge->world->server.hurried_us - query->hurried_us[i];
         if (last_us != 0 && is_told && last_us > now(judge) - COUNTED_US + WINDOW_US + hurried_us) {
             BROKEN(judge, "%s of %s is called retirable, and somebody asked for it %" PRId64 " s ago", version->version,
                    version->actor_type, (now(judge) - last_us) / 1000000);

@@ -18,8 +18,8 @@ struct tracker;
 #define UPGRADE_JUDGE_ROLLOUTS 256u
 #define UPGRADE_JUDGE_REQUESTS 65536u
 
-/* A question that callers ask: an actor type, with the version 1.MINOR.0 or without one. */
-struct upgrade_question {
+/* A query that callers ask: an actor type, with the version 1.MINOR.0 or without one. */
+struct upgrade_query {
     /* When a replica answered it last, and first since it started. 0: never. */
     int64_t last_us[UPGRADE_JUDGE_TRACKERS];
     int64_t hurried_us[UPGRADE_JUDGE_TRACKERS]; /* of the store's clock, at last_us */
@@ -53,7 +53,7 @@ struct upgrade_actor {
 
 struct upgrade_judge {
     struct world *world;
-    struct upgrade_question questions[UPGRADE_JUDGE_TYPES][WORLD_MINORS + 1];
+    struct upgrade_query queries[UPGRADE_JUDGE_TYPES][WORLD_MINORS + 1];
     int64_t forgot_us; /* when the cluster's records were last lost or deleted */
     struct upgrade_drain drains[UPGRADE_JUDGE_SILOS];
     struct upgrade_state states[UPGRADE_JUDGE_TYPES][UPGRADE_JUDGE_STATES];

@@ -77,7 +77,7 @@ ALLOWED = {
     ("server/replica/recovery.c", "time_awaited_drains"): AGE,
     ("server/replica/recovery.c", "replica_update_beginning"): AGE,
     ("server/replica/expiry.c", "replica_check_purge"): AGE,
-    ("server/control/drains/demand.c", "demand_now_us"): WINDOWS,
+    ("server/control/callers/demand.c", "demand_now_us"): WINDOWS,
     ("server/control/guard/traffic.c", "encode_baselines"): TOLD,
     ("server/control/guard/traffic.c", "traffic_forget"): TOLD,
     ("server/control/guard/traffic.c", "traffic_to_wall_us"): CLOCK,

@@ -76,7 +76,7 @@ MAY_INCLUDE = {
 }
 
 # In these layers, a feature has a subfolder, which belongs to the layer. The files at the top are the core: the version tracker.
-FEATURES = ("rollouts", "guard", "homes", "drains")
+FEATURES = ("rollouts", "guard", "homes", "drains", "callers")
 LAYERS_WITH_FEATURES = ("common/rules", "server/record", "server/mirror", "server/propose", "server/replica", "server/control")
 
 # Core file → the features that it may include. No other core file may include one.
@@ -113,7 +113,7 @@ MAY_INCLUDE_FEATURES = {
     "server/replica/replica_state.h": ["homes"],
     "server/replica/view.c": ["homes", "rollouts"],
     "server/control/controller.c": ["homes", "rollouts"],
-    "server/control/controller.h": ["drains", "guard", "homes", "rollouts"],
+    "server/control/controller.h": ["callers", "drains", "guard", "homes", "rollouts"],
     "server/control/exchange.h": ["guard"],
 }
 

@@ -24,10 +24,13 @@ typedef struct qvt_activity_options {
     uint32_t expected_actors; /* more actors are possible, but slower; default 16384 */
 } qvt_activity_options;
 
-#define QVT_ACTIVITY_OPTIONS_INIT                                                                                      \
-    {                                                                                                                  \
-        sizeof(qvt_activity_options), 16384                                                                            \
+/* clang-format off */
+#define QVT_ACTIVITY_OPTIONS_INIT                           \
+    {                                                       \
+        /* size */            sizeof(qvt_activity_options), \
+        /* expected_actors */ 16384                         \
     }
+/* clang-format on */
 
 /* Makes an object without actors, which the caller frees. options may be NULL. INVALID_ARGUMENT for the size,
  * NO_MEMORY. */

@@ -89,7 +89,7 @@ typedef struct qvt_client_options {
      * watch. The library answers later finds from its own snapshot, which the watch keeps current. */
     const char *const *cached_types;
     size_t cached_type_count;
-    bool without_cache; /* every find asks the tracker; a watch still repeats the questions of the finds */
+    bool without_cache; /* every find asks the tracker; a watch still repeats the queries of the finds */
     /* The client uses TLS if any of the next five is set. If the endpoints come from $QVT_ENDPOINTS, these variables
      * count as well: QVT_CLIENT_TLS=true, QVT_CLIENT_TLS_CA, _CERT, _KEY and _SERVER_NAME. Files are PEM. If they have
      * changed, the client reads them again for its next connection. */
@@ -117,11 +117,37 @@ typedef struct qvt_client_options {
     void (*on_snapshot)(void *data);
 } qvt_client_options;
 
-#define QVT_CLIENT_OPTIONS_INIT                                                                                        \
-    {                                                                                                                  \
-        sizeof(qvt_client_options), NULL, 0, NULL, 5000, 10000, NULL, NULL, NULL, NULL, NULL, NULL, 2000, NULL, 0,     \
-            false, NULL, NULL, NULL, NULL, false, NULL, NULL, false, NULL, NULL                                        \
+/* clang-format off */
+#define QVT_CLIENT_OPTIONS_INIT                                 \
+    {                                                           \
+        /* size */                  sizeof(qvt_client_options), \
+        /* endpoints */             NULL,                       \
+        /* endpoint_count */        0,                          \
+        /* cluster */               NULL,                       \
+        /* default_timeout_ms */    5000,                       \
+        /* reconnect_max_ms */      10000,                      \
+        /* on_silo_state */         NULL,                       \
+        /* on_log */                NULL,                       \
+        /* data */                  NULL,                       \
+        /* on_lease_lost */         NULL,                       \
+        /* on_lease_held */         NULL,                       \
+        /* on_freed */              NULL,                       \
+        /* connect_timeout_ms */    2000,                       \
+        /* cached_types */          NULL,                       \
+        /* cached_type_count */     0,                          \
+        /* without_cache */         false,                      \
+        /* tls_authority_file */    NULL,                       \
+        /* tls_certificate_file */  NULL,                       \
+        /* tls_key_file */          NULL,                       \
+        /* tls_server_name */       NULL,                       \
+        /* tls */                   false,                      \
+        /* token */                 NULL,                       \
+        /* on_drain */              NULL,                       \
+        /* without_local_tracker */ false,                      \
+        /* token_file */            NULL,                       \
+        /* on_snapshot */           NULL                        \
     }
+/* clang-format on */
 
 /* Options of one call. Pass NULL, or leave members 0, for the defaults. */
 typedef struct qvt_call_options {
@@ -135,10 +161,16 @@ typedef struct qvt_call_options {
     const char *traceparent;
 } qvt_call_options;
 
-#define QVT_CALL_OPTIONS_INIT                                                                                          \
-    {                                                                                                                  \
-        sizeof(qvt_call_options), 0, false, NULL, NULL                                                                 \
+/* clang-format off */
+#define QVT_CALL_OPTIONS_INIT                       \
+    {                                               \
+        /* size */        sizeof(qvt_call_options), \
+        /* timeout_ms */  0,                        \
+        /* fail_fast */   false,                    \
+        /* error */       NULL,                     \
+        /* traceparent */ NULL                      \
     }
+/* clang-format on */
 
 /* Makes a client and starts its thread. The client connects by itself, even if the tracker starts later. All options
  * are copied, *out is freed by the caller. If error is NULL, the log says why the function failed.

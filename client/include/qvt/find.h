@@ -55,11 +55,27 @@ typedef struct qvt_find_request {
     bool no_older;      /* never offer a version that is older than `version` */
 } qvt_find_request;
 
-#define QVT_FIND_REQUEST_INIT                                                                                          \
-    {                                                                                                                  \
-        sizeof(qvt_find_request), NULL, NULL, NULL, NULL, false, 0, QVT_COMPATIBILITY_POLICY, QVT_SELECTOR_POLICY,     \
-            false, false, 0, NULL, NULL, false, false                                                                  \
+/* clang-format off */
+#define QVT_FIND_REQUEST_INIT                                    \
+    {                                                            \
+        /* size */                     sizeof(qvt_find_request), \
+        /* actor_type */               NULL,                     \
+        /* version */                  NULL,                     \
+        /* range */                    NULL,                     \
+        /* actor_id */                 NULL,                     \
+        /* has_contract_fingerprint */ false,                    \
+        /* contract_fingerprint */     0,                        \
+        /* mode */                     QVT_COMPATIBILITY_POLICY, \
+        /* selector */                 QVT_SELECTOR_POLICY,      \
+        /* explain */                  false,                    \
+        /* linearizable */             false,                    \
+        /* limit */                    0,                        \
+        /* min_position */             NULL,                     \
+        /* caller */                   NULL,                     \
+        /* has_no_older */             false,                    \
+        /* no_older */                 false                     \
     }
+/* clang-format on */
 
 /* Why nothing was found. */
 typedef enum qvt_empty_reason {
@@ -136,7 +152,7 @@ QVT_API QVT_MUST_CHECK qvt_status qvt_client_find(qvt_find_result **out, qvt_cli
  *
  * A find lists equally good silos in the order of their ids, so its first silo would get all calls. A pick lists the
  * route of the actor's slot (qvt/routes.h), which has at most 8 silos. So equally good silos share the actors, and all
- * callers with the same question pick the same silo. With homes, that is the holder of the slot. Without an actor id,
+ * callers with the same query pick the same silo. With homes, that is the holder of the slot. Without an actor id,
  * each pick takes a random slot.
  *
  * Silos that were noted as silent come last. If all are silent and run a new build of a service, the pick lists silos

@@ -189,11 +189,31 @@ typedef struct qvt_homes_options {
     bool (*keep_slots)(void *data, const char *actor_type, const uint8_t *busy, uint8_t *kept);
 } qvt_homes_options;
 
-#define QVT_HOMES_OPTIONS_INIT                                                                                         \
-    {                                                                                                                  \
-        sizeof(qvt_homes_options), NULL, 0, NULL, NULL, NULL, NULL, 0, 4096, 10000, 256u << 20, 1u << 30, 2000, NULL,  \
-            NULL, NULL, 1, NULL, NULL, NULL                                                                            \
+/* clang-format off */
+#define QVT_HOMES_OPTIONS_INIT                              \
+    {                                                       \
+        /* size */               sizeof(qvt_homes_options), \
+        /* types */              NULL,                      \
+        /* type_count */         0,                         \
+        /* on_returned */        NULL,                      \
+        /* on_move */            NULL,                      \
+        /* data */               NULL,                      \
+        /* peer_listen */        NULL,                      \
+        /* peer_port */          0,                         \
+        /* max_waiting */        4096,                      \
+        /* call_timeout_ms */    10000,                     \
+        /* max_slot_bytes */     256u << 20,                \
+        /* max_arriving_bytes */ 1u << 30,                  \
+        /* ping_timeout_ms */    2000,                      \
+        /* on_held */            NULL,                      \
+        /* lock_file */          NULL,                      \
+        /* on_slots */           NULL,                      \
+        /* weight */             1,                         \
+        /* give_slot */          NULL,                      \
+        /* take_slot */          NULL,                      \
+        /* keep_slots */         NULL                       \
     }
+/* clang-format on */
 
 /* Passes a message to an actor, which starts if it must. The bytes are copied. If the function returns OK, exactly one
  * of handle and on_returned gets the message with its context, possibly before the function returns. This silo handles
@@ -251,10 +271,22 @@ typedef struct qvt_homes_report {
     bool has_taker;          /* the silo holds slots, and another silo could take them now */
 } qvt_homes_report;
 
-#define QVT_HOMES_REPORT_INIT                                                                                          \
-    {                                                                                                                  \
-        sizeof(qvt_homes_report), 0, 0, 0, 0, 0, 0, 0, 0, 0, false                                                     \
+/* clang-format off */
+#define QVT_HOMES_REPORT_INIT                          \
+    {                                                  \
+        /* size */           sizeof(qvt_homes_report), \
+        /* slots */          0,                        \
+        /* moving_slots */   0,                        \
+        /* actors */         0,                        \
+        /* actors_left */    0,                        \
+        /* actors_arrived */ 0,                        \
+        /* actors_saved */   0,                        \
+        /* saves_failed */   0,                        \
+        /* moves_stayed */   0,                        \
+        /* actors_unsaved */ 0,                        \
+        /* has_taker */      false                     \
     }
+/* clang-format on */
 
 /* Writes the report. After the silo has ended, it is final. Any thread, callbacks too. INVALID_ARGUMENT for a wrong
  * size, FAILED_PRECONDITION in a process that was forked after the start. */

@@ -101,11 +101,26 @@ typedef struct qvt_life_options {
     const struct qvt_homes_options *homes; /* for actor types with homes (qvt/homes.h); NULL: the defaults */
 } qvt_life_options;
 
-#define QVT_LIFE_OPTIONS_INIT                                                                                          \
-    {                                                                                                                  \
-        sizeof(qvt_life_options), NULL, NULL, NULL, false, QVT_LEASE_LOST_CONTINUE, 10, 60000, 5000, NULL, NULL, NULL, \
-            NULL, NULL, NULL                                                                                           \
+/* clang-format off */
+#define QVT_LIFE_OPTIONS_INIT                                 \
+    {                                                         \
+        /* size */                  sizeof(qvt_life_options), \
+        /* client */                NULL,                     \
+        /* silo */                  NULL,                     \
+        /* activity */              NULL,                     \
+        /* ignores_signals */       false,                    \
+        /* lease_lost */            QVT_LEASE_LOST_CONTINUE,  \
+        /* deactivations_at_once */ 10,                       \
+        /* deadline_ms */           60000,                    \
+        /* start_timeout_ms */      5000,                     \
+        /* on_warm_up */            NULL,                     \
+        /* deactivate */            NULL,                     \
+        /* on_progress */           NULL,                     \
+        /* on_end */                NULL,                     \
+        /* data */                  NULL,                     \
+        /* homes */                 NULL                      \
     }
+/* clang-format on */
 
 /* Starts the silo and waits until it is ACTIVE, at most start_timeout_ms. If no tracker answers in that time, or
  * another process with the silo id must stop first, this is no error: the silo becomes ACTIVE later. If a tracker

@@ -67,11 +67,28 @@ typedef struct qvt_silo_options {
                           * gets a rollout. NULL or "": $QVT_SERVICE, or else none */
 } qvt_silo_options;
 
-#define QVT_SILO_OPTIONS_INIT                                                                                          \
-    {                                                                                                                  \
-        sizeof(qvt_silo_options), NULL, NULL, 0, NULL, 0, NULL, 0, 0, NULL, NULL, NULL, NULL, 0, QVT_PHASE_ACTIVE, 0,  \
-            NULL                                                                                                       \
+/* clang-format off */
+#define QVT_SILO_OPTIONS_INIT                          \
+    {                                                  \
+        /* size */           sizeof(qvt_silo_options), \
+        /* silo_id */        NULL,                     \
+        /* address */        NULL,                     \
+        /* port */           0,                        \
+        /* versions */       NULL,                     \
+        /* version_count */  0,                        \
+        /* labels */         NULL,                     \
+        /* label_count */    0,                        \
+        /* lease_ttl_ms */   0,                        \
+        /* region_id */      NULL,                     \
+        /* zone_id */        NULL,                     \
+        /* shard_group_id */ NULL,                     \
+        /* build_id */       NULL,                     \
+        /* deploy_epoch */   0,                        \
+        /* phase */          QVT_PHASE_ACTIVE,         \
+        /* hang_ms */        0,                        \
+        /* service */        NULL                      \
     }
+/* clang-format on */
 
 /* Registers the silo with its versions. Options are copied. From then on, the library renews the lease every third of
  * the lease time. If the tracker forgets the silo, the library registers it again. Call this again with the same
@@ -179,10 +196,19 @@ typedef struct qvt_registration {
     bool is_lease_held;          /* changes with qvt_client_options.on_lease_lost and on_lease_held */
 } qvt_registration;
 
-#define QVT_REGISTRATION_INIT                                                                                          \
-    {                                                                                                                  \
-        sizeof(qvt_registration), QVT_SILO_UNREGISTERED, 0, 0, 0, 0, 0, false                                          \
+/* clang-format off */
+#define QVT_REGISTRATION_INIT                              \
+    {                                                      \
+        /* size */               sizeof(qvt_registration), \
+        /* state */              QVT_SILO_UNREGISTERED,    \
+        /* incarnation */        0,                        \
+        /* lease_ttl_ms */       0,                        \
+        /* lease_remaining_ms */ 0,                        \
+        /* registrations */      0,                        \
+        /* renewals */           0,                        \
+        /* is_lease_held */      false                     \
     }
+/* clang-format on */
 
 /* Writes what the library knows of the registration. Does not use the network. INVALID_ARGUMENT for a wrong size,
  * FAILED_PRECONDITION in a process that was forked after the client was made. */

@@ -72,11 +72,32 @@ typedef struct qvt_watch_options {
     void *data;
 } qvt_watch_options;
 
-#define QVT_WATCH_OPTIONS_INIT                                                                                         \
-    {                                                                                                                  \
-        sizeof(qvt_watch_options), NULL, 0, NULL, 0, NULL, 0, NULL, 0, NULL, 15000, false, NULL, NULL, NULL, NULL,     \
-            NULL, NULL, NULL, NULL, NULL                                                                               \
+/* clang-format off */
+#define QVT_WATCH_OPTIONS_INIT                                   \
+    {                                                            \
+        /* size */                    sizeof(qvt_watch_options), \
+        /* actor_types */             NULL,                      \
+        /* actor_type_count */        0,                         \
+        /* silo_ids */                NULL,                      \
+        /* silo_id_count */           0,                         \
+        /* actor_type_prefixes */     NULL,                      \
+        /* actor_type_prefix_count */ 0,                         \
+        /* silo_id_prefixes */        NULL,                      \
+        /* silo_id_prefix_count */    0,                         \
+        /* resume_after */            NULL,                      \
+        /* silence_ms */              15000,                     \
+        /* acknowledges_by_hand */    false,                     \
+        /* on_reset */                NULL,                      \
+        /* on_record */               NULL,                      \
+        /* on_removed */              NULL,                      \
+        /* on_walk_end */             NULL,                      \
+        /* on_change */               NULL,                      \
+        /* on_progress */             NULL,                      \
+        /* on_interrupted */          NULL,                      \
+        /* on_closed */               NULL,                      \
+        /* data */                    NULL                       \
     }
+/* clang-format on */
 
 /* Begins a watch, and does not wait for the tracker. Options are copied. *out is set before the first callback, and is
  * closed by the caller. error may be NULL. INVALID_ARGUMENT for the size, NO_MEMORY, CANCELLED if the client is being

@@ -127,15 +127,14 @@ static void prepare_choice(struct cache *cache, struct cached_query *query, stru
     query->found = choice->of_group[0];
 }
 
-/* The routes that another pick has from this table for the same question, or NULL. */
+/* The routes that another pick has from this table for the same query, or NULL. */
 static struct found_silos *find_same_routes(const struct cache *cache, const struct cached_query *query,
                                             const struct type_table *table)
 {
     for (struct list *node = cache->queries.next; node != &cache->queries; node = node->next) {
         const struct cached_query *each = LIST_ENTRY(node, struct cached_query, node);
         if (each->kind == QUERY_PICK && each->found != NULL && each->found->table == table &&
-            each->request.selector == query->request.selector &&
-            find_is_same_question(&each->request, &query->request)) {
+            each->request.selector == query->request.selector && find_is_same_query(&each->request, &query->request)) {
             return each->found;
         }
     }
@@ -287,7 +286,7 @@ static void retire_replaced_objects(struct cache *cache)
     struct retired_object *retired;
     while ((retired = cache->replaced.first) != NULL) {
         cache->replaced.first = retired->next;
-        retire_push(&cache->retired, retired, retired->held_as, retired->free);
+        retire_push(&cache->retired, retired, retired->referenced_as, retired->free);
     }
 }
 

@@ -50,7 +50,7 @@ static bool has_same_conditions(const qvt_find_request *kept, const qvt_find_req
            cached_query_text_is(kept->range, asked->range);
 }
 
-bool find_is_same_question(const qvt_find_request *kept, const qvt_find_request *asked)
+bool find_is_same_query(const qvt_find_request *kept, const qvt_find_request *asked)
 {
     return kept->mode == asked->mode && cached_query_text_is(kept->version, asked->version) &&
            has_same_conditions(kept, asked);

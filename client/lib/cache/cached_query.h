@@ -103,7 +103,7 @@ static inline bool find_has_more(const qvt_find_request *request)
 
 /* Whether both have the same mode, version, range, fingerprint and no_older. The same silos of a type can then serve
  * them. `kept` is the request of a query. */
-bool find_is_same_question(const qvt_find_request *kept, const qvt_find_request *asked);
+bool find_is_same_query(const qvt_find_request *kept, const qvt_find_request *asked);
 
 /* These compare and hash the members that find_has_more looks at. */
 bool cached_query_has_same_more(const struct cached_query *query, const qvt_find_request *asked);

@@ -1,11 +1,11 @@
-/* Reports the finds and the questions of this process on a watch.
+/* Reports the finds and the queries of this process on a watch.
  *
  * The tracker does not see the finds that the cache answers. So a report says how often each query was asked. The
  * feed's timer sends a report every 10 s, and a new query is reported within a second.
  *
- * A quiet process may ask again at any time. So this file remembers the newest questions of each type, whoever has
+ * A quiet process may ask again at any time. So this file remembers the newest queries of each type, whoever has
  * answered them. It repeats them as idle every 20 s, and whenever a watch begins again. A lost report therefore loses
- * some counts, but no question.
+ * some counts, but no query.
  *
  * Each report also has the silos that are silent (silence.h). A new silence is reported within a second.
  *
@@ -20,7 +20,7 @@
 #include "client/lib/core/client.h"
 #include "client/lib/core/watch.h"
 
-/* The questions of this time share one report. */
+/* The queries of this time share one report. */
 #define SOON_MS 250u
 
 /* After a loss of its counts, a tracker waits 30 s for its callers. */
@@ -32,34 +32,34 @@
 /* The filter of own_watch. An empty filter would deliver all silos. */
 #define NO_SILO "qvt-no-silo"
 
-/* The newest questions about an actor type. Each is a copy of the last query that asked it. */
+/* The newest queries about an actor type. Each is a copy of the cached_query that was answered last. */
 struct asked_type {
-    struct cached_query *questions[DEMAND_QUESTIONS_MAX]; /* the newest first */
-    uint32_t count;                                       /* at least 1 */
+    struct cached_query *queries[DEMAND_QUERIES_MAX]; /* the newest first */
+    uint32_t count;                                   /* at least 1 */
 };
 
-/* ---- the questions ---- */
+/* ---- the queries ---- */
 
 static const char *name_of_type(const void *item)
 {
     const struct asked_type *type = item;
-    return type->questions[0]->request.actor_type;
+    return type->queries[0]->request.actor_type;
 }
 
 static void free_type(void *item)
 {
     struct asked_type *type = item;
     for (uint32_t i = 0; i < type->count; i++) {
-        free(type->questions[i]);
+        free(type->queries[i]);
     }
     free(type);
 }
 
-/* Returns type->count if the type does not have the question. */
+/* Returns type->count if the type does not have the query. */
 static uint32_t index_of(const struct asked_type *type, const struct cached_query *query)
 {
     uint32_t i = 0;
-    while (i < type->count && !find_is_same_question(&type->questions[i]->request, &query->request)) {
+    while (i < type->count && !find_is_same_query(&type->queries[i]->request, &query->request)) {
         i++;
     }
     return i;
@@ -73,46 +73,46 @@ static struct cached_query *add_type(struct client_demand *demand, const struct 
     }
 
     struct asked_type *type = malloc(sizeof *type);
-    struct cached_query *question = cached_query_new(&query->request, query->kind);
-    if (type == NULL || question == NULL ||
+    struct cached_query *remembered = cached_query_new(&query->request, query->kind);
+    if (type == NULL || remembered == NULL ||
         table_add_named(&demand->types, query->request.actor_type, type) != QVT_OK) {
         free(type);
-        free(question);
+        free(remembered);
         return NULL;
     }
 
-    *type = (struct asked_type){{question}, 1};
-    return question;
+    *type = (struct asked_type){{remembered}, 1};
+    return remembered;
 }
 
-/* Puts the question first. If the type is full, a new question replaces the oldest one. NULL: out of memory. */
+/* Puts the query first. If the type is full, a new query replaces the oldest one. NULL: out of memory. */
 static struct cached_query *put_first(struct asked_type *type, const struct cached_query *query)
 {
     uint32_t i = index_of(type, query);
-    struct cached_query *before = i < type->count ? type->questions[i] : NULL;
-    struct cached_query *question = before;
+    struct cached_query *before = i < type->count ? type->queries[i] : NULL;
+    struct cached_query *remembered = before;
     if (before == NULL || !cached_query_is(before, &query->request, query->kind)) {
-        question = cached_query_new(&query->request, query->kind);
+        remembered = cached_query_new(&query->request, query->kind);
     }
-    if (question == NULL) {
+    if (remembered == NULL) {
         return NULL;
     }
 
-    if (i == DEMAND_QUESTIONS_MAX) {
-        free(type->questions[--i]);
+    if (i == DEMAND_QUERIES_MAX) {
+        free(type->queries[--i]);
     } else if (before == NULL) {
         type->count++;
-    } else if (question != before) {
-        question->extra = before->extra;
+    } else if (remembered != before) {
+        remembered->extra = before->extra;
         free(before);
     }
 
-    memmove(type->questions + 1, type->questions, i * sizeof(struct cached_query *));
-    type->questions[0] = question;
-    return question;
+    memmove(type->queries + 1, type->queries, i * sizeof(struct cached_query *));
+    type->queries[0] = remembered;
+    return remembered;
 }
 
-/* Returns the remembered question, or NULL. */
+/* Returns the remembered query, or NULL. */
 static struct cached_query *remember(struct client_demand *demand, const struct cached_query *query)
 {
     struct asked_type *type = table_find_named(&demand->types, name_of_type, query->request.actor_type);
@@ -215,13 +215,13 @@ static void add_count(struct report *report, struct cached_query *query)
     }
 }
 
-static void add_questions(struct report *report, const struct client_demand *demand)
+static void add_remembered(struct report *report, const struct client_demand *demand)
 {
     const struct asked_type *type;
     for (size_t cursor = 0; (type = table_next(&demand->types, &cursor)) != NULL;) {
         for (uint32_t i = 0; i < type->count; i++) {
-            if (demand->is_repeat_due || type->questions[i]->extra > 0) {
-                add_count(report, type->questions[i]);
+            if (demand->is_repeat_due || type->queries[i]->extra > 0) {
+                add_count(report, type->queries[i]);
             }
         }
     }
@@ -275,7 +275,7 @@ void client_demand_report(struct client_demand *demand)
 
     struct report report = {.stream = &watch->stream, .counts = BUF_INIT};
     facts_read_silo_names(&client->facts, &report.names);
-    add_questions(&report, demand);
+    add_remembered(&report, demand);
     add_queries(&report, &client->cache);
     add_silences(&report, &client->silences);
     send_counts(&report);
@@ -327,11 +327,11 @@ void client_demand_note(struct client_demand *demand, const struct cached_query 
         return;
     }
 
-    struct cached_query *question = remember(demand, query);
-    if (question == NULL) {
+    struct cached_query *remembered = remember(demand, query);
+    if (remembered == NULL) {
         return;
     }
-    question->extra += finds;
+    remembered->extra += finds;
 
     const bool is_first = !uv_is_active((uv_handle_t *)&demand->repeat);
     if (is_first) {

@@ -11,17 +11,17 @@
 #include "base/table.h"
 #include "client/lib/cache/cached_query.h"
 
-/* So many questions are remembered for each actor type. */
-#define DEMAND_QUESTIONS_MAX 8u
+/* So many queries are remembered for each actor type. */
+#define DEMAND_QUERIES_MAX 8u
 
 struct client_demand {
     qvt_client *client;
     struct table types;   /* struct asked_type */
     qvt_watch *own_watch; /* carries the reports while the cache has no watch; NULL: none */
     uv_timer_t soon;      /* runs while a report is about to be sent */
-    uv_timer_t repeat;    /* runs from the first question on */
+    uv_timer_t repeat;    /* runs from the first query on */
     uv_async_t wake;
-    bool is_repeat_due; /* the next report has the idle questions too */
+    bool is_repeat_due; /* the next report has the idle queries too */
     bool is_refused;    /* the tracker has refused own_watch */
 };
 
@@ -31,11 +31,11 @@ void client_demand_init(struct client_demand *demand, qvt_client *client);
 /* Closes the handles. watch_close_all closes the watch. */
 void client_demand_close(struct client_demand *demand);
 
-/* Frees the questions, after the loop has ended. */
+/* Frees the queries, after the loop has ended. */
 void client_demand_deinit(struct client_demand *demand);
 
-/* Remembers the question of a query that was answered, as the newest one of its type. finds: so many finds of it are
- * counted nowhere else. Without memory, the question is not remembered. */
+/* Remembers a query that was answered, as the newest one of its type. finds: so many finds of it are
+ * counted nowhere else. Without memory, the query is not remembered. */
 void client_demand_note(struct client_demand *demand, const struct cached_query *query, uint32_t finds);
 
 /* Takes the new finds from the counters of the cache's queries, and sends all counts that the tracker lacks. While no
@@ -48,7 +48,7 @@ void client_demand_report_soon(struct client_demand *demand);
 /* The same for any thread. Takes no lock. */
 void client_demand_wake(struct client_demand *demand);
 
-/* Repeats all questions within a second, because the tracker may not know them. */
+/* Repeats all queries within a second, because the tracker may not know them. */
 void client_demand_repeat_soon(struct client_demand *demand);
 
 /* Call this just before the client gives up its silo id. */

@@ -30,8 +30,8 @@ void found_unref(struct found_silos *found)
     }
 }
 
-qvt_status found_read_question(struct parsed_question *out, const struct type_table *table,
-                               const qvt_find_request *request, qvt_error *error)
+qvt_status found_read_query(struct parsed_query *out, const struct type_table *table, const qvt_find_request *request,
+                            qvt_error *error)
 {
     const struct placement_request wanted = {
         .actor_type = qvt_slice_text(request->actor_type),
@@ -102,8 +102,7 @@ static qvt_status build(struct found_silos **out, struct type_table *table, cons
 }
 
 /* Allocates one block for the found, all silos of the table, and their verdicts. */
-static qvt_status judge_holders(struct found_silos **out, struct type_table *table,
-                                const struct placement_question *question)
+static qvt_status judge_holders(struct found_silos **out, struct type_table *table, const struct placement_query *query)
 {
     struct found_silos *found =
         malloc(sizeof *found + (table->count + (size_t)1) * (sizeof(qvt_found_silo) + sizeof(qvt_empty_reason)));
@@ -114,7 +113,7 @@ static qvt_status judge_holders(struct found_silos **out, struct type_table *tab
     qvt_found_silo *silos = (qvt_found_silo *)(void *)(found + 1);
     qvt_empty_reason *verdicts = (qvt_empty_reason *)(void *)(silos + table->count + 1);
     for (uint32_t i = 0; i < table->count; i++) {
-        verdicts[i] = (qvt_empty_reason)home_judge(question, &table->candidates[i]);
+        verdicts[i] = (qvt_empty_reason)home_judge(query, &table->candidates[i]);
         if (verdicts[i] == QVT_EMPTY_NOT) {
             silos[i] = type_host_show(&table->hosts[i]);
         } else {
@@ -122,7 +121,7 @@ static qvt_status judge_holders(struct found_silos **out, struct type_table *tab
         }
     }
     silos[table->count] = (qvt_found_silo){.incarnation = 0};
-    verdicts[table->count] = (qvt_empty_reason)home_judge(question, NULL);
+    verdicts[table->count] = (qvt_empty_reason)home_judge(query, NULL);
 
     *found = (struct found_silos){.silos = silos, .verdicts = verdicts, .table = type_table_ref(table)};
     atomic_init(&found->refs, 1);
@@ -143,18 +142,18 @@ static qvt_status begin_sorting(struct placement_scratch *scratch, const struct 
     return QVT_OK;
 }
 
-static qvt_status place(struct found_silos **out, struct type_table *table, const struct placement_question *question,
+static qvt_status place(struct found_silos **out, struct type_table *table, const struct placement_query *query,
                         const qvt_find_request *request)
 {
     if (table->slots != NULL && request->actor_id != NULL && request->actor_id[0] != '\0') {
-        return judge_holders(out, table, question);
+        return judge_holders(out, table, query);
     }
 
     struct placement_scratch scratch;
     QVT_TRY(begin_sorting(&scratch, table));
-    placement_answer(question, table->candidates, table->count, scratch.order, scratch.drops, &scratch.chosen,
+    placement_answer(query, table->candidates, table->count, scratch.order, scratch.drops, &scratch.chosen,
                      &scratch.empty);
-    scratch.is_other_version = placement_is_other_version(question, table->candidates, scratch.order, scratch.chosen);
+    scratch.is_other_version = placement_is_other_version(query, table->candidates, scratch.order, scratch.chosen);
 
     qvt_status status = build(out, table, &scratch, request->explain);
     free(scratch.order);
@@ -164,9 +163,9 @@ static qvt_status place(struct found_silos **out, struct type_table *table, cons
 qvt_status found_answer(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
                         qvt_error *error)
 {
-    struct parsed_question asked;
-    QVT_TRY(found_read_question(&asked, table, request, error));
-    qvt_status status = place(out, table, &asked.question, request);
+    struct parsed_query asked;
+    QVT_TRY(found_read_query(&asked, table, request, error));
+    qvt_status status = place(out, table, &asked.query, request);
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "no memory for the result");
     }
@@ -176,20 +175,19 @@ qvt_status found_answer(struct found_silos **out, struct type_table *table, cons
 qvt_status found_answer_for(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
                             uint32_t slot)
 {
-    struct parsed_question asked;
-    QVT_TRY(found_read_question(&asked, table, request, NULL));
-    if (asked.question.has_slot) {
-        placement_ask_for_slot(&asked.question, slot);
+    struct parsed_query asked;
+    QVT_TRY(found_read_query(&asked, table, request, NULL));
+    if (asked.query.has_slot) {
+        placement_ask_for_slot(&asked.query, slot);
     }
-    return place(out, table, &asked.question, request);
+    return place(out, table, &asked.query, request);
 }
 
 /* ---- picks ---- */
 
-/* The index of the silo with the incarnation `own`, if only its drain keeps it from serving the question. Otherwise
+/* The index of the silo with the incarnation `own`, if only its drain keeps it from serving the query. Otherwise
  * table->count. */
-static uint32_t find_draining_self(const struct type_table *table, const struct placement_question *question,
-                                   uint64_t own)
+static uint32_t find_draining_self(const struct type_table *table, const struct placement_query *query, uint64_t own)
 {
     const uint32_t host = type_table_find_incarnation(table, own);
     if (host == table->count || table->candidates[host].scheduling != SCHEDULING_DRAINING) {
@@ -201,23 +199,23 @@ static uint32_t find_draining_self(const struct type_table *table, const struct 
     enum proto_empty_reason empty;
     struct placement_candidate serving = table->candidates[host];
     serving.scheduling = SCHEDULING_SCHEDULABLE;
-    placement_answer(question, &serving, 1, &order, &drop, &chosen, &empty);
+    placement_answer(query, &serving, 1, &order, &drop, &chosen, &empty);
     return chosen == 1 ? host : table->count;
 }
 
 /* The candidates are those of the table, or its spares. */
 static qvt_status place_route(struct found_silos **out, struct type_table *table,
-                              const struct placement_candidate *candidates, const struct placement_question *question,
+                              const struct placement_candidate *candidates, const struct placement_query *query,
                               uint64_t own, bool explain)
 {
     struct placement_scratch scratch;
     QVT_TRY(begin_sorting(&scratch, table));
     scratch.is_other_version =
-        routes_pick(question, candidates, table->count, scratch.order, scratch.drops, &scratch.chosen, &scratch.empty);
+        routes_pick(query, candidates, table->count, scratch.order, scratch.drops, &scratch.chosen, &scratch.empty);
 
     uint32_t self = table->count;
     if (scratch.chosen == 0) {
-        self = find_draining_self(table, question, own);
+        self = find_draining_self(table, query, own);
     }
     if (self < table->count) {
         scratch.order[scratch.chosen++] = self;
@@ -245,15 +243,15 @@ uint32_t found_slot(const qvt_find_request *request, uint32_t random)
 qvt_status found_pick(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
                       uint32_t slot, uint64_t own, qvt_error *error)
 {
-    struct parsed_question asked;
-    QVT_TRY(found_read_question(&asked, table, request, error));
-    placement_ask_for_slot(&asked.question, slot);
+    struct parsed_query asked;
+    QVT_TRY(found_read_query(&asked, table, request, error));
+    placement_ask_for_slot(&asked.query, slot);
 
     qvt_status status;
     if (table->slots != NULL) {
-        status = judge_holders(out, table, &asked.question);
+        status = judge_holders(out, table, &asked.query);
     } else {
-        status = place_route(out, table, table->candidates, &asked.question, own, request->explain);
+        status = place_route(out, table, table->candidates, &asked.query, own, request->explain);
     }
     if (status != QVT_OK) {
         return qvt_error_set(error, status, NULL, "no memory for the result");
@@ -264,10 +262,10 @@ qvt_status found_pick(struct found_silos **out, struct type_table *table, const 
 qvt_status found_pick_spares(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
                              uint32_t slot)
 {
-    struct parsed_question asked;
-    QVT_TRY(found_read_question(&asked, table, request, NULL));
-    placement_ask_for_slot(&asked.question, slot);
-    return place_route(out, table, table->spares, &asked.question, 0, request->explain);
+    struct parsed_query asked;
+    QVT_TRY(found_read_query(&asked, table, request, NULL));
+    placement_ask_for_slot(&asked.query, slot);
+    return place_route(out, table, table->spares, &asked.query, 0, request->explain);
 }
 
 /* Copies the routes to `slots`, and the silos that they name to silos[first] and on. */
@@ -332,23 +330,23 @@ static qvt_status keep_routes(struct found_silos **out, struct type_table *table
 qvt_status found_pick_all(struct found_silos **out, struct type_table *table, const qvt_find_request *request,
                           uint64_t own)
 {
-    struct parsed_question asked;
-    QVT_TRY(found_read_question(&asked, table, request, NULL));
+    struct parsed_query asked;
+    QVT_TRY(found_read_query(&asked, table, request, NULL));
     if (table->slots != NULL) {
-        return judge_holders(out, table, &asked.question);
+        return judge_holders(out, table, &asked.query);
     }
 
     struct routes *routes;
-    QVT_TRY(routes_new(&routes, &asked.question, table->candidates, table->count, NULL));
+    QVT_TRY(routes_new(&routes, &asked.query, table->candidates, table->count, NULL));
     uint32_t self = table->count;
     if (routes->silo_count == 0) {
-        self = find_draining_self(table, &asked.question, own);
+        self = find_draining_self(table, &asked.query, own);
     }
 
     struct routes *spares = NULL;
     qvt_status status = QVT_OK;
     if (table->spares != NULL && routes->silo_count > 0) {
-        status = routes_new(&spares, &asked.question, table->spares, table->count, NULL);
+        status = routes_new(&spares, &asked.query, table->spares, table->count, NULL);
     }
     if (status == QVT_OK) {
         status = keep_routes(out, table, routes, spares, self);

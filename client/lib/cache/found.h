@@ -35,10 +35,10 @@ struct found_silos {
     struct found_silos *base; /* the found that this one borrows from; may be NULL */
 };
 
-/* Makes the placement_question from the request, and from the table's rules and state. INVALID_ARGUMENT; error may be
+/* Makes the placement_query from the request, and from the table's rules and state. INVALID_ARGUMENT; error may be
  * NULL. */
-QVT_MUST_CHECK qvt_status found_read_question(struct parsed_question *out, const struct type_table *table,
-                                              const qvt_find_request *request, qvt_error *error);
+QVT_MUST_CHECK qvt_status found_read_query(struct parsed_query *out, const struct type_table *table,
+                                           const qvt_find_request *request, qvt_error *error);
 
 /* Answers the request from the table by the rules of docs/reference/versions.md, as the tracker would. The found keeps
  * its own reference to the table. INVALID_ARGUMENT or NO_MEMORY, which *error gets too; error may be NULL. */

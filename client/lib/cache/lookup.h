@@ -30,7 +30,7 @@ const struct snapshot_query *prepared_search(struct reader *reader, const struct
 /* The answer for this actor of a type without homes, if the query has a choice. */
 struct found_silos *prepared_choose(const struct snapshot_query *slot, qvt_slice actor_id);
 
-/* A result with memory of its own, for a thread that has no free hold. NULL: out of memory. */
+/* A result with memory of its own, for a thread that has no free reserved result. NULL: out of memory. */
 __attribute__((cold)) qvt_find_result *prepared_own_result(const struct snapshot *snapshot, struct found_silos *found);
 
 /* ---- the usual case ---- */
@@ -50,14 +50,14 @@ static inline const struct snapshot_query *prepared_query(struct reader *reader,
     return prepared_search(reader, snapshot, request, kind);
 }
 
-static inline qvt_find_result *prepared_hold(struct reader *reader, const struct snapshot *snapshot,
-                                             struct found_silos *found)
+static inline qvt_find_result *prepared_use_reserved(struct reader *reader, const struct snapshot *snapshot,
+                                                     struct found_silos *found)
 {
-    qvt_find_result *result = reader_free_hold(reader);
+    qvt_find_result *result = reader_unused_result(reader);
     if (result == NULL) {
         return prepared_own_result(snapshot, found);
     }
-    result_hold(result, found, &snapshot->answer);
+    result_point_to(result, found, &snapshot->answer);
     return result;
 }
 
@@ -76,12 +76,12 @@ static inline qvt_find_result *prepared_for_actor(struct cache *cache, struct re
         if (slot->choice != NULL) {
             found = prepared_choose(slot, actor_id);
         }
-        return prepared_hold(reader, snapshot, found);
+        return prepared_use_reserved(reader, snapshot, found);
     }
 
     /* The type has homes, so the answer is the holder of the actor's slot. */
     const uint32_t index = slot_hash(&slot->query->key, actor_id) % ROLLOUT_SLOTS;
-    qvt_find_result *result = prepared_hold(reader, snapshot, found);
+    qvt_find_result *result = prepared_use_reserved(reader, snapshot, found);
     if (result != NULL) {
         found_locate(found, index, atomic_load(&cache->incarnation), result);
     }
@@ -140,7 +140,7 @@ static inline qvt_find_result *prepared_find(struct cache *cache, const qvt_find
         if (kind == QUERY_ACTOR) {
             result = prepared_for_actor(cache, reader, snapshot, slot, request->actor_id);
         } else {
-            result = prepared_hold(reader, snapshot, slot->found);
+            result = prepared_use_reserved(reader, snapshot, slot->found);
         }
     }
 

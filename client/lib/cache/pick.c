@@ -62,8 +62,8 @@ static void take_holder(const qvt_client *client, const struct found_silos *foun
 }
 
 /* NULL: the actor id is invalid, or there is no memory. */
-static qvt_find_result *hold_route(qvt_client *client, struct reader *reader, const struct snapshot *snapshot,
-                                   const struct snapshot_query *prepared, const qvt_find_request *request)
+static qvt_find_result *answer_with_route(qvt_client *client, struct reader *reader, const struct snapshot *snapshot,
+                                          const struct snapshot_query *prepared, const qvt_find_request *request)
 {
     const bool has_actor = find_has_text(request->actor_id);
     uint32_t slot;
@@ -77,7 +77,7 @@ static qvt_find_result *hold_route(qvt_client *client, struct reader *reader, co
         slot = reader_random(reader) % ROLLOUT_SLOTS;
     }
 
-    qvt_find_result *result = prepared_hold(reader, snapshot, prepared->found);
+    qvt_find_result *result = prepared_use_reserved(reader, snapshot, prepared->found);
     if (result == NULL) {
         return NULL;
     }
@@ -101,7 +101,7 @@ __attribute__((flatten)) qvt_find_result *pick_prepared(qvt_client *client, cons
     const struct snapshot *snapshot = atomic_load(&client->cache.snapshot);
     const struct snapshot_query *prepared = prepared_answer(reader, snapshot, request, QUERY_PICK);
     if (prepared != NULL) {
-        result = hold_route(client, reader, snapshot, prepared, request);
+        result = answer_with_route(client, reader, snapshot, prepared, request);
     }
 
     if (result != NULL) {

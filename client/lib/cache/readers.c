@@ -2,8 +2,8 @@
  *
  * The era is a counter that grows each time an object is retired. A thread writes the current era into its reader when
  * it enters. A sweep frees a retired object if all threads that are inside have entered since it was retired, and no
- * hold points to it. A thread gets its reader with its first find, and gives it back when it ends. Readers are never
- * freed.
+ * reserved result points to it. A thread gets its reader with its first find, and gives it back when it ends. Readers
+ * are never freed.
  *
  * Only making a reader can fail, for lack of memory; the thread's find then goes to the tracker. In the child of a
  * fork, the readers of the other threads become free. */
@@ -94,12 +94,12 @@ static struct reader *new_reader(void)
 
     atomic_init(&reader->entered, 0);
     atomic_init(&reader->is_taken, true);
-    for (size_t i = 0; i < READER_HOLDS; i++) {
-        atomic_init(&reader->holds[i].found, NULL);
-        atomic_init(&reader->holds[i].answer, NULL);
-        reader->holds[i].own_calls = NULL;
-        reader->holds[i].is_hold = true;
-        reader->holds[i].is_undecided = false;
+    for (size_t i = 0; i < READER_RESERVED_RESULTS; i++) {
+        atomic_init(&reader->reserved[i].found, NULL);
+        atomic_init(&reader->reserved[i].answer, NULL);
+        reader->reserved[i].own_calls = NULL;
+        reader->reserved[i].is_reserved = true;
+        reader->reserved[i].is_undecided = false;
     }
     for (size_t i = 0; i < READER_COUNTERS; i++) {
         atomic_init(&reader->counters[i], 0);
@@ -163,11 +163,11 @@ uint32_t reader_counter_sum(uint32_t counter)
 
 /* Begins a new era. The object is unlinked already, so a thread that enters in this era or a later one cannot find
  * it. */
-void retire_push(struct retire_list *list, struct retired_object *retired, const void *held_as,
+void retire_push(struct retire_list *list, struct retired_object *retired, const void *referenced_as,
                  void (*free)(struct retired_object *retired))
 {
     retired->era = atomic_fetch_add(&reader_era, 1) + 1;
-    retired->held_as = held_as;
+    retired->referenced_as = referenced_as;
     retired->free = free;
     retired->next = list->first;
     list->first = retired;
@@ -185,12 +185,12 @@ static uint64_t oldest_era(void)
     return oldest;
 }
 
-static bool is_held(const void *object)
+static bool is_referenced(const void *object)
 {
     for (struct reader *reader = atomic_load(&readers); reader != NULL; reader = reader->next) {
-        for (size_t i = 0; i < READER_HOLDS; i++) {
-            const void *found = atomic_load_explicit(&reader->holds[i].found, memory_order_acquire);
-            const void *answer = atomic_load_explicit(&reader->holds[i].answer, memory_order_relaxed);
+        for (size_t i = 0; i < READER_RESERVED_RESULTS; i++) {
+            const void *found = atomic_load_explicit(&reader->reserved[i].found, memory_order_acquire);
+            const void *answer = atomic_load_explicit(&reader->reserved[i].answer, memory_order_relaxed);
             if (found != NULL && (found == object || answer == object)) {
                 return true;
             }
@@ -211,7 +211,7 @@ static struct retired_object *take_unused_objects(struct retire_list *list)
     uint64_t oldest = oldest_era();
     while (*link != NULL) {
         struct retired_object *retired = *link;
-        if (retired->era <= oldest && (retired->held_as == NULL || !is_held(retired->held_as))) {
+        if (retired->era <= oldest && (retired->referenced_as == NULL || !is_referenced(retired->referenced_as))) {
             *link = retired->next;
             retired->next = unused;
             unused = retired;
@@ -261,7 +261,7 @@ void retire_abandon(struct retire_list *list)
     *end = abandoned.first;
     abandoned.first = list->first;
     list->first = NULL;
-    /* A thread may have given back the last hold after the sweep above, before these objects were listed. */
+    /* A thread may have given back the last reserved result after the sweep above, before these objects were listed. */
     atomic_store(&retire_has_abandoned, true);
     struct retired_object *unused = take_unused_abandoned();
     pthread_mutex_unlock(&lock);

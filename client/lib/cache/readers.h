@@ -1,9 +1,9 @@
 /* Lets any thread read immutable objects that a loop thread replaces, without lock, allocation, system call or wait.
  *
  * Every thread has a reader. What the thread loads between reader_enter and reader_leave stays until it leaves. What it
- * puts into a hold of its reader stays until the hold is given back. The loop thread gives an object that it has
- * unlinked to retire_push. The object is freed when every thread that entered before has left, and no hold has the
- * object.
+ * puts into a reserved result of its reader stays until that result is given back. The loop thread gives an object that
+ * it has unlinked to retire_push. The object is freed when every thread that entered before has left, and no reserved
+ * result has the object.
  *
  * Readers belong to the process. They outlive clients, and later threads take them over. */
 #ifndef QVT_CLIENT_LIB_CACHE_READERS_H
@@ -16,14 +16,14 @@
 
 #include "client/lib/cache/result.h"
 
-#define READER_HOLDS 8u
+#define READER_RESERVED_RESULTS 8u
 #define READER_COUNTERS 512u
 #define READER_GUESS_BITS 8u
 
-/* Has cache lines of its own. Only its thread writes to it, but any thread may give back a hold. */
+/* Has cache lines of its own. Only its thread writes to it, but any thread may give back a reserved result. */
 struct reader {
     _Atomic(uint64_t) entered; /* the era in which its thread entered; 0: it is outside */
-    qvt_find_result holds[READER_HOLDS];
+    qvt_find_result reserved[READER_RESERVED_RESULTS];
     _Atomic(uint32_t) counters[READER_COUNTERS]; /* reader_counter_take hands out their indexes */
     struct reader_guess {
         uint16_t slot;  /* where the thread last found a query in a snapshot; any value is harmless */
@@ -61,12 +61,12 @@ static inline void reader_leave(struct reader *reader)
     atomic_store_explicit(&reader->entered, 0, memory_order_release);
 }
 
-/* Returns a free hold, or NULL if all are in use. This reader's thread only. */
-static inline qvt_find_result *reader_free_hold(struct reader *reader)
+/* Returns an unused reserved result, or NULL if all are in use. This reader's thread only. */
+static inline qvt_find_result *reader_unused_result(struct reader *reader)
 {
-    for (size_t i = 0; i < READER_HOLDS; i++) {
-        if (atomic_load_explicit(&reader->holds[i].found, memory_order_acquire) == NULL) {
-            return &reader->holds[i];
+    for (size_t i = 0; i < READER_RESERVED_RESULTS; i++) {
+        if (atomic_load_explicit(&reader->reserved[i].found, memory_order_acquire) == NULL) {
+            return &reader->reserved[i];
         }
     }
     return NULL;
@@ -104,7 +104,7 @@ uint32_t reader_counter_sum(uint32_t counter);
 struct retired_object {
     struct retired_object *next;
     uint64_t era;
-    const void *held_as; /* the found or the answer that holds refer to */
+    const void *referenced_as; /* the found or the answer that reserved results refer to */
     void (*free)(struct retired_object *retired);
 };
 
@@ -114,23 +114,24 @@ struct retire_list {
 };
 
 /* Lists an object to be freed. The caller has unlinked it, so threads that enter from now on cannot load it. */
-void retire_push(struct retire_list *list, struct retired_object *retired, const void *held_as,
+void retire_push(struct retire_list *list, struct retired_object *retired, const void *referenced_as,
                  void (*free)(struct retired_object *retired));
 
 /* Frees what nobody uses any more. */
 void retire_sweep(struct retire_list *list);
 
-/* An owner calls this when it ends. Objects that are still in use are freed when their last hold is given back. */
+/* An owner calls this when it ends. Objects that are still in use are freed when their last reserved result is given
+ * back. */
 void retire_abandon(struct retire_list *list);
 
 /* Private to readers.c and the function below. */
 extern _Atomic(bool) retire_has_abandoned;
 void retire_sweep_abandoned(void);
 
-/* Gives back a hold of any reader, and frees the unused objects of owners that have ended. */
-static inline void reader_give_back(qvt_find_result *hold)
+/* Gives back a reserved result of any reader, and frees the unused objects of owners that have ended. */
+static inline void reader_give_back(qvt_find_result *reserved)
 {
-    atomic_store_explicit(&hold->found, NULL, memory_order_release);
+    atomic_store_explicit(&reserved->found, NULL, memory_order_release);
     if (atomic_load_explicit(&retire_has_abandoned, memory_order_relaxed)) {
         retire_sweep_abandoned();
     }

@@ -6,7 +6,7 @@
 #include "client/lib/cache/found.h"
 #include "client/lib/cache/own_calls.h"
 
-/* A result that is not a hold of a reader. It has its own copy of the qvt_answer. */
+/* A result that is not a reserved result of a reader. It has its own copy of the qvt_answer. */
 struct own_result {
     qvt_find_result result;
     qvt_answer answer;
@@ -22,7 +22,7 @@ qvt_status result_new(qvt_find_result **out, struct found_silos *found, const qv
 
     own->answer = *answer;
     own->result.own_calls = NULL;
-    own->result.is_hold = false;
+    own->result.is_reserved = false;
     own->result.has_home = false;
     own->result.is_undecided = false;
     atomic_init(&own->result.found, found);
@@ -128,7 +128,7 @@ void qvt_find_result_free(qvt_find_result *result)
         result->own_calls = NULL;
     }
 
-    if (result->is_hold) {
+    if (result->is_reserved) {
         reader_give_back(result);
     } else {
         free_own(result);

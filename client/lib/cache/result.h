@@ -1,5 +1,5 @@
-/* The result of a find, as the application gets it. It is either a reader's hold on a prepared answer, or has memory of
- * its own. */
+/* The result of a find, as the application gets it. It is either reserved, or has memory of its own. A reserved result
+ * is a part of a reader, and points to a prepared answer. */
 #ifndef QVT_CLIENT_LIB_CACHE_RESULT_H
 #define QVT_CLIENT_LIB_CACHE_RESULT_H
 
@@ -13,14 +13,14 @@
 struct found_silos;
 struct own_calls;
 
-/* Invariant: a hold is free exactly while found is NULL. */
+/* Invariant: a reserved result is free exactly while found is NULL. */
 struct qvt_find_result {
     _Atomic(struct found_silos *) found;
     _Atomic(const qvt_answer *) answer;
     struct own_calls *own_calls; /* a reference, if a draining silo has picked itself; otherwise NULL */
-    bool is_hold;                /* it is part of a reader; constant */
+    bool is_reserved;            /* it is part of a reader; constant */
     bool has_home;
-    bool is_undecided; /* it is a tracker's answer to a pick that only the snapshot can decide; never in a hold */
+    bool is_undecided; /* it is a tracker's answer to a pick that only the snapshot can decide; never if reserved */
     uint32_t holder;   /* the index among the found's silos, if it has verdicts */
     qvt_home home;
     struct route route; /* the indexes among the found's silos, if it has routes */
@@ -29,12 +29,13 @@ struct qvt_find_result {
 /* Makes a result with memory of its own. Takes over one reference to the found, even if it fails. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status result_new(qvt_find_result **out, struct found_silos *found, const qvt_answer *answer);
 
-/* Points the hold to the found and the answer, which keeps them from being freed. Call it inside reader_enter. */
-static inline void result_hold(qvt_find_result *hold, struct found_silos *found, const qvt_answer *answer)
+/* Points the reserved result to the found and the answer, which keeps them from being freed. Call it inside
+ * reader_enter. */
+static inline void result_point_to(qvt_find_result *reserved, struct found_silos *found, const qvt_answer *answer)
 {
-    hold->has_home = false;
-    atomic_store_explicit(&hold->answer, answer, memory_order_relaxed);
-    atomic_store_explicit(&hold->found, found, memory_order_release);
+    reserved->has_home = false;
+    atomic_store_explicit(&reserved->answer, answer, memory_order_relaxed);
+    atomic_store_explicit(&reserved->found, found, memory_order_release);
 }
 
 static inline bool result_is_moving(const qvt_find_result *result)

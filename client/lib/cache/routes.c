@@ -12,25 +12,24 @@
 
 _Static_assert(QVT_ROUTES_SLOTS == ROLLOUT_SLOTS, "the header names the number of slots");
 
-static qvt_status route_table(struct routes **out, const struct type_table *table,
-                              const struct placement_question *question)
+static qvt_status route_table(struct routes **out, const struct type_table *table, const struct placement_query *query)
 {
     struct route_home homes[ROLLOUT_SLOTS];
     for (uint32_t slot = 0; table->slots != NULL && slot < ROLLOUT_SLOTS; slot++) {
         homes[slot] = (struct route_home){table->slots[slot].host, table->slots[slot].home.is_moving};
     }
-    return routes_new(out, question, table->candidates, table->count, table->slots != NULL ? homes : NULL);
+    return routes_new(out, query, table->candidates, table->count, table->slots != NULL ? homes : NULL);
 }
 
 static qvt_status make_routes(qvt_routes **out, struct type_table *table, const qvt_find_request *request,
                               const qvt_answer *answer, qvt_error *error)
 {
-    struct parsed_question asked;
+    struct parsed_query asked;
     struct routes *routes = NULL;
     qvt_routes *made = NULL;
-    QVT_TRY(found_read_question(&asked, table, request, error));
+    QVT_TRY(found_read_query(&asked, table, request, error));
 
-    if (route_table(&routes, table, &asked.question) == QVT_OK) {
+    if (route_table(&routes, table, &asked.query) == QVT_OK) {
         made = malloc(sizeof *made + routes->silo_count * sizeof made->silos[0]);
     }
     if (made == NULL) {

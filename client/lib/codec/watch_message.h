@@ -91,7 +91,7 @@ struct watch_count {
     const qvt_find_request *request;
     const char *caller;
     const char *silo_id;
-    uint64_t finds; /* 0: the question is idle */
+    uint64_t finds; /* 0: the query is idle */
     bool is_without_actor;
 };
 

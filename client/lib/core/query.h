@@ -1,4 +1,4 @@
-/* A question of the application to the tracker. */
+/* A request of the application to the tracker. */
 #ifndef QVT_CLIENT_LIB_CORE_QUERY_H
 #define QVT_CLIENT_LIB_CORE_QUERY_H
 
@@ -7,7 +7,7 @@
 #include "client/lib/core/client.h"
 #include "client/lib/core/link.h"
 
-/* Its owner embeds it, lives on the heap, and knows the question and the answer. */
+/* Its owner embeds it, lives on the heap, and knows the request and the answer. */
 struct query {
     /* Set by the owner before query_start. */
     const qvt_rpc_method *method;

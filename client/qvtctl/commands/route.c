@@ -237,7 +237,7 @@ static enum exit_code read_command_line(struct router_options *router, const str
     const struct placement_request request = {.actor_type = qvt_slice_text(find->actor_type),
                                               .version = qvt_slice_text(find->version),
                                               .range = qvt_slice_text(find->range)};
-    struct parsed_question asked;
+    struct parsed_query asked;
     qvt_error error;
 
     router->config = options->config;

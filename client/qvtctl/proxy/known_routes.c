@@ -62,7 +62,7 @@ static bool is_closed(const struct placement_candidate *silo)
 }
 
 /* A DEAD silo is suspect if its lease has expired, and not if it has unregistered or reported a crash. */
-static bool may_serve(const struct placement_question *question, struct placement_candidate silo)
+static bool may_serve(const struct placement_query *query, struct placement_candidate silo)
 {
     uint32_t order, chosen;
     enum proto_drop_reason drop;
@@ -75,7 +75,7 @@ static bool may_serve(const struct placement_question *question, struct placemen
         silo.scheduling = SCHEDULING_SCHEDULABLE;
     }
 
-    placement_answer(question, &silo, 1, &order, &drop, &chosen, &empty);
+    placement_answer(query, &silo, 1, &order, &drop, &chosen, &empty);
     return chosen == 1;
 }
 
@@ -86,7 +86,7 @@ static enum build_grade grade_of(const struct placement_state *state, const stru
         return placement_was_rolled_back(state, silo->version) ? GRADE_REJECTED : GRADE_UNTRIED;
     }
     if (silo->build == NULL || silo->build->standing == STANDING_PROVEN) {
-        return silo->build == NULL || silo->build->trust == 0 ? GRADE_CURRENT : GRADE_PROVEN;
+        return silo->build == NULL || placement_build_is_current(silo->build) ? GRADE_CURRENT : GRADE_PROVEN;
     }
     return silo->build->standing == STANDING_REJECTED ? GRADE_REJECTED : GRADE_UNTRIED;
 }
@@ -126,21 +126,21 @@ static void add_silo(struct known_routes *known, const struct type_table *table,
     silo->is_forgotten = silo->contact != CONTACT_HEARD && is_same && earlier->silos[before].is_forgotten;
 }
 
-static bool is_wanted(const struct known_routes *known, const struct placement_question *question,
+static bool is_wanted(const struct known_routes *known, const struct placement_query *query,
                       const struct placement_candidate *silo)
 {
     if (known->has_homes) {
         return silo->status != SILO_STATUS_DEAD;
     }
-    return may_serve(question, *silo);
+    return may_serve(query, *silo);
 }
 
 /* Merges the table's silos with the earlier ones that it lacks. Returns whether it has kept one of those. */
-static bool add_silos(struct known_routes *known, const struct type_table *table,
-                      const struct placement_question *question, const struct known_routes *earlier)
+static bool add_silos(struct known_routes *known, const struct type_table *table, const struct placement_query *query,
+                      const struct known_routes *earlier)
 {
     const bool is_loss = earlier->is_stale || known->store != earlier->store || known->revision < earlier->revision;
-    const uint32_t floor = question->state == NULL ? 0 : question->state->state_floor;
+    const uint32_t floor = query->state == NULL ? 0 : query->state->state_floor;
     const struct known_silo *old = earlier->silos, *end = old + earlier->count;
     bool has_missing = false;
 
@@ -154,7 +154,7 @@ static bool add_silos(struct known_routes *known, const struct type_table *table
             order = strcmp(table->hosts[i].silo->silo_id, old->id);
         }
 
-        if (order <= 0 && is_wanted(known, question, &table->candidates[i])) {
+        if (order <= 0 && is_wanted(known, query, &table->candidates[i])) {
             add_silo(known, table, i, earlier);
         } else if (order > 0 && !old->is_forgotten && (is_loss || old->contact != CONTACT_HEARD) &&
                    (floor == 0 || state_schema_reads(&old->schema, floor))) {
@@ -239,8 +239,8 @@ struct known_routes *known_routes_read(const qvt_routes *routes, const qvt_find_
     const struct type_table *table = routes->table;
     const qvt_position *position = &routes->answer.position;
     struct known_routes *known = known_routes_new((size_t)table->count + earlier->count);
-    struct parsed_question asked;
-    QVT_ASSERT(found_read_question(&asked, table, request, NULL) == QVT_OK);
+    struct parsed_query asked;
+    QVT_ASSERT(found_read_query(&asked, table, request, NULL) == QVT_OK);
 
     known->revision = position->revision;
     known->store = text_hash(position->store_id, strlen(position->store_id));
@@ -250,7 +250,7 @@ struct known_routes *known_routes_read(const qvt_routes *routes, const qvt_find_
     known->is_one_way = table->is_one_way;
     known->rollout = table->rollout;
 
-    const bool has_missing = add_silos(known, table, &asked.question, earlier);
+    const bool has_missing = add_silos(known, table, &asked.query, earlier);
     if (has_missing || known->is_stale) {
         known->is_one_way |= earlier->is_one_way;
         keep_rejections(known, earlier);

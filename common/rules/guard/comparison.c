@@ -1,9 +1,9 @@
-/* Decides whether the target version of a rollout has more failed or slow calls than the current version.
+/* Decides whether the target build of a rollout has more failed or slow calls than the current build.
  *
- * Speed is judged at three marks of the current version's calls. A call is slow if it takes longer than their 99th
+ * Speed is judged at three marks of the current build's calls. A call is slow if it takes longer than their 99th
  * percentile, or twice as long as their 90th percentile, or twice as long as their median. The target is worse if its
  * odds of a bad call are clearly larger, chance does not explain that, and the whole type has more bad calls than
- * usual. The control is the set of calls that the target is compared with: normally the current version's calls in the
+ * usual. The control is the set of calls that the target is compared with: normally the current build's calls in the
  * same time. If these are too few, its past calls are added, and the difference must be larger.
  *
  * With too little evidence, the target is not worse. An outage that is over is left out of the baseline.
@@ -28,7 +28,7 @@
 /* This is added to the bad and to the good calls, so that the odds are never 0 or infinite. */
 #define ODDS_CORRECTION 0.5
 
-/* The current version is a control if it has at least 1/CONTROL_PART of the target's calls. Otherwise a version with
+/* The current build is a control if it has at least 1/CONTROL_PART of the target's calls. Otherwise a build with
  * hardly any calls would let every target pass.
  * Test: current_version_is_a_control_with_a_tenth_of_the_targets_calls. */
 #define CONTROL_PART 10
@@ -37,7 +37,7 @@
  * holds no step. Test: harm_needs_half_a_percentage_point_more_failures. */
 #define HARM_MIN 0.005
 
-/* Fewer calls of the current version prove nothing about speed, because they may all be of one quick kind.
+/* Fewer calls of the current build prove nothing about speed, because they may all be of one quick kind.
  * Test: control_with_fewer_than_20_latencies_needs_the_past_to_agree. */
 #define TIMED_MIN 20
 
@@ -51,16 +51,16 @@
 #define HOPELESS_BAD_MIN 20
 #define HOPELESS_SHARE_MIN 0.9
 
-/* If the current version has this share of bad calls, or its baseline this share of failed ones, even a hopeless target
+/* If the current build has this share of bad calls, or its baseline this share of failed ones, even a hopeless target
  * hardly adds to their sum. Such a target is worse if it has this ratio of odds.
- * World: "all bad, and 70 % of the current version".
+ * World: "all bad, and 70 % of the current build".
  * Test: no_outage_in_the_baseline_excuses_a_hopeless_target. */
 #define OUTAGE_SHARE_MIN 0.2
 #define RATIO_IN_OUTAGE_MIN 50
 
 /* The next four thresholds say when the bad calls of the whole type have grown. They keep a good target from being
  * blamed for actors that were broken before they moved to it. The target's "excess" is the number of its bad calls
- * beyond the current version's rate. Test: actors_that_failed_before_they_moved_are_not_the_targets_fault. */
+ * beyond the current build's rate. Test: actors_that_failed_before_they_moved_are_not_the_targets_fault. */
 
 /* The excess must be this part of the type's usual bad calls. A smaller excess cannot be told from a drift of
  * their rate. Test: excess_below_a_quarter_of_the_usual_failures_is_not_worse. */
@@ -74,7 +74,7 @@
  * Test: growth_of_failures_needs_a_third_of_the_evidence. */
 #define GROWTH_EVIDENCE_DIVISOR 3
 
-/* A missing or short baseline can prove no growth. The excess must then be this part of the current version's bad
+/* A missing or short baseline can prove no growth. The excess must then be this part of the current build's bad
  * calls, so that a few of many broken actors do not count. World: "equal, no baseline". */
 #define EXCESS_TO_CURRENT_MIN 0.25
 
@@ -94,7 +94,7 @@ struct criterion {
 
 static const struct criterion FAILURES = {.kind = COMPARISON_FAILS_MORE};
 
-/* A latency of the current version that speed is judged at. */
+/* A latency of the current build that speed is judged at. */
 struct mark {
     double above;       /* this share of the calls may take longer */
     unsigned doublings; /* a call is slow if it takes so many doublings longer */
@@ -240,7 +240,7 @@ struct comparison comparison_make(const struct comparison_calls *target, const s
 /* ---- the control ---- */
 
 /* Newcomers log in, so their calls may be slower and fail more often. If the control has a smaller part of newcomers
- * than the judged calls, it loses its best calls until the parts are equal. This excuses no hopeless version. */
+ * than the judged calls, it loses its best calls until the parts are equal. This excuses no hopeless build. */
 static struct comparison_calls match_newcomers(const struct comparison_calls *control,
                                                const struct comparison_calls *judged)
 {
@@ -256,7 +256,7 @@ bool comparison_has_control(const struct comparison_sides *sides)
     return comparison_count(&current) * CONTROL_PART >= comparison_count(&sides->target);
 }
 
-/* The calls of the current version during the rollout, and those of the baseline. */
+/* The calls of the current build during the rollout, and those of the baseline. */
 static struct comparison_calls join_past_calls(const struct comparison_past *past, bool with_baseline)
 {
     struct comparison_calls calls = past->steps.current;
@@ -267,7 +267,7 @@ static struct comparison_calls join_past_calls(const struct comparison_past *pas
     return calls;
 }
 
-/* Whether the current version's calls in the same time are the whole control. If its caches are cold, its calls say
+/* Whether the current build's calls in the same time are the whole control. If its caches are cold, its calls say
  * nothing about speed. */
 static bool is_current_the_control(const struct comparison_sides *sides, const struct comparison_test *test)
 {
@@ -297,7 +297,7 @@ static struct share share_of_both_sides(const struct comparison_sides *sides, st
     return join_shares(share_of(&sides->target, criterion), share_of(&sides->current, criterion));
 }
 
-/* Whether the baseline has an outage that is over. Such a baseline would excuse a bad version. The sign is that the
+/* Whether the baseline has an outage that is over. Such a baseline would excuse a bad build. The sign is that the
  * whole type has had fewer bad calls since: in the earlier steps, or in the first step itself. */
 static bool is_baseline_spoiled(const struct comparison_sides *sides, const struct comparison_past *past,
                                 const struct comparison_test *test, size_t mark)

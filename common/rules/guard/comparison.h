@@ -1,4 +1,6 @@
-/* Whether a new version serves its calls worse than the current one. Pure. */
+/* Whether a new build serves its calls worse than the current one. Pure.
+ *
+ * In the guard, "build" also stands for a version of an actor type, if the rollout has no service. */
 #ifndef QVT_RULES_GUARD_COMPARISON_H
 #define QVT_RULES_GUARD_COMPARISON_H
 
@@ -9,7 +11,7 @@
 #include "quark/version/v1/upgrade.fields.h"
 #include "rules/guard/comparison_calls.h"
 
-/* With this many calls of each version, the versions count as compared. So a handful of good calls does not pass for a
+/* With this many calls of each build, the builds count as compared. So a handful of good calls does not pass for a
  * comparison. A finding may need fewer. Test: a_finding_needs_five_bad_calls_and_a_comparison_200_calls. */
 #define COMPARISON_CALLS_MIN 200u
 
@@ -29,20 +31,21 @@ enum { COMPARISON_PROXIED_SLOW_MIN_MS = 16 };
 
 /* The calls before those that are compared. */
 struct comparison_past {
-    struct comparison_calls baseline;        /* the current version's calls before the rollout */
+    struct comparison_calls baseline;        /* the current build's calls before the rollout */
     struct comparison_sides steps;           /* the calls in the earlier steps */
-    struct comparison_calls earlier_in_step; /* the current version's calls earlier in this step */
+    struct comparison_calls earlier_in_step; /* the current build's calls earlier in this step */
 };
 
-/* The contract's Verdict. Its UNSPECIFIED has a meaning here, which the name says. */
+/* The contract's Verdict. Its UNSPECIFIED has two meanings here, and a name for each. */
 enum comparison_verdict {
-    COMPARISON_TOO_FEW = VERDICT_UNSPECIFIED, /* one of the versions has too few calls */
+    COMPARISON_NO_FINDING = VERDICT_UNSPECIFIED, /* there is no finding, or no suspicion */
+    COMPARISON_TOO_FEW = VERDICT_UNSPECIFIED,    /* one of the builds has too few calls */
     COMPARISON_NOT_WORSE = VERDICT_NOT_WORSE,
     COMPARISON_FAILS_MORE = VERDICT_FAILS_MORE,
     COMPARISON_SLOWER = VERDICT_SLOWER,
     COMPARISON_ANSWERS_DIFFER = VERDICT_ANSWERS_DIFFER,     /* rules/guard/votes.h */
     COMPARISON_CRASHES = VERDICT_CRASHES,                   /* rules/guard/crashes.h */
-    COMPARISON_FINDS_NO_VERSION = VERDICT_FINDS_NO_VERSION, /* server/control/drains/missing_versions.h */
+    COMPARISON_FINDS_NO_VERSION = VERDICT_FINDS_NO_VERSION, /* server/control/callers/missing_versions.h */
     COMPARISON_UNREACHABLE = VERDICT_UNREACHABLE,           /* rules/guard/complaints.h */
     COMPARISON_STOPPED = VERDICT_STOPPED                    /* somebody froze the rollout */
 };
@@ -70,22 +73,22 @@ struct comparison_test {
     enum comparison_verdict kind; /* FAILS_MORE or SLOWER. It says which calls are bad */
     double evidence_min;          /* the log-likelihood ratio that rules out chance */
     struct comparison_tolerance tolerance;
-    bool takes_any_control; /* the current version's calls are the control, however few they are */
+    bool takes_any_control; /* the current build's calls are the control, however few they are */
     bool adds_past;         /* without takes_any_control, the past calls are always added to the control */
     bool is_tail_only;      /* speed is judged only at the 99th percentile */
 };
 
-/* Counts the bad calls of both versions, and does not judge them: the verdict is TOO_FEW or NOT_WORSE. */
+/* Counts the bad calls of both builds, and does not judge them: the verdict is TOO_FEW or NOT_WORSE. */
 struct comparison comparison_make(const struct comparison_calls *target, const struct comparison_calls *current);
 
-/* Whether the current version has enough calls beside the target's. If not, the target is compared with the past. */
+/* Whether the current build has enough calls beside the target's. If not, the target is compared with the past. */
 bool comparison_has_control(const struct comparison_sides *sides);
 
-/* Whether the target has more bad calls than the current version. If so, *out has the verdict and its numbers. */
+/* Whether the target has more bad calls than the current build. If so, *out has the verdict and its numbers. */
 bool comparison_is_worse(const struct comparison_sides *sides, const struct comparison_past *past,
                          const struct comparison_test *test, struct comparison *out);
 
-/* Whether the current version has far more bad calls than in the past. Something that both versions use is then in
+/* Whether the current build has far more bad calls than in the past. Something that both builds use is then in
  * trouble. */
 bool comparison_is_troubled(const struct comparison_calls *current, const struct comparison_past *past,
                             const struct comparison_test *test);

@@ -15,7 +15,7 @@ enum { COMPARISON_BUCKETS = 24 };
  * its code as it runs, as on the JVM, is not found slower. */
 enum { COMPARISON_WARMING_MS = 100 };
 
-/* The calls of one version. A call of unknown latency is in no bucket. */
+/* The calls of one build. A call of unknown latency is in no bucket. */
 struct comparison_calls {
     uint64_t ok;
     uint64_t failed;
@@ -35,7 +35,7 @@ static inline size_t comparison_bucket_of(uint64_t ms)
     return bucket;
 }
 
-/* The calls of both versions in the same time. */
+/* The calls of both builds in the same time. */
 struct comparison_sides {
     struct comparison_calls target;
     struct comparison_calls current;
@@ -55,7 +55,7 @@ static inline uint64_t comparison_count(const struct comparison_calls *calls)
     return calls->ok + calls->failed;
 }
 
-/* How many of the calls came without a pin, so that the shares chose their version. */
+/* How many of the calls came without a pin, so that the shares chose their build. */
 uint64_t comparison_count_placed(const struct comparison_calls *calls);
 
 /* How many of the calls have a latency. */
@@ -77,7 +77,7 @@ void comparison_add(struct comparison_calls *calls, uint64_t ok, uint64_t failed
                     size_t bucket_count);
 
 /* Returns the calls with at most as many latencies as calls have succeeded. Reports do not say which latencies belong
- * to failed calls. So the target loses its slowest latencies, and the current version loses its quickest. Then failed
+ * to failed calls. So the target loses its slowest latencies, and the current build loses its quickest. Then failed
  * calls never make the target look slower. */
 struct comparison_calls comparison_drop_failed_latencies(const struct comparison_calls *calls, enum side side);
 

@@ -7,7 +7,7 @@
  * add up to a loop. Test: a_crash_is_late_after_two_minutes_without_the_lease. */
 #define EARLY_CRASH_US INT64_C(120000000)
 
-/* For each crash of the current version, a crash loop needs this many more. So a cause that hits both versions is not
+/* For each crash of the current build, a crash loop needs this many more. So a cause that hits both builds is not
  * blamed on the target. Test: a_crash_loop_stops_at_its_third_crash_unless_the_current_version_crashes_too. */
 #define LOOP_CRASHES_PER_CURRENT_CRASH 2
 
@@ -33,13 +33,13 @@ void crashes_add(struct crashes *crashes, struct crash crash)
     }
 }
 
-/* Healthy processes hardly ever crash right after their start. Crashes of the current version show that they might. */
+/* Healthy processes hardly ever crash right after their start. Crashes of the current build show that they might. */
 static bool is_crash_loop(const struct crashes *target, const struct crashes *current)
 {
     return target->count >= CRASHES_TO_STOP + target->late + LOOP_CRASHES_PER_CURRENT_CRASH * (uint64_t)current->count;
 }
 
-/* If both versions crashed equally often, each would have a part of all crashes that is as large as its part of the
+/* If both builds crashed equally often, each would have a part of all crashes that is as large as its part of the
  * time. If one of the times is missing, nothing excuses the target. */
 static bool is_beyond_chance(const struct crashes *target, const struct crashes *current)
 {
@@ -54,7 +54,7 @@ static bool is_beyond_chance(const struct crashes *target, const struct crashes 
     return target->count > expected && evidence >= CRASH_EVIDENCE;
 }
 
-/* Whether the current version has lost at least as many processes for each of its silos. */
+/* Whether the current build has lost at least as many processes for each of its silos. */
 static bool does_current_crash_as_often(const struct crashes *target, const struct crashes *current)
 {
     return current->processes > 0 &&

@@ -31,7 +31,7 @@ const struct finding_kind *finding_kind_of(int verdict);
 /* Whether a number of bad calls shows the finding. */
 bool finding_counts_calls(const struct finding_kind *kind);
 
-/* Chooses the number of a version's calls that are bad for this kind. 0: the kind counts no calls. */
+/* Chooses the number of a build's calls that are bad for this kind. 0: the kind counts no calls. */
 uint64_t finding_bad_calls(const struct finding_kind *kind, uint64_t failed, uint64_t slow);
 
 /* The votes that say why the rollout is frozen or rolled back. NULL: it is neither, or no votes say why. */

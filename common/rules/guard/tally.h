@@ -47,7 +47,7 @@ struct tally_share {
 
 /* The contract's EndpointFinding. */
 struct tally_finding {
-    enum comparison_verdict verdict; /* TOO_FEW: there is no finding */
+    enum comparison_verdict verdict; /* may be NO_FINDING */
     enum proto_vote_kind kind;
     struct endpoint_name endpoint;
     uint32_t type;  /* as in votes_endpoint; for all endpoints together, that of the worst endpoint */
@@ -62,7 +62,7 @@ struct tally_finding {
 
 static inline bool tally_has_found(const struct tally_finding *finding)
 {
-    return finding->verdict != COMPARISON_TOO_FEW;
+    return finding->verdict != COMPARISON_NO_FINDING;
 }
 
 /* An early question waits, but no step ends without it. */

@@ -1,15 +1,15 @@
 /* Judges the calls of one actor type in one step of a rollout. docs/internals/guard.md shows where the calls come from,
  * and lists these rules beside the other rules of the guard.
  *
- * Each verdict compares the versions twice: over the last 30 s, and over the whole step. If the target is worse in
+ * Each verdict compares the builds twice: over the last 30 s, and over the whole step. If the target is worse in
  * either, a suspicion begins. Calls that began after the suspicion then confirm it or clear it. It is also confirmed
  * if the target gets no more calls.
  *
- * In the step of 100 %, a suspicion gives the current version some actors back as a control. If the control has the
- * same trouble, the suspicion stays until the trouble is over. In any step, it also stays while a current version with
+ * In the step of 100 %, a suspicion gives the current build some actors back as a control. If the control has the
+ * same trouble, the suspicion stays until the trouble is over. In any step, it also stays while a current build with
  * few calls fails as badly as the target.
  *
- * Two more things hold a step, and are no findings. A type is harmed while both versions fail far more than the
+ * Two more things hold a step, and are no findings. A type is harmed while both builds fail far more than the
  * baseline. A target is silent if it has answered none of the many calls that its share should bring.
  *
  * Nothing here fails. With too few calls, no suspicion begins. */
@@ -39,7 +39,7 @@
 #define QUIET_US (15 * SECOND_US)
 #define QUIET_REPORTS 2
 
-/* A failed call of the current version excuses the target for at most this long.
+/* A failed call of the current build excuses the target for at most this long.
  * Test: one_failed_call_does_not_excuse_a_broken_target_for_good. */
 #define EXCUSE_US (60 * SECOND_US)
 
@@ -48,22 +48,22 @@
 #define AFTER_EXCUSE_US (15 * SECOND_US)
 #define STILL_CALLED_US (5 * SECOND_US)
 
-/* If the current version has failed more than 1/SHARED_FAILURES_PART as often as the target, SHARED_QUIET_US replaces
+/* If the current build has failed more than 1/SHARED_FAILURES_PART as often as the target, SHARED_QUIET_US replaces
  * QUIET_US. Otherwise a usual pause on a quiet site would confirm a suspicion that a shared outage has raised.
  * Test: the_step_waits_while_both_versions_fail. */
 #define SHARED_FAILURES_PART 10
 #define SHARED_QUIET_US (60 * SECOND_US)
 
-/* If both versions are in trouble, the target is blamed only for this many times the current version's share of bad
+/* If both builds are in trouble, the target is blamed only for this many times the current build's share of bad
  * calls. So an outage of a shared database rolls no good build back. Test: the_step_waits_while_both_versions_fail. */
 #define FAR_WORSE_RATIO 3
 
-/* After failures of both versions, the target must fail less than 1/RECOVERED_PART as often as suspected. So the
+/* After failures of both builds, the target must fail less than 1/RECOVERED_PART as often as suspected. So the
  * suspicion is not cleared in the middle of the outage. Test: the_step_waits_while_both_versions_fail. */
 #define RECOVERED_PART 2
 
 /* A suspicion or a harm is over after so many calls that this many would have been bad at the old rate. So a few good
- * calls do not end a trouble that hits only some calls. World: "both versions become 3 % bad". */
+ * calls do not end a trouble that hits only some calls. World: "both builds become 3 % bad". */
 #define BAD_CALLS_MISSED 30
 
 /* A suspicion that nothing confirms ends after this long, so that it does not hold a step with few calls for ever. If
@@ -71,7 +71,7 @@
 #define SUSPICION_US (120 * SECOND_US)
 #define EXPIRY_FACTOR 2
 
-/* Each cleared suspicion doubles the shortest time of the next suspicion, up to this many times. So a version that
+/* Each cleared suspicion doubles the shortest time of the next suspicion, up to this many times. So a build that
  * fails in bursts is found too. World: "all bad for 3 s in each 30 s". */
 #define DOUBLINGS_MAX 8
 
@@ -87,7 +87,7 @@ enum { REPORTS_FOR_CONTROL = 3 };
  * its place. */
 enum { REPORTS_FOR_QUIET_CONTROL = 6 };
 
-/* If the current version is in trouble too, a decision waits for this many report intervals. Silos report at different
+/* If the current build is in trouble too, a decision waits for this many report intervals. Silos report at different
  * moments, so a shared outage may at first seem to hit the target harder. World: "equal, all bad for a minute". */
 enum { REPORTS_IN_TROUBLE = 6 };
 
@@ -170,7 +170,7 @@ static void update_samples(struct verdict_memory *memory, const struct verdict_i
     }
 }
 
-/* Notes when each version last had calls that matter to a suspicion. */
+/* Notes when each build last had calls that matter to a suspicion. */
 static void update_last_calls(struct verdict_memory *memory, const struct verdict_input *input)
 {
     if (comparison_count(&input->counts->doubted.target) > memory->target_calls) {
@@ -246,7 +246,7 @@ static bool raises_suspicion(const struct verdict_memory *memory, const struct v
            (is_worse_in_window(input, &last, &test, out) || is_worse_in_window(input, &whole, &test, out));
 }
 
-/* ---- trouble that both versions share ---- */
+/* ---- trouble that both builds share ---- */
 
 static struct comparison_test make_confirming_test(const struct verdict_input *input)
 {
@@ -255,7 +255,7 @@ static struct comparison_test make_confirming_test(const struct verdict_input *i
     return test;
 }
 
-/* Whether the current version has had far more bad calls since the suspicion than before. A long trouble is in the
+/* Whether the current build has had far more bad calls since the suspicion than before. A long trouble is in the
  * earlier calls of the step too, so the test is repeated without the step's calls. */
 static bool is_current_troubled(const struct verdict_input *input)
 {
@@ -265,7 +265,7 @@ static bool is_current_troubled(const struct verdict_input *input)
            comparison_is_troubled(&input->counts->doubted.current, input->past, &test);
 }
 
-/* Whether the target's share of bad calls is at least FAR_WORSE_RATIO times that of the current version. */
+/* Whether the target's share of bad calls is at least FAR_WORSE_RATIO times that of the current build. */
 static bool is_far_worse(const struct comparison *found)
 {
     const struct finding_kind *kind = finding_kind_of((int)found->verdict);
@@ -274,13 +274,13 @@ static bool is_far_worse(const struct comparison *found)
     return target_bad * (double)found->current_calls >= FAR_WORSE_RATIO * current_bad * (double)found->target_calls;
 }
 
-/* Whether the current version has got actors back as a control, and has had the suspected trouble too. */
+/* Whether the current build has got actors back as a control, and has had the suspected trouble too. */
 static bool is_control_troubled(const struct verdict_memory *memory, const struct verdict_input *input)
 {
     return input->asks_control && memory->is_trouble_shared;
 }
 
-/* Whether the current version is too quiet to be a control, but fails so often that the target is not far worse. */
+/* Whether the current build is too quiet to be a control, but fails so often that the target is not far worse. */
 static bool does_current_fail_alike(const struct verdict_memory *memory, const struct verdict_input *input)
 {
     const struct comparison_sides *doubted = &input->counts->doubted;
@@ -291,7 +291,7 @@ static bool does_current_fail_alike(const struct verdict_memory *memory, const s
            FAR_WORSE_RATIO * comparison_share_failed(calls) > comparison_share_failed(&doubted->target);
 }
 
-/* Whether the current version has a share but few calls, so that it may show the suspected failures late. */
+/* Whether the current build has a share but few calls, so that it may show the suspected failures late. */
 static bool is_current_quiet(const struct verdict_input *input)
 {
     const struct comparison_sides *step = &input->counts->step;
@@ -308,7 +308,7 @@ static bool has_stopped_failing(const struct verdict_memory *memory, const struc
     return comparison_count(&last) > 0 && comparison_share_failed(&last) < suspected / RECOVERED_PART;
 }
 
-/* Whether both versions may have shared the failures, and the target has not recovered from them. */
+/* Whether both builds may have shared the failures, and the target has not recovered from them. */
 static bool still_fails_after_excuse(const struct verdict_memory *memory, const struct verdict_input *input)
 {
     return memory->has_failed_alike && !has_stopped_failing(memory, input);
@@ -335,7 +335,7 @@ static int64_t suspicion_age_us(const struct verdict_memory *memory, const struc
     return age_us;
 }
 
-/* Silos report at different moments. A trouble of both versions therefore seems to begin or end earlier for one of
+/* Silos report at different moments. A trouble of both builds therefore seems to begin or end earlier for one of
  * them. */
 static bool is_old_enough_to_confirm(const struct verdict_input *input, int64_t age_us)
 {
@@ -365,7 +365,7 @@ static bool is_control_young(const struct verdict_memory *memory, const struct v
     return input->asks_control && !memory->is_trouble_shared && input->counts->has_pins;
 }
 
-/* The target's fresh calls must be worse than the current version's calls since the suspicion, and than its fresh
+/* The target's fresh calls must be worse than the current build's calls since the suspicion, and than its fresh
  * calls. */
 static bool are_fresh_calls_worse(const struct verdict_memory *memory, const struct verdict_input *input,
                                   int64_t age_us, struct comparison *out)
@@ -379,15 +379,15 @@ static bool are_fresh_calls_worse(const struct verdict_memory *memory, const str
     test.takes_any_control = is_control_new || is_control_troubled(memory, input);
     test.adds_past = is_control_young(memory, input);
 
-    /* A slow machine may run a larger part of the target than of the current version. That moves the target's median,
-     * but the current version's 99th percentile rises with it. So only that mark counts if both versions have become
+    /* A slow machine may run a larger part of the target than of the current build. That moves the target's median,
+     * but the current build's 99th percentile rises with it. So only that mark counts if both builds have become
      * slower. */
     test.is_tail_only = memory->is_trouble_shared;
 
     return is_worse_in_window(input, &wider, &test, out) && is_worse_in_window(input, &counts->fresh, &test, out);
 }
 
-/* Whether the target has gone on failing since the current version last failed alike. */
+/* Whether the target has gone on failing since the current build last failed alike. */
 static bool fails_alone(const struct verdict_memory *memory, const struct verdict_input *input)
 {
     return still_fails_after_excuse(memory, input) && input->now_us - memory->target_called_us < STILL_CALLED_US &&
@@ -475,7 +475,7 @@ static bool is_cleared(const struct verdict_memory *memory, const struct verdict
     return has_expired || (is_old_enough && has_enough_fresh_calls(input) && !is_still_worse(memory, input));
 }
 
-/* ---- harm to both versions ---- */
+/* ---- harm to both builds ---- */
 
 /* Without a baseline, the earlier steps tell what is usual. */
 static bool is_harmed(const struct verdict_input *input, const struct comparison_calls *calls)
@@ -486,7 +486,7 @@ static bool is_harmed(const struct verdict_input *input, const struct comparison
                                 &test);
 }
 
-/* The share of the calls that fail in both versions; 0 unless both are harmed. If only the target is harmed, a
+/* The share of the calls that fail in both builds; 0 unless both are harmed. If only the target is harmed, a
  * suspicion deals with that. */
 static double find_harm_share(const struct verdict_input *input, const struct comparison_sides *window)
 {
@@ -548,7 +548,7 @@ static void update_placed_calls(struct verdict_memory *memory, const struct verd
     memory->placed = placed;
 }
 
-/* Whether the target has not answered, although its share of the current version's calls is large. */
+/* Whether the target has not answered, although its share of the current build's calls is large. */
 static bool misses_calls_of_share(const struct comparison_calls *target, double current_calls, double share)
 {
     return !has_answered(target) && current_calls * share >= SILENT_CALLS_MIN * (1 - share);
@@ -589,27 +589,27 @@ static bool is_silent(const struct verdict_memory *memory, const struct verdict_
 /* ---- the verdict ---- */
 
 /* For SUSPECTS and FINDS, *reason has the numbers. */
-static enum verdict_move choose_move(struct verdict_memory *memory, const struct verdict_input *input,
-                                     struct comparison *reason)
+static enum suspicion_move choose_move(struct verdict_memory *memory, const struct verdict_input *input,
+                                       struct comparison *reason)
 {
     /* A suspicion of failures replaces a suspicion of slowness. */
     const enum comparison_verdict suspected = input->suspicion.verdict;
     if (suspected != COMPARISON_FAILS_MORE && raises_suspicion(memory, input, COMPARISON_FAILS_MORE, reason)) {
-        return VERDICT_SUSPECTS;
+        return SUSPICION_RAISED;
     }
-    if (suspected == COMPARISON_TOO_FEW) {
-        return raises_suspicion(memory, input, COMPARISON_SLOWER, reason) ? VERDICT_SUSPECTS : VERDICT_STAYS;
+    if (suspected == COMPARISON_NO_FINDING) {
+        return raises_suspicion(memory, input, COMPARISON_SLOWER, reason) ? SUSPICION_RAISED : SUSPICION_UNCHANGED;
     }
 
     update_shared_trouble(memory, input);
     if (is_confirmed_by_fresh_calls(memory, input, reason)) {
-        return VERDICT_FINDS;
+        return SUSPICION_CONFIRMED;
     }
     if (is_confirmed_by_quiet(memory, input)) {
         *reason = input->suspicion;
-        return VERDICT_FINDS;
+        return SUSPICION_CONFIRMED;
     }
-    return is_cleared(memory, input) ? VERDICT_CLEARS : VERDICT_STAYS;
+    return is_cleared(memory, input) ? SUSPICION_CLEARED : SUSPICION_UNCHANGED;
 }
 
 struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_input *input)
@@ -636,6 +636,7 @@ struct verdict verdict_make(struct verdict_memory *memory, const struct verdict_
 
 void verdict_spare_target(struct verdict *verdict, bool is_suspected, bool has_lasted)
 {
-    verdict->move = verdict->move == VERDICT_CLEARS || (is_suspected && has_lasted) ? VERDICT_CLEARS : VERDICT_STAYS;
+    verdict->move =
+        verdict->move == SUSPICION_CLEARED || (is_suspected && has_lasted) ? SUSPICION_CLEARED : SUSPICION_UNCHANGED;
     verdict->is_harmed = verdict->is_harmed && !has_lasted;
 }

@@ -21,7 +21,7 @@ struct verdict_memory {
     struct comparison_sides samples[VERDICT_SAMPLES]; /* the step's calls every 5 s, the oldest first */
     int64_t sampled_us;
 
-    /* The current version. */
+    /* The current build. */
     struct comparison_calls current;        /* its calls at the last verdict */
     struct comparison_calls current_newest; /* the calls that it has reported last */
     int64_t current_failed_us;              /* when it last reported a failed call */
@@ -31,17 +31,17 @@ struct verdict_memory {
     int64_t target_called_us; /* when the target last had a call under suspicion */
     uint64_t target_calls;    /* how many calls under suspicion the target had then */
     unsigned clearings;       /* how many suspicions were cleared in the rollout */
-    bool is_trouble_shared;   /* the current version has had the suspected trouble too */
-    bool has_failed_alike;    /* the current version has failed too, but in too few calls to prove a trouble */
+    bool is_trouble_shared;   /* the current build has had the suspected trouble too */
+    bool has_failed_alike;    /* the current build has failed too, but in too few calls to prove a trouble */
     int64_t excused_us;       /* when such failures last excused the target */
 
-    /* Harm to both versions. */
-    struct comparison_sides harmed; /* the step's calls when both versions were last seen harmed */
+    /* Harm to both builds. */
+    struct comparison_sides harmed; /* the step's calls when both builds were last seen harmed */
     int64_t harmed_us;              /* when that was */
     double harm_share;              /* the share of the calls that failed then; 0: the harm is over */
 
     /* Silence. */
-    uint64_t placed;               /* the current version's calls without a pin, at the last verdict */
+    uint64_t placed;               /* the current build's calls without a pin, at the last verdict */
     uint64_t placed_beside_target; /* how many of these calls came while the target had silos */
 };
 
@@ -53,7 +53,7 @@ void verdict_begin_step(struct verdict_memory *memory, const struct comparison_s
 void verdict_recall_silence(struct verdict_memory *memory, const struct comparison_sides *recorded);
 
 /* A tracker calls this if it has missed a part of the step. The target had silos in that part, so all calls that the
- * current version has had so far count towards the target's silence. */
+ * current build has had so far count towards the target's silence. */
 void verdict_assume_target_had_silos(struct verdict_memory *memory);
 
 /* Call these when the rollout's record has gained or lost the suspicion. */
@@ -63,17 +63,17 @@ void verdict_clear_suspicion(struct verdict_memory *memory, const struct verdict
 struct verdict_input {
     const struct verdict_counts *counts; /* the sums of all trackers */
     const struct comparison_past *past;  /* without `earlier_in_step` */
-    struct comparison suspicion;         /* its verdict is TOO_FEW if there is no suspicion */
+    struct comparison suspicion;         /* its verdict is NO_FINDING if there is no suspicion */
     unsigned accepted;                   /* 1 << verdict for each finding that an operator has accepted */
     size_t types;                        /* how many actor types the rollout has */
     int64_t now_us;
     struct comparison_tolerance tolerance;
-    bool asks_control; /* the step has 100 %, and the current version has got some actors back */
+    bool asks_control; /* the step has 100 %, and the current build has got some actors back */
     int64_t cold_us;   /* as verdict_cold.time_us */
 
     /* Only the rule for silence reads the following members. */
     bool has_silos;        /* the target has silos */
-    bool is_alone;         /* the current version has no silos, so the target gets all calls, whatever its share */
+    bool is_alone;         /* the current build has no silos, so the target gets all calls, whatever its share */
     uint32_t basis_points; /* the target's share, with that of a control */
     uint32_t actors;       /* how many actors of the type are called; 0: not known */
     int64_t baseline_us;   /* in how much time the baseline was counted */
@@ -81,14 +81,14 @@ struct verdict_input {
 };
 
 /* What happens to the suspicion: nothing, it begins, it is cleared, or it becomes a finding. */
-enum verdict_move { VERDICT_STAYS, VERDICT_SUSPECTS, VERDICT_CLEARS, VERDICT_FINDS };
+enum suspicion_move { SUSPICION_UNCHANGED, SUSPICION_RAISED, SUSPICION_CLEARED, SUSPICION_CONFIRMED };
 
 struct verdict {
-    enum verdict_move move;
-    struct comparison reason; /* for SUSPECTS and FINDS */
+    enum suspicion_move move;
+    struct comparison reason; /* for RAISED and CONFIRMED */
     struct comparison step;   /* compares all calls of the step; its verdict is never against the target */
     bool is_silent;           /* the target has answered no call, although many were to be expected */
-    bool is_harmed;           /* both versions fail far more than the baseline */
+    bool is_harmed;           /* both builds fail far more than the baseline */
     bool has_pins;            /* a proxy pins the users of the type */
 };
 

@@ -30,7 +30,7 @@ struct verdict_report {
 /* Calls are not judged for speed while caches are cold. */
 struct verdict_cold {
     int64_t time_us;  /* caches are cold for this long after the first calls of a process */
-    int64_t since_us; /* when the versions got other actors; caches are cold for time_us after that too */
+    int64_t since_us; /* when the builds got other actors; caches are cold for time_us after that too */
 };
 
 /* Adds the report to the counts. suspected_us is when the suspicion began, or INT64_MAX if the target is not

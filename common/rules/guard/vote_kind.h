@@ -77,7 +77,7 @@ static inline bool vote_is_served(unsigned kind)
 /* Whether votes of this kind speak against a build. */
 static inline bool vote_is_bad(unsigned kind)
 {
-    return vote_kind_get(kind)->verdict != COMPARISON_TOO_FEW;
+    return vote_kind_get(kind)->verdict != COMPARISON_NO_FINDING;
 }
 
 /* ---- sets of kinds ---- */

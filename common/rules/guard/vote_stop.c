@@ -18,20 +18,20 @@ static bool is_current_failing(const struct vote_tally *tally)
     return false;
 }
 
-enum verdict_move vote_stop_judge(const struct vote_stop_input *input)
+enum suspicion_move vote_stop_judge(const struct vote_stop_input *input)
 {
     const struct tally_finding *finding = &input->tally->finding;
     if (!tally_stops(finding, input->is_time_over)) {
-        return VERDICT_STAYS;
+        return SUSPICION_UNCHANGED;
     }
 
     /* A proxy reports both builds at once, so its finding needs no wait. But silos report at different moments. And if
      * the current build fails too, only the next heartbeats show whether it is the worse one. */
     if (!finding->is_method && !is_current_failing(input->tally)) {
-        return VERDICT_FINDS;
+        return SUSPICION_CONFIRMED;
     }
     if (input->found_for_us < input->settle_us) {
-        return VERDICT_SUSPECTS;
+        return SUSPICION_RAISED;
     }
-    return input->is_fallback_worse ? VERDICT_STAYS : VERDICT_FINDS;
+    return input->is_fallback_worse ? SUSPICION_UNCHANGED : SUSPICION_CONFIRMED;
 }

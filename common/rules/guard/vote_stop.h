@@ -18,6 +18,6 @@ struct vote_stop_input {
  *   STAYS     nothing stops the step
  *   SUSPECTS  the finding holds the step, until the next reports have come
  *   FINDS     the finding stops the rollout */
-enum verdict_move vote_stop_judge(const struct vote_stop_input *input);
+enum suspicion_move vote_stop_judge(const struct vote_stop_input *input);
 
 #endif

@@ -81,45 +81,45 @@ static bool does_control_confirm(const struct tally_finding *suspected, const st
 
 /* ---- moves ---- */
 
-static enum verdict_move ask_operator(struct vote_suspicion *suspicion)
+static enum suspicion_move ask_operator(struct vote_suspicion *suspicion)
 {
     struct tally_finding *finding = &suspicion->finding;
     finding->is_question = true;
     utf8_append(finding->text, sizeof finding->text, "; the old build had too few users at 100%% to confirm this");
-    return VERDICT_FINDS;
+    return SUSPICION_CONFIRMED;
 }
 
-static enum verdict_move begin_round(struct vote_suspicion *suspicion)
+static enum suspicion_move begin_round(struct vote_suspicion *suspicion)
 {
     if (suspicion->round == UINT8_MAX) {
         suspicion->finding.is_question = true;
-        return VERDICT_FINDS;
+        return SUSPICION_CONFIRMED;
     }
 
     suspicion->round++;
-    return VERDICT_SUSPECTS;
+    return SUSPICION_RAISED;
 }
 
-static enum verdict_move clear_suspicion(struct vote_suspicion *suspicion)
+static enum suspicion_move clear_suspicion(struct vote_suspicion *suspicion)
 {
     *suspicion = (struct vote_suspicion){.round = suspicion->round};
-    return VERDICT_CLEARS;
+    return SUSPICION_CLEARED;
 }
 
 /* ---- judging ---- */
 
-static enum verdict_move judge_fresh_votes(struct vote_suspicion *suspicion, struct vote_suspicion_memory *memory,
-                                           const struct vote_suspicion_input *input)
+static enum suspicion_move judge_fresh_votes(struct vote_suspicion *suspicion, struct vote_suspicion_memory *memory,
+                                             const struct vote_suspicion_input *input)
 {
     const struct tally_finding *suspected = &suspicion->finding;
     const struct tally_fresh *fresh = &input->tally->fresh;
     if (input->now_us - memory->round_since_us < ROUND_US + suspicion->round * ROUND_GROWTH_US) {
-        return VERDICT_STAYS;
+        return SUSPICION_UNCHANGED;
     }
 
     const bool is_bad = is_round_bad(suspected, input);
     if (is_bad && does_control_confirm(suspected, fresh)) {
-        return VERDICT_FINDS;
+        return SUSPICION_CONFIRMED;
     }
     if (!is_bad && is_clearly_worse(suspected->sides[SIDE_TARGET], fresh->in_round[SIDE_TARGET])) {
         return clear_suspicion(suspicion);
@@ -139,7 +139,7 @@ static enum verdict_move judge_fresh_votes(struct vote_suspicion *suspicion, str
         return ask_operator(suspicion);
     }
     if (!is_bad) {
-        return VERDICT_STAYS;
+        return SUSPICION_UNCHANGED;
     }
 
     if (suspicion->control_round == 0 && fresh->in_round[SIDE_CURRENT].all > 0) {
@@ -165,8 +165,8 @@ static void update_times(struct vote_suspicion_memory *memory, const struct vote
     memory->round = suspicion->round;
 }
 
-enum verdict_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct vote_suspicion_memory *memory,
-                                       const struct vote_suspicion_input *input)
+enum suspicion_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct vote_suspicion_memory *memory,
+                                         const struct vote_suspicion_input *input)
 {
     const struct tally_finding *found = &input->tally->finding;
     const bool is_suspected = tally_has_found(&suspicion->finding);
@@ -177,7 +177,7 @@ enum verdict_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct 
         return clear_suspicion(suspicion);
     }
     if (input->is_fallback_worse) {
-        return VERDICT_STAYS;
+        return SUSPICION_UNCHANGED;
     }
 
     /* A fault replaces the suspicion of a change that may be meant. */
@@ -197,5 +197,5 @@ enum verdict_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct 
     if (input->is_time_over && tally_has_found(&input->tally->broken)) {
         suspicion->finding = input->tally->broken;
     }
-    return tally_has_found(&suspicion->finding) ? VERDICT_FINDS : VERDICT_STAYS;
+    return tally_has_found(&suspicion->finding) ? SUSPICION_CONFIRMED : SUSPICION_UNCHANGED;
 }

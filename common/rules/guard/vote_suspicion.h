@@ -33,7 +33,7 @@ struct vote_suspicion_input {
  *   SUSPECTS  a suspicion begins, or goes on with a new round of votes
  *   CLEARS    the suspicion is over
  *   FINDS     its finding stops the rollout; without a control's confirmation, it has become a question */
-enum verdict_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct vote_suspicion_memory *memory,
-                                       const struct vote_suspicion_input *input);
+enum suspicion_move vote_suspicion_judge(struct vote_suspicion *suspicion, struct vote_suspicion_memory *memory,
+                                         const struct vote_suspicion_input *input);
 
 #endif

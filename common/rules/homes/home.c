@@ -139,7 +139,7 @@ bool home_block_read(qvt_slice block, struct home_slot slots[HOME_BLOCK_SLOTS])
     return block.len == 0;
 }
 
-enum proto_empty_reason home_judge(const struct placement_question *question, const struct placement_candidate *holder)
+enum proto_empty_reason home_judge(const struct placement_query *query, const struct placement_candidate *holder)
 {
     if (holder == NULL || holder->status == SILO_STATUS_DEAD || holder->is_displaced) {
         return EMPTY_REASON_NO_HOME;
@@ -153,6 +153,6 @@ enum proto_empty_reason home_judge(const struct placement_question *question, co
     uint32_t order, chosen;
     enum proto_drop_reason drop;
     enum proto_empty_reason empty;
-    placement_answer(question, &serving, 1, &order, &drop, &chosen, &empty);
+    placement_answer(query, &serving, 1, &order, &drop, &chosen, &empty);
     return chosen == 1 ? EMPTY_REASON_UNSPECIFIED : EMPTY_REASON_NO_COMPATIBLE_VERSION;
 }

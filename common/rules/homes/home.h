@@ -87,6 +87,6 @@ bool home_block_read(qvt_slice block, struct home_slot slots[HOME_BLOCK_SLOTS]);
  *
  * A displaced holder gives NO_HOME, because calls to its address would reach another silo. It keeps the slot, because
  * it may still live. */
-enum proto_empty_reason home_judge(const struct placement_question *question, const struct placement_candidate *holder);
+enum proto_empty_reason home_judge(const struct placement_query *query, const struct placement_candidate *holder);
 
 #endif

@@ -31,7 +31,7 @@ static enum home_rank rank_of(const struct placement_candidate *silo, const stru
 {
     const struct semver *version = silo->version;
     const struct placement_build *build = silo->build;
-    if (build != NULL && build->trust > 0) {
+    if (build != NULL && !placement_build_is_current(build)) {
         if (build->standing == STANDING_PROVEN) {
             return HOME_OTHER;
         }

@@ -95,9 +95,12 @@ struct build *lineup_add(struct lineup *lineup, uint64_t key, qvt_slice name)
     return &lineup->builds[lineup->count++];
 }
 
-const struct build *lineup_current(const struct lineup *lineup)
+const struct build *lineup_find_current(const struct lineup *lineup)
 {
-    return lineup->count > 0 && lineup->builds[0].standing == STANDING_PROVEN ? &lineup->builds[0] : NULL;
+    if (lineup->count == 0 || lineup_current_build(lineup)->standing != STANDING_PROVEN) {
+        return NULL;
+    }
+    return lineup_current_build(lineup);
 }
 
 const struct build *lineup_target(const struct lineup *lineup)
@@ -124,7 +127,7 @@ bool lineup_has_proven_silos(const struct lineup *lineup, uint64_t but)
 bool build_is_standby(const struct build *build, const struct lineup *lineup)
 {
     if (lineup->is_settling) { /* Silos that come back are no gain. */
-        return build->standing == STANDING_PROVEN && build != lineup->builds && build->left_us != 0;
+        return build->standing == STANDING_PROVEN && !lineup_is_current(lineup, build) && build->left_us != 0;
     }
     return lineup_is_earlier(lineup, build) && build->silos.running <= build->standby_silos;
 }
@@ -192,7 +195,8 @@ void build_tick(struct build *build, const struct lineup *lineup, int64_t elapse
     }
     clock->living = build->silos.living;
 
-    if (build != lineup->builds || lineup->size >= lineup->remembered_size || lineup->size < clock->least_size) {
+    if (!lineup_is_current(lineup, build) || lineup->size >= lineup->remembered_size ||
+        lineup->size < clock->least_size) {
         clock->shrunk_us = 0;
         clock->least_size = lineup->size;
     } else {
@@ -205,8 +209,8 @@ void build_tick(struct build *build, const struct lineup *lineup, int64_t elapse
 
 bool lineup_has_shrunk(const struct lineup *lineup)
 {
-    return lineup->count > 0 && lineup->builds[0].clock.shrunk_us >= lineup->gone_after_us &&
-           lineup->size >= lineup->builds[0].clock.least_size;
+    return lineup->count > 0 && lineup_current_build(lineup)->clock.shrunk_us >= lineup->gone_after_us &&
+           lineup->size >= lineup_current_build(lineup)->clock.least_size;
 }
 
 bool build_is_gone(const struct build *build, const struct lineup *lineup)
@@ -229,7 +233,7 @@ bool lineup_waits_for_earlier_size(const struct lineup *lineup)
         return false;
     }
 
-    const uint32_t silos = target->silos.eligible, old_silos = lineup->builds[0].silos.living;
+    const uint32_t silos = target->silos.eligible, old_silos = lineup_current_build(lineup)->silos.living;
     if (silos >= lineup->size || silos < target->silos.living || silos < old_silos) {
         return false;
     }
@@ -276,7 +280,7 @@ static void close_rollout(struct lineup *lineup)
 void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us)
 {
     move_build(lineup, find_index(lineup, key), 0);
-    set_standing(&lineup->builds[0], STANDING_PROVEN, now_us);
+    set_standing(lineup_mutable_current(lineup), STANDING_PROVEN, now_us);
     close_rollout(lineup);
 
     for (uint32_t i = lineup->count; i-- > 1;) {
@@ -295,7 +299,7 @@ void lineup_complete(struct lineup *lineup, uint64_t key, int64_t now_us)
 
 void lineup_distrust_current(struct lineup *lineup, uint64_t key, int64_t now_us)
 {
-    set_standing(&lineup->builds[0], STANDING_UNTRIED, 0);
+    set_standing(lineup_mutable_current(lineup), STANDING_UNTRIED, 0);
     lineup_complete(lineup, key, now_us);
 }
 
@@ -341,7 +345,7 @@ void lineup_claim(struct lineup *lineup, struct build *build, enum proto_claimed
 
 bool lineup_has_claimed_current(const struct lineup *lineup)
 {
-    const struct build *current = lineup_current(lineup);
+    const struct build *current = lineup_find_current(lineup);
     return current != NULL && current->left_us != 0;
 }
 
@@ -375,7 +379,7 @@ void lineup_settle(struct lineup *lineup, int64_t now_us)
 void lineup_reject(struct lineup *lineup, uint64_t key, bool is_absolute, int64_t now_us)
 {
     const struct build *fallback = lineup_fallback(lineup);
-    if (fallback != NULL && lineup->builds[0].key == key && !lineup->is_settling) {
+    if (fallback != NULL && lineup_current_build(lineup)->key == key && !lineup->is_settling) {
         move_build(lineup, (uint32_t)(fallback - lineup->builds), 0);
         set_standing(lineup->builds, STANDING_PROVEN, now_us);
     }
@@ -422,7 +426,7 @@ static bool may_be_current(const struct lineup *lineup, const struct build *buil
 
 bool lineup_replace_gone_current(struct lineup *lineup, int64_t now_us)
 {
-    const struct build *current = lineup_current(lineup);
+    const struct build *current = lineup_find_current(lineup);
     uint32_t next = 1;
     if (current == NULL || !build_is_gone(current, lineup)) {
         return false;

@@ -106,8 +106,25 @@ struct build *lineup_find(struct lineup *lineup, uint64_t key);
  * oldest build without silos that is neither proven nor the target. NULL: there is no such build. */
 struct build *lineup_add(struct lineup *lineup, uint64_t key, qvt_slice name);
 
-/* NULL: no build is proven. */
-const struct build *lineup_current(const struct lineup *lineup);
+/* The lineup must have a build. If none is proven, the first one takes the place of the current build. */
+static inline const struct build *lineup_current_build(const struct lineup *lineup)
+{
+    return &lineup->builds[0];
+}
+
+/* As lineup_current_build, for a caller that changes the build. */
+static inline struct build *lineup_mutable_current(struct lineup *lineup)
+{
+    return &lineup->builds[0];
+}
+
+static inline bool lineup_is_current(const struct lineup *lineup, const struct build *build)
+{
+    return build == lineup_current_build(lineup);
+}
+
+/* Returns the current build, or NULL if no build is proven. */
+const struct build *lineup_find_current(const struct lineup *lineup);
 
 static inline bool lineup_is_open(const struct lineup *lineup)
 {
@@ -122,8 +139,8 @@ static inline bool lineup_is_target(const struct lineup *lineup, const struct bu
 /* Whether the build is proven, but neither current nor the target. */
 static inline bool lineup_is_earlier(const struct lineup *lineup, const struct build *build)
 {
-    return build->standing == STANDING_PROVEN && build != lineup->builds && !lineup_is_target(lineup, build) &&
-           !lineup->is_settling;
+    return build->standing == STANDING_PROVEN && !lineup_is_current(lineup, build) &&
+           !lineup_is_target(lineup, build) && !lineup->is_settling;
 }
 
 /* NULL: no rollout is open. */

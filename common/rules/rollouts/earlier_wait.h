@@ -31,6 +31,6 @@ struct earlier_wait {
     int64_t left_us;  /* until the limit */
 };
 
-struct earlier_wait earlier_wait_decide(const struct earlier_wait_input *question);
+struct earlier_wait earlier_wait_decide(const struct earlier_wait_input *input);
 
 #endif

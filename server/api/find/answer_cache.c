@@ -166,6 +166,6 @@ bool answer_cache_put(struct answer_cache *cache, uint64_t caller, qvt_slice req
     *slot = cached;
     cache->bytes += size;
 
-    report_cache_hits(cache, cached); /* the question may be new, and other trackers must learn of it soon */
+    report_cache_hits(cache, cached); /* the query may be new, and other trackers must learn of it soon */
     return true;
 }

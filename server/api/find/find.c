@@ -68,11 +68,11 @@ static qvt_status reserve_choice(struct placement_result *choice, struct buf *me
     return QVT_OK;
 }
 
-qvt_status find_read_question(const struct read *read, const find_request *request, struct parsed_question *out,
-                              qvt_error *error)
+qvt_status find_read_query(const struct read *read, const find_request *request, struct parsed_query *out,
+                           qvt_error *error)
 {
     struct placement_rules rules;
-    const struct placement_request question = {
+    const struct placement_request query = {
         .actor_type = qvt_slice_text(request->actor_type),
         .version = qvt_slice_text(request->version),
         .range = qvt_slice_text(request->range),
@@ -88,12 +88,12 @@ qvt_status find_read_question(const struct read *read, const find_request *reque
         .no_older = request->no_older,
     };
 
-    const struct mirror_type_state *state = mirror_type_state(read->mirror, question.actor_type);
-    (void)mirror_policy_for(read->mirror, question.actor_type, &rules);
-    return placement_request_read(out, &question, &rules, state == NULL ? NULL : &state->placement, error);
+    const struct mirror_type_state *state = mirror_type_state(read->mirror, query.actor_type);
+    (void)mirror_policy_for(read->mirror, query.actor_type, &rules);
+    return placement_request_read(out, &query, &rules, state == NULL ? NULL : &state->placement, error);
 }
 
-static qvt_status choose_silos(const struct read *read, const struct placement_question *question,
+static qvt_status choose_silos(const struct read *read, const struct placement_query *query,
                                const find_request *request, struct placement_result *out, qvt_error *error)
 {
     if (reserve_choice(out, &read->api->candidates) != QVT_OK) {
@@ -104,12 +104,12 @@ static qvt_status choose_silos(const struct read *read, const struct placement_q
     mirror_candidates(read->mirror, qvt_slice_text(request->actor_type), out->candidates, out->hosts);
     if (request->pick) {
         out->other_version =
-            routes_pick(question, out->candidates, out->count, out->order, out->drops, &out->chosen, &out->empty);
+            routes_pick(query, out->candidates, out->count, out->order, out->drops, &out->chosen, &out->empty);
         return QVT_OK;
     }
 
-    placement_answer(question, out->candidates, out->count, out->order, out->drops, &out->chosen, &out->empty);
-    out->other_version = placement_is_other_version(question, out->candidates, out->order, out->chosen);
+    placement_answer(query, out->candidates, out->count, out->order, out->drops, &out->chosen, &out->empty);
+    out->other_version = placement_is_other_version(query, out->candidates, out->order, out->chosen);
     return QVT_OK;
 }
 
@@ -122,7 +122,7 @@ static int compare_hosts(const void *a, const void *b)
     return qvt_slice_compare((*left)->silo->id, (*right)->silo->id);
 }
 
-/* Sorts by silo id, so that the same question has the same answer on every replica. */
+/* Sorts by silo id, so that the same query has the same answer on every replica. */
 static void encode_dropped_silos(struct encoder *encoder, const struct placement_result *choice)
 {
     size_t count = 0;
@@ -189,16 +189,16 @@ static void cache_answer(struct read *read)
 
 /* ---- the handlers ---- */
 
-static qvt_status find_silos(struct read *read, const find_request *request, const struct placement_question *question,
+static qvt_status find_silos(struct read *read, const find_request *request, const struct placement_query *query,
                              qvt_error *error)
 {
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
     struct placement_result choice = {.count = mirror_candidate_count(read->mirror, actor_type)};
     if (choice.count > read->api->silos_a_turn) {
-        return find_many(read, request, question, error);
+        return find_many(read, request, query, error);
     }
 
-    QVT_TRY(choose_silos(read, question, request, &choice, error));
+    QVT_TRY(choose_silos(read, query, request, &choice, error));
     encode_choice(&read->encoder, &choice, request->explain);
     return QVT_OK;
 }
@@ -225,18 +225,18 @@ static void cache_and_count(struct read *read, const find_request *request)
 static qvt_status answer_find(struct read *read, const void *message, qvt_error *error)
 {
     const find_request *request = message;
-    struct parsed_question asked;
-    QVT_TRY(find_read_question(read, request, &asked, error));
+    struct parsed_query asked;
+    QVT_TRY(find_read_query(read, request, &asked, error));
     if (takes_random_slot(request)) {
-        placement_ask_for_slot(&asked.question, (uint32_t)(entropy_u64(read->api->options.entropy) % ROLLOUT_SLOTS));
+        placement_ask_for_slot(&asked.query, (uint32_t)(entropy_u64(read->api->options.entropy) % ROLLOUT_SLOTS));
     }
     if (request->pick) {
-        encode_varint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_PICKED_SLOT, asked.question.slot);
+        encode_varint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_PICKED_SLOT, asked.query.slot);
     }
 
-    qvt_status status = find_home(read, request, &asked.question, error);
+    qvt_status status = find_home(read, request, &asked.query, error);
     if (status == QVT_NOT_FOUND) {
-        status = find_silos(read, request, &asked.question, error);
+        status = find_silos(read, request, &asked.query, error);
     }
     QVT_TRY(status);
 

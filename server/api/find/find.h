@@ -5,9 +5,9 @@
 #include "rules/placement_request.h"
 #include "server/api/read.h"
 
-/* Makes the question from the request, and from the policy and state of its type. INVALID_ARGUMENT. */
-QVT_MUST_CHECK qvt_status find_read_question(const struct read *read,
-                                             const Quark__Version__V1__FindCompatibleSilosRequest *request,
-                                             struct parsed_question *out, qvt_error *error);
+/* Makes the query from the request, and from the policy and state of its type. INVALID_ARGUMENT. */
+QVT_MUST_CHECK qvt_status find_read_query(const struct read *read,
+                                          const Quark__Version__V1__FindCompatibleSilosRequest *request,
+                                          struct parsed_query *out, qvt_error *error);
 
 #endif

@@ -15,14 +15,14 @@ static enum proto_drop_reason drop_reason_of(const struct placement_candidate *h
 }
 
 qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
-                     const struct placement_question *question, qvt_error *error)
+                     const struct placement_query *query, qvt_error *error)
 {
-    if (!question->has_slot || !mirror_has_homes(read->mirror)) {
+    if (!query->has_slot || !mirror_has_homes(read->mirror)) {
         return QVT_NOT_FOUND;
     }
 
     qvt_slice actor_type = qvt_slice_text(request->actor_type);
-    const uint32_t index = question->slot;
+    const uint32_t index = query->slot;
     struct home_slot slot;
     qvt_status status = mirror_home(read->mirror, actor_type, index, &slot);
     if (status == QVT_NOT_FOUND) {
@@ -39,7 +39,7 @@ qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatible
         version = mirror_candidate(read->mirror, silo, actor_type, &candidate);
     }
     bool is_known = version != NULL;
-    enum proto_empty_reason empty = home_judge(question, is_known ? &candidate : NULL);
+    enum proto_empty_reason empty = home_judge(query, is_known ? &candidate : NULL);
 
     encode_uint(&read->encoder, FIND_COMPATIBLE_SILOS_RESPONSE_FIELD_EMPTY_REASON, empty);
     if (is_known && empty == EMPTY_REASON_UNSPECIFIED) {

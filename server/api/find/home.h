@@ -5,9 +5,9 @@
 #include "rules/placement_request.h"
 #include "server/api/read.h"
 
-/* Encodes the answer. Returns NOT_FOUND if the question has no slot, or if the type has no homes. Then nothing is
+/* Encodes the answer. Returns NOT_FOUND if the query has no slot, or if the type has no homes. Then nothing is
  * encoded, and error is not set. NO_MEMORY, DATA_LOSS. */
 QVT_MUST_CHECK qvt_status find_home(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
-                                    const struct placement_question *question, qvt_error *error);
+                                    const struct placement_query *query, qvt_error *error);
 
 #endif

@@ -145,11 +145,10 @@ struct group_placement {
 
 /* ---- judging ---- */
 
-static qvt_status judge_groups(struct large_find *find, const struct read *read,
-                               const struct placement_question *question, qvt_slice actor_type,
-                               struct group_placement *out)
+static qvt_status judge_groups(struct large_find *find, const struct read *read, const struct placement_query *query,
+                               qvt_slice actor_type, struct group_placement *out)
 {
-    struct placement_question unlimited = *question;
+    struct placement_query unlimited = *query;
     size_t count = mirror_group_count(read->mirror, actor_type);
     unlimited.limit = 0;
 
@@ -206,14 +205,14 @@ static qvt_status add_group(struct large_find *find, const struct group_placemen
 }
 
 static qvt_status add_chosen(struct large_find *find, const struct group_placement *placement,
-                             const struct placement_question *question)
+                             const struct placement_query *query)
 {
     uint32_t most = find->explain ? UINT32_MAX : find->left;
     for (uint32_t i = 0; i < placement->chosen; i++) {
         const struct placement_candidate *own = &placement->candidates[placement->order[i]];
         QVT_TRY(add_group(find, placement, placement->order[i], most));
         if (i > 0) {
-            bool is_tie = placement_is_tie(question, &placement->candidates[placement->order[i - 1]], own);
+            bool is_tie = placement_is_tie(query, &placement->candidates[placement->order[i - 1]], own);
             find->groups[i].rank = find->groups[i - 1].rank;
             if (!is_tie) {
                 find->groups[i].rank++;
@@ -236,7 +235,7 @@ static qvt_status add_dropped_groups(struct large_find *find, const struct group
 }
 
 static qvt_status prepare_groups(struct large_find *find, const struct group_placement *placement,
-                                 const struct placement_question *question)
+                                 const struct placement_query *query)
 {
     find->groups = arena_alloc(&find->memory, placement->count * sizeof(*find->groups));
     find->merge.lists = arena_alloc(&find->memory, placement->count * sizeof(*find->merge.lists));
@@ -244,7 +243,7 @@ static qvt_status prepare_groups(struct large_find *find, const struct group_pla
         return QVT_NO_MEMORY;
     }
 
-    QVT_TRY(add_chosen(find, placement, question));
+    QVT_TRY(add_chosen(find, placement, query));
     return add_dropped_groups(find, placement);
 }
 
@@ -281,7 +280,7 @@ static const struct mirror_silo *next_chosen(struct large_find *find, size_t *gr
 
 /* Chooses the route from the silos that the find offers first. Afterwards, all groups are outside the merge again. */
 static qvt_status choose_route(struct large_find *find, const struct group_placement *placement,
-                               const struct placement_question *question)
+                               const struct placement_query *query)
 {
     struct grouped_silo *best = arena_alloc(&find->memory, ROUTE_CHOICE_MAX * sizeof *best);
     struct placement_candidate *candidates = arena_alloc(&find->memory, ROUTE_CHOICE_MAX * sizeof *candidates);
@@ -298,7 +297,7 @@ static qvt_status choose_route(struct large_find *find, const struct group_place
         order[count] = count;
     }
 
-    find->route_count = routes_order(question, candidates, order, count);
+    find->route_count = routes_order(query, candidates, order, count);
     for (uint32_t i = 0; i < find->route_count; i++) {
         find->route[i] = best[order[i]];
     }
@@ -380,22 +379,22 @@ static void free_large_find(struct read_rest *rest)
 
 static qvt_status prepare(struct large_find *find, const struct read *read,
                           const Quark__Version__V1__FindCompatibleSilosRequest *request,
-                          const struct placement_question *question)
+                          const struct placement_query *query)
 {
     struct group_placement placement;
-    QVT_TRY(judge_groups(find, read, question, qvt_slice_text(request->actor_type), &placement));
+    QVT_TRY(judge_groups(find, read, query, qvt_slice_text(request->actor_type), &placement));
 
     if (request->pick) {
         find->left = ROUTE_CHOICE_MAX;
-        QVT_TRY(prepare_groups(find, &placement, question));
-        return choose_route(find, &placement, question);
+        QVT_TRY(prepare_groups(find, &placement, query));
+        return choose_route(find, &placement, query);
     }
-    find->left = question->limit == 0 ? UINT32_MAX : question->limit;
-    return prepare_groups(find, &placement, question);
+    find->left = query->limit == 0 ? UINT32_MAX : query->limit;
+    return prepare_groups(find, &placement, query);
 }
 
 qvt_status find_many(struct read *read, const Quark__Version__V1__FindCompatibleSilosRequest *request,
-                     const struct placement_question *question, qvt_error *error)
+                     const struct placement_query *query, qvt_error *error)
 {
     struct large_find *find = calloc(1, sizeof(*find));
     if (find == NULL) {
@@ -405,7 +404,7 @@ qvt_status find_many(struct read *read, const Quark__Version__V1__FindCompatible
     find->explain = request->explain;
     arena_init(&find->memory, SIZE_MAX);
 
-    if (prepare(find, read, request, question) != QVT_OK) {
+    if (prepare(find, read, request, query) != QVT_OK) {
         free_large_find(&find->rest);
         return qvt_error_set(error, QVT_NO_MEMORY, NULL, "out of memory for the answer");
     }

@@ -88,7 +88,7 @@ static uint32_t add_holder(struct hosts *hosts, const struct mirror *mirror, qvt
 
 /* NOT_FOUND: the type has no homes. NO_MEMORY, DATA_LOSS. */
 static qvt_status route_to_holders(struct routes **out, struct hosts *hosts, const struct read *read,
-                                   qvt_slice actor_type, const struct placement_question *question)
+                                   qvt_slice actor_type, const struct placement_query *query)
 {
     struct route_home homes[HOME_SLOTS];
     struct mirror_homes *held;
@@ -101,16 +101,16 @@ static qvt_status route_to_holders(struct routes **out, struct hosts *hosts, con
     }
     mirror_homes_free(held);
 
-    return routes_new(out, question, hosts->candidates, hosts->count, homes);
+    return routes_new(out, query, hosts->candidates, hosts->count, homes);
 }
 
 static qvt_status route_to_all(struct routes **out, struct hosts *hosts, const struct read *read, qvt_slice actor_type,
-                               const struct placement_question *question)
+                               const struct placement_query *query)
 {
     hosts->count = mirror_candidate_count(read->mirror, actor_type);
     QVT_TRY(reserve_hosts(hosts, &read->api->candidates, hosts->count));
     mirror_candidates(read->mirror, actor_type, hosts->candidates, hosts->hosts);
-    return routes_new(out, question, hosts->candidates, hosts->count, NULL);
+    return routes_new(out, query, hosts->candidates, hosts->count, NULL);
 }
 
 static void encode_route(struct encoder *encoder, const struct route *route)
@@ -168,14 +168,14 @@ static qvt_status read_routes(struct read *read, const void *request, qvt_error 
     struct routes_call *call = read->plan->data;
     const Quark__Version__V1__FindCompatibleSilosRequest find = as_find(request);
     const qvt_slice actor_type = qvt_slice_text(find.actor_type);
-    struct parsed_question asked;
+    struct parsed_query asked;
     struct hosts hosts = {.count = 0};
     struct routes *routes = NULL;
-    QVT_TRY(find_read_question(read, &find, &asked, error));
+    QVT_TRY(find_read_query(read, &find, &asked, error));
 
-    qvt_status status = route_to_holders(&routes, &hosts, read, actor_type, &asked.question);
+    qvt_status status = route_to_holders(&routes, &hosts, read, actor_type, &asked.query);
     if (status == QVT_NOT_FOUND) {
-        status = route_to_all(&routes, &hosts, read, actor_type, &asked.question);
+        status = route_to_all(&routes, &hosts, read, actor_type, &asked.query);
     }
     if (status != QVT_OK) {
         return mirror_homes_error(status, find.actor_type, error);

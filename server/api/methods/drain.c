@@ -35,7 +35,7 @@ static qvt_status judge_stop(struct stop_check *out, const struct cluster *clust
 }
 
 /* Appends a text such as `"OrderActor" 1.0.0 for web-1, web-2`. */
-static qvt_status describe_question(const struct stop_check *check, const struct stop_row *row, struct buf *out)
+static qvt_status describe_query(const struct stop_check *check, const struct stop_row *row, struct buf *out)
 {
     qvt_slice version = row->version.len > 0 ? row->version : row->range;
     QVT_TRY(buf_printf(out, "\"%.*s\"%s%.*s", (int)row->actor_type.len, (const char *)row->actor_type.data,
@@ -57,14 +57,14 @@ static qvt_status describe_row(const struct stop_check *check, size_t index, str
 {
     const struct stop_row *row = &check->rows[index];
     QVT_TRY(buf_printf(out, "%s", index == 0 ? "" : "; "));
-    if (row->cause != STOP_CAUSE_QUESTION) {
+    if (row->cause != STOP_CAUSE_QUERY) {
         return stop_describe_cause(row, out);
     }
 
-    if (index == 0 || check->rows[index - 1].cause != STOP_CAUSE_QUESTION) {
+    if (index == 0 || check->rows[index - 1].cause != STOP_CAUSE_QUERY) {
         QVT_TRY(buf_printf(out, "callers would have no silo left: "));
     }
-    return describe_question(check, row, out);
+    return describe_query(check, row, out);
 }
 
 static qvt_status describe_rows(const struct stop_check *check, struct buf *out)

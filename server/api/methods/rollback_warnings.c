@@ -20,11 +20,11 @@ struct rollback {
     struct needing_callers stranded;
 };
 
-static bool build_serves(const struct rollback *rollback, uint64_t key, const struct placement_question *question)
+static bool build_serves(const struct rollback *rollback, uint64_t key, const struct placement_query *query)
 {
     const struct type_offers *offers = &rollback->offers;
     for (uint32_t i = 0; i < offers->count; i++) {
-        if (offers->list[i].build_key == key && type_offer_serves(offers, &offers->list[i], question)) {
+        if (offers->list[i].build_key == key && type_offer_serves(offers, &offers->list[i], query)) {
             return true;
         }
     }
@@ -33,19 +33,19 @@ static bool build_serves(const struct rollback *rollback, uint64_t key, const st
 
 /* Lists the callers of a version that the rejected build serves, and the earlier one does not. The silos of the rejected
  * build end with it. If no record tells the versions of the earlier build, every caller that names a version counts. */
-static void find_moved_on(const struct rollback *rollback, const struct asked_question *asked,
+static void find_moved_on(const struct rollback *rollback, const struct asked_query *asked,
                           struct needing_callers *found)
 {
-    struct parsed_question read;
-    if (question_version(&asked->question).len == 0 || !question_read(&read, &asked->question, &rollback->offers) ||
-        !build_serves(rollback, rollback->rejected->key, &read.question) ||
-        build_serves(rollback, rollback->earlier->key, &read.question)) {
+    struct parsed_query read;
+    if (query_version(&asked->query).len == 0 || !query_read(&read, &asked->query, &rollback->offers) ||
+        !build_serves(rollback, rollback->rejected->key, &read.query) ||
+        build_serves(rollback, rollback->earlier->key, &read.query)) {
         return;
     }
 
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
-        if (question_caller_counts(rollback->mirror, caller, rollback->now_us) &&
-            question_caller_build(rollback->mirror, caller) != rollback->rejected->key) {
+        if (query_caller_counts(rollback->mirror, caller, rollback->now_us) &&
+            query_caller_build(rollback->mirror, caller) != rollback->rejected->key) {
             needing_callers_add(found, caller);
         }
     }
@@ -66,16 +66,16 @@ static void search_own_type(struct rollback *rollback, const struct demand_type 
     }
 }
 
-/* The earlier build may have no silos now. Its questions count all the same, because it is about to start again. */
-static void find_stranded_callers(struct rollback *rollback, const struct asked_question *asked)
+/* The earlier build may have no silos now. Its queries count all the same, because it is about to start again. */
+static void find_stranded_callers(struct rollback *rollback, const struct asked_query *asked)
 {
-    if (asked->question.is_rest || question_is_served(&asked->question, &rollback->offers)) {
+    if (asked->query.is_rest || query_is_served(&asked->query, &rollback->offers)) {
         return;
     }
 
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
         if (demand_may_ask(caller, rollback->now_us) &&
-            question_caller_build(rollback->mirror, caller) == rollback->earlier->key) {
+            query_caller_build(rollback->mirror, caller) == rollback->earlier->key) {
             needing_callers_add(&rollback->stranded, caller);
         }
     }
@@ -156,7 +156,7 @@ void rollback_warn(struct encoder *encoder, uint32_t field, const struct cluster
     }
 
     struct rollback rollback = {.rejected = service_find_build(service->message, rollout->target_build->key),
-                                .earlier = service->message->builds[0]};
+                                .earlier = service_current_build(service->message)};
     if (rollback.earlier == rollback.rejected) {
         rollback.earlier = rollout->from_build;
     }
@@ -175,6 +175,7 @@ void rollback_warn_of_rejection(struct encoder *encoder, uint32_t field, const s
         return;
     }
 
-    struct rollback rollback = {.rejected = build_record_of(rejected), .earlier = service->message->builds[0]};
+    struct rollback rollback = {.rejected = build_record_of(rejected),
+                                .earlier = service_current_build(service->message)};
     warn_of_callers(encoder, field, cluster, service, &rollback, false);
 }

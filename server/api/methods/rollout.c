@@ -128,7 +128,7 @@ static void encode_progress(struct read *read, const rollout_message *rollout, c
     struct encoder *encoder = &read->encoder;
     size_t offset = encode_begin(encoder);
     rollout_wait_encode(encoder, read->cluster_name, rollout, view);
-    encode_time_us(encoder, ROLLOUT_PROGRESS_FIELD_STEP_LEFT, longer_of(view->question.left_us, 0));
+    encode_time_us(encoder, ROLLOUT_PROGRESS_FIELD_STEP_LEFT, longer_of(view->input.left_us, 0));
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS, view->plan.silos);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_TARGET_SILOS_NEEDED, view->plan.needed);
     encode_uint(encoder, ROLLOUT_PROGRESS_FIELD_STALLED, status->is_stalled);
@@ -166,7 +166,7 @@ static qvt_status add_progress(struct read *read, const rollout_message *rollout
     if (result == QVT_OK) {
         encode_progress(read, rollout, &status);
     }
-    if (result == QVT_OK && status.view.question.lacks_type) {
+    if (result == QVT_OK && status.view.input.lacks_type) {
         warn_of_missing_version(read, rollout, status.view.evidence->lacked_type);
     }
 

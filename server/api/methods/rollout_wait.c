@@ -87,8 +87,8 @@ static void describe_silos(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_messag
                            const struct rollout_view *view)
 {
     const struct rollout_plan *plan = &view->plan;
-    bool has_passed = view->question.has_passed || plan->next == ROLLOUT_GROWS;
-    uint32_t basis_points = has_passed ? view->question.next_basis_points : view->question.step_basis_points;
+    bool has_passed = view->input.has_passed || plan->next == ROLLOUT_GROWS;
+    uint32_t basis_points = has_passed ? view->input.next_basis_points : view->input.step_basis_points;
     struct rollout_plan_type without_min_ready = view->types[plan->type];
     const struct rollout_words words = rollout_words(rollout, rollout->actor_types[plan->type]);
     without_min_ready.min_ready = 0;
@@ -138,7 +138,7 @@ static void describe_unseen_endpoints(char out[ROLLOUT_WAIT_TEXT_MAX], const rol
     const char *voters = finding_words(rollout).actors, *separator = ":";
     utf8_format(out, ROLLOUT_WAIT_TEXT_MAX,
                 "%s, for at most %" PRId64 " min. Each of these endpoints needs %d at build %s", voters,
-                (VOTES_WAIT_MAX_US + view->question.left_us + 59999999) / 60000000, VOTES_ENOUGH,
+                (VOTES_WAIT_MAX_US + view->input.left_us + 59999999) / 60000000, VOTES_ENOUGH,
                 rollout_words(rollout, NULL).target);
 
     for (size_t i = 0; i < votes->count; i++) {
@@ -208,7 +208,7 @@ static const char *list_causes_of_silence(const rollout_message *rollout, const 
 static void describe_silence(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target, const rollout_message *rollout,
                              const struct rollout_view *view)
 {
-    if (view->question.has_complaints) {
+    if (view->input.has_complaints) {
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "answers: %s must serve some calls, because %s", target,
                     view->evidence->complaints.text);
         return;
@@ -230,7 +230,7 @@ static void describe_silence(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target
 
 static void describe_callers(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target, const struct rollout_view *view)
 {
-    if (view->question.lacks_type) {
+    if (view->input.lacks_type) {
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "callers: %s lacks \"%s\", which was called in the last 10 minutes",
                     target, UTF8_SHORT(view->evidence->lacked_type));
     } else {
@@ -242,7 +242,7 @@ static void describe_callers(char out[ROLLOUT_WAIT_TEXT_MAX], const char *target
 
 static const char *explain_missing_counts(const struct rollout_view *view)
 {
-    if (view->question.is_exchange_broken) {
+    if (view->input.is_exchange_broken) {
         return "a tracker cannot read the other trackers' counts from Redis, or cannot write its own. Look for "
                "\"counts not exchanged\" in the trackers' logs, and repair Redis";
     }
@@ -261,7 +261,7 @@ static void describe_wait(char out[ROLLOUT_WAIT_TEXT_MAX], const rollout_message
     case ROLLOUT_WAITS_FOR_NOTHING: utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "nothing: it goes on now"); break;
     case ROLLOUT_WAITS_FOR_TIME:
         utf8_format(out, ROLLOUT_WAIT_TEXT_MAX, "time: the step has %" PRId64 " s left",
-                    (view->question.left_us + 999999) / 1000000);
+                    (view->input.left_us + 999999) / 1000000);
         break;
     case ROLLOUT_WAITS_FOR_SILOS: describe_silos(out, rollout, view); break;
     case ROLLOUT_WAITS_FOR_START:
@@ -343,7 +343,7 @@ static void append_ways_out_of_freeze(struct encoder *encoder, const char *clust
         advice_append_within(encoder, ", or ", &start, cluster, " when the cause is gone");
     } else if (find_flagged_type(rollout, view, ROLLOUT_LACKS_STATES) == NULL) {
         advice_append_within(encoder, ", or ", find_unreadable(rollout, view) != NULL ? &one_way : &resume, cluster,
-                             view->question.is_asking ? " if the change is meant" : " to go on");
+                             view->input.is_asking ? " if the change is meant" : " to go on");
         if (find_unreadable(rollout, view) != NULL) {
             encode_raw(encoder, qvt_slice_text(", after which a rollback may strand actors"));
         }
@@ -372,7 +372,7 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
             advice_append_within(encoder, "; ", &drain, cluster,
                                  " moves them, and gives all calls of that silo to others");
         }
-        if (view->question.has_complaints && !rollout->one_way) {
+        if (view->input.has_complaints && !rollout->one_way) {
             advice_append_within(encoder, "; if the build is at fault, run ", &rollback, cluster, "");
         }
         advice_append_within(encoder, "; ", &advance, cluster,
@@ -388,7 +388,7 @@ static void append_commands(struct encoder *encoder, const char *cluster, const 
                              ", which ends all calls to them");
         break;
     case ROLLOUT_WAITS_FOR_APPROVAL:
-        if (view->question.basis_points == 0) {
+        if (view->input.basis_points == 0) {
             advice_append_within(encoder, "; for testers, see ", &status, cluster, "");
         }
         break;

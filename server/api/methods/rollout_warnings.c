@@ -13,7 +13,7 @@
 #include "server/mirror/rollouts/type_rollout.h"
 #include "server/mirror/many.h"
 #include "server/api/problems/problems.h"
-#include "server/control/drains/questions.h"
+#include "server/control/callers/queries.h"
 
 /* A warning names at most CALLERS_NAMED callers, of the first CALLERS_READ that it finds. */
 #define CALLERS_NAMED 5u
@@ -67,7 +67,7 @@ static bool lets_through(const struct type_policy *barrier, const struct semver 
 {
     const struct placement_candidate candidate = {
         .version = &barrier->target, .status = SILO_STATUS_ACTIVE, .scheduling = SCHEDULING_SCHEDULABLE};
-    struct placement_question question = {
+    struct placement_query query = {
         .version = asked, .mode = barrier->rules.mode, .selector = SELECTOR_ALL, .ramp_target = &barrier->target};
     struct range range;
     const char *why;
@@ -80,25 +80,25 @@ static bool lets_through(const struct type_policy *barrier, const struct semver 
         if (range_parse(&range, barrier->rules.range, &why) != QVT_OK) {
             return true;
         }
-        question.range = &range;
+        query.range = &range;
     }
 
-    placement_answer(&question, &candidate, 1, &order, &drop, &chosen, &empty);
+    placement_answer(&query, &candidate, 1, &order, &drop, &chosen, &empty);
     return chosen > 0;
 }
 
-static bool uses_policy(const struct demand_question *question)
+static bool uses_policy(const struct demand_query *query)
 {
-    return question->mode == COMPATIBILITY_MODE_UNSPECIFIED && question->range.len == 0;
+    return query->mode == COMPATIBILITY_MODE_UNSPECIFIED && query->range.len == 0;
 }
 
-static bool is_kept_out(const struct type_policy *barrier, const struct demand_question *question)
+static bool is_kept_out(const struct type_policy *barrier, const struct demand_query *query)
 {
     struct semver asked;
-    return uses_policy(question) && semver_read(&asked, question->version) && !lets_through(barrier, &asked);
+    return uses_policy(query) && semver_read(&asked, query->version) && !lets_through(barrier, &asked);
 }
 
-/* The questions of the last 10 minutes. */
+/* The queries of the last 10 minutes. */
 struct recent_demand {
     const struct mirror *mirror;
     const struct demand *demand;
@@ -110,7 +110,7 @@ static bool is_policy_unused(const struct type_policy *barrier, const struct rec
 {
     const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
     for (size_t i = 0; i < asked->count; i++) {
-        if (uses_policy(&asked->list[i]->question)) {
+        if (uses_policy(&asked->list[i]->query)) {
             return false;
         }
     }
@@ -119,30 +119,30 @@ static bool is_policy_unused(const struct type_policy *barrier, const struct rec
 
 /* Collects the named callers that the policy keeps from the target, ranked by their finds. */
 static size_t read_callers(const struct type_policy *barrier, const struct recent_demand *demanded,
-                           struct question_caller callers[CALLERS_READ])
+                           struct query_caller callers[CALLERS_READ])
 {
     const struct demand_type *asked = demand_about(demanded->demand, barrier->actor_type);
     size_t count = 0;
     for (size_t i = 0; i < asked->count; i++) {
-        if (!is_kept_out(barrier, &asked->list[i]->question)) {
+        if (!is_kept_out(barrier, &asked->list[i]->query)) {
             continue;
         }
         const struct demand_caller *caller = asked->list[i]->callers;
         for (; caller != NULL && count < CALLERS_READ; caller = caller->next) {
-            if (caller->who.name.len > 0 && question_caller_counts(demanded->mirror, caller, demanded->now_us)) {
+            if (caller->who.name.len > 0 && query_caller_counts(demanded->mirror, caller, demanded->now_us)) {
                 const uint64_t finds = demand_finds(caller, demanded->now_us);
-                callers[count++] = (struct question_caller){.name = caller->who.name, .finds = finds};
+                callers[count++] = (struct query_caller){.name = caller->who.name, .finds = finds};
             }
         }
     }
 
-    return question_callers_rank(callers, question_callers_merge(callers, count));
+    return query_callers_rank(callers, query_callers_merge(callers, count));
 }
 
 static void name_callers(struct encoder *encoder, const struct type_policy *barrier,
                          const struct recent_demand *demanded, struct buf *text)
 {
-    struct question_caller callers[CALLERS_READ];
+    struct query_caller callers[CALLERS_READ];
     size_t count = read_callers(barrier, demanded, callers);
     for (size_t i = 0; i < count && i < CALLERS_NAMED; i++) {
         encode_record_status(encoder, buf_append_text(text, i == 0 ? "; it concerns " : ", "));

@@ -3,7 +3,7 @@
 #define QVT_SERVER_API_METHODS_ROLLOUT_WARNINGS_H
 
 #include "server/api/encode.h"
-#include "server/control/drains/demand.h"
+#include "server/control/callers/demand.h"
 #include "server/control/rollouts/rollout.h"
 
 struct cluster;

@@ -100,7 +100,7 @@ qvt_status stop_judge(struct stop_check *out, const struct cluster *cluster, str
     return QVT_OK;
 }
 
-void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct question_caller *caller)
+void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct query_caller *caller)
 {
     size_t offset = encode_begin(encoder);
     encode_bytes(encoder, CALLER_FIELD_NAME, caller->name);
@@ -147,7 +147,7 @@ static void encode_row(struct encoder *encoder, const struct stop_check *check, 
     encode_uint(encoder, STOP_CHECK_ROW_FIELD_SILOS_BEFORE, row->silos_before);
     encode_uint(encoder, STOP_CHECK_ROW_FIELD_SILOS_LEFT, row->silos_left);
     encode_uint(encoder, STOP_CHECK_ROW_FIELD_ASSUMED, row->assumed);
-    if (row->cause != STOP_CAUSE_QUESTION) {
+    if (row->cause != STOP_CAUSE_QUERY) {
         size_t offset = encode_begin(encoder);
         encode_record_status(encoder, stop_describe_cause(row, encoder->out));
         encode_end(encoder, STOP_CHECK_ROW_FIELD_WHY, offset);
@@ -204,7 +204,7 @@ typedef Quark__Version__V1__CheckStopRequest stop_request;
 /* ---- CheckStop: the request ---- */
 
 /* The limit for each of a plan's lists: silos, policies and shares. The check tries each entry with every type or
- * question. */
+ * query. */
 enum { ASSUMED_MAX = 1000 };
 
 /* The arrays of a plan. */

@@ -16,7 +16,7 @@ void stop_ask_others(struct api *api, qvt_rpc_unary *unary, const char *cluster_
 /* Whether callers may need a build of the service with this name, so that the other trackers should be asked. */
 bool stop_may_have_needs(struct api *api, const char *cluster_requested, qvt_slice service);
 
-/* Appends why the row is not SAFE, as a sentence without a full stop. Not for STOP_CAUSE_QUESTION. NO_MEMORY. */
+/* Appends why the row is not SAFE, as a sentence without a full stop. Not for STOP_CAUSE_QUERY. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status stop_describe_cause(const struct stop_row *row, struct buf *out);
 
 /* Judges the plan by every find that this tracker has answered until now. The caller sets plan->mirror; this sets
@@ -28,7 +28,7 @@ QVT_MUST_CHECK qvt_status stop_judge(struct stop_check *out, const struct cluste
 void stop_encode_rows(struct encoder *encoder, uint32_t field, const struct stop_check *check);
 
 /* Appends a Caller message. */
-void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct question_caller *caller);
+void stop_encode_caller(struct encoder *encoder, uint32_t field, const struct query_caller *caller);
 
 /* Appends one text for each of check->rolled_back. */
 void stop_encode_warnings(struct encoder *encoder, uint32_t field, const struct stop_check *check);

@@ -27,7 +27,7 @@ static void list_silo(void *data, const struct mirror_silo *silo)
     }
 
     const struct placement_build *build = mirror_silo_build(list->mirror, silo);
-    if (build != NULL && (build->trust == 0) == list->takes_current_build) {
+    if (build != NULL && placement_build_is_current(build) == list->takes_current_build) {
         problem_silos_add(&list->silos, silo);
     }
 }

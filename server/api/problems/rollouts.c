@@ -217,7 +217,7 @@ static void report_paused_rollout(const struct examined_rollout *subject, bool i
 static void report_wait(const struct examined_rollout *subject, const struct rollout_status *status, const char *wait)
 {
     const struct rollout_plan *plan = &status->view.plan;
-    const bool lacks_counts = plan->waits_for == ROLLOUT_WAITS_FOR_COUNTS && status->view.question.is_exchange_broken;
+    const bool lacks_counts = plan->waits_for == ROLLOUT_WAITS_FOR_COUNTS && status->view.input.is_exchange_broken;
 
     if (plan->waits_for == ROLLOUT_WAITS_FOR_SILOS &&
         mirror_service_awaits_pins(subject->problems->mirror, qvt_slice_text(subject->rollout->service))) {

@@ -157,11 +157,11 @@ static void describe_living_versions(struct problems *problems, struct demand *d
 static void report_unserved_callers(struct problems *problems, struct demand *demand,
                                     const struct caller_troubles *troubles)
 {
-    const struct demand_question *question = &troubles->last->asked->question;
-    const qvt_slice version = question_version(question);
+    const struct demand_query *query = &troubles->last->asked->query;
+    const qvt_slice version = query_version(query);
     const struct problem problem = {.kind = PROBLEM_KIND_CALLERS_UNSERVED,
                                     .severity = SEVERITY_CRITICAL,
-                                    .subject = question->actor_type,
+                                    .subject = query->actor_type,
                                     .details = {"versions", .flag = "--unserved"}};
     uint32_t count = 0;
     for (size_t i = 0; i < sizeof troubles->unserved / sizeof troubles->unserved[0]; i++) {
@@ -169,13 +169,13 @@ static void report_unserved_callers(struct problems *problems, struct demand *de
     }
 
     char living[LIVING_TEXT_MAX];
-    describe_living_versions(problems, demand, question->actor_type, living);
+    describe_living_versions(problems, demand, query->actor_type, living);
     problems_add(problems, &problem,
                  "%" PRIu32 " %s no silo; last, %s asked for \"%s\"%s%s (%s)%s: start silos that can serve them, or "
                  "change the policy",
                  count, count == 1 ? "caller gets" : "callers get",
                  troubles->last->who.name.len == 0 ? "a caller without a name" : UTF8_SHORT(troubles->last->who.name),
-                 UTF8_SHORT(question->actor_type), version.len == 0 ? "" : " ", UTF8_SHORT(version),
+                 UTF8_SHORT(query->actor_type), version.len == 0 ? "" : " ", UTF8_SHORT(version),
                  versions_reason_name(troubles->last_reason), living);
 }
 

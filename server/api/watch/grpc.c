@@ -44,7 +44,7 @@ static void on_end(void *data, const qvt_error *error)
     qvt_rpc_server_call_finish(data, error);
 }
 
-/* Checks a question that the client answered itself. The version is empty if the find asked for none. */
+/* Checks a query that the client answered itself. The version is empty if the find asked for none. */
 static qvt_status check_count(const Quark__Version__V1__DemandCount *finds, qvt_error *error)
 {
     qvt_slice version = qvt_slice_text(finds->version);

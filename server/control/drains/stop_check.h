@@ -1,11 +1,11 @@
-/* May these silos stop? Asks every question of the last 10 minutes again, as if they were dead, and looks where the
+/* May these silos stop? Asks every query of the last 10 minutes again, as if they were dead, and looks where the
  * actors of each version would go. One pure function: it reads the mirror and the demand, and changes nothing. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_STOP_CHECK_H
 #define QVT_SERVER_CONTROL_DRAINS_STOP_CHECK_H
 
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/mirror.h"
-#include "server/control/drains/questions.h"
+#include "server/control/callers/queries.h"
 
 enum stop_result {
     STOP_UNSPECIFIED = STOP_RESULT_UNSPECIFIED,
@@ -16,7 +16,7 @@ enum stop_result {
 
 /* Why a row is not SAFE. */
 enum stop_cause {
-    STOP_CAUSE_QUESTION, /* a question keeps fewer silos than min_ready, or none */
+    STOP_CAUSE_QUERY, /* a query keeps fewer silos than min_ready, or none */
     /* The actors of the current version would go ... */
     STOP_CAUSE_TO_TARGET,      /* to the target of the open rollout */
     STOP_CAUSE_TO_THIRD,       /* to a version that is not part of the open rollout */
@@ -62,14 +62,14 @@ struct stop_plan {
     bool looks_for_need; /* set is_needed and is_last_of_version, which takes more time */
 };
 
-/* A question or a version that keeps too few silos. Only a question has callers. */
+/* A query or a version that keeps too few silos. Only a query has callers. */
 struct stop_row {
     enum stop_result result;
     enum stop_cause cause;
     qvt_slice actor_type;
     qvt_slice version;
     qvt_slice range;
-    enum proto_compatibility_mode mode; /* the mode in force; UNSPECIFIED: the question names no version */
+    enum proto_compatibility_mode mode; /* the mode in force; UNSPECIFIED: the query names no version */
     uint32_t silos_before;
     uint32_t silos_left;
     uint32_t silos_needed; /* for BELOW_HALF */
@@ -83,7 +83,7 @@ struct stop_check {
     struct stop_row *rows; /* the worst first */
     size_t row_count;
     /* The callers of all rows. Those of a row begin at its first_caller, and the one that asks most comes first. */
-    struct question_caller *callers;
+    struct query_caller *callers;
     size_t caller_count;
     qvt_slice *rolled_back; /* the actor types that keep only silos of versions that were rolled back */
     size_t rolled_back_count;

@@ -1,7 +1,7 @@
-/* Counts how many silos of an actor type can serve a question, before a stop and after it.
+/* Counts how many silos of an actor type can serve a query, before a stop and after it.
  *
- * The silos are read as groups that placement treats alike, so a question is judged once for each group. The
- * stopping silos get groups of their own. A question that the rules refuse is served by nobody. The only failure is
+ * The silos are read as groups that placement treats alike, so a query is judged once for each group. The
+ * stopping silos get groups of their own. A query that the rules refuse is served by nobody. The only failure is
  * NO_MEMORY. */
 #include "server/control/drains/type_silos.h"
 
@@ -293,25 +293,24 @@ bool type_silos_serves(const struct type_silos *silos, uint32_t index)
            drop == DROP_REASON_LIMIT || drop == DROP_REASON_ROLLOUT;
 }
 
-/* The conditions under which a question is judged. */
-struct question_conditions {
+/* The conditions under which a query is judged. */
+struct query_conditions {
     const struct placement_rules *rules;
     const struct placement_state *state;
-    const struct semver
-        *actor_version; /* the version that the actor belongs to; NULL: the question is about no actor */
+    const struct semver *actor_version; /* the version that the actor belongs to; NULL: the query is about no actor */
 };
 
-/* Counts the silos of these groups that serve the question. Without an actor, every silo counts that can serve it, even
+/* Counts the silos of these groups that serve the query. Without an actor, every silo counts that can serve it, even
  * if a find would prefer others. */
-static struct serving_silos ask_groups(const struct type_silos *silos, const struct demand_question *question,
-                                       const struct question_conditions *under, uint32_t first, uint32_t count)
+static struct serving_silos ask_groups(const struct type_silos *silos, const struct demand_query *query,
+                                       const struct query_conditions *under, uint32_t first, uint32_t count)
 {
     const struct placement_candidate *candidates = &silos->candidates[first];
     const struct type_group *groups = &silos->groups[first];
-    struct placement_request request = demand_request(question);
+    struct placement_request request = demand_request(query);
     request.limit = under->actor_version == NULL ? 1 : 0;
     struct serving_silos served = {.all = 0};
-    struct parsed_question asked;
+    struct parsed_query asked;
     uint32_t chosen = 0;
     if (placement_request_read(&asked, &request, under->rules, under->state, NULL) != QVT_OK) {
         for (uint32_t i = 0; i < count; i++) {
@@ -321,9 +320,9 @@ static struct serving_silos ask_groups(const struct type_silos *silos, const str
         return served;
     }
 
-    asked.question.actor_version = under->actor_version;
-    served.mode = asked.question.mode;
-    placement_answer(&asked.question, candidates, count, silos->order, silos->drops, &chosen, &served.empty);
+    asked.query.actor_version = under->actor_version;
+    served.mode = asked.query.mode;
+    placement_answer(&asked.query, candidates, count, silos->order, silos->drops, &chosen, &served.empty);
 
     for (uint32_t i = 0; i < count; i++) {
         bool serves =
@@ -339,33 +338,33 @@ static struct serving_silos ask_groups(const struct type_silos *silos, const str
     return served;
 }
 
-struct serving_silos type_silos_before(const struct type_silos *silos, const struct demand_question *question,
+struct serving_silos type_silos_before(const struct type_silos *silos, const struct demand_query *query,
                                        const struct placement_rules *rules)
 {
-    const struct question_conditions under = {.rules = rules, .state = silos->state};
-    return ask_groups(silos, question, &under, 0, silos->stopping + silos->staying);
+    const struct query_conditions under = {.rules = rules, .state = silos->state};
+    return ask_groups(silos, query, &under, 0, silos->stopping + silos->staying);
 }
 
 void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules)
 {
-    const struct demand_question question = {.actor_type = actor_type};
-    const struct question_conditions under = {.rules = rules, .state = silos->state};
-    (void)ask_groups(silos, &question, &under, 0, silos->stopping + silos->staying + silos->added);
+    const struct demand_query query = {.actor_type = actor_type};
+    const struct query_conditions under = {.rules = rules, .state = silos->state};
+    (void)ask_groups(silos, &query, &under, 0, silos->stopping + silos->staying + silos->added);
 }
 
 /* Asks for an actor of the rollout's target, and for one of the current version. The answer with fewer eligible silos
  * counts. */
-static struct serving_silos ask_for_actors(const struct type_silos *silos, const struct demand_question *question,
+static struct serving_silos ask_for_actors(const struct type_silos *silos, const struct demand_query *query,
                                            const struct placement_rules *rules, uint32_t basis_points)
 {
     struct placement_state state = *silos->state;
-    struct question_conditions under = {.rules = rules, .state = &state, .actor_version = state.target};
+    struct query_conditions under = {.rules = rules, .state = &state, .actor_version = state.target};
     uint32_t count = silos->staying + silos->added;
     state.basis_points = basis_points;
 
-    struct serving_silos taken = ask_groups(silos, question, &under, silos->stopping, count);
+    struct serving_silos taken = ask_groups(silos, query, &under, silos->stopping, count);
     under.actor_version = state.current;
-    struct serving_silos others = ask_groups(silos, question, &under, silos->stopping, count);
+    struct serving_silos others = ask_groups(silos, query, &under, silos->stopping, count);
 
     if (basis_points == 0) {
         return others;
@@ -373,13 +372,13 @@ static struct serving_silos ask_for_actors(const struct type_silos *silos, const
     return basis_points == ROLLOUT_BASIS_POINTS_ALL || taken.ready < others.ready ? taken : others;
 }
 
-struct serving_silos type_silos_left(const struct type_silos *silos, const struct demand_question *question,
+struct serving_silos type_silos_left(const struct type_silos *silos, const struct demand_query *query,
                                      const struct placement_rules *rules)
 {
     const struct stop_share *share = silos->share;
-    const struct question_conditions under = {.rules = rules, .state = silos->state};
+    const struct query_conditions under = {.rules = rules, .state = silos->state};
     if (share != NULL) {
-        return ask_for_actors(silos, question, rules, share->basis_points);
+        return ask_for_actors(silos, query, rules, share->basis_points);
     }
-    return ask_groups(silos, question, &under, silos->stopping, silos->staying + silos->added);
+    return ask_groups(silos, query, &under, silos->stopping, silos->staying + silos->added);
 }

@@ -1,12 +1,12 @@
 /* Private to server/control: the silos that have an actor type, before a stop and after it, and how many of them can
- * serve a question. */
+ * serve a query. */
 #ifndef QVT_SERVER_CONTROL_DRAINS_TYPE_SILOS_H
 #define QVT_SERVER_CONTROL_DRAINS_TYPE_SILOS_H
 
 #include "server/mirror/many.h"
 #include "server/control/drains/stop_check.h"
 
-/* Silos with the same version, status and scheduling. A question gets all of them or none. */
+/* Silos with the same version, status and scheduling. A query gets all of them or none. */
 struct type_group {
     qvt_slice version; /* as one of them wrote it; empty for silos that are added */
     uint32_t silos;
@@ -33,11 +33,11 @@ struct type_silos {
     uint32_t added;
 };
 
-/* How many silos can serve a question. */
+/* How many silos can serve a query. */
 struct serving_silos {
     uint32_t all;
     uint32_t ready;                     /* those that are not suspect */
-    enum proto_compatibility_mode mode; /* the mode that applies to the question */
+    enum proto_compatibility_mode mode; /* the mode that applies to the query */
     enum proto_empty_reason empty;      /* why there is none */
 };
 
@@ -57,17 +57,17 @@ bool type_silos_stops(const struct type_silos *silos, const struct mirror_silo *
 /* Reads the silos that have the type. NO_MEMORY. */
 QVT_MUST_CHECK qvt_status type_silos_read(struct type_silos *silos, qvt_slice actor_type);
 
-/* Asks the question by these rules, now and after the stop. A question that the rules refuse is served by nobody. */
-struct serving_silos type_silos_before(const struct type_silos *silos, const struct demand_question *question,
+/* Asks the query by these rules, now and after the stop. A query that the rules refuse is served by nobody. */
+struct serving_silos type_silos_before(const struct type_silos *silos, const struct demand_query *query,
                                        const struct placement_rules *rules);
-struct serving_silos type_silos_left(const struct type_silos *silos, const struct demand_question *question,
+struct serving_silos type_silos_left(const struct type_silos *silos, const struct demand_query *query,
                                      const struct placement_rules *rules);
 
 /* Asks for any version of the type, of all groups: those that stop, stay and are added. type_silos_serves has the
  * result. */
 void type_silos_ask_all(const struct type_silos *silos, qvt_slice actor_type, const struct placement_rules *rules);
 
-/* Whether the group with this index, of those that were asked last, can serve the question. */
+/* Whether the group with this index, of those that were asked last, can serve the query. */
 bool type_silos_serves(const struct type_silos *silos, uint32_t index);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include "quark/version/v1/version_tracker.fields.h"
 #include "server/mirror/mirror.h"
-#include "server/control/drains/questions.h"
+#include "server/control/callers/queries.h"
 
 enum version_state {
     VERSION_UNSPECIFIED = VERSION_STATE_UNSPECIFIED,
@@ -26,7 +26,7 @@ struct version {
     uint32_t eligible; /* ACTIVE and SCHEDULABLE */
     uint64_t finds;    /* finds that asked for exactly this version */
     size_t caller_count;
-    struct question_caller *callers;  /* as question_callers_rank orders them */
+    struct query_caller *callers;     /* as query_callers_rank orders them */
     enum proto_empty_reason unserved; /* why some of them would get no silo now */
     int64_t unserved_us;              /* when the last of those asked; wall clock */
 };
@@ -47,7 +47,7 @@ struct versions {
  *   and of several such versions the newest.
  * - RAMPING: the target of the open rollout.
  * - IN_USE: somebody asked for exactly this version, it takes the overflow of the current one, or it is the last one
- *   that can serve a question.
+ *   that can serve a query.
  * - RETIRABLE: the others, or UNKNOWN until finds were counted for 10 minutes, and while the type has a rest.
  * NO_MEMORY. */
 QVT_MUST_CHECK qvt_status versions_read(struct versions *versions, qvt_slice actor_type);
@@ -62,7 +62,7 @@ const char *versions_reason_name(enum proto_empty_reason reason);
 /* What the callers of a cluster have trouble with. */
 struct caller_troubles {
     /* By reason: callers that asked in the last minute and would get no silo now. A caller counts once for each
-     * question. */
+     * query. */
     uint32_t unserved[EMPTY_REASON_ARRAY_SIZE];
     /* The unserved caller that asked last, or NULL. Borrowed from the demand. */
     const struct demand_caller *last;

@@ -576,11 +576,11 @@ static void judge_partial_step(struct rollout_votes *out, const struct ballot_st
                                          .settle_us = input->settle_us,
                                          .is_time_over = input->is_time_over,
                                          .is_fallback_worse = input->is_fallback_worse};
-    const enum verdict_move move = vote_stop_judge(&stop);
+    const enum suspicion_move move = vote_stop_judge(&stop);
 
-    if (move == VERDICT_FINDS) {
+    if (move == SUSPICION_CONFIRMED) {
         out->flag = flag_of_stop(&state->tally.finding);
-    } else if (move == VERDICT_SUSPECTS) {
+    } else if (move == SUSPICION_RAISED) {
         out->flag = ROLLOUT_SUSPECTED;
     }
 }
@@ -596,15 +596,15 @@ static void judge_last_step(struct rollout_votes *out, struct ballot_state *stat
                                                    .is_time_over = input->is_time_over,
                                                    .is_frozen = (int)rollout->state == ROLLOUT_STATE_FROZEN};
     state->judged = state->suspicion;
-    const enum verdict_move move = vote_suspicion_judge(&state->judged, &state->memory, &suspicion);
+    const enum suspicion_move move = vote_suspicion_judge(&state->judged, &state->memory, &suspicion);
 
     /* A cleared suspicion holds the step until the record has lost it. By then, the other endpoints were judged. */
-    out->finding = move == VERDICT_CLEARS ? &state->suspicion.finding : &state->judged.finding;
-    if (move == VERDICT_FINDS) {
+    out->finding = move == SUSPICION_CLEARED ? &state->suspicion.finding : &state->judged.finding;
+    if (move == SUSPICION_CONFIRMED) {
         out->flag = flag_of_stop(out->finding);
     } else if (tally_has_found(out->finding)) {
         out->flag = ROLLOUT_SUSPECTED;
-        out->next_suspicion = move == VERDICT_STAYS ? NULL : &state->judged;
+        out->next_suspicion = move == SUSPICION_UNCHANGED ? NULL : &state->judged;
     }
 }
 

@@ -92,7 +92,7 @@ static void tick_lineup(struct tick *tick, const struct image *record)
     const bool is_waiting =
         image_kind(record) == RECORD_KIND_SERVICE && (lineup.is_settling || lineup_next_start(&lineup) != NULL);
     const bool is_reverted =
-        lineup.count > 0 && lineup.builds[0].silos.running == 0 && lineup_has_proven_silos(&lineup, 0);
+        lineup.count > 0 && lineup_current_build(&lineup)->silos.running == 0 && lineup_has_proven_silos(&lineup, 0);
     if (open == NULL && !is_waiting && !is_reverted && lineup.size >= lineup.remembered_size) {
         return;
     }

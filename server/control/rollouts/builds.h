@@ -5,7 +5,7 @@
 #define QVT_SERVER_CONTROL_ROLLOUTS_BUILDS_H
 
 #include "server/mirror/rollouts/lineup.h"
-#include "server/control/drains/demand.h"
+#include "server/control/callers/demand.h"
 
 struct builds {
     struct replica *replica;

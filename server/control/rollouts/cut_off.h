@@ -3,7 +3,7 @@
 #define QVT_SERVER_CONTROL_ROLLOUTS_CUT_OFF_H
 
 #include "server/mirror/mirror.h"
-#include "server/control/drains/callers.h"
+#include "server/control/callers/callers.h"
 #include "server/control/guard/traffic.h"
 
 /* Checks one type of a rollout that is about to begin. `writes` is the state schema that its target saves, or 0.

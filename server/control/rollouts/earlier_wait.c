@@ -64,33 +64,33 @@ struct earlier_wait earlier_wait_judge(struct old_silo_usage *memory, const stru
                                        int64_t now_us)
 {
     const struct mirror *mirror = replica_mirror(proxies->exchange.replica);
-    struct earlier_wait_input question = {.recorded = (enum proto_earlier_users)rollout->earlier_users};
+    struct earlier_wait_input input = {.recorded = (enum proto_earlier_users)rollout->earlier_users};
     if (!rollout_has_service(rollout) || rollout->skipped || rollout_next_basis_points(rollout) != 0) {
-        return earlier_wait_decide(&question);
+        return earlier_wait_decide(&input);
     }
 
     for (size_t i = 0; i < rollout->n_actor_types; i++) {
         const proxy_report *report;
         size_t cursor = 0;
         while ((report = proxies_next(proxies, rollout->actor_types[i]->actor_type, &cursor)) != NULL) {
-            question.has_proxies = true;
-            question.holds_pins |= remember_report(memory, mirror, rollout, report, now_us);
+            input.has_proxies = true;
+            input.holds_pins |= remember_report(memory, mirror, rollout, report, now_us);
         }
     }
     for (size_t i = 0; i < evidence->votes.count; i++) {
-        question.has_unseen |= evidence->votes.endpoints[i]->unseen_for_earlier_users != 0;
+        input.has_unseen |= evidence->votes.endpoints[i]->unseen_for_earlier_users != 0;
     }
 
     /* Missing reports show neither that the users have left, nor that their pins have ended. */
-    if (question.has_unseen && (!question.has_proxies || evidence->lacks_reports || evidence->is_exchange_broken)) {
+    if (input.has_unseen && (!input.has_proxies || evidence->lacks_reports || evidence->is_exchange_broken)) {
         memory->used_until_us = now_us + longer_of(memory->idle_us, PROXY_SILENT_US);
-        question.holds_pins = true;
+        input.holds_pins = true;
     }
 
-    question.is_used = now_us < memory->used_until_us;
-    question.is_fix = evidence->is_fallback_worse || evidence->votes.fails_earlier_users;
-    question.voted_us = sum_earlier_steps_us(rollout) + evidence->time_us;
-    question.waited_us = evidence->time_us - rollout_step_us(rollout);
-    question.limit_us = find_limit_us(memory, rollout);
-    return earlier_wait_decide(&question);
+    input.is_used = now_us < memory->used_until_us;
+    input.is_fix = evidence->is_fallback_worse || evidence->votes.fails_earlier_users;
+    input.voted_us = sum_earlier_steps_us(rollout) + evidence->time_us;
+    input.waited_us = evidence->time_us - rollout_step_us(rollout);
+    input.limit_us = find_limit_us(memory, rollout);
+    return earlier_wait_decide(&input);
 }

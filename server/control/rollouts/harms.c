@@ -1,8 +1,8 @@
-/* Each known question is answered twice: for the cluster as it is, and as the change would leave it. The change is
+/* Each known query is answered twice: for the cluster as it is, and as the change would leave it. The change is
  * harmful if a caller's second answer is worse.
  *
  * Both answers trust the builds that are trusted now. So it is harmful to restore a snapshot that trusts a rejected
- * build again. Questions that the tracker only assumes are left out. */
+ * build again. Queries that the tracker only assumes are left out. */
 #include "server/control/rollouts/harms.h"
 
 #include <stdarg.h>
@@ -33,7 +33,7 @@ static void add_harm(struct harms *harms, enum proto_harm_kind kind, qvt_slice s
 struct change_check {
     struct harms *harms;
     struct needs *needs;
-    const struct needs_input *scene;
+    const struct needs_input *input;
     struct preview before, after;
 };
 
@@ -63,7 +63,7 @@ static uint32_t count_earned_slots(const struct change_check *check, const struc
     if (build->standing == STANDING_PROVEN) {
         return ROLLOUT_SLOTS;
     }
-    const struct image *open = mirror_rollout(check->scene->mirror, build_service(build)->message->rollout);
+    const struct image *open = mirror_rollout(check->input->mirror, build_service(build)->message->rollout);
     if (!build->is_target || open == NULL) {
         return 0;
     }
@@ -75,7 +75,7 @@ static uint32_t count_earned_slots(const struct change_check *check, const struc
     return shares_needed(ROLLOUT_SLOTS, rollout_basis_points(rollout));
 }
 
-/* ---- the answer to one question ---- */
+/* ---- the answer to one query ---- */
 
 /* A later value is better. */
 enum supply { SUPPLY_NONE, SUPPLY_SUSPECT, SUPPLY_SOUND };
@@ -87,10 +87,10 @@ struct answer {
 };
 
 /* An actor with a home can only use its holder, so each holder must serve. */
-static struct answer ask_holders(const struct type_offers *holders, const struct placement_question *question)
+static struct answer ask_holders(const struct type_offers *holders, const struct placement_query *query)
 {
     for (uint32_t i = 0; i < holders->count; i++) {
-        if (!type_offer_serves(holders, &holders->list[i], question)) {
+        if (!type_offer_serves(holders, &holders->list[i], query)) {
             return (struct answer){.supply = SUPPLY_NONE};
         }
     }
@@ -98,7 +98,7 @@ static struct answer ask_holders(const struct type_offers *holders, const struct
 }
 
 static struct answer ask_offers(const struct change_check *check, const struct preview *preview,
-                                const struct placement_question *question)
+                                const struct placement_query *query)
 {
     const struct type_offers *offers = &preview->offers;
     const struct type_offer *most_trusted = NULL;
@@ -106,7 +106,7 @@ static struct answer ask_offers(const struct change_check *check, const struct p
     uint32_t most_earned = 0;
     for (uint32_t i = 0; i < offers->count; i++) {
         const struct type_offer *offer = &offers->list[i];
-        if (!type_offer_serves(offers, offer, question)) {
+        if (!type_offer_serves(offers, offer, query)) {
             continue;
         }
 
@@ -134,16 +134,16 @@ static struct answer ask_offers(const struct change_check *check, const struct p
 }
 
 static struct answer ask(const struct change_check *check, const struct preview *preview,
-                         const struct demand_question *question)
+                         const struct demand_query *query)
 {
-    struct parsed_question asked;
-    if (!question_read(&asked, question, &preview->offers)) {
+    struct parsed_query asked;
+    if (!query_read(&asked, query, &preview->offers)) {
         return (struct answer){.supply = SUPPLY_NONE};
     }
     if (preview->offers.has_homes) {
-        return ask_holders(&preview->offers, &asked.question);
+        return ask_holders(&preview->offers, &asked.query);
     }
-    return ask_offers(check, preview, &asked.question);
+    return ask_offers(check, preview, &asked.query);
 }
 
 /* ---- the callers of one type ---- */
@@ -159,8 +159,7 @@ static const struct mirror_service *find_service(const struct type_offers *offer
     return NULL;
 }
 
-static void list_callers(struct needing_callers *out, const struct change_check *check,
-                         const struct asked_question *asked)
+static void list_callers(struct needing_callers *out, const struct change_check *check, const struct asked_query *asked)
 {
     const struct mirror_service *service = find_service(&check->before.offers);
     for (const struct demand_caller *caller = asked->callers; caller != NULL; caller = caller->next) {
@@ -193,12 +192,12 @@ static qvt_status check_type(struct change_check *check, const struct demand_typ
     struct needing_callers cut_off = {.count = 0}, exposed = {.count = 0};
     const struct type_offer *untrusted = NULL;
     for (size_t i = 0; i < type->count; i++) {
-        const struct answer after = ask(check, &check->after, &type->list[i]->question);
+        const struct answer after = ask(check, &check->after, &type->list[i]->query);
         if (after.supply == SUPPLY_SOUND && after.unearned_slots == 0) {
             continue;
         }
 
-        const struct answer before = ask(check, &check->before, &type->list[i]->question);
+        const struct answer before = ask(check, &check->before, &type->list[i]->query);
         if (after.supply < before.supply) {
             list_callers(&cut_off, check, type->list[i]);
         } else if (before.supply != SUPPLY_NONE && after.unearned_slots > before.unearned_slots) {
@@ -225,7 +224,7 @@ static qvt_status check_types(struct change_check *check)
 {
     const struct demand_type *type;
     size_t cursor = 0;
-    while (check->harms->count < HARMS_MAX && (type = demand_next(check->scene->demand, &cursor)) != NULL) {
+    while (check->harms->count < HARMS_MAX && (type = demand_next(check->input->demand, &cursor)) != NULL) {
         QVT_TRY(check_type(check, type));
     }
     return QVT_OK;
@@ -261,7 +260,7 @@ static void check_policy(const struct change_check *check, qvt_slice name)
 
 static void check_rollouts(const struct change_check *check)
 {
-    const struct mirror *mirror = check->scene->mirror;
+    const struct mirror *mirror = check->input->mirror;
     const struct image *image = mirror_first_of_kind(mirror, RECORD_KIND_ROLLOUT);
     for (; image != NULL; image = mirror_next_of_kind(mirror, image)) {
         const rollout_message *rollout = image_message(image);
@@ -274,10 +273,10 @@ static void check_rollouts(const struct change_check *check)
 qvt_status harms_of_changes(struct harms *harms, struct needs *needs, const struct batch *batch)
 {
     struct batch *no_changes;
-    QVT_TRY(batch_new(&no_changes, needs->scene.mirror));
+    QVT_TRY(batch_new(&no_changes, needs->input.mirror));
 
     struct change_check check = {
-        .harms = harms, .needs = needs, .scene = &needs->scene, .before.batch = no_changes, .after.batch = batch};
+        .harms = harms, .needs = needs, .input = &needs->input, .before.batch = no_changes, .after.batch = batch};
     const qvt_status status = check_types(&check);
     check_rollouts(&check);
 

@@ -3,7 +3,7 @@
 #define QVT_SERVER_CONTROL_ROLLOUTS_HARMS_H
 
 #include "server/propose/propose.h"
-#include "server/control/drains/needs.h"
+#include "server/control/callers/needs.h"
 
 enum { HARMS_MAX = 20, HARM_TEXT_MAX = 768 };
 

@@ -31,7 +31,7 @@ struct measured_type {
     struct calls_of_type calls;
     struct verdict_memory memory;
     struct comparison_past past;
-    bool is_alone; /* the current version has no silo */
+    bool is_alone; /* the current build has no silo */
 };
 
 struct rollout_measure {
@@ -51,7 +51,7 @@ struct rollout_measure {
     bool may_step;            /* replica_may_step when the clock last advanced */
     bool has_silos;           /* every type has a silo of the target */
     uint32_t target_silos;    /* the most living silos of the target that a type had at the last look */
-    uint32_t current_silos;   /* the same for the current version */
+    uint32_t current_silos;   /* the same for the current build */
     uint32_t offers;          /* the target's offered and started silos at the last look, summed over all types */
     int64_t step_began_us;    /* by counted_us */
     int64_t changed_us;       /* by counted_us: when the record last changed */
@@ -374,7 +374,7 @@ static bool lacks_reports(struct rollout_measure *measure)
     return false;
 }
 
-/* Returns the largest number of actors that the current version was seen to have, because it has fewer as the target's
+/* Returns the largest number of actors that the current build was seen to have, because it has fewer as the target's
  * share grows. */
 static uint32_t count_actors(const struct rollout_measure *measure, const rollout_type_message *type)
 {
@@ -451,14 +451,14 @@ static void look_for_missing_version(struct rollout_measure *measure, const roll
 
     out->missing[0] = '\0';
     if (!is_accepted(rollout, COMPARISON_FINDS_NO_VERSION) && callers_doubt(measure->callers) == NULL) {
-        /* The target's questions from before the rollout belong to an earlier try. */
-        const struct missing_query query = {.mirror = mirror_of(measure),
-                                            .demand = measure->callers->demand,
-                                            .wall_us = demand_now_us(measure->callers->demand),
-                                            .key = rollout->target_build->key,
-                                            .other_key = rollout->from_build->key,
-                                            .since_us = timestamp_us(rollout->started_at)};
-        missing_versions_find(out->missing, measure->missing, &query);
+        /* The target's queries from before the rollout belong to an earlier try. */
+        const struct build_pair pair = {.mirror = mirror_of(measure),
+                                        .demand = measure->callers->demand,
+                                        .wall_us = demand_now_us(measure->callers->demand),
+                                        .key = rollout->target_build->key,
+                                        .other_key = rollout->from_build->key,
+                                        .since_us = timestamp_us(rollout->started_at)};
+        missing_versions_find(out->missing, measure->missing, &pair);
     }
 
     if (!has_missed) {
@@ -482,7 +482,7 @@ static uint32_t find_kept_basis_points(const struct rollout_measure *measure, co
     return need_has_callers(need.cause) ? need.basis_points : 0;
 }
 
-/* Judges a service's rollout by the questions of callers. What only matters at its end is left out before. */
+/* Judges a service's rollout by the queries of callers. What only matters at its end is left out before. */
 static void judge_callers(struct rollout_measure *measure, const rollout_message *rollout)
 {
     struct rollout_evidence *evidence = &measure->evidence;

@@ -4,7 +4,7 @@
 
 #include "server/mirror/rollouts/rollout.h"
 #include "server/control/guard/calls.h"
-#include "server/control/drains/callers.h"
+#include "server/control/callers/callers.h"
 
 /* measure_view must be called at least this often. Much longer gaps count as an outage of the tracker. */
 #define MEASURE_EVERY_US INT64_C(1000000)

@@ -4,7 +4,7 @@
 #define QVT_SERVER_CONTROL_ROLLOUTS_REACH_H
 
 #include "server/mirror/rollouts/rollout.h"
-#include "server/control/drains/callers.h"
+#include "server/control/callers/callers.h"
 
 /* Call it when the evidence has its verdicts and its complaints. It excuses the silence of types that are out of reach,
  * and sets `is_unreached` and `lacks_actor_id`. It does so only if a type is silent, or if the rollout is about to end. */

@@ -6,7 +6,7 @@
 
 #include "server/mirror/rollouts/rollout.h"
 #include "server/control/guard/calls.h"
-#include "server/control/drains/callers.h"
+#include "server/control/callers/callers.h"
 
 struct rollouts {
     struct replica *replica;

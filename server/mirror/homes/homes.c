@@ -203,7 +203,7 @@ static uint64_t sum_sizes(const struct mirror *mirror, const struct actor_type *
 static uint32_t find_share(struct home_plan_input *scene, struct build_shares *shares,
                            const struct placement_build *build)
 {
-    if (build == NULL || build->trust == 0 || build->slots == 0) {
+    if (build == NULL || placement_build_is_current(build) || build->slots == 0) {
         return 0;
     }
 

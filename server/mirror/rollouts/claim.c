@@ -13,7 +13,7 @@ static enum proto_claimed claim_standing(const service_message *service, const b
                                          enum proto_standing standing, const rollout_message *open)
 {
     if (standing == STANDING_PROVEN) {
-        return build == service->builds[0] ? CLAIMED_CURRENT : CLAIMED_EARLIER;
+        return build == service_current_build(service) ? CLAIMED_CURRENT : CLAIMED_EARLIER;
     }
     if (standing == STANDING_REJECTED) {
         return build->absolute ? CLAIMED_ABSOLUTE : CLAIMED_REJECTED;
@@ -61,12 +61,13 @@ void mirror_encode_claim(const struct mirror *mirror, const struct mirror_silo *
     const service_message *record = service->message;
     const build_message *own = record->builds[placed->trust], *rejected = NULL;
     struct silo_claim claim = {.service_created_us = timestamp_us(record->created_at), .was_ready = silo->was_ready};
-    claim.builds[claim.count++] = claim_build(mirror, service, record->builds[0], own);
+    struct claimed_build *current = &claim.builds[claim.count++];
+    *current = claim_build(mirror, service, service_current_build(record), own);
 
     for (size_t i = 1; i < record->n_builds; i++) {
         const int64_t decided_us = service_decided_us(record, record->builds[i]);
-        if (decided_us > claim.builds[0].decided_us) {
-            claim.builds[0].decided_us = decided_us;
+        if (decided_us > current->decided_us) {
+            current->decided_us = decided_us;
         }
         if ((int)record->builds[i]->standing == STANDING_REJECTED &&
             (rejected == NULL || decided_us > timestamp_us(rejected->left_at))) {
@@ -74,7 +75,7 @@ void mirror_encode_claim(const struct mirror *mirror, const struct mirror_silo *
         }
     }
 
-    if (own != record->builds[0]) {
+    if (own != service_current_build(record)) {
         claim.builds[claim.count++] = claim_build(mirror, service, own, own);
     }
     if (rejected != NULL && rejected != own) {

@@ -28,14 +28,14 @@ static bool has_last_step_ended_pins(const struct mirror *mirror, const struct m
     if (rollout_is_open(rollout_state_of(image))) {
         return key != target_key || needs_users_for_control(rollout);
     }
-    return key != target_key && service->message->builds[0]->key == target_key;
+    return key != target_key && service_current_build(service->message)->key == target_key;
 }
 
 /* Whether somebody has deployed an earlier proven build again, and that build takes actors from the current one. This
  * is how `kubectl rollout undo` looks to the tracker. */
 static bool is_deployment_going_back(const struct mirror *mirror, const struct mirror_service *service)
 {
-    if (service->message->builds[0]->slots == ROLLOUT_SLOTS) {
+    if (service_current_build(service->message)->slots == ROLLOUT_SLOTS) {
         return false;
     }
 
@@ -43,7 +43,7 @@ static bool is_deployment_going_back(const struct mirror *mirror, const struct m
     mirror_read_lineup(&lineup, mirror, service->image);
     for (const struct build *build = lineup.builds; build < lineup.builds + lineup.count; build++) {
         if (lineup_is_earlier(&lineup, build) && build->basis_points > 0 &&
-            build->started_us > lineup.builds[0].left_us) {
+            build->started_us > lineup_current_build(&lineup)->left_us) {
             return true;
         }
     }
@@ -58,7 +58,7 @@ static bool has_revert_ended_pins(const struct mirror *mirror, const struct mirr
         return false;
     }
 
-    if (build == service->message->builds[0]) {
+    if (build == service_current_build(service->message)) {
         return mirror_silo_drains(silo) && is_deployment_going_back(mirror, service);
     }
     return build->reverted;

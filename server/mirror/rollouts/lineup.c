@@ -111,7 +111,7 @@ void lineup_apply_rollout(struct lineup *lineup, const rollout_message *rollout,
     } else if (state == ROLLOUT_STATE_REPLACED || rollout->undone) {
         lineup_give_up(lineup, now_us);
     } else {
-        if (lineup_current(lineup) == lineup_find(lineup, target)) {
+        if (lineup_find_current(lineup) == lineup_find(lineup, target)) {
             return_to(lineup, transition->from, now_us);
         }
         lineup_reject(lineup, target, rollout->absolute && lineup_has_proven_silos(lineup, target), now_us);
@@ -294,7 +294,7 @@ void service_read_lineup(struct lineup *out, const struct mirror *mirror, const 
         recall_build(&out->builds[i], i == 0);
         count_reserve(&out->builds[i], mirror, name);
         if (i > 0 && out->builds[i].sample != NULL) {
-            judge_schemas(&out->builds[i], mirror, out->builds[0].sample);
+            judge_schemas(&out->builds[i], mirror, lineup_current_build(out)->sample);
             out->builds[i].is_unstarted =
                 out->builds[i].silos.offered == 0 && silo_wraps_program(out->builds[i].sample);
         }
@@ -533,7 +533,7 @@ static void mark_rejected_versions(struct lineup *lineup, const type_state_messa
     for (size_t i = 0; lineup->count > 0 && i < state->n_rolled_back_versions; i++) {
         struct build *build = lineup_find(lineup, version_text_key(qvt_slice_text(state->actor_type),
                                                                    qvt_slice_text(state->rolled_back_versions[i])));
-        if (build != NULL && build != lineup_current(lineup)) {
+        if (build != NULL && build != lineup_find_current(lineup)) {
             const build_message *record = build->record;
             build->standing = STANDING_REJECTED;
             build->is_absolute = record == NULL || (int)record->standing != STANDING_REJECTED;
@@ -567,7 +567,7 @@ static void judge_versions(struct lineup *lineup, const struct mirror *mirror, c
 static void recall_versions(struct lineup *lineup, const type_state_message *state)
 {
     for (struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        build->standby_silos = build->started_us < lineup->builds[0].left_us ? build->silos.running : 0;
+        build->standby_silos = build->started_us < lineup_current_build(lineup)->left_us ? build->silos.running : 0;
         build->is_idle = build->standing != STANDING_PROVEN && build->silos.eligible > 0 &&
                          version_order(build->name, state->current_version) != 0 &&
                          version_order(build->name, state->target_version) != 0;
@@ -593,11 +593,11 @@ void type_read_lineup(struct lineup *out, const struct mirror *mirror, const typ
 
     add_proven(out, state, type_state_current(state));
     for (size_t i = 0; i < state->n_versions; i++) {
-        if (lineup_current(out) != NULL || (int)state->versions[i]->standing != STANDING_PROVEN) {
+        if (lineup_find_current(out) != NULL || (int)state->versions[i]->standing != STANDING_PROVEN) {
             read_record(add_listed_version(out, state, state->versions[i]->build_id), state->versions[i]);
         }
     }
-    if (state->current_since == NULL && lineup_current(out) != NULL) {
+    if (state->current_since == NULL && lineup_find_current(out) != NULL) {
         add_version_before(out, mirror, state);
     }
     if (open != NULL) {
@@ -633,12 +633,12 @@ void type_update_size(struct lineup *lineup, bool is_guarded)
         all += lineup->builds[i].silos.offered;
     }
 
-    if (lineup_current(lineup) == NULL) {
+    if (lineup_find_current(lineup) == NULL) {
         lineup->size = 0;
     } else if (is_guarded) {
         shares_update_size(lineup);
     } else {
-        lineup->size = shares_size(lineup->size, lineup->builds[0].silos.eligible, all);
+        lineup->size = shares_size(lineup->size, lineup_current_build(lineup)->silos.eligible, all);
     }
 }
 

@@ -49,7 +49,7 @@ static size_t list_offers(struct service_offer *out, const struct mirror *mirror
         }
 
         const struct placement_build *build = mirror_silo_build(mirror, &silos->set->members[0]->view);
-        if (build != NULL && build->trust == 0) {
+        if (build != NULL && placement_build_is_current(build)) {
             out[count++] = (struct service_offer){build_service(build), silos};
         }
     }

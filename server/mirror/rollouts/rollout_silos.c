@@ -167,8 +167,8 @@ static bool stands_by(const struct mirror *mirror, const rollout_message *rollou
     }
 
     const struct placement_build *build = set_build(mirror, set);
-    return build != NULL && build->trust > 0 && build->slots == 0 && set->build_key != rollout->target_build->key &&
-           set->build_key != rollout->from_build->key;
+    return build != NULL && !placement_build_is_current(build) && build->slots == 0 &&
+           set->build_key != rollout->target_build->key && set->build_key != rollout->from_build->key;
 }
 
 static enum rollout_side side_of_set(const struct mirror *mirror, const rollout_message *rollout,
@@ -329,8 +329,8 @@ bool rollout_next_lacked_type(const struct mirror *mirror, const rollout_message
     struct lineup lineup;
     if (rest->data == NULL && rollout_has_service(rollout) &&
         mirror_owner_lineup(&lineup, mirror, rollout_owner(rollout, 0)) && lineup.count > 0 &&
-        lineup.builds[0].sample != NULL) {
-        *rest = ((const struct mirror_silo *)lineup.builds[0].sample)->versions;
+        lineup_current_build(&lineup)->sample != NULL) {
+        *rest = ((const struct mirror_silo *)lineup_current_build(&lineup)->sample)->versions;
     }
 
     qvt_slice actor_type;

@@ -176,15 +176,15 @@ bool type_offers_have_service(const struct type_offers *offers, const struct mir
 }
 
 bool type_offer_serves(const struct type_offers *offers, const struct type_offer *offer,
-                       const struct placement_question *question)
+                       const struct placement_query *query)
 {
     if (offers->has_homes) {
-        return home_judge(question, &offer->candidate) == EMPTY_REASON_UNSPECIFIED;
+        return home_judge(query, &offer->candidate) == EMPTY_REASON_UNSPECIFIED;
     }
 
     uint32_t order, chosen;
     enum proto_drop_reason drop;
     enum proto_empty_reason empty;
-    placement_answer(question, &offer->candidate, 1, &order, &drop, &chosen, &empty);
+    placement_answer(query, &offer->candidate, 1, &order, &drop, &chosen, &empty);
     return chosen == 1;
 }

@@ -48,8 +48,8 @@ void type_offers_deinit(struct type_offers *offers);
 bool type_offer_has_service(const struct type_offer *offer, const struct mirror_service *service);
 bool type_offers_have_service(const struct type_offers *offers, const struct mirror_service *service);
 
-/* Whether the offer's version can serve the question, whatever the shares are. */
+/* Whether the offer's version can serve the query, whatever the shares are. */
 bool type_offer_serves(const struct type_offers *offers, const struct type_offer *offer,
-                       const struct placement_question *question);
+                       const struct placement_query *query);
 
 #endif

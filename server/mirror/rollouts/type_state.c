@@ -159,7 +159,7 @@ bool type_may_help(struct lineup *lineup, qvt_slice actor_type, const struct sem
 {
     const struct build *build = lineup_find(lineup, version_key(actor_type, version));
     struct semver current;
-    return semver_read(&current, lineup->builds[0].name) && semver_compare(version, &current) > 0 &&
+    return semver_read(&current, lineup_current_build(lineup)->name) && semver_compare(version, &current) > 0 &&
            (!semver_is_prerelease(version) || semver_is_prerelease(&current)) &&
            (build == NULL || (build->standing == STANDING_UNTRIED && !build->is_barred));
 }
@@ -180,7 +180,8 @@ static const struct build *give_to_later(struct lineup *lineup, qvt_slice actor_
     }
 
     if (best != NULL) {
-        best->basis_points = shares_overflow(lineup->size, lineup->builds[0].silos.offered, best->silos.offered);
+        best->basis_points =
+            shares_overflow(lineup->size, lineup_current_build(lineup)->silos.offered, best->silos.offered);
     }
     return best;
 }
@@ -189,7 +190,7 @@ static const struct build *give_to_later(struct lineup *lineup, qvt_slice actor_
  * callers then take the other side anyway. */
 static void share_rollout(struct type_shares *shares, struct lineup *lineup, enum type_reach reach)
 {
-    const struct build *target = lineup_target(lineup), *current = lineup_current(lineup);
+    const struct build *target = lineup_target(lineup), *current = lineup_find_current(lineup);
     shares->target_version = target->name;
     shares->basis_points = current == NULL ? ROLLOUT_BASIS_POINTS_ALL : lineup->rollout.basis_points;
     if (current == NULL || reach != TYPE_REACH_ALL) {
@@ -228,7 +229,7 @@ struct type_shares type_shares_make(const struct mirror *mirror, const type_stat
 {
     const qvt_slice actor_type = qvt_slice_text(state->actor_type);
     const bool is_guarded = type_is_guarded(mirror, actor_type, lineup);
-    const struct build *current = lineup_current(lineup);
+    const struct build *current = lineup_find_current(lineup);
 
     const struct image *rollout = NULL;
     if (state->size == 0 && open != 0) {

@@ -26,7 +26,7 @@ static const struct mirror_service *service_of_other_build(const struct draft *d
 {
     const struct silo_build names = silo_view_build(silo);
     const struct mirror_service *service = mirror_service(draft->batch->mirror, names.service);
-    if (service == NULL || service->message->builds[0]->key == silo_view_key(silo, names)) {
+    if (service == NULL || service_current_build(service->message)->key == silo_view_key(silo, names)) {
         return NULL;
     }
     return service;
@@ -72,13 +72,13 @@ static const char *find_need(const struct draft *draft, const struct mirror_silo
         return NULL;
     }
 
-    if (build == service->builds[0]) {
+    if (build == service_current_build(service)) {
         return "the silo's build is current again";
     }
     if ((service->rollout != 0 && service->target == build->key) || is_named_by_skip(service, build, draft->now_us)) {
         return "the silo's build is released again";
     }
-    if (service->builds[0]->silos == 0) {
+    if (service_current_build(service)->silos == 0) {
         return "the current build has no eligible silo";
     }
     return NULL;

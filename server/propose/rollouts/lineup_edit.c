@@ -243,7 +243,8 @@ static void record_silos(build_message *message, const struct lineup *lineup, co
 {
     const bool is_earlier = lineup_is_earlier(lineup, build);
     message->silos = build->silos.eligible;
-    const bool has_own_size = build->standing == STANDING_PROVEN && (build != lineup->builds || build->size != size);
+    const bool has_own_size =
+        build->standing == STANDING_PROVEN && (!lineup_is_current(lineup, build) || build->size != size);
     message->size = has_own_size ? build->size : 0;
 
     if (is_earlier) {
@@ -359,7 +360,7 @@ static qvt_status list_versions(struct lineup_edit *edit, struct listed_builds *
 {
     const struct lineup *lineup = &edit->lineup;
     for (const struct build *build = lineup->builds; build < lineup->builds + lineup->count; build++) {
-        if (build != lineup_current(lineup) && !build->is_absolute && is_worth_keeping(lineup, build)) {
+        if (build != lineup_find_current(lineup) && !build->is_absolute && is_worth_keeping(lineup, build)) {
             build_message *message = list_build(listed, edit, build);
             message->build_id = draft_text(edit->draft, build->name);
             if (message->build_id == NULL) {

@@ -458,11 +458,11 @@ qvt_status rollout_record_suspicions(struct rollout_draft *edit, const struct ro
     for (size_t i = 0; i < edit->rollout->n_actor_types; i++) {
         rollout_type_message *type = edit->rollout->actor_types[i];
         const struct verdict *verdict = &evidence->types[i].verdict;
-        if (verdict->move == VERDICT_SUSPECTS) {
+        if (verdict->move == SUSPICION_RAISED) {
             QVT_TRY(set_comparison(edit, &type->suspicion, i, &verdict->reason));
             QVT_TRY(explain_sums(edit, type->suspicion, i, evidence->votes.tally));
             type->suspicion->revision = edit->draft->change.position.revision;
-        } else if (verdict->move == VERDICT_CLEARS) {
+        } else if (verdict->move == SUSPICION_CLEARED) {
             type->suspicion = NULL;
         }
     }

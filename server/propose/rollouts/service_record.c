@@ -68,7 +68,7 @@ static qvt_status service_apply_rollout(struct draft *draft, const rollout_messa
     lineup_edit_apply_rollout(&edit, rollout, transition);
 
     /* After a loss of data, a rejection may come back to a record that has no other proven build. */
-    if (lineup_current(&edit.lineup) == NULL) {
+    if (lineup_find_current(&edit.lineup) == NULL) {
         return QVT_OK;
     }
     return lineup_edit_put(&edit, when);
@@ -138,7 +138,7 @@ static qvt_status check_service(const record_message *record, qvt_error *error)
     QVT_TRY(validate_text(service->team, CREDENTIAL_NAME_MAX, "snapshot.records.record.service.team", error));
     QVT_TRY(owner_check_builds(service->builds, service->n_builds, BUILDS, error));
 
-    if (service->n_builds == 0 || (int)service->builds[0]->standing != STANDING_PROVEN) {
+    if (service->n_builds == 0 || (int)service_current_build(service)->standing != STANDING_PROVEN) {
         return qvt_error_field(error, BUILDS, "the first build is the current one, so it must be PROVEN");
     }
     for (size_t i = 0; i < service->n_builds; i++) {
@@ -155,7 +155,7 @@ static qvt_status check_service(const record_message *record, qvt_error *error)
 static bool is_as_asked(const struct mirror *mirror, const service_message *known, const service_message *asked)
 {
     bool is_same = !known->settling && strcmp(known->team, asked->team) == 0 && known->n_builds > 0 &&
-                   known->builds[0]->key == asked->builds[0]->key;
+                   service_current_build(known)->key == service_current_build(asked)->key;
     for (size_t i = 1; is_same && i < asked->n_builds; i++) {
         const enum proto_standing standing = (enum proto_standing)asked->builds[i]->standing;
         const build_message *build = service_find_build(known, asked->builds[i]->key);

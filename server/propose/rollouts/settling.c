@@ -131,7 +131,8 @@ qvt_status service_create(struct draft *draft, const struct mirror_silo *silo)
     } else if (service.n_builds == 0) {
         why = "the first build of a service is current at once";
         lineup_settle(&edit.lineup, draft->now_us);
-        edit.lineup.builds[0].left_us = draft->now_us; /* as created_at, which service_decided_us relies on */
+        /* This equals created_at, which service_decided_us relies on. */
+        lineup_mutable_current(&edit.lineup)->left_us = draft->now_us;
     }
     return put_with_entry(&edit, CHANGE_EVENT_CURRENT_VERSIONS_NOTED, why);
 }
@@ -155,7 +156,7 @@ static int64_t find_lease_us(const struct lineup *lineup)
 static bool is_provisional(const struct draft *draft, const service_message *service, int64_t lease_us)
 {
     return draft->now_us - timestamp_us(service->created_at) < lease_us && service->n_builds > 0 &&
-           service_decided_us(service, service->builds[0]) == 0;
+           service_decided_us(service, service_current_build(service)) == 0;
 }
 
 bool service_accepts_claim(const struct draft *draft, const struct new_silo *silo)
@@ -309,8 +310,9 @@ qvt_status service_settle(struct lineup_edit *edit, const struct mirror_silo *si
         QVT_TRY(begin_late_settling(edit));
     }
     /* A tracker of 0.3.0 keeps the time of the first build when it begins late. That time is no claim. */
-    if (lineup_current(lineup) != NULL && lineup->builds[0].left_us == timestamp_us(edit->service.created_at)) {
-        lineup->builds[0].left_us = 0;
+    if (lineup_find_current(lineup) != NULL &&
+        lineup_current_build(lineup)->left_us == timestamp_us(edit->service.created_at)) {
+        lineup_mutable_current(lineup)->left_us = 0;
     }
 
     struct claim_merge merge = {.edit = edit};

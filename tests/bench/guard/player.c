@@ -214,12 +214,12 @@ static const struct tally_finding *judge_votes(struct release *release)
     if (release->step == STEP_COUNT - 1) {
         struct vote_suspicion *suspicion = &release->suspicion;
         const struct vote_suspicion_input input = {.tally = tally, .now_us = release->now_s * SECOND_US};
-        enum verdict_move move;
+        enum suspicion_move move;
         do { /* a tracker judges again after each change of the record */
             tally_make(tally, &release->votes, &(struct tally_input){.step = release->step, .suspicion = suspicion});
             move = vote_suspicion_judge(suspicion, &release->suspicion_memory, &input);
-        } while (move == VERDICT_SUSPECTS || move == VERDICT_CLEARS);
-        return move == VERDICT_FINDS ? &suspicion->finding : NULL;
+        } while (move == SUSPICION_RAISED || move == SUSPICION_CLEARED);
+        return move == SUSPICION_CONFIRMED ? &suspicion->finding : NULL;
     }
 
     /* To save time, a step that waits counts the votes only every 30 s. */
@@ -241,10 +241,10 @@ static struct verdict judge_sums(struct release *release, const struct compariso
     question->now_us = now_us;
     question->step_us += interval_us;
     const struct verdict verdict = verdict_make(&release->memory, question);
-    const bool suspects = verdict.move == VERDICT_SUSPECTS;
+    const bool suspects = verdict.move == SUSPICION_RAISED;
     if (suspects) {
         verdict_begin_suspicion(&release->memory, now_us);
-    } else if (verdict.move == VERDICT_CLEARS) {
+    } else if (verdict.move == SUSPICION_CLEARED) {
         verdict_clear_suspicion(&release->memory, &release->counts);
     } else {
         return verdict;
@@ -269,8 +269,8 @@ static enum outcome finish_step(struct release *release, bool awaits_votes)
         serve_requests(release, question->basis_points / (question->asks_control ? 2 : 1), sums);
         const struct verdict verdict = judge_sums(release, sums);
         const struct tally_finding *found = release->has_votes ? judge_votes(release) : NULL;
-        if (verdict.move == VERDICT_FINDS || found != NULL) {
-            return verdict.move != VERDICT_FINDS && found->is_question ? OUTCOME_ASKED : OUTCOME_ROLLED_BACK;
+        if (verdict.move == SUSPICION_CONFIRMED || found != NULL) {
+            return verdict.move != SUSPICION_CONFIRMED && found->is_question ? OUTCOME_ASKED : OUTCOME_ROLLED_BACK;
         }
 
         const bool is_suspected = release->suspected_us != INT64_MAX || tally_has_found(&release->suspicion.finding);

@@ -82,7 +82,7 @@ static void on_freed(void *data)
     atomic_fetch_add(&life->frees, 1);
 }
 
-static qvt_find_request question(bool linearizable)
+static qvt_find_request query(bool linearizable)
 {
     qvt_find_request request = QVT_FIND_REQUEST_INIT;
     request.actor_type = TYPE;
@@ -116,7 +116,7 @@ static void begin(struct life *life)
 static void end_at_rest(struct life *life)
 {
     qvt_silo_options silo = who("silo-1");
-    qvt_find_request request = question(false);
+    qvt_find_request request = query(false);
     qvt_find_result *result = NULL;
     EXPECT_EQUAL_FATAL(qvt_client_register(life->client, &silo, NULL), QVT_OK);
     EXPECT_EQUAL_FATAL(qvt_client_find(&result, life->client, &request, NULL), QVT_OK);
@@ -128,7 +128,7 @@ static void end_at_rest(struct life *life)
 static void end_with_calls_in_flight(struct life *life)
 {
     qvt_silo_options silo = who("silo-2");
-    qvt_find_request request = question(true);
+    qvt_find_request request = query(true);
     EXPECT_EQUAL(qvt_client_register_async(life->client, &silo, NULL, on_written, life), QVT_OK);
     for (unsigned i = 0; i < CALLS; i++) {
         EXPECT_EQUAL(qvt_client_find_async(life->client, &request, NULL, on_found, life), QVT_OK);
@@ -147,7 +147,7 @@ static void free_the_client(void *data, qvt_find_result *result, const qvt_error
 
 static void end_in_a_callback(struct life *life)
 {
-    qvt_find_request request = question(true);
+    qvt_find_request request = query(true);
     EXPECT_EQUAL(qvt_client_find_async(life->client, &request, NULL, free_the_client, life), QVT_OK);
     while (atomic_load(&life->frees) == 0) {
         (void)sched_yield();
@@ -234,7 +234,7 @@ static void *share(void *data)
     char version[QVT_VERSION_MAX + 1];
     uintptr_t failures = 0;
     for (unsigned i = 0; i < TURNS; i++) {
-        qvt_find_request request = question(i % 4 == 0);
+        qvt_find_request request = query(i % 4 == 0);
         qvt_find_result *result = NULL;
         failures += qvt_client_find(&result, data, &request, NULL) != QVT_OK ? 1 : 0;
         failures += result != NULL && qvt_find_result_count(result) != 1 ? 1 : 0;
@@ -343,7 +343,7 @@ static bool live_in_the_child(struct life *before)
     struct life own;
     qvt_error error;
     qvt_find_result *result = NULL;
-    qvt_find_request request = question(false);
+    qvt_find_request request = query(false);
     qvt_call_options call = QVT_CALL_OPTIONS_INIT;
     qvt_silo_options silo = who("silo-child");
     call.error = &error;
@@ -369,7 +369,7 @@ static void forked_child_is_refused_and_makes_its_own(void)
     struct life life;
     int status = -1;
     qvt_silo_options silo = who("silo-1");
-    qvt_find_request request = question(true);
+    qvt_find_request request = query(true);
     qvt_find_result *result = NULL;
     begin(&life);
     EXPECT_EQUAL_FATAL(qvt_client_register(life.client, &silo, NULL), QVT_OK);

@@ -154,9 +154,9 @@ struct reader {
 
 static bool find(void)
 {
-    static const qvt_find_request question = {.size = sizeof(qvt_find_request), .actor_type = TYPE, .version = "2.1.0"};
+    static const qvt_find_request query = {.size = sizeof(qvt_find_request), .actor_type = TYPE, .version = "2.1.0"};
     qvt_find_result *result;
-    if (qvt_client_find(&result, finder, &question, NULL) != QVT_OK) {
+    if (qvt_client_find(&result, finder, &query, NULL) != QVT_OK) {
         return false;
     }
     bool is_right = qvt_find_result_count(result) == HOSTS;
@@ -249,7 +249,7 @@ static void on_set(void *data, const qvt_error *error)
     atomic_fetch_add(&answers->count, 1);
 }
 
-/* Between two changes. The question stays one that is asked: on a machine that is busy with something else the readers may
+/* Between two changes. The query stays one that is asked: on a machine that is busy with something else the readers may
  * stand still for so long that it would be forgotten, and who is locked up cannot ask the tracker. */
 static void pause_and_find(void)
 {

@@ -1,4 +1,4 @@
-/* Same question, same position, same answer: one client answers from its snapshot, others ask the tracker, while
+/* Same query, same position, same answer: one client answers from its snapshot, others ask the tracker, while
  * silos change all the time. A case counts when both answers are of the same position.
  *
  * usage: snapshot ENDPOINT SEED CASES CHANGES-PER-SECOND
@@ -134,7 +134,7 @@ static void *write_all_the_time(void *data)
     return NULL;
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 static void ask_at_random(struct random *random, qvt_find_request *request)
 {
@@ -241,38 +241,38 @@ static void fail(const qvt_find_request *request, const struct answer *local, co
     is_over = true;
 }
 
-/* Several questions at once, so that the tracker answers them at few positions. */
+/* Several queries at once, so that the tracker answers them at few positions. */
 struct batch {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     unsigned waiting;
-    struct question {
+    struct query {
         struct batch *batch;
         qvt_find_request request;
         struct answer remote;
         bool is_open;
-    } questions[BATCH];
+    } queries[BATCH];
 };
 
 static void on_answer(void *data, qvt_find_result *result, const qvt_error *error)
 {
-    struct question *question = data;
-    pthread_mutex_lock(&question->batch->lock);
-    question->remote = (struct answer){result, *error};
-    question->batch->waiting--;
-    pthread_cond_signal(&question->batch->changed);
-    pthread_mutex_unlock(&question->batch->lock);
+    struct query *query = data;
+    pthread_mutex_lock(&query->batch->lock);
+    query->remote = (struct answer){result, *error};
+    query->batch->waiting--;
+    pthread_cond_signal(&query->batch->changed);
+    pthread_mutex_unlock(&query->batch->lock);
 }
 
 static void ask(struct batch *batch, qvt_client *tracker, struct random *random)
 {
     batch->waiting = BATCH;
     for (unsigned i = 0; i < BATCH; i++) {
-        struct question *question = &batch->questions[i];
-        ask_at_random(random, &question->request);
-        question->batch = batch;
-        question->is_open = true;
-        if (qvt_client_find_async(tracker, &question->request, NULL, on_answer, question) != QVT_OK) {
+        struct query *query = &batch->queries[i];
+        ask_at_random(random, &query->request);
+        query->batch = batch;
+        query->is_open = true;
+        if (qvt_client_find_async(tracker, &query->request, NULL, on_answer, query) != QVT_OK) {
             exit(2);
         }
     }
@@ -285,17 +285,17 @@ static void ask(struct batch *batch, qvt_client *tracker, struct random *random)
 }
 
 /* Errors have no position, and policies change: an error on one side only must not last. */
-static bool agree_on_error(qvt_client *tracker, const struct question *question)
+static bool agree_on_error(qvt_client *tracker, const struct query *query)
 {
     struct answer local, remote;
     for (unsigned i = 0; i < ERROR_TRIES; i++) {
         asked++;
-        find(tracker, &question->request, &remote);
-        find(cached, &question->request, &local);
+        find(tracker, &query->request, &remote);
+        find(cached, &query->request, &local);
         bool agrees = (local.result == NULL) == (remote.result == NULL) &&
                       (local.result != NULL || is_same_error(&local.error, &remote.error));
         if (!agrees && i == ERROR_TRIES - 1) {
-            fail(&question->request, &local, &remote);
+            fail(&query->request, &local, &remote);
         }
         clear(&local);
         clear(&remote);
@@ -308,23 +308,23 @@ static bool agree_on_error(qvt_client *tracker, const struct question *question)
 }
 
 /* Compares once the snapshot stands where the tracker stood; gone past: no case. */
-static void look(struct question *question, qvt_client *tracker)
+static void look(struct query *query, qvt_client *tracker)
 {
     struct answer local;
-    find(cached, &question->request, &local);
-    uint64_t here = revision_of(&local), there = revision_of(&question->remote);
+    find(cached, &query->request, &local);
+    uint64_t here = revision_of(&local), there = revision_of(&query->remote);
     if (here == 0 || there == 0) {
-        cases += here == there && is_same_error(&local.error, &question->remote.error) ? 1 : 0;
-        question->is_open = false;
+        cases += here == there && is_same_error(&local.error, &query->remote.error) ? 1 : 0;
+        query->is_open = false;
         clear(&local);
-        (void)(here == there || agree_on_error(tracker, question));
+        (void)(here == there || agree_on_error(tracker, query));
         return;
     }
-    if (here == there && !is_same_result(local.result, question->remote.result)) {
-        fail(&question->request, &local, &question->remote);
+    if (here == there && !is_same_result(local.result, query->remote.result)) {
+        fail(&query->request, &local, &query->remote);
     }
     cases += here == there ? 1 : 0;
-    question->is_open = here < there;
+    query->is_open = here < there;
     clear(&local);
 }
 
@@ -334,9 +334,9 @@ static void compare(struct batch *batch, qvt_client *tracker)
     for (unsigned turn = 0; is_open && turn < TURNS && !is_over; turn++) {
         is_open = false;
         for (unsigned i = 0; i < BATCH; i++) {
-            if (batch->questions[i].is_open) {
-                look(&batch->questions[i], tracker);
-                is_open = is_open || batch->questions[i].is_open;
+            if (batch->queries[i].is_open) {
+                look(&batch->queries[i], tracker);
+                is_open = is_open || batch->queries[i].is_open;
             }
         }
         if (is_open) {
@@ -344,7 +344,7 @@ static void compare(struct batch *batch, qvt_client *tracker)
         }
     }
     for (unsigned i = 0; i < BATCH; i++) {
-        clear(&batch->questions[i].remote);
+        clear(&batch->queries[i].remote);
     }
 }
 

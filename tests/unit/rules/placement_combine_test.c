@@ -7,16 +7,16 @@
 #include "tests/support/suite.h"
 #include "tests/unit/rules/scene.h"
 
-static void expect_refused(const struct placement_question *question, const char *field, const char *why)
+static void expect_refused(const struct placement_query *query, const char *field, const char *why)
 {
     const char *at = "";
     const char *rule = "";
-    EXPECT_EQUAL(placement_check(question, &at, &rule), QVT_INVALID_ARGUMENT);
+    EXPECT_EQUAL(placement_check(query, &at, &rule), QVT_INVALID_ARGUMENT);
     EXPECT_TEXT(at, field);
     EXPECT_TEXT(rule, why);
 }
 
-static qvt_status combine(struct placement_question *request, struct placement_policy policy)
+static qvt_status combine(struct placement_query *request, struct placement_policy policy)
 {
     const char *field = "";
     const char *why = "";
@@ -26,36 +26,36 @@ static qvt_status combine(struct placement_question *request, struct placement_p
 static void range_mode_needs_a_range(void)
 {
     struct semver wanted = given_version("1.0.0");
-    expect_refused(&(struct placement_question){.mode = COMPATIBILITY_MODE_RANGE, .version = &wanted}, "range",
+    expect_refused(&(struct placement_query){.mode = COMPATIBILITY_MODE_RANGE, .version = &wanted}, "range",
                    "the mode RANGE needs a range in the request or the policy");
 }
 
 static void closest_needs_a_version(void)
 {
-    expect_refused(&(struct placement_question){.selector = SELECTOR_CLOSEST}, "version",
+    expect_refused(&(struct placement_query){.selector = SELECTOR_CLOSEST}, "version",
                    "the selector CLOSEST needs a version");
 }
 
 static void ramp_is_refused(void)
 {
-    expect_refused(&(struct placement_question){.selector = SELECTOR_RAMP}, "selector",
+    expect_refused(&(struct placement_query){.selector = SELECTOR_RAMP}, "selector",
                    "leave out the selector RAMP: finds follow rollouts with every selector");
 }
 
 static void values_outside_the_enums_are_refused(void)
 {
     int outside = 77;
-    struct placement_question question = {.limit = 0};
-    memcpy(&question.mode, &outside, sizeof(question.mode));
-    expect_refused(&question, "mode", "this tracker does not know the mode");
-    question.mode = COMPATIBILITY_MODE_UNSPECIFIED;
-    memcpy(&question.selector, &outside, sizeof(question.selector));
-    expect_refused(&question, "selector", "this tracker does not know the selector");
+    struct placement_query query = {.limit = 0};
+    memcpy(&query.mode, &outside, sizeof(query.mode));
+    expect_refused(&query, "mode", "this tracker does not know the mode");
+    query.mode = COMPATIBILITY_MODE_UNSPECIFIED;
+    memcpy(&query.selector, &outside, sizeof(query.selector));
+    expect_refused(&query, "selector", "this tracker does not know the selector");
 }
 
 static void request_overrides_the_policy(void)
 {
-    struct placement_question request = {.mode = COMPATIBILITY_MODE_MAJOR, .selector = SELECTOR_MINIMUM};
+    struct placement_query request = {.mode = COMPATIBILITY_MODE_MAJOR, .selector = SELECTOR_MINIMUM};
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_STRICT, .selector = SELECTOR_LATEST};
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_MAJOR);
@@ -65,7 +65,7 @@ static void request_overrides_the_policy(void)
 static void policy_fills_the_fields_that_the_request_does_not_set(void)
 {
     struct semver wanted = given_version("1.0.0");
-    struct placement_question request = {.version = &wanted};
+    struct placement_query request = {.version = &wanted};
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_BACKWARD, .selector = SELECTOR_CLOSEST};
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_BACKWARD);
@@ -76,7 +76,7 @@ static void range_of_the_request_overrides_mode_and_range_of_the_policy(void)
 {
     struct range mine = given_range("^1");
     struct range theirs = given_range("^2");
-    struct placement_question request = {.range = &mine};
+    struct placement_query request = {.range = &mine};
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_BACKWARD, .range = &theirs};
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_RANGE);
@@ -88,11 +88,11 @@ static void range_of_the_policy_serves_only_the_mode_range(void)
     struct semver wanted = given_version("1.0.0");
     struct range theirs = given_range("^2");
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_RANGE, .range = &theirs};
-    struct placement_question request = {.version = &wanted, .mode = COMPATIBILITY_MODE_STRICT};
+    struct placement_query request = {.version = &wanted, .mode = COMPATIBILITY_MODE_STRICT};
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     CU_ASSERT_PTR_NULL(request.range);
 
-    struct placement_question open = {.version = &wanted};
+    struct placement_query open = {.version = &wanted};
     EXPECT_EQUAL(combine(&open, policy), QVT_OK);
     CU_ASSERT_PTR_EQUAL(open.range, &theirs);
     EXPECT_EQUAL(open.mode, COMPATIBILITY_MODE_RANGE);
@@ -102,7 +102,7 @@ static void mode_of_the_policy_does_not_touch_a_request_without_version(void)
 {
     struct range theirs = given_range("^2");
     struct placement_policy policy = {.mode = COMPATIBILITY_MODE_RANGE, .range = &theirs};
-    struct placement_question request = {.version = NULL};
+    struct placement_query request = {.version = NULL};
     EXPECT_EQUAL(combine(&request, policy), QVT_OK);
     EXPECT_EQUAL(request.mode, COMPATIBILITY_MODE_UNSPECIFIED);
     CU_ASSERT_PTR_NULL(request.range);
@@ -115,7 +115,7 @@ static void mode_of_the_policy_does_not_touch_a_request_without_version(void)
 static void range_with_another_mode_in_one_request_is_refused(void)
 {
     struct range mine = given_range("^1");
-    struct placement_question request = {.range = &mine, .mode = COMPATIBILITY_MODE_MINOR};
+    struct placement_query request = {.range = &mine, .mode = COMPATIBILITY_MODE_MINOR};
     EXPECT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_INVALID_ARGUMENT);
     request.mode = COMPATIBILITY_MODE_RANGE;
     EXPECT_EQUAL(combine(&request, (struct placement_policy){.range = NULL}), QVT_OK);
@@ -124,16 +124,16 @@ static void range_with_another_mode_in_one_request_is_refused(void)
 static void range_mode_of_a_policy_is_refused_without_any_range(void)
 {
     struct semver wanted = given_version("1.0.0");
-    struct placement_question request = {.version = &wanted};
+    struct placement_query request = {.version = &wanted};
     EXPECT_EQUAL(combine(&request, (struct placement_policy){.mode = COMPATIBILITY_MODE_RANGE}), QVT_INVALID_ARGUMENT);
 }
 
 static void closest_of_the_policy_is_all_for_a_request_without_version(void)
 {
-    struct placement_question request = {.version = NULL};
+    struct placement_query request = {.version = NULL};
     EXPECT_EQUAL(combine(&request, (struct placement_policy){.selector = SELECTOR_CLOSEST}), QVT_OK);
     EXPECT_EQUAL(request.selector, SELECTOR_ALL);
-    struct placement_question own = {.selector = SELECTOR_CLOSEST};
+    struct placement_query own = {.selector = SELECTOR_CLOSEST};
     EXPECT_EQUAL(combine(&own, (struct placement_policy){.range = NULL}), QVT_INVALID_ARGUMENT);
 }
 
@@ -145,13 +145,13 @@ static bool offers_prerelease(uint32_t basis_points, const struct placement_requ
     const struct placement_rules rules = {.mode = COMPATIBILITY_MODE_MAJOR,
                                           .ramp_target = qvt_slice_text("2.0.0-rc.1"),
                                           .ramp_basis_points = basis_points};
-    struct parsed_question asked;
+    struct parsed_query asked;
     uint32_t order;
     enum proto_drop_reason drop;
     uint32_t chosen;
     enum proto_empty_reason empty;
     EXPECT_EQUAL_FATAL(placement_request_read(&asked, request, &rules, NULL, NULL), QVT_OK);
-    placement_answer(&asked.question, &silo, 1, &order, &drop, &chosen, &empty);
+    placement_answer(&asked.query, &silo, 1, &order, &drop, &chosen, &empty);
     return chosen == 1;
 }
 
@@ -167,10 +167,10 @@ static void ramp_of_0_percent_offers_its_prerelease_to_nobody(void)
 
 static bool combine_no_older(struct placement_request request, struct placement_rules rules)
 {
-    struct parsed_question asked;
+    struct parsed_query asked;
     request.actor_type = qvt_slice_text("Order");
     EXPECT_EQUAL_FATAL(placement_request_read(&asked, &request, &rules, NULL, NULL), QVT_OK);
-    return asked.question.no_older;
+    return asked.query.no_older;
 }
 
 static void no_older_of_the_request_overrides_the_policy(void)

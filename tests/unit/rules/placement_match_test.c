@@ -89,7 +89,7 @@ static void range_decides_even_for_an_equal_version(void)
     struct range range = given_range(">=1.2.4 <2");
     EXPECT_TEXT(
         scene_ask(&scene,
-                  &(struct placement_question){.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_RANGE}),
+                  &(struct placement_query){.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_RANGE}),
         "1.2.4 1.3.0");
 }
 
@@ -99,9 +99,9 @@ static void range_without_a_version_applies_in_any_mode(void)
     versions_scene(&scene);
     struct range range = given_range("2");
     for (int mode = COMPATIBILITY_MODE_UNSPECIFIED; mode <= COMPATIBILITY_MODE_RANGE; mode++) {
-        EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){.range = &range,
-                                                                   .mode = (enum proto_compatibility_mode)mode}),
-                    "2.0.0");
+        EXPECT_TEXT(
+            scene_ask(&scene, &(struct placement_query){.range = &range, .mode = (enum proto_compatibility_mode)mode}),
+            "2.0.0");
     }
 }
 
@@ -113,9 +113,9 @@ static void other_modes_ignore_a_range_beside_a_version(void)
     struct range range = given_range("2");
     EXPECT_TEXT(
         scene_ask(&scene,
-                  &(struct placement_question){.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_STRICT}),
+                  &(struct placement_query){.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_STRICT}),
         "1.2.3");
-    EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){.version = &wanted, .range = &range}), "2.0.0");
+    EXPECT_TEXT(scene_ask(&scene, &(struct placement_query){.version = &wanted, .range = &range}), "2.0.0");
 }
 
 static void without_a_version_no_mode_applies(void)
@@ -124,7 +124,7 @@ static void without_a_version_no_mode_applies(void)
     versions_scene(&scene);
     (void)scene_add(&scene, "pre", "3.0.0-a");
     for (int mode = COMPATIBILITY_MODE_UNSPECIFIED; mode < COMPATIBILITY_MODE_RANGE; mode++) {
-        EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){.mode = (enum proto_compatibility_mode)mode}),
+        EXPECT_TEXT(scene_ask(&scene, &(struct placement_query){.mode = (enum proto_compatibility_mode)mode}),
                     "pre 2.0.0 1.3.0 1.2.4 1.2.3 1.2.0 1.0.0 0.9.0");
     }
 }
@@ -147,17 +147,17 @@ static void fingerprints_must_match_under_strict_when_both_carry_one(void)
     struct scene scene;
     fingerprint_scene(&scene);
     struct semver wanted = given_version("1.0.0");
-    struct placement_question question = {
+    struct placement_query query = {
         .version = &wanted, .mode = COMPATIBILITY_MODE_STRICT, .fingerprint = 7, .has_fingerprint = true};
-    EXPECT_TEXT(scene_ask(&scene, &question), "same without");
+    EXPECT_TEXT(scene_ask(&scene, &query), "same without");
     EXPECT_EQUAL(scene.drops[1], DROP_REASON_FINGERPRINT);
 
-    question.fingerprint = 0;
-    EXPECT_TEXT(scene_ask(&scene, &question), "other without");
+    query.fingerprint = 0;
+    EXPECT_TEXT(scene_ask(&scene, &query), "other without");
 
-    question.has_fingerprint = false;
-    question.fingerprint = 5;
-    EXPECT_TEXT(scene_ask(&scene, &question), "other same without");
+    query.has_fingerprint = false;
+    query.fingerprint = 5;
+    EXPECT_TEXT(scene_ask(&scene, &query), "other same without");
 }
 
 static void fingerprints_do_not_matter_in_other_modes(void)
@@ -166,9 +166,9 @@ static void fingerprints_do_not_matter_in_other_modes(void)
     fingerprint_scene(&scene);
     struct semver wanted = given_version("1.0.0");
     for (int mode = COMPATIBILITY_MODE_PATCH; mode <= COMPATIBILITY_MODE_BACKWARD; mode++) {
-        struct placement_question question = {
+        struct placement_query query = {
             .version = &wanted, .mode = (enum proto_compatibility_mode)mode, .fingerprint = 7, .has_fingerprint = true};
-        EXPECT_TEXT(scene_ask(&scene, &question), "other same without");
+        EXPECT_TEXT(scene_ask(&scene, &query), "other same without");
     }
 }
 
@@ -222,22 +222,22 @@ static void prerelease_that_a_ramp_names_is_offered_like_a_release(void)
     (void)scene_add(&scene, "other", "2.2.0-rc.1");
     (void)scene_add(&scene, "major", "3.0.0-rc.1");
 
-    struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MINOR, .ramp_target = &target};
-    EXPECT_TEXT(scene_ask(&scene, &question), "old named");
+    struct placement_query query = {.version = &wanted, .mode = COMPATIBILITY_MODE_MINOR, .ramp_target = &target};
+    EXPECT_TEXT(scene_ask(&scene, &query), "old named");
     EXPECT_EQUAL(scene.drops[2], DROP_REASON_PRERELEASE);
     EXPECT_EQUAL(scene.drops[3], DROP_REASON_VERSION);
 
-    question = (struct placement_question){.range = &range, .mode = COMPATIBILITY_MODE_RANGE, .ramp_target = &target};
-    EXPECT_TEXT(scene_ask(&scene, &question), "named old");
+    query = (struct placement_query){.range = &range, .mode = COMPATIBILITY_MODE_RANGE, .ramp_target = &target};
+    EXPECT_TEXT(scene_ask(&scene, &query), "named old");
 
-    question.mode = COMPATIBILITY_MODE_STRICT;
-    question.range = NULL;
-    question.version = &wanted;
-    EXPECT_TEXT(scene_ask(&scene, &question), "old");
+    query.mode = COMPATIBILITY_MODE_STRICT;
+    query.range = NULL;
+    query.version = &wanted;
+    EXPECT_TEXT(scene_ask(&scene, &query), "old");
 
     target = given_version("2.1.0");
-    question.mode = COMPATIBILITY_MODE_MINOR;
-    EXPECT_TEXT(scene_ask(&scene, &question), "old");
+    query.mode = COMPATIBILITY_MODE_MINOR;
+    EXPECT_TEXT(scene_ask(&scene, &query), "old");
 }
 
 static void no_older_rules_out_older_versions_beside_every_mode(void)
@@ -250,19 +250,19 @@ static void no_older_rules_out_older_versions_beside_every_mode(void)
     (void)scene_add(&scene, "newer", "1.2.1");
     (void)scene_add(&scene, "major", "2.0.0");
 
-    struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .no_older = true};
-    EXPECT_TEXT(scene_ask(&scene, &question), "equal newer major");
+    struct placement_query query = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .no_older = true};
+    EXPECT_TEXT(scene_ask(&scene, &query), "equal newer major");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
 
-    question.mode = COMPATIBILITY_MODE_MINOR;
-    EXPECT_TEXT(scene_ask(&scene, &question), "equal newer");
+    query.mode = COMPATIBILITY_MODE_MINOR;
+    EXPECT_TEXT(scene_ask(&scene, &query), "equal newer");
 
-    question.mode = COMPATIBILITY_MODE_RANGE;
-    question.range = &range;
-    EXPECT_TEXT(scene_ask(&scene, &question), "equal newer major");
+    query.mode = COMPATIBILITY_MODE_RANGE;
+    query.range = &range;
+    EXPECT_TEXT(scene_ask(&scene, &query), "equal newer major");
 
-    question.version = NULL;
-    EXPECT_TEXT(scene_ask(&scene, &question), "major newer equal older");
+    query.version = NULL;
+    EXPECT_TEXT(scene_ask(&scene, &query), "major newer equal older");
 }
 
 static void incompatible_prerelease_is_dropped_for_its_version(void)

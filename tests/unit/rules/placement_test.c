@@ -61,8 +61,8 @@ static void staged_silo_still_has_to_be_compatible(void)
     scene_add(&scene, "staged", "1.1.0")->scheduling = SCHEDULING_STAGED;
     struct semver wanted = given_version("1.1.0");
     struct range range = given_range(">=1.2");
-    struct placement_question question = {.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_RANGE};
-    EXPECT_TEXT(scene_ask(&scene, &question), "");
+    struct placement_query query = {.version = &wanted, .range = &range, .mode = COMPATIBILITY_MODE_RANGE};
+    EXPECT_TEXT(scene_ask(&scene, &query), "");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_VERSION);
 }
 
@@ -167,13 +167,12 @@ static void selectors_choose_among_compatible_silos(void)
     struct scene scene;
     selector_scene(&scene);
     struct semver wanted = given_version("1.0.0");
-    struct placement_question question = {
-        .version = &wanted, .mode = COMPATIBILITY_MODE_MINOR, .selector = SELECTOR_LATEST};
-    EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b");
+    struct placement_query query = {.version = &wanted, .mode = COMPATIBILITY_MODE_MINOR, .selector = SELECTOR_LATEST};
+    EXPECT_TEXT(scene_ask(&scene, &query), "mid-a mid-b");
 
     scene.silo[1].scheduling = SCHEDULING_CORDONED;
     scene.silo[2].status = SILO_STATUS_DEAD;
-    EXPECT_TEXT(scene_ask(&scene, &question), "old");
+    EXPECT_TEXT(scene_ask(&scene, &query), "old");
 }
 
 static void selectors_prefer_a_version_with_a_silo_that_is_not_suspect(void)
@@ -204,16 +203,16 @@ static void limit_keeps_the_best_silos(void)
     struct scene scene;
     selector_scene(&scene);
     struct semver wanted = given_version("1.5.0");
-    struct placement_question question = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .limit = 3};
-    EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b new");
+    struct placement_query query = {.version = &wanted, .mode = COMPATIBILITY_MODE_MAJOR, .limit = 3};
+    EXPECT_TEXT(scene_ask(&scene, &query), "mid-a mid-b new");
     EXPECT_EQUAL(scene.drops[0], DROP_REASON_LIMIT);
 
-    question.limit = 1;
-    EXPECT_TEXT(scene_ask(&scene, &question), "mid-a");
+    query.limit = 1;
+    EXPECT_TEXT(scene_ask(&scene, &query), "mid-a");
     EXPECT_EQUAL(scene.drops[1], DROP_REASON_LIMIT);
 
-    question.limit = 99;
-    EXPECT_TEXT(scene_ask(&scene, &question), "mid-a mid-b new old");
+    query.limit = 99;
+    EXPECT_TEXT(scene_ask(&scene, &query), "mid-a mid-b new old");
 }
 
 static enum proto_empty_reason why_empty(struct scene *scene, const char *version)

@@ -1,4 +1,4 @@
-/* Random questions over random silos; the seed is printed. */
+/* Random queries over random silos; the seed is printed. */
 #include "rules/placement.h"
 
 #include <stdio.h>
@@ -43,13 +43,13 @@ static void random_scene(const struct entropy *entropy, struct scene *scene)
     }
 }
 
-/* Keeps the parts that a question points to alive. */
+/* Keeps the parts that a query points to alive. */
 struct asked {
     struct semver version;
     struct semver state_versions[3];
     struct placement_state state;
     struct range range;
-    struct placement_question question;
+    struct placement_query query;
 };
 
 static void random_state(const struct entropy *entropy, struct asked *asked)
@@ -64,18 +64,18 @@ static void random_state(const struct entropy *entropy, struct asked *asked)
         .rolled_back_count = below(entropy, 2),
         .state_floor = below(entropy, 4),
     };
-    asked->question.state = &asked->state;
-    asked->question.actor_version = below(entropy, 2) == 0 ? NULL : &asked->state_versions[0];
+    asked->query.state = &asked->state;
+    asked->query.actor_version = below(entropy, 2) == 0 ? NULL : &asked->state_versions[0];
 }
 
-static void random_question(const struct entropy *entropy, struct asked *asked)
+static void random_query(const struct entropy *entropy, struct asked *asked)
 {
     const char *field = "";
     const char *why = "";
     do {
         asked->version = given_version(versions[below(entropy, COUNT(versions))]);
         asked->range = given_range(ranges[below(entropy, COUNT(ranges))]);
-        asked->question = (struct placement_question){
+        asked->query = (struct placement_query){
             .version = below(entropy, 4) > 0 ? &asked->version : NULL,
             .range = below(entropy, 2) > 0 ? &asked->range : NULL,
             .fingerprint = below(entropy, 2),
@@ -84,7 +84,7 @@ static void random_question(const struct entropy *entropy, struct asked *asked)
             .selector = (enum proto_selector)below(entropy, SELECTOR_RAMP),
             .limit = below(entropy, 2) == 0 ? 0 : below(entropy, 6),
         };
-    } while (placement_check(&asked->question, &field, &why) != QVT_OK);
+    } while (placement_check(&asked->query, &field, &why) != QVT_OK);
     if (below(entropy, 2) == 0) {
         random_state(entropy, asked);
     }
@@ -119,12 +119,12 @@ static void answer_does_not_depend_on_the_order_of_candidates(void)
         struct scene scene;
         struct asked asked;
         random_scene(&entropy, &scene);
-        random_question(&entropy, &asked);
-        (void)scene_ask(&scene, &asked.question);
+        random_query(&entropy, &asked);
+        (void)scene_ask(&scene, &asked.query);
 
         struct scene shuffled = scene;
         shuffle(&entropy, &shuffled);
-        (void)scene_ask(&shuffled, &asked.question);
+        (void)scene_ask(&shuffled, &asked.query);
 
         EXPECT_TEXT(shuffled.answer, scene.answer);
         EXPECT_EQUAL(shuffled.empty, scene.empty);
@@ -144,11 +144,11 @@ static void every_silo_is_either_chosen_once_or_dropped_by_a_rule(void)
         struct asked asked;
         unsigned seen[SCENE_SILO_MAX] = {0};
         random_scene(&entropy, &scene);
-        random_question(&entropy, &asked);
-        (void)scene_ask(&scene, &asked.question);
+        random_query(&entropy, &asked);
+        (void)scene_ask(&scene, &asked.query);
 
         EXPECT_COMPARE_FATAL(scene.chosen, <=, scene.count);
-        CU_ASSERT(asked.question.limit == 0 || scene.chosen <= asked.question.limit);
+        CU_ASSERT(asked.query.limit == 0 || scene.chosen <= asked.query.limit);
         EXPECT_EQUAL(scene.empty == EMPTY_REASON_UNSPECIFIED, scene.chosen > 0);
 
         for (uint32_t i = 0; i < scene.chosen; i++) {
@@ -169,16 +169,16 @@ static void limit_cuts_the_unlimited_answer(void)
         struct scene scene;
         struct asked asked;
         random_scene(&entropy, &scene);
-        random_question(&entropy, &asked);
+        random_query(&entropy, &asked);
 
-        asked.question.limit = 0;
+        asked.query.limit = 0;
         struct scene whole = scene;
-        (void)scene_ask(&whole, &asked.question);
+        (void)scene_ask(&whole, &asked.query);
 
-        asked.question.limit = 1 + below(&entropy, 5);
-        (void)scene_ask(&scene, &asked.question);
+        asked.query.limit = 1 + below(&entropy, 5);
+        (void)scene_ask(&scene, &asked.query);
 
-        uint32_t limit = asked.question.limit;
+        uint32_t limit = asked.query.limit;
         EXPECT_EQUAL_FATAL(scene.chosen, whole.chosen < limit ? whole.chosen : limit);
         EXPECT_EQUAL(memcmp(scene.order, whole.order, scene.chosen * sizeof(scene.order[0])), 0);
     }
@@ -191,9 +191,9 @@ static void answering_allocates_nothing(void)
     struct scene scene;
     struct asked asked;
     random_scene(&entropy, &scene);
-    random_question(&entropy, &asked);
+    random_query(&entropy, &asked);
     alloc_fail_at(0);
-    placement_answer(&asked.question, scene.silo, scene.count, scene.order, scene.drops, &scene.chosen, &scene.empty);
+    placement_answer(&asked.query, scene.silo, scene.count, scene.order, scene.drops, &scene.chosen, &scene.empty);
     EXPECT_EQUAL(alloc_count(), 0);
 }
 

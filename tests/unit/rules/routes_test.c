@@ -31,7 +31,7 @@ static void given_silos(void)
 static struct routes *route(uint32_t count, const struct placement_state *state, const struct route_home *homes)
 {
     struct routes *routes = NULL;
-    EXPECT_EQUAL_FATAL(routes_new(&routes, &(struct placement_question){.state = state}, silos, count, homes), QVT_OK);
+    EXPECT_EQUAL_FATAL(routes_new(&routes, &(struct placement_query){.state = state}, silos, count, homes), QVT_OK);
     return routes;
 }
 
@@ -173,10 +173,10 @@ static void the_pick_of_a_slot_is_its_route(void)
         for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
             uint32_t chosen;
             enum proto_empty_reason empty;
-            struct placement_question question = {.state = &state};
-            placement_ask_for_slot(&question, slot);
+            struct placement_query query = {.state = &state};
+            placement_ask_for_slot(&query, slot);
 
-            const bool is_other = routes_pick(&question, silos, counts[i], order, drops, &chosen, &empty);
+            const bool is_other = routes_pick(&query, silos, counts[i], order, drops, &chosen, &empty);
             EXPECT_EQUAL_FATAL(chosen, routes->slots[slot].count);
             EXPECT_EQUAL(empty, routes->slots[slot].empty);
             EXPECT_EQUAL(is_other, routes->slots[slot].is_other_version);

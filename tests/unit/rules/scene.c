@@ -43,12 +43,12 @@ struct placement_candidate *scene_add(struct scene *scene, const char *silo_id, 
     return &scene->silo[at];
 }
 
-const char *scene_ask(struct scene *scene, const struct placement_question *question)
+const char *scene_ask(struct scene *scene, const struct placement_query *query)
 {
     const char *field = "";
     const char *why = "";
-    EXPECT_EQUAL_FATAL(placement_check(question, &field, &why), QVT_OK);
-    placement_answer(question, scene->silo, scene->count, scene->order, scene->drops, &scene->chosen, &scene->empty);
+    EXPECT_EQUAL_FATAL(placement_check(query, &field, &why), QVT_OK);
+    placement_answer(query, scene->silo, scene->count, scene->order, scene->drops, &scene->chosen, &scene->empty);
     size_t len = 0;
     scene->answer[0] = '\0';
     for (uint32_t i = 0; i < scene->chosen; i++) {
@@ -63,23 +63,23 @@ const char *scene_ask(struct scene *scene, const struct placement_question *ques
 const char *scene_find(struct scene *scene, const char *version, enum proto_compatibility_mode mode)
 {
     struct semver wanted = given_version(version);
-    return scene_ask(scene, &(struct placement_question){.version = &wanted, .mode = mode});
+    return scene_ask(scene, &(struct placement_query){.version = &wanted, .mode = mode});
 }
 
 const char *scene_find_range(struct scene *scene, const char *range)
 {
     struct range parsed = given_range(range);
-    return scene_ask(scene, &(struct placement_question){.range = &parsed, .mode = COMPATIBILITY_MODE_RANGE});
+    return scene_ask(scene, &(struct placement_query){.range = &parsed, .mode = COMPATIBILITY_MODE_RANGE});
 }
 
 const char *scene_select(struct scene *scene, const char *version, enum proto_selector selector)
 {
     struct semver wanted;
-    struct placement_question question = {.selector = selector};
+    struct placement_query query = {.selector = selector};
     if (version != NULL) {
         wanted = given_version(version);
-        question.version = &wanted;
-        question.mode = COMPATIBILITY_MODE_MAJOR;
+        query.version = &wanted;
+        query.mode = COMPATIBILITY_MODE_MAJOR;
     }
-    return scene_ask(scene, &question);
+    return scene_ask(scene, &query);
 }

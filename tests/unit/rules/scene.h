@@ -6,7 +6,7 @@
 
 enum { SCENE_SILO_MAX = 64 };
 
-/* Silos that have one actor type, and the answer to the question asked last. */
+/* Silos that have one actor type, and the answer to the query asked last. */
 struct scene {
     struct placement_candidate silo[SCENE_SILO_MAX];
     struct semver version[SCENE_SILO_MAX];
@@ -25,8 +25,8 @@ struct range given_range(const char *text);
 /* Adds an ACTIVE, SCHEDULABLE silo; tweak it through the result. Silos point into the scene: fill it in place. */
 struct placement_candidate *scene_add(struct scene *scene, const char *silo_id, const char *version);
 
-/* Answers the question; the ids of the chosen silos, best first, with blanks between. Lives in the scene. */
-const char *scene_ask(struct scene *scene, const struct placement_question *question);
+/* Answers the query; the ids of the chosen silos, best first, with blanks between. Lives in the scene. */
+const char *scene_ask(struct scene *scene, const struct placement_query *query);
 
 /* scene_ask for a version and a mode, nothing else. */
 const char *scene_find(struct scene *scene, const char *version, enum proto_compatibility_mode mode);

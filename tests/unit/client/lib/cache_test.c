@@ -190,7 +190,7 @@ static size_t count_prepared(qvt_client *client, const qvt_find_request *request
     for (;;) {
         qvt_find_result *result = NULL;
         EXPECT_EQUAL_FATAL(qvt_client_find(&result, client, request, NULL), QVT_OK);
-        const bool is_prepared = result->is_hold;
+        const bool is_prepared = result->is_reserved;
         const size_t count = qvt_find_result_count(result);
         qvt_find_result_free(result);
         if (is_prepared) {

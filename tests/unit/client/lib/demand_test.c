@@ -72,7 +72,7 @@ static void hear_find(qvt_slice request)
              TEXT(request, FIND_COMPATIBLE_SILOS_REQUEST_FIELD_SILO_ID));
 }
 
-/* This tracker sends no progress. A watch that left it for its silence would repeat all questions. Loop thread. */
+/* This tracker sends no progress. A watch that left it for its silence would repeat all queries. Loop thread. */
 static void tolerate_silence(qvt_client *client)
 {
     for (struct list *node = client->watches.next; node != &client->watches; node = node->next) {
@@ -167,7 +167,7 @@ static qvt_client *connect_and_watch(void)
     return client;
 }
 
-static void new_question_is_reported_within_a_second(void)
+static void new_query_is_reported_within_a_second(void)
 {
     qvt_client *client = connect_and_watch();
     find(client, asking("4.0.0"));
@@ -195,7 +195,7 @@ static void only_plain_finds_without_an_id_are_without_actor(void)
     qvt_client_free(client);
 }
 
-static void question_is_repeated_after_the_cache_has_forgotten_it(void)
+static void query_is_repeated_after_the_cache_has_forgotten_it(void)
 {
     qvt_client *client = connect_and_watch();
     virtual_time_sleep(15 * MINUTE_MS);
@@ -203,7 +203,7 @@ static void question_is_repeated_after_the_cache_has_forgotten_it(void)
     qvt_client_free(client);
 }
 
-static void eight_newest_questions_are_repeated(void)
+static void eight_newest_queries_are_repeated(void)
 {
     char version[16];
     qvt_client *client = connect_and_watch();
@@ -224,7 +224,7 @@ static void eight_newest_questions_are_repeated(void)
     qvt_client_free(client);
 }
 
-static void callers_of_one_question_displace_no_other_question(void)
+static void callers_of_one_query_displace_no_other_query(void)
 {
     char caller[16];
     qvt_client *client = connect_and_watch();
@@ -240,7 +240,7 @@ static void callers_of_one_question_displace_no_other_question(void)
     qvt_client_free(client);
 }
 
-static void question_of_a_lost_report_is_repeated_on_the_next_stream(void)
+static void query_of_a_lost_report_is_repeated_on_the_next_stream(void)
 {
     qvt_client *client = connect_and_watch();
     pthread_mutex_lock(&tracker.lock);
@@ -258,7 +258,7 @@ static void without_cache(qvt_client_options *options)
     options->without_cache = true;
 }
 
-static void client_without_a_cache_repeats_its_questions(void)
+static void client_without_a_cache_repeats_its_queries(void)
 {
     qvt_client *client = connect_with(without_cache);
     find(client, asking("4.0.0"));
@@ -267,7 +267,7 @@ static void client_without_a_cache_repeats_its_questions(void)
     qvt_client_free(client);
 }
 
-static void linearizable_question_is_repeated_before_and_after_the_cache_watches(void)
+static void linearizable_query_is_repeated_before_and_after_the_cache_watches(void)
 {
     qvt_client *client = connect_with(NULL);
     qvt_find_request request = asking("4.0.0");
@@ -281,7 +281,7 @@ static void linearizable_question_is_repeated_before_and_after_the_cache_watches
     qvt_client_free(client);
 }
 
-static void invalid_question_is_never_reported(void)
+static void invalid_query_is_never_reported(void)
 {
     qvt_find_result *result = NULL;
     qvt_client *client = connect_and_watch();
@@ -363,7 +363,7 @@ static void find_during_the_registration_carries_the_id(void)
     qvt_client_free(client);
 }
 
-static void earlier_question_is_repeated_with_the_id_of_the_new_silo(void)
+static void earlier_query_is_repeated_with_the_id_of_the_new_silo(void)
 {
     const qvt_silo_options silo = a_silo();
     qvt_client *client = connect_and_watch();
@@ -399,18 +399,16 @@ static void silence_is_reported_within_a_second_and_only_once_as_news(void)
     qvt_client_free(client);
 }
 
-SUITE_MAIN("client/lib/demand", SUITE_CASE(new_question_is_reported_within_a_second),
+SUITE_MAIN("client/lib/demand", SUITE_CASE(new_query_is_reported_within_a_second),
            SUITE_CASE(only_plain_finds_without_an_id_are_without_actor),
-           SUITE_CASE(question_is_repeated_after_the_cache_has_forgotten_it),
-           SUITE_CASE(eight_newest_questions_are_repeated),
-           SUITE_CASE(callers_of_one_question_displace_no_other_question),
-           SUITE_CASE(question_of_a_lost_report_is_repeated_on_the_next_stream),
-           SUITE_CASE(client_without_a_cache_repeats_its_questions),
-           SUITE_CASE(linearizable_question_is_repeated_before_and_after_the_cache_watches),
-           SUITE_CASE(invalid_question_is_never_reported),
-           SUITE_CASE(finds_of_a_silo_carry_its_id_whatever_their_caller),
+           SUITE_CASE(query_is_repeated_after_the_cache_has_forgotten_it),
+           SUITE_CASE(eight_newest_queries_are_repeated), SUITE_CASE(callers_of_one_query_displace_no_other_query),
+           SUITE_CASE(query_of_a_lost_report_is_repeated_on_the_next_stream),
+           SUITE_CASE(client_without_a_cache_repeats_its_queries),
+           SUITE_CASE(linearizable_query_is_repeated_before_and_after_the_cache_watches),
+           SUITE_CASE(invalid_query_is_never_reported), SUITE_CASE(finds_of_a_silo_carry_its_id_whatever_their_caller),
            SUITE_CASE(finds_carry_the_id_of_the_wrapper_unless_the_program_has_a_silo),
            SUITE_CASE(wrapper_id_that_is_no_text_is_not_sent), SUITE_CASE(find_during_the_registration_carries_the_id),
-           SUITE_CASE(earlier_question_is_repeated_with_the_id_of_the_new_silo),
+           SUITE_CASE(earlier_query_is_repeated_with_the_id_of_the_new_silo),
            SUITE_CASE(silo_that_has_unregistered_does_not_look_like_another_caller),
            SUITE_CASE(silence_is_reported_within_a_second_and_only_once_as_news))

@@ -125,7 +125,7 @@ static void await_prepared(qvt_client *client, qvt_find_request request)
 {
     for (bool is_prepared = false; !is_prepared; sched_yield()) {
         qvt_find_result *result = pick(client, request);
-        is_prepared = result->is_hold;
+        is_prepared = result->is_reserved;
         qvt_find_result_free(result);
     }
 }
@@ -269,7 +269,7 @@ static void results_outlive_their_client(void)
     await_prepared(silos[0], request);
     snprintf(route, sizeof route, "%.1s", picked(silos[0], request));
 
-    /* This query shares the routes of the first one. There are more results than a thread has holds. */
+    /* This query shares the routes of the first one. There are more results than a thread has reserved. */
     request.caller = "web";
     await_prepared(silos[0], request);
     for (size_t i = 0; i < 20; i++) {

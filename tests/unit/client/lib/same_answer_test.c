@@ -1,4 +1,4 @@
-/* Same question, same position: same answer. A mirror makes changes at random; the cached cluster is told each in
+/* Same query, same position: same answer. A mirror makes changes at random; the cached cluster is told each in
  * the bytes a watch brings; both are asked the same. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -250,7 +250,7 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
     static enum proto_drop_reason drops[HOSTS_MAX];
     const struct mirror_host *sorted[HOSTS_MAX];
     struct placement_rules rules;
-    struct parsed_question asked;
+    struct parsed_query asked;
     qvt_error error;
     uint32_t chosen, dropped = 0;
     enum proto_empty_reason empty;
@@ -277,7 +277,7 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
         return;
     }
     mirror_candidates(mirror, wanted.actor_type, candidates, hosts);
-    placement_answer(&asked.question, candidates, count, order, drops, &chosen, &empty);
+    placement_answer(&asked.query, candidates, count, order, drops, &chosen, &empty);
     for (uint32_t i = 0; i < chosen; i++) {
         const struct mirror_host *host = &hosts[order[i]];
         char version[160];
@@ -286,10 +286,10 @@ static void ask_mirror(const struct mirror *mirror, const qvt_find_request *requ
                  host->silo->unhealthy ? "!" : "");
         append(out, size, "", host->silo->id, version, host->silo->incarnation);
     }
-    bool is_other = placement_is_other_version(&asked.question, candidates, order, chosen);
+    bool is_other = placement_is_other_version(&asked.query, candidates, order, chosen);
     moved += is_other;
     const struct placement_build *build = chosen > 0 ? candidates[order[0]].build : NULL;
-    by_build += asked.question.has_slot && build != NULL && build->slots % ROLLOUT_SLOTS != 0;
+    by_build += asked.query.has_slot && build != NULL && build->slots % ROLLOUT_SLOTS != 0;
     append(out, size, "=", qvt_slice_text("empty"), is_other ? "other" : "", (uint64_t)empty);
     for (uint32_t i = 0; request->explain && i < count; i++) {
         if (drops[i] != DROP_REASON_UNSPECIFIED) {
@@ -415,7 +415,7 @@ static void compare_answers(unsigned cases)
     scene_deinit(&scene);
 }
 
-static void same_question_same_position_same_answer(void)
+static void same_query_same_position_same_answer(void)
 {
     compare_answers(CASES);
     EXPECT_COMPARE(started, >, 100);
@@ -430,5 +430,5 @@ static void the_answers_are_the_same_with_services(void)
     EXPECT_COMPARE(by_build, >, 100);
 }
 
-SUITE_MAIN("client/same_answer", SUITE_CASE(same_question_same_position_same_answer),
+SUITE_MAIN("client/same_answer", SUITE_CASE(same_query_same_position_same_answer),
            SUITE_CASE(the_answers_are_the_same_with_services))

@@ -97,8 +97,8 @@ static void route_slots(struct scene *scene, uint32_t untried_slots)
     }
 
     struct routes *routes;
-    const struct placement_question question = {.limit = 0};
-    QVT_ASSERT(routes_new(&routes, &question, candidates, scene->known->count, NULL) == QVT_OK);
+    const struct placement_query query = {.limit = 0};
+    QVT_ASSERT(routes_new(&routes, &query, candidates, scene->known->count, NULL) == QVT_OK);
     for (uint32_t i = 0; i < SLOTS; i++) {
         const bool has_owner = routes->slots[i].count > 0;
         scene->known->slots[i].owner = has_owner ? routes->silos[routes->slots[i].silos[0]] : KNOWN_NO_SILO;

@@ -1,4 +1,4 @@
-/* When a new version counts as worse than the current one. */
+/* When a new build counts as worse than the current one. */
 #include "rules/guard/comparison.h"
 
 #include <stdbool.h>
@@ -116,7 +116,7 @@ static void current_version_is_a_control_with_a_tenth_of_the_targets_calls(void)
     /* Three calls cannot show that the target is worse. The baseline can. */
     EXPECT_EQUAL(judge_with_baseline(target, good(3), baseline), COMPARISON_FAILS_MORE);
 
-    /* Both versions fail a tenth of their calls. That excuses the target only if the current version is a control. */
+    /* Both builds fail a tenth of their calls. That excuses the target only if the current build is a control. */
     EXPECT_EQUAL(judge_with_baseline(target, failed_of(10, 99), baseline), COMPARISON_FAILS_MORE);
     EXPECT_EQUAL(judge_with_baseline(target, failed_of(10, 100), baseline), COMPARISON_TOO_FEW);
 }
@@ -152,19 +152,19 @@ static void actors_that_failed_before_they_moved_are_not_the_targets_fault(void)
     EXPECT_EQUAL(judge_with_baseline(target, current, good(1000000)), COMPARISON_FAILS_MORE);
 }
 
-/* Usually 1 % of a million calls fail. The rate of both versions has drifted to 1.05 %, so their failures have grown.
+/* Usually 1 % of a million calls fail. The rate of both builds has drifted to 1.05 %, so their failures have grown.
  * Broken actors that have moved to the target must not get the blame for that. */
 static void excess_below_a_quarter_of_the_usual_failures_is_not_worse(void)
 {
     const struct comparison_calls baseline = failed_of(100000, 10000000), current = failed_of(10395, 990000);
 
-    /* At the current version's rate, 105 of the target's calls would fail. A quarter of the usual failures is 2,500. */
+    /* At the current build's rate, 105 of the target's calls would fail. A quarter of the usual failures is 2,500. */
     EXPECT_EQUAL(judge_with_baseline(failed_of(105 + 400, 10000), current, baseline), COMPARISON_NOT_WORSE);
     EXPECT_EQUAL(judge_with_baseline(failed_of(105 + 2400, 10000), current, baseline), COMPARISON_NOT_WORSE);
     EXPECT_EQUAL(judge_with_baseline(failed_of(105 + 2600, 10000), current, baseline), COMPARISON_FAILS_MORE);
 }
 
-/* Usually 20 of 20,000 calls fail. In both cases, the target fails far more often than the current version. */
+/* Usually 20 of 20,000 calls fail. In both cases, the target fails far more often than the current build. */
 static void growth_of_failures_needs_a_third_of_the_evidence(void)
 {
     const struct comparison_calls baseline = failed_of(100, 100000);
@@ -241,7 +241,7 @@ static void tail_of_about_one_percent_lies_above_the_99th_percentile(void)
     EXPECT_EQUAL(judge(target, with_tail(150)), COMPARISON_NOT_WORSE);
 }
 
-/* The current version's median is 2 to 4 ms, its 90th percentile 8 to 16 ms, and its 99th 256 to 512 ms. */
+/* The current build's median is 2 to 4 ms, its 90th percentile 8 to 16 ms, and its 99th 256 to 512 ms. */
 static void a_version_is_slower_if_more_calls_take_twice_the_median_or_the_90th_percentile(void)
 {
     const struct comparison_calls current = {.ok = 10000, .buckets = {[2] = 7000, [4] = 2500, [9] = 500}};

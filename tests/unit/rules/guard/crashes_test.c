@@ -34,7 +34,7 @@ static void a_crash_is_late_after_two_minutes_without_the_lease(void)
     EXPECT_EQUAL(crashes.late, 1);
 }
 
-/* The silos of one version have run for an hour, and have had these crashes. */
+/* The silos of one build have run for an hour, and have had these crashes. */
 struct hour {
     uint32_t silos;
     uint32_t early;

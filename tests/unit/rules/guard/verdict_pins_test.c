@@ -89,19 +89,19 @@ static bool play_step(struct site *site, uint32_t basis_points)
 
         input.now_us = site->now_us += REPORT_US;
         const struct verdict verdict = verdict_make(&site->memory, &input);
-        site->was_held |= verdict.is_silent || verdict.is_harmed || verdict.move != VERDICT_STAYS;
+        site->was_held |= verdict.is_silent || verdict.is_harmed || verdict.move != SUSPICION_UNCHANGED;
 
-        if (verdict.move == VERDICT_FINDS) {
+        if (verdict.move == SUSPICION_CONFIRMED) {
             return true;
         }
-        if (verdict.move == VERDICT_CLEARS) {
+        if (verdict.move == SUSPICION_CLEARED) {
             verdict_clear_suspicion(&site->memory, &counts);
             counts.doubted = counts.fresh = (struct comparison_sides){.target = {.ok = 0}};
-            input.suspicion.verdict = COMPARISON_TOO_FEW;
+            input.suspicion.verdict = COMPARISON_NO_FINDING;
             input.asks_control = false;
             suspected_us = INT64_MAX;
         }
-        if (verdict.move == VERDICT_SUSPECTS) {
+        if (verdict.move == SUSPICION_RAISED) {
             input.suspicion = verdict.reason;
             input.asks_control = basis_points == 10000;
             suspected_us = site->now_us;

@@ -1,4 +1,4 @@
-/* A step in which the target has 100 calls in each report, and the current version at most one. */
+/* A step in which the target has 100 calls in each report, and the current build at most one. */
 #include "rules/guard/verdict.h"
 
 #include <string.h>
@@ -14,7 +14,7 @@
 struct script {
     const char *target;
     const char *current;
-    enum verdict_move move; /* the move that ends the first suspicion, or STAYS */
+    enum suspicion_move move; /* the move that ends the first suspicion, or STAYS */
 };
 
 static void count_report(struct verdict_counts *counts, enum side side, int letter, int64_t began_us,
@@ -29,7 +29,7 @@ static void count_report(struct verdict_counts *counts, enum side side, int lett
     verdict_count(counts, &report, (struct verdict_cold){0, 0}, suspected_us);
 }
 
-static enum verdict_move play(const struct script *script)
+static enum suspicion_move play(const struct script *script)
 {
     const struct comparison_past past = {.baseline = {.ok = 10000}};
     struct verdict_counts counts = {.interval_us = 0};
@@ -44,25 +44,25 @@ static enum verdict_move play(const struct script *script)
         input.now_us += REPORT_US;
 
         const struct verdict verdict = verdict_make(&memory, &input);
-        if (verdict.move == VERDICT_SUSPECTS) {
+        if (verdict.move == SUSPICION_RAISED) {
             suspected_us = input.now_us;
             input.suspicion = verdict.reason;
             verdict_begin_suspicion(&memory, suspected_us);
-        } else if (verdict.move != VERDICT_STAYS) {
+        } else if (verdict.move != SUSPICION_UNCHANGED) {
             return verdict.move;
         }
     }
-    return VERDICT_STAYS;
+    return SUSPICION_UNCHANGED;
 }
 
 static void the_step_waits_while_both_versions_fail(void)
 {
     static const struct script SCRIPTS[] = {
-        {"ooxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx", "o     x         x         x", VERDICT_STAYS},
-        {"ooxxxxxxxxoooo", "ooxxxxxxxxoooo", VERDICT_CLEARS},
-        {"ooxxxxxxxxoooo", "o x", VERDICT_CLEARS},
-        {"ooxx      oooo", "ooxxooooooooo", VERDICT_CLEARS},
-        {"ooxxxxxxxxoooo", "o x       o", VERDICT_CLEARS},
+        {"ooxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx", "o     x         x         x", SUSPICION_UNCHANGED},
+        {"ooxxxxxxxxoooo", "ooxxxxxxxxoooo", SUSPICION_CLEARED},
+        {"ooxxxxxxxxoooo", "o x", SUSPICION_CLEARED},
+        {"ooxx      oooo", "ooxxooooooooo", SUSPICION_CLEARED},
+        {"ooxxxxxxxxoooo", "o x       o", SUSPICION_CLEARED},
     };
 
     FOR_EACH_ROW(i, SCRIPTS) {
@@ -73,10 +73,10 @@ static void the_step_waits_while_both_versions_fail(void)
 static void one_failed_call_does_not_excuse_a_broken_target_for_good(void)
 {
     static const struct script SCRIPTS[] = {
-        {"ooxxx", "ooooo", VERDICT_FINDS},
-        {"ooxxxxxxx", "oooxooooo", VERDICT_FINDS},
-        {"ooxxxxxxxxxxxxxxxx", "ooox", VERDICT_FINDS},
-        {"ooxx            ", "ooox", VERDICT_FINDS},
+        {"ooxxx", "ooooo", SUSPICION_CONFIRMED},
+        {"ooxxxxxxx", "oooxooooo", SUSPICION_CONFIRMED},
+        {"ooxxxxxxxxxxxxxxxx", "ooox", SUSPICION_CONFIRMED},
+        {"ooxx            ", "ooox", SUSPICION_CONFIRMED},
     };
 
     FOR_EACH_ROW(i, SCRIPTS) {

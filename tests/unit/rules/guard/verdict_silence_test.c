@@ -4,7 +4,7 @@
 #include "rules/guard/verdict.h"
 #include "tests/support/suite.h"
 
-/* A step in which the target has 10 %. So 1800 calls of the current version make the target silent. */
+/* A step in which the target has 10 %. So 1800 calls of the current build make the target silent. */
 struct step {
     uint64_t target_ok;
     uint64_t target_failed;
@@ -45,7 +45,7 @@ static void fewer_than_five_failed_calls_do_not_end_silence(void)
     CU_ASSERT_FALSE(is_silent(&memory, (struct step){.current_ok = 2000, .target_failed = 5}));
 }
 
-/* Ten busy actors may all belong to the current version's 90 %, however many calls they get. */
+/* Ten busy actors may all belong to the current build's 90 %, however many calls they get. */
 static void target_is_not_silent_with_fewer_than_eight_expected_actors(void)
 {
     struct verdict_memory memory = {.clearings = 0};

@@ -11,7 +11,7 @@ static const struct comparison_calls GOOD = {.ok = 1000};
 static const struct comparison_calls FAILING = {.ok = 600, .failed = 400};
 static const struct comparison_past GOOD_PAST = {.baseline = {.ok = 100000}};
 
-/* A step of 50 %, with one silo of each version. */
+/* A step of 50 %, with one silo of each build. */
 struct step {
     int64_t interval_ms; /* between two reports of a silo */
     struct verdict_counts counts;
@@ -49,7 +49,7 @@ static struct verdict judge_at(struct step *step, int64_t now_ms)
                                         .basis_points = 5000};
     const struct verdict verdict = verdict_make(&step->memory, &input);
 
-    if (verdict.move == VERDICT_SUSPECTS) {
+    if (verdict.move == SUSPICION_RAISED) {
         step->suspicion = verdict.reason;
         step->suspected_us = input.now_us;
         verdict_begin_suspicion(&step->memory, input.now_us);
@@ -64,7 +64,7 @@ static struct step suspected_at_5_s(int64_t interval_ms)
 {
     struct step step = begin_step(interval_ms);
     report_at(&step, 5000, (struct comparison_sides){.target = FAILING, .current = GOOD});
-    EXPECT_EQUAL(judge_at(&step, 5000).move, VERDICT_SUSPECTS);
+    EXPECT_EQUAL(judge_at(&step, 5000).move, SUSPICION_RAISED);
     return step;
 }
 
@@ -75,7 +75,7 @@ static void fresh_failures_confirm_a_suspicion(void)
     report_at(&step, 15000, (struct comparison_sides){.target = FAILING, .current = GOOD});
     const struct verdict verdict = judge_at(&step, 15000);
 
-    EXPECT_EQUAL(verdict.move, VERDICT_FINDS);
+    EXPECT_EQUAL(verdict.move, SUSPICION_CONFIRMED);
     EXPECT_EQUAL(verdict.reason.verdict, COMPARISON_FAILS_MORE);
     EXPECT_EQUAL(verdict.reason.target_failed, FAILING.failed);
 }
@@ -85,10 +85,10 @@ static void good_fresh_calls_clear_a_suspicion_after_three_reports(void)
     struct step step = suspected_at_5_s(5000);
 
     report_at(&step, 15000, (struct comparison_sides){.target = GOOD, .current = GOOD});
-    EXPECT_EQUAL(judge_at(&step, 15000).move, VERDICT_STAYS);
+    EXPECT_EQUAL(judge_at(&step, 15000).move, SUSPICION_UNCHANGED);
 
     report_at(&step, 20000, (struct comparison_sides){.target = GOOD, .current = GOOD});
-    EXPECT_EQUAL(judge_at(&step, 20000).move, VERDICT_CLEARS);
+    EXPECT_EQUAL(judge_at(&step, 20000).move, SUSPICION_CLEARED);
 }
 
 static void end_of_a_short_trouble_does_not_confirm_a_suspicion(void)
@@ -96,12 +96,12 @@ static void end_of_a_short_trouble_does_not_confirm_a_suspicion(void)
     /* This report began 1.9 s after the suspicion, so its failures may be the end of the same trouble. */
     struct step step = suspected_at_5_s(5000);
     report_at(&step, 11900, (struct comparison_sides){.target = FAILING, .current = GOOD});
-    EXPECT_EQUAL(judge_at(&step, 11900).move, VERDICT_STAYS);
+    EXPECT_EQUAL(judge_at(&step, 11900).move, SUSPICION_UNCHANGED);
 
     /* This report began 2.1 s after the suspicion. */
     step = suspected_at_5_s(5000);
     report_at(&step, 12100, (struct comparison_sides){.target = FAILING, .current = GOOD});
-    EXPECT_EQUAL(judge_at(&step, 12100).move, VERDICT_FINDS);
+    EXPECT_EQUAL(judge_at(&step, 12100).move, SUSPICION_CONFIRMED);
 }
 
 /* In both cases, the second report began 0.1 s after the suspicion. */
@@ -109,11 +109,11 @@ static void frequent_reports_confirm_a_suspicion_without_grace(void)
 {
     struct step step = suspected_at_5_s(2000);
     report_at(&step, 7100, (struct comparison_sides){.target = FAILING, .current = GOOD});
-    EXPECT_EQUAL(judge_at(&step, 7100).move, VERDICT_FINDS);
+    EXPECT_EQUAL(judge_at(&step, 7100).move, SUSPICION_CONFIRMED);
 
     step = suspected_at_5_s(3000);
     report_at(&step, 8100, (struct comparison_sides){.target = FAILING, .current = GOOD});
-    EXPECT_EQUAL(judge_at(&step, 8100).move, VERDICT_STAYS);
+    EXPECT_EQUAL(judge_at(&step, 8100).move, SUSPICION_UNCHANGED);
 }
 
 static void suspicion_is_confirmed_if_the_target_gets_no_more_calls(void)
@@ -121,10 +121,10 @@ static void suspicion_is_confirmed_if_the_target_gets_no_more_calls(void)
     struct step step = suspected_at_5_s(5000);
 
     report_at(&step, 15000, (struct comparison_sides){.current = GOOD});
-    EXPECT_EQUAL(judge_at(&step, 19000).move, VERDICT_STAYS);
+    EXPECT_EQUAL(judge_at(&step, 19000).move, SUSPICION_UNCHANGED);
 
     const struct verdict verdict = judge_at(&step, 20000);
-    EXPECT_EQUAL(verdict.move, VERDICT_FINDS);
+    EXPECT_EQUAL(verdict.move, SUSPICION_CONFIRMED);
     EXPECT_EQUAL(verdict.reason.verdict, COMPARISON_FAILS_MORE);
 }
 
@@ -137,7 +137,7 @@ static void harm_to_both_versions_holds_the_step_until_one_recovers(void)
     report_at(&step, 5000, (struct comparison_sides){.target = FAILING, .current = FAILING});
     const struct verdict verdict = judge_at(&step, 5000);
     EXPECT_EQUAL(verdict.is_harmed, true);
-    EXPECT_EQUAL(verdict.move, VERDICT_STAYS);
+    EXPECT_EQUAL(verdict.move, SUSPICION_UNCHANGED);
 
     report_at(&step, 10000, (struct comparison_sides){.target = GOOD, .current = FAILING});
     EXPECT_EQUAL(judge_at(&step, 10000).is_harmed, false);

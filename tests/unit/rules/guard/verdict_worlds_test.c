@@ -1,8 +1,8 @@
-/* Whole rollouts in worlds with good and bad versions. At most 5 % of the good versions may stop, and at least 95 % of
- * the bad versions must stop by the share that their world names. A step that waits for 15 minutes counts as a stop.
+/* Whole rollouts in worlds with good and bad builds. At most 5 % of the good builds may stop, and at least 95 % of
+ * the bad builds must stop by the share that their world names. A step that waits for 15 minutes counts as a stop.
  * Most worlds run twice: once their bad calls fail, and once they are slow.
  *
- * Two silos of each version report every 5 s, each at a moment of its own. The seed is fixed, because the limits are
+ * Two silos of each build report every 5 s, each at a moment of its own. The seed is fixed, because the limits are
  * about chance. */
 #include <CUnit/CUnit.h>
 #include <math.h>
@@ -24,13 +24,13 @@ enum { BEFORE = STEPS_MAX, WITH_CONTROL, SPLITS };
 /* Members that are left out have the usual value that fill_defaults gives them. */
 struct world {
     const char *name;
-    double stop_by; /* a bad version must stop at this share or earlier; 0: the version is good */
+    double stop_by; /* a bad build must stop at this share or earlier; 0: the build is good */
     int actors;
     bool has_hot_actors;
     double rate;             /* calls a second */
-    double base;             /* the share of bad calls under both versions */
-    int broken;              /* actors whose calls are bad under both versions */
-    double drift;            /* bad calls of both versions wander by this factor */
+    double base;             /* the share of bad calls under both builds */
+    int broken;              /* actors whose calls are bad under both builds */
+    double drift;            /* bad calls of both builds wander by this factor */
     double outage, outage_s; /* this share of all calls is bad for so long, in the third step */
     bool has_blip;           /* all calls of the target are bad for 2 s, once */
     int types;
@@ -49,9 +49,9 @@ struct world {
     double noisy,
         noisy_s; /* a machine with one silo of the target and this share of the others is slow, in the third step */
     double warms_up_s;     /* a silo of the target is replaced once, and all its calls are bad for so long */
-    double harm;           /* the further share of bad calls of both versions, from the first step on */
-    double old_bad;        /* the further share of bad calls of the current version, also in the baseline */
-    double control;        /* the share of the silos that the current version still has at 100 % */
+    double harm;           /* the further share of bad calls of both builds, from the first step on */
+    double old_bad;        /* the further share of bad calls of the current build, also in the baseline */
+    double control;        /* the share of the silos that the current build still has at 100 % */
     bool is_last_step_hit; /* the outage is in the last step, and the target becomes bad only there */
     struct comparison_tolerance tolerance;
 };
@@ -80,7 +80,7 @@ static const struct world WORLDS[] = {
     {"all bad, 10 actors in all", 1, .bad = 1, .actors = 10, .rate = 50},
     {"all bad, one step", 1, .bad = 1, .has_one_step = true},
     {"all bad, one step, no baseline", 1, .bad = 1, .has_one_step = true, .before_s = -1, .is_only_failing = true},
-    {"all bad, and 70 % of the current version", 0.05, .base = 0.7, .bad = 1},
+    {"all bad, and 70 % of the current build", 0.05, .base = 0.7, .bad = 1},
     {"5 % bad against 0.1 %", 0.05, .bad = 0.05},
     {"all bad, an outage in the baseline", 0.01, .bad = 1, .before_bad = 0.05},
     {"5 % bad against 1 %", 0.25, .base = 0.01, .bad = 0.04},
@@ -92,9 +92,9 @@ static const struct world WORLDS[] = {
     {"all bad on one of two silos", 0.01, .bad = 1, .has_one_good_silo = true},
     {"one of 50 types is 20 % bad", 0.25, .types = 50, .actors = 1000, .rate = 40, .bad = 0.2},
 
-    {"both versions become 40 % bad", 0.01, .harm = 0.4, .is_only_failing = true},
-    {"both versions become 3 % bad", 0.01, .harm = 0.03, .is_only_failing = true},
-    {"both versions become 40 % bad, 2 calls a second", 0.25, .harm = 0.4, .rate = 2, .is_only_failing = true},
+    {"both builds become 40 % bad", 0.01, .harm = 0.4, .is_only_failing = true},
+    {"both builds become 3 % bad", 0.01, .harm = 0.03, .is_only_failing = true},
+    {"both builds become 40 % bad, 2 calls a second", 0.25, .harm = 0.4, .rate = 2, .is_only_failing = true},
     {"a fix for 40 % bad", .old_bad = 0.4},
     {"a fix from 40 % to 10 % bad", .base = 0.1, .old_bad = 0.3},
     {"equal, 100 actors always bad, 30 % bad for 30 s", .broken = 100, .outage = 0.3, .outage_s = 30},
@@ -195,7 +195,7 @@ struct rollout {
     const uint32_t *steps;
     size_t step_count, step;
     double began_s, outage_at_s, blip_at_s, replaced_at_s;
-    double moved_s;       /* when the versions last got other actors */
+    double moved_s;       /* when the builds last got other actors */
     double phases[SILOS]; /* when each silo reports, in ascending order */
     struct type types[TYPES_MAX];
 };
@@ -236,8 +236,8 @@ static void make_actors(struct rollout *rollout, struct type *type, bool is_bad)
     }
 }
 
-/* `both` is the share of bad calls that both versions have, and `own` is the share that only the target has. If most
- * calls of the current version are slow, only still slower calls count. The slow tail comes on top. */
+/* `both` is the share of bad calls that both builds have, and `own` is the share that only the target has. If most
+ * calls of the current build are slow, only still slower calls count. The slow tail comes on top. */
 static struct comparison_calls draw_calls(const struct rollout *rollout, struct call_parts parts, double seconds,
                                           double both, double own)
 {
@@ -351,17 +351,17 @@ static bool count_and_judge(struct rollout *rollout, size_t index, int silo, dou
     const struct verdict verdict = verdict_make(&type->memory, &input);
     type->is_harmed = verdict.is_harmed;
 
-    if (verdict.move == VERDICT_SUSPECTS) {
+    if (verdict.move == SUSPICION_RAISED) {
         verdict_begin_suspicion(&type->memory, now_us);
-    } else if (verdict.move == VERDICT_CLEARS) {
+    } else if (verdict.move == SUSPICION_CLEARED) {
         verdict_clear_suspicion(&type->memory, &type->counts);
     } else {
-        return verdict.move == VERDICT_FINDS;
+        return verdict.move == SUSPICION_CONFIRMED;
     }
 
     rollout->moved_s = may_ask_control ? now_s : rollout->moved_s;
-    type->suspicion = verdict.move == VERDICT_SUSPECTS ? verdict.reason : (struct comparison){.target_calls = 0};
-    type->suspected_us = verdict.move == VERDICT_SUSPECTS ? now_us : INT64_MAX;
+    type->suspicion = verdict.move == SUSPICION_RAISED ? verdict.reason : (struct comparison){.target_calls = 0};
+    type->suspected_us = verdict.move == SUSPICION_RAISED ? now_us : INT64_MAX;
     type->counts.doubted = type->counts.fresh = (struct comparison_sides){.target = {.ok = 0}};
     return false;
 }
@@ -481,7 +481,7 @@ static void slow_calls_stop_bad_versions_and_no_good_ones(void)
 /* A deployment replaces the silos in four steps, and keeps one old silo. A crashed silo is back at once. */
 struct crash_world {
     const char *name;
-    uint32_t stop_by; /* a bad version must stop at this crash or earlier; 0: the version is good */
+    uint32_t stop_by; /* a bad build must stop at this crash or earlier; 0: the build is good */
     int silos;
     double step_s;
     double life_s;     /* the mean time between two crashes of a silo */
@@ -511,7 +511,7 @@ struct crash_run {
     struct crashes target, current;
 };
 
-/* Lets the silos of one version run for one interval, or until the rollout stops. Returns whether one has crashed. */
+/* Lets the silos of one build run for one interval, or until the rollout stops. Returns whether one has crashed. */
 static bool run_silos(struct crash_run *run, struct crashes *crashes_of_side, int first, int count, double life_s)
 {
     uint64_t crashes = poisson(count * INTERVAL_S / life_s);

@@ -79,13 +79,13 @@ static enum ending play_site(struct site site)
         tally_make(&tally, &votes, &(struct tally_input){.step = 1, .suspicion = &suspicion});
         const struct vote_suspicion_input input = {&tally, now_s * SECOND_US, .is_fallback_worse = site.is_fix,
                                                    .is_time_over = now_s >= STEP_S};
-        const enum verdict_move move = vote_suspicion_judge(&suspicion, &memory, &input);
-        clearings += move == VERDICT_CLEARS;
+        const enum suspicion_move move = vote_suspicion_judge(&suspicion, &memory, &input);
+        clearings += move == SUSPICION_CLEARED;
 
-        if (move == VERDICT_FINDS) {
+        if (move == SUSPICION_CONFIRMED) {
             return suspicion.finding.is_question ? ASKS : STOPS;
         }
-        if (move == VERDICT_STAYS && now_s >= STEP_S && !tally_has_found(&suspicion.finding)) {
+        if (move == SUSPICION_UNCHANGED && now_s >= STEP_S && !tally_has_found(&suspicion.finding)) {
             return COMPLETES;
         }
     }

@@ -174,7 +174,7 @@ static struct rollout_plan plan_rollout(void)
     const struct rollout_plan_type type = {.size = play.lineup.size,
                                            .min_ready = 2,
                                            .target = target->silos,
-                                           .current = lineup_current(&play.lineup)->silos,
+                                           .current = lineup_find_current(&play.lineup)->silos,
                                            .flags = is_found ? ROLLOUT_WORSE : 0};
     return rollout_plan_make(&(struct rollout_plan_input){.state = ROLLOUT_STATE_RUNNING,
                                                           .step_basis_points = STEPS[play.step],
@@ -245,7 +245,7 @@ static void run_tracker(void)
 {
     struct lineup *lineup = &play.lineup;
     count_silos();
-    if (lineup_current(lineup) == NULL) {
+    if (lineup_find_current(lineup) == NULL) {
         lineup_settle(lineup, now_us());
     }
     for (uint32_t i = 0; i < lineup->count; i++) {
@@ -400,7 +400,7 @@ static void happen(const struct happening *event)
  * run out. */
 static bool is_over(uint32_t silos)
 {
-    const struct build *current = lineup_current(&play.lineup);
+    const struct build *current = lineup_find_current(&play.lineup);
     if (play.was_found_bad[play.workload.template]) {
         return play.workload.now - play.progress_at > 3 * GONE_TICKS;
     }

@@ -107,7 +107,7 @@ static void a_current_build_that_is_gone_is_replaced_by_the_last_proven_one_that
 
         pass_time(lineup, 1);
         const bool has_changed = lineup_replace_gone_current(lineup, NOW_US);
-        EXPECT_EQUAL(has_changed, lineup_current(lineup)->key != 'c');
+        EXPECT_EQUAL(has_changed, lineup_find_current(lineup)->key != 'c');
         EXPECT_TEXT(lineup_text(lineup), CASES[i].after);
     }
 }

@@ -39,10 +39,10 @@ static void given_orders(void)
     (void)add_silo("current", "1.0.0", &ORDERS_CURRENT);
 }
 
-static const char *find_slot(struct placement_question question, uint32_t slot)
+static const char *find_slot(struct placement_query query, uint32_t slot)
 {
-    placement_ask_for_slot(&question, slot);
-    return scene_ask(&scene, &question);
+    placement_ask_for_slot(&query, slot);
+    return scene_ask(&scene, &query);
 }
 
 /* The slot that has this rank in `orders`. */
@@ -57,7 +57,7 @@ static uint32_t slot_at(uint32_t rank)
 
 static const char *find_rank(uint32_t rank)
 {
-    return find_slot((struct placement_question){0}, slot_at(rank));
+    return find_slot((struct placement_query){0}, slot_at(rank));
 }
 
 static void an_actor_goes_to_the_build_that_has_its_slot(void)
@@ -69,17 +69,17 @@ static void an_actor_goes_to_the_build_that_has_its_slot(void)
     EXPECT_TEXT(find_rank(299), "rejected");
     EXPECT_TEXT(find_rank(300), "current");
     EXPECT_EQUAL(scene.drops[1], DROP_REASON_ROLLOUT);
-    EXPECT_TEXT(scene_ask(&scene, &(struct placement_question){0}), "current target rejected");
+    EXPECT_TEXT(scene_ask(&scene, &(struct placement_query){0}), "current target rejected");
 }
 
 static void the_most_trusted_build_serves_if_the_build_of_the_slot_lacks_the_type(void)
 {
-    struct placement_question question = {0};
+    struct placement_query query = {0};
     given_orders();
     scene.silo[1] = scene.silo[0];
-    placement_ask_for_slot(&question, slot_at(0));
-    EXPECT_TEXT(scene_ask(&scene, &question), "current");
-    CU_ASSERT(placement_is_other_version(&question, scene.silo, scene.order, scene.chosen));
+    placement_ask_for_slot(&query, slot_at(0));
+    EXPECT_TEXT(scene_ask(&scene, &query), "current");
+    CU_ASSERT(placement_is_other_version(&query, scene.silo, scene.order, scene.chosen));
 
     scene.count--;
     EXPECT_TEXT(find_rank(0), "earlier");
@@ -89,11 +89,11 @@ static void the_most_trusted_build_serves_if_the_build_of_the_slot_lacks_the_typ
 static void compatibility_comes_before_the_slot(void)
 {
     const struct semver version = given_version("1.1.0");
-    const struct placement_question question = {.version = &version, .mode = COMPATIBILITY_MODE_MINOR};
+    const struct placement_query query = {.version = &version, .mode = COMPATIBILITY_MODE_MINOR};
     given_orders();
-    EXPECT_TEXT(find_slot(question, slot_at(0)), "target");
-    EXPECT_TEXT(find_slot(question, slot_at(100)), "current");
-    EXPECT_TEXT(find_slot((struct placement_question){.version = &version}, slot_at(300)), "earlier");
+    EXPECT_TEXT(find_slot(query, slot_at(0)), "target");
+    EXPECT_TEXT(find_slot(query, slot_at(100)), "current");
+    EXPECT_TEXT(find_slot((struct placement_query){.version = &version}, slot_at(300)), "earlier");
 }
 
 static void the_state_of_the_type_applies_only_to_silos_without_a_service(void)
@@ -103,7 +103,7 @@ static void the_state_of_the_type_applies_only_to_silos_without_a_service(void)
     given_orders();
     (void)add_silo("plain-1", "1.0.0", NULL);
     (void)add_silo("plain-3", "3.0.0", NULL);
-    EXPECT_TEXT(find_slot((struct placement_question){.state = &state}, slot_at(300)), "plain-3 current");
+    EXPECT_TEXT(find_slot((struct placement_query){.state = &state}, slot_at(300)), "plain-3 current");
 }
 
 /* Each build has one silo, and the silos of the two services alternate. */
@@ -122,7 +122,7 @@ static void services_that_share_a_type_each_follow_their_own_slots(void)
     given_two_services();
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         const uint32_t rank = rollout_rank(ORDERS_ORDER, slot);
-        (void)find_slot((struct placement_question){0}, slot);
+        (void)find_slot((struct placement_query){0}, slot);
         EXPECT_EQUAL_FATAL(scene.chosen, 2);
         EXPECT_EQUAL(scene.order[0], rollout_rank(CARTS_ORDER, slot) < 512 ? 1 : 3);
         EXPECT_EQUAL(scene.order[1], rank < 100 ? 0 : rank < 300 ? 4 : 2);
@@ -148,7 +148,7 @@ static void services_share_the_routes_of_a_type_whatever_their_versions(void)
     (void)add_silo("c-current", "1.1.0", &CARTS_CURRENT);
     (void)add_silo("plain", "1.2.0", NULL);
 
-    EXPECT_EQUAL_FATAL(routes_new(&routes, &(struct placement_question){0}, scene.silo, scene.count, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(routes_new(&routes, &(struct placement_query){0}, scene.silo, scene.count, NULL), QVT_OK);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         slots[routes->silos[routes->slots[slot].silos[0]]]++;
     }
@@ -161,12 +161,12 @@ static void services_share_the_routes_of_a_type_whatever_their_versions(void)
 
 static void expect_routes_like_finds(const struct placement_state *state)
 {
-    const struct placement_question question = {.state = state};
+    const struct placement_query query = {.state = state};
     struct routes *routes = NULL;
-    EXPECT_EQUAL_FATAL(routes_new(&routes, &question, scene.silo, scene.count, NULL), QVT_OK);
+    EXPECT_EQUAL_FATAL(routes_new(&routes, &query, scene.silo, scene.count, NULL), QVT_OK);
     for (uint32_t slot = 0; slot < ROLLOUT_SLOTS; slot++) {
         const struct route *route = &routes->slots[slot];
-        (void)find_slot(question, slot);
+        (void)find_slot(query, slot);
         EXPECT_EQUAL(route->count, scene.chosen);
         for (uint32_t i = 0; i < route->count; i++) {
             EXPECT_EQUAL(scene.drops[routes->silos[route->silos[i]]], DROP_REASON_UNSPECIFIED);

@@ -29,7 +29,7 @@ static void silos_needed_are_min_ready_and_the_share_rounded_up(void)
 
 struct row {
     const char *name;
-    struct rollout_plan_input question;
+    struct rollout_plan_input input;
     struct rollout_plan_type type;
     enum rollout_next next;
     enum rollout_wait waits_for;
@@ -47,10 +47,10 @@ struct row {
 static void check_rows(const struct row *rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        struct rollout_plan_input question = rows[i].question;
-        question.types = &rows[i].type;
-        question.count = 1;
-        struct rollout_plan plan = rollout_plan_make(&question);
+        struct rollout_plan_input input = rows[i].input;
+        input.types = &rows[i].type;
+        input.count = 1;
+        struct rollout_plan plan = rollout_plan_make(&input);
         if (plan.next != rows[i].next || plan.waits_for != rows[i].waits_for) {
             printf("%s: next %d, waits for %d\n", rows[i].name, (int)plan.next, (int)plan.waits_for);
         }
@@ -174,16 +174,16 @@ static void impaired_silos_count_only_if_the_current_version_is_no_better(void)
 static void share_follows_the_type_that_can_carry_the_least(void)
 {
     static const struct rollout_plan_type TYPES[] = {{SILOS(6, 3, 3)}, {SILOS(20, 16, 4)}, {SILOS(2, 1, 2)}};
-    struct rollout_plan_input question = {RUNNING(500, 5000), .types = TYPES, .count = 3};
-    struct rollout_plan plan = rollout_plan_make(&question);
+    struct rollout_plan_input input = {RUNNING(500, 5000), .types = TYPES, .count = 3};
+    struct rollout_plan plan = rollout_plan_make(&input);
     EXPECT_EQUAL(plan.next, ROLLOUT_GROWS);
     EXPECT_EQUAL(plan.basis_points, 2000);
     EXPECT_EQUAL(plan.type, 1);
     EXPECT_EQUAL(plan.needed, 10);
 
-    question.has_passed = true;
-    question.basis_points = 3000;
-    EXPECT_EQUAL(rollout_plan_make(&question).basis_points, 3000);
+    input.has_passed = true;
+    input.basis_points = 3000;
+    EXPECT_EQUAL(rollout_plan_make(&input).basis_points, 3000);
 }
 
 SUITE_MAIN("rules/rollout_plan", SUITE_CASE(silos_needed_are_min_ready_and_the_share_rounded_up),

@@ -175,7 +175,7 @@ static void the_status_knows_how_many_proven_silos_are_missing(void)
     shares_give(lineup);
     EXPECT_EQUAL(shares_unproven(lineup), 7500);
     EXPECT_EQUAL(shares_silos_missing(lineup), 4);
-    EXPECT_NEAR(shares_load(lineup, lineup_current(lineup)), 2, 1e-9);
+    EXPECT_NEAR(shares_load(lineup, lineup_find_current(lineup)), 2, 1e-9);
     shares_give(given_step("proven a: 5 silos, untried b: 2 silos, target c: 3 silos", 5));
     EXPECT_EQUAL(shares_unproven(lineup), 0);
     EXPECT_EQUAL(shares_silos_missing(lineup), 0);

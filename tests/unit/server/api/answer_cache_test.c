@@ -11,7 +11,7 @@
 static struct answer_cache cache;
 static struct cluster cluster;
 static struct cluster other;
-static uint64_t demand[2]; /* how often questions of `cluster` and `other` were answered, as far as the cache told */
+static uint64_t demand[2]; /* how often queries of `cluster` and `other` were answered, as far as the cache told */
 static uint64_t last_caller;
 
 static void on_served(void *data, const struct cluster *by, uint64_t caller, qvt_slice request, uint64_t served)

@@ -7,7 +7,7 @@
 #include <CUnit/CUnit.h>
 
 #include "server/control/drains/acks.h"
-#include "server/control/drains/demand.h"
+#include "server/control/callers/demand.h"
 #include "server/control/guard/calls.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/replica/world.h"
@@ -70,7 +70,7 @@ static void acks_decode_by_the_schema(void)
 
 static void demand_decodes_by_the_schema(void)
 {
-    const struct demand_question question = {
+    const struct demand_query query = {
         .actor_type = qvt_slice_text("Order"),
         .version = qvt_slice_text("1.0.0"),
         .range = qvt_slice_text("^1"),
@@ -86,7 +86,7 @@ static void demand_decodes_by_the_schema(void)
     demand_restart(&demand);
     world_advance_ms(&world, 250);
 
-    demand_record(&demand, replica_mirror(world.replica), &question,
+    demand_record(&demand, replica_mirror(world.replica), &query,
                   &(struct demand_report){.who.name = qvt_slice_text("web"), .finds = 3}, demand_now_us(&demand));
 
     expect_told(&demand.exchange, "Demand",

@@ -21,7 +21,7 @@ void ask_find(const struct mirror *mirror, const char *actor_type, const char *v
     static struct mirror_host hosts[HOSTS_MAX];
     static uint32_t order[HOSTS_MAX];
     static enum proto_drop_reason drops[HOSTS_MAX];
-    struct placement_question question = {.mode = COMPATIBILITY_MODE_STRICT};
+    struct placement_query question = {.mode = COMPATIBILITY_MODE_STRICT};
     struct semver wanted;
     const char *why;
     uint32_t chosen = 0;

@@ -147,12 +147,12 @@ static uint32_t offered(const struct world *world)
     uint32_t order[16];
     uint32_t chosen = 0;
     enum proto_empty_reason empty;
-    const struct placement_question question = {.version = NULL};
+    const struct placement_query query = {.version = NULL};
     struct mirror *mirror = replica_mirror(world->replica);
     uint32_t count = mirror_candidate_count(mirror, qvt_slice_text("Order"));
     EXPECT_COMPARE_FATAL(count, <=, 16);
     mirror_candidates(mirror, qvt_slice_text("Order"), candidates, hosts);
-    placement_answer(&question, candidates, count, order, drops, &chosen, &empty);
+    placement_answer(&query, candidates, count, order, drops, &chosen, &empty);
     return chosen;
 }
 

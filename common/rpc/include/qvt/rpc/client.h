@@ -48,13 +48,24 @@ typedef struct qvt_rpc_channel_options {
     qvt_rpc_metadata metadata;     /* sent with every call, before the call's own; copied; never logged */
 } qvt_rpc_channel_options;
 
-#define QVT_RPC_CHANNEL_OPTIONS_INIT                                                                                   \
-    {                                                                                                                  \
-        sizeof(qvt_rpc_channel_options), 4u << 20, 20000, 1000, 120000, NULL, NULL, NULL, 0, 20000, false, NULL,       \
-        {                                                                                                              \
-            NULL, 0                                                                                                    \
-        }                                                                                                              \
+/* clang-format off */
+#define QVT_RPC_CHANNEL_OPTIONS_INIT                                   \
+    {                                                                  \
+        /* size */                    sizeof(qvt_rpc_channel_options), \
+        /* max_message_bytes */       4u << 20,                        \
+        /* connect_timeout_ms */      20000,                           \
+        /* backoff_first_ms */        1000,                            \
+        /* backoff_max_ms */          120000,                          \
+        /* user_agent */              NULL,                            \
+        /* on_state */                NULL,                            \
+        /* data */                    NULL,                            \
+        /* keepalive_ms */            0,                               \
+        /* keepalive_timeout_ms */    20000,                           \
+        /* keepalive_without_calls */ false,                           \
+        /* tls */                     NULL,                            \
+        /* metadata */                {NULL, 0}                        \
     }
+/* clang-format on */
 
 /* Makes a channel to at least one endpoint, "HOST:PORT", also with http:// or dns:/// in front. The channel tries them
  * in order, and connects at the first call. With dns:///, it begins with any address of the name, so that many clients
@@ -114,10 +125,16 @@ typedef struct qvt_rpc_call_options {
     bool compress;             /* compress the messages of this side with gzip, see qvt_rpc_client_call_compress */
 } qvt_rpc_call_options;
 
-#define QVT_RPC_CALL_OPTIONS_INIT                                                                                      \
-    {                                                                                                                  \
-        sizeof(qvt_rpc_call_options), 0, false, {NULL, 0}, false                                                       \
+/* clang-format off */
+#define QVT_RPC_CALL_OPTIONS_INIT                          \
+    {                                                      \
+        /* size */           sizeof(qvt_rpc_call_options), \
+        /* timeout_ms */     0,                            \
+        /* wait_for_ready */ false,                        \
+        /* metadata */       {NULL, 0},                    \
+        /* compress */       false                         \
     }
+/* clang-format on */
 
 /* Starts a call. callbacks are copied, options may be NULL. No callback runs before the function returns. If it does
  * not return OK, there is no call and no on_end. INVALID_ARGUMENT for bad metadata, NO_MEMORY, RESOURCE_EXHAUSTED for

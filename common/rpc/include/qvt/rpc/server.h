@@ -89,12 +89,42 @@ typedef struct qvt_rpc_server_options {
                                     * limit */
 } qvt_rpc_server_options;
 
-#define QVT_RPC_SERVER_OPTIONS_INIT                                                                                    \
-    {                                                                                                                  \
-        sizeof(qvt_rpc_server_options), 4u << 20, 8u << 10, 1000, 10000, 1u << 20, 16u << 20, 5000, 100, 2000, 500,    \
-            200, 1000, 500, 7200000, 20000, 300000, 7200000, 2, 0, 0, 0, 60000, 5000, NULL, NULL, NULL, 1000, 1000,    \
-            10000, 256u << 20                                                                                          \
+/* clang-format off */
+#define QVT_RPC_SERVER_OPTIONS_INIT                                       \
+    {                                                                     \
+        /* size */                        sizeof(qvt_rpc_server_options), \
+        /* max_message_bytes */           4u << 20,                       \
+        /* max_header_bytes */            8u << 10,                       \
+        /* max_concurrent_streams */      1000,                           \
+        /* max_connections */             10000,                          \
+        /* max_queued_bytes */            1u << 20,                       \
+        /* max_call_memory_bytes */       16u << 20,                      \
+        /* preface_timeout_ms */          5000,                           \
+        /* max_empty_data */              100,                            \
+        /* max_window_updates */          2000,                           \
+        /* max_pings */                   500,                            \
+        /* max_settings */                200,                            \
+        /* max_resets */                  1000,                           \
+        /* max_priorities */              500,                            \
+        /* keepalive_ms */                7200000,                        \
+        /* keepalive_timeout_ms */        20000,                          \
+        /* min_ping_interval_ms */        300000,                         \
+        /* min_idle_ping_ms */            7200000,                        \
+        /* max_ping_strikes */            2,                              \
+        /* max_idle_ms */                 0,                              \
+        /* max_age_ms */                  0,                              \
+        /* max_age_grace_ms */            0,                              \
+        /* write_timeout_ms */            60000,                          \
+        /* handshake_timeout_ms */        5000,                           \
+        /* on_call_end */                 NULL,                           \
+        /* on_headers */                  NULL,                           \
+        /* data */                        NULL,                           \
+        /* max_connections_per_address */ 1000,                           \
+        /* max_unused_connections */      1000,                           \
+        /* header_timeout_ms */           10000,                          \
+        /* max_unfinished_bytes */        256u << 20                      \
     }
+/* clang-format on */
 
 /* The handler of one method. A callback may be NULL if the method's kind does not need it. */
 typedef struct qvt_rpc_handler {

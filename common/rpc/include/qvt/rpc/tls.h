@@ -38,13 +38,19 @@ typedef struct qvt_rpc_tls_server_options {
     qvt_slice client_authority_pem;
 } qvt_rpc_tls_server_options;
 
-#define QVT_RPC_TLS_SERVER_OPTIONS_INIT                                                                                \
-    {                                                                                                                  \
-        sizeof(qvt_rpc_tls_server_options), NULL, NULL, NULL, QVT_RPC_TLS_CLIENT_AUTH_OFF, {NULL, 0}, {NULL, 0},       \
-        {                                                                                                              \
-            NULL, 0                                                                                                    \
-        }                                                                                                              \
+/* clang-format off */
+#define QVT_RPC_TLS_SERVER_OPTIONS_INIT                                 \
+    {                                                                   \
+        /* size */                  sizeof(qvt_rpc_tls_server_options), \
+        /* certificate_file */      NULL,                               \
+        /* key_file */              NULL,                               \
+        /* client_authority_file */ NULL,                               \
+        /* client_auth */           QVT_RPC_TLS_CLIENT_AUTH_OFF,        \
+        /* certificate_pem */       {NULL, 0},                          \
+        /* key_pem */               {NULL, 0},                          \
+        /* client_authority_pem */  {NULL, 0}                           \
     }
+/* clang-format on */
 
 typedef struct qvt_rpc_tls_client_options {
     uint32_t size;                /* sizeof this struct */
@@ -57,13 +63,19 @@ typedef struct qvt_rpc_tls_client_options {
     qvt_slice key_pem;
 } qvt_rpc_tls_client_options;
 
-#define QVT_RPC_TLS_CLIENT_OPTIONS_INIT                                                                                \
-    {                                                                                                                  \
-        sizeof(qvt_rpc_tls_client_options), NULL, NULL, NULL, NULL, {NULL, 0}, {NULL, 0},                              \
-        {                                                                                                              \
-            NULL, 0                                                                                                    \
-        }                                                                                                              \
+/* clang-format off */
+#define QVT_RPC_TLS_CLIENT_OPTIONS_INIT                            \
+    {                                                              \
+        /* size */             sizeof(qvt_rpc_tls_client_options), \
+        /* authority_file */   NULL,                               \
+        /* certificate_file */ NULL,                               \
+        /* key_file */         NULL,                               \
+        /* server_name */      NULL,                               \
+        /* authority_pem */    {NULL, 0},                          \
+        /* certificate_pem */  {NULL, 0},                          \
+        /* key_pem */          {NULL, 0}                           \
     }
+/* clang-format on */
 
 /* Reads the files. *out has one reference, which belongs to the caller. INVALID_ARGUMENT: error (may be NULL) says in
  * one line which file is wrong, and why. NO_MEMORY. */

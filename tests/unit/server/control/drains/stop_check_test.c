@@ -9,7 +9,7 @@
 #include "server/mirror/rollouts/rollout.h"
 #include "tests/support/suite.h"
 #include "tests/unit/server/propose/rollouts/rollout_scene.h"
-#include "tests/unit/server/control/drains/asking.h"
+#include "tests/unit/server/control/callers/asking.h"
 
 enum { IDS_MAX = 8, TEXT_MAX = 1024 };
 
@@ -42,7 +42,7 @@ static void show_row(struct buf *out, const struct stop_check *check, const stru
     }
 }
 
-/* "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web app; …": a row has result, question, silos and callers. */
+/* "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web app; …": a row has result, query, silos and callers. */
 static void show(const struct stop_check *check, struct buf *out)
 {
     add(out, RESULTS[check->result], qvt_slice_text(""));
@@ -107,7 +107,7 @@ static void expect_example(const struct example *example, bool is_known)
 
 /* ---- the rules ---- */
 
-static void a_question_that_keeps_too_few_silos_is_reported(void)
+static void a_query_that_keeps_too_few_silos_is_reported(void)
 {
     static const struct example EXAMPLES[] = {
         /* one silo */
@@ -131,10 +131,10 @@ static void a_question_that_keeps_too_few_silos_is_reported(void)
         /* the worst comes first, and who asks most */
         {"a Cart=1.0.0 Order=1.0.0; b Cart=1.0.0", "web Cart 1.0.0; app Order 1.0.0; web Order 1.0.0; web Order 1.0.0",
          "a", "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web app; DEGRADED Cart 1.0.0 (1 of 2 silos left) web"},
-        /* questions that look the same share a row */
+        /* queries that look the same share a row */
         {"a Order=1.0.0; b Order=2.0.0", "web Order 1.0.0; app Order 1.0.0 STRICT; web Order 1.0.0 STRICT", "a",
          "BLOCKED: BLOCKED Order 1.0.0 (0 of 1 silos left) web app"},
-        /* nobody could serve the question before either */
+        /* nobody could serve the query before either */
         {"a Order=1.0.0; b Order=2.0.0; c Order=2.0.0", "web Order 3.0.0", "b", "SAFE"},
     };
 
@@ -231,7 +231,7 @@ static void callers_that_died_do_not_count(void)
     asking_close(&asking);
 }
 
-static void finds_that_found_no_room_keep_the_last_silo_of_each_version(void)
+static void finds_that_exceeded_the_quota_keep_the_last_silo_of_each_version(void)
 {
     asking_open(&asking);
     asking_register(&asking, "a Order=1.2.0; b Order=2.0.0; c Order=2.0.0; d Order=2.0.0; e Cart=1.0.0; f Cart=2.0.0");
@@ -248,7 +248,7 @@ static void finds_that_found_no_room_keep_the_last_silo_of_each_version(void)
     asking_close(&asking);
 }
 
-static void questions_of_more_than_10_minutes_ago_do_not_count(void)
+static void queries_of_more_than_10_minutes_ago_do_not_count(void)
 {
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0");
@@ -342,7 +342,7 @@ static void at_the_full_share_the_old_silos_may_stop(void)
     asking_close(&asking);
 }
 
-static void what_if_questions_follow_the_shares(void)
+static void what_if_queries_follow_the_shares(void)
 {
     struct stop_share share = {qvt_slice_text("Order"), 10000};
     const struct stop_plan with_share = {.shares = &share, .share_count = 1};
@@ -445,16 +445,16 @@ static void a_silo_is_needed_if_no_other_version_serves_a_caller(void)
     asking_close(&asking);
 }
 
-SUITE_MAIN("server/control/stop_check", SUITE_CASE(a_question_that_keeps_too_few_silos_is_reported),
+SUITE_MAIN("server/control/stop_check", SUITE_CASE(a_query_that_keeps_too_few_silos_is_reported),
            SUITE_CASE(callers_that_stop_too_do_not_count), SUITE_CASE(a_type_that_nobody_called_may_keep_one_silo),
            SUITE_CASE(an_unknown_demand_makes_every_version_count),
            SUITE_CASE(silos_that_take_no_calls_do_not_count_as_remaining), SUITE_CASE(callers_that_died_do_not_count),
-           SUITE_CASE(finds_that_found_no_room_keep_the_last_silo_of_each_version),
-           SUITE_CASE(questions_of_more_than_10_minutes_ago_do_not_count),
+           SUITE_CASE(finds_that_exceeded_the_quota_keep_the_last_silo_of_each_version),
+           SUITE_CASE(queries_of_more_than_10_minutes_ago_do_not_count),
            SUITE_CASE(other_policies_and_more_silos_are_taken_into_account),
            SUITE_CASE(a_canary_does_not_get_the_actors_of_the_current_version),
            SUITE_CASE(a_third_version_does_not_get_the_actors_of_the_current_version),
-           SUITE_CASE(at_the_full_share_the_old_silos_may_stop), SUITE_CASE(what_if_questions_follow_the_shares),
+           SUITE_CASE(at_the_full_share_the_old_silos_may_stop), SUITE_CASE(what_if_queries_follow_the_shares),
            SUITE_CASE(after_a_rollback_only_good_versions_replace_the_current_one),
            SUITE_CASE(the_last_old_silo_may_make_room_for_the_last_step), SUITE_CASE(an_overflow_is_no_rollout),
            SUITE_CASE(a_type_retires_only_if_it_is_known_that_nobody_calls_it),

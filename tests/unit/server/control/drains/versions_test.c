@@ -6,7 +6,7 @@
 #include <CUnit/CUnit.h>
 
 #include "tests/support/suite.h"
-#include "tests/unit/server/control/drains/asking.h"
+#include "tests/unit/server/control/callers/asking.h"
 
 static struct asking asking;
 
@@ -98,7 +98,7 @@ static void the_version_that_takes_an_overflow_is_in_use(void)
     asking_close(&asking);
 }
 
-static void no_version_is_retirable_while_finds_found_no_room(void)
+static void no_version_is_retirable_while_finds_exceeded_the_quota(void)
 {
     asking_open(&asking);
     asking_register(&asking, "a Order=1.0.0; b Order=2.0.0");
@@ -140,24 +140,24 @@ static void of_many_callers_those_who_ask_most_are_shown(void)
 {
     enum { MANY = 1000 };
     static char names[MANY][8];
-    struct question_caller callers[MANY];
+    struct query_caller callers[MANY];
 
     for (size_t orders = 0; orders < 3; orders++) {
         for (size_t i = 0; i < MANY; i++) {
             size_t number = orders == 0 ? i : orders == 1 ? MANY - 1 - i : i * 389 % MANY;
             (void)snprintf(names[number], sizeof(names[0]), "c%03zu", number);
-            callers[i] = (struct question_caller){.name = qvt_slice_text(names[number]), .finds = 1 + number / 300};
+            callers[i] = (struct query_caller){.name = qvt_slice_text(names[number]), .finds = 1 + number / 300};
         }
 
-        EXPECT_EQUAL(question_callers_rank(callers, MANY), QUESTION_CALLERS_SHOWN);
-        for (size_t i = 0; i < QUESTION_CALLERS_SHOWN; i++) {
+        EXPECT_EQUAL(query_callers_rank(callers, MANY), QUERY_CALLERS_SHOWN);
+        for (size_t i = 0; i < QUERY_CALLERS_SHOWN; i++) {
             EXPECT_SLICE(callers[i].name, names[900 + i]); /* 900 to 999 ask 4 times */
         }
     }
 }
 
 SUITE_MAIN("server/control/versions", SUITE_CASE(of_many_callers_those_who_ask_most_are_shown),
-           SUITE_CASE(no_version_is_retirable_while_finds_found_no_room),
+           SUITE_CASE(no_version_is_retirable_while_finds_exceeded_the_quota),
            SUITE_CASE(a_caller_is_unserved_until_it_gets_a_silo_dies_or_stops_asking),
            SUITE_CASE(the_version_that_takes_an_overflow_is_in_use),
            SUITE_CASE(a_version_is_retirable_only_when_nobody_needs_it),

@@ -114,7 +114,7 @@ static void no_further_silo_becomes_ready_while_the_share_cannot_grow(void)
 {
     struct scene scene;
     struct start start;
-    struct rollout_type_evidence type = {.verdict.move = VERDICT_STAYS};
+    struct rollout_type_evidence type = {.verdict.move = SUSPICION_UNCHANGED};
     struct rollout_evidence evidence = {.lacks_reports = true, .types = &type};
     scene_begin_rollouts(&scene, &start, 10);
     given_step(&start, 1000, 60);

@@ -95,7 +95,7 @@ static const struct rollout_evidence *tell_evidence(void *data, const rollout_me
 
 void scene_move(struct scene *scene, const char *actor_type, const struct comparison *finding)
 {
-    struct rollout_type_evidence types[4] = {{.verdict.move = VERDICT_STAYS}};
+    struct rollout_type_evidence types[4] = {{.verdict.move = SUSPICION_UNCHANGED}};
     struct rollout_evidence evidence = {.types = types};
     const struct rollout_witness witness = {.evidence = tell_evidence, .data = &evidence};
     const struct image *image = mirror_last_rollout(scene->mirror, owner_type(qvt_slice_text(actor_type)));
@@ -104,7 +104,7 @@ void scene_move(struct scene *scene, const char *actor_type, const struct compar
     command.move_rollout.number = strtoull((const char *)image_key(image).data, NULL, 10);
     command.move_rollout.mod_revision = image_origin(image).revision;
     if (finding != NULL) {
-        types[0].verdict = (struct verdict){.move = VERDICT_FINDS, .reason = *finding};
+        types[0].verdict = (struct verdict){.move = SUSPICION_CONFIRMED, .reason = *finding};
     }
     EXPECT_EQUAL(scene_run(scene, &command), QVT_OK);
 }

@@ -234,14 +234,14 @@ static void worse_target_freezes_the_rollout_with_its_numbers(void)
 static bool lacks_votes(const struct scene *scene, const rollout_message *rollout, int64_t overtime_s)
 {
     endpoint_message unseen = {.unseen = true}, *table[] = {&unseen};
-    struct rollout_type_evidence type = {.verdict.move = VERDICT_STAYS};
+    struct rollout_type_evidence type = {.verdict.move = SUSPICION_UNCHANGED};
     const struct rollout_evidence evidence = {.time_us = rollout_step_us(rollout) + overtime_s * 1000000,
                                               .votes = {.endpoints = table, .count = 1},
                                               .types = &type};
     struct rollout_view view;
     EXPECT_EQUAL(rollout_view_init(&view, scene->mirror, rollout, &evidence), QVT_OK);
     rollout_view_deinit(&view);
-    return view.question.lacks_votes;
+    return view.input.lacks_votes;
 }
 
 static void only_the_last_step_below_100_percent_waits_for_votes_and_for_30_minutes(void)

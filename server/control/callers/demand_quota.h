@@ -1,0 +1,61 @@
+/* How much of the callers' input the demand of one cluster keeps. The limits bound its memory, the message to other
+ * trackers, and the time of every list and check. They are split, so that a flood takes only a part of the quota:
+ *
+ * - Each actor type that silos have has a quota of its own for a few queries, and for more if they name a version that
+ *   is offered.
+ * - Further queries about such types share a pool. Queries about other types have a smaller pool.
+ * - One caller gets a quarter of a pool.
+ * - A query keeps its reservation as long as somebody asks it.
+ * - If many names of callers are kept, each query may still keep a few, and then the builds of its callers. */
+#ifndef QVT_SERVER_CONTROL_CALLERS_DEMAND_QUOTA_H
+#define QVT_SERVER_CONTROL_CALLERS_DEMAND_QUOTA_H
+
+#include "server/mirror/mirror.h"
+
+/* So many callers are kept by name, if their names are short. A caller counts once for each of its queries. */
+#define QUOTA_CALLERS 32768
+
+enum { QUOTA_ASKERS = 128 };
+
+enum quota_place { QUOTA_OF_REST, QUOTA_OF_TYPE, QUOTA_OF_KNOWN_TYPES, QUOTA_OF_UNKNOWN_TYPES };
+
+/* The part of the quota that one query has reserved. */
+struct quota_reservation {
+    enum quota_place place;
+    uint32_t bytes;
+    uint32_t asker; /* a hash of the first caller's name, below QUOTA_ASKERS */
+};
+
+struct quota_pool {
+    uint32_t bytes;
+    uint32_t bytes_by_asker[QUOTA_ASKERS];
+};
+
+/* What is in use. Start from all zero. */
+struct demand_quota {
+    size_t query_bytes;
+    struct quota_pool known_types;
+    struct quota_pool unknown_types;
+    size_t names;
+    size_t name_bytes;
+};
+
+struct demand_query;
+
+/* Reserves quota for a new query of this caller; false: too little is left. `of_type` says how many queries about the
+ * type have a reservation for QUOTA_OF_TYPE. */
+bool quota_reserve_query(struct demand_quota *quota, const struct mirror *mirror, const struct demand_query *query,
+                         qvt_slice caller, size_t of_type, struct quota_reservation *out);
+void quota_release_query(struct demand_quota *quota, const struct quota_reservation *reservation);
+
+/* Whether a query that has so many callers may keep the name of one more. */
+bool quota_fits_name(const struct demand_quota *quota, const struct quota_reservation *reservation, size_t callers);
+
+/* Whether one more caller without a name may keep its build. */
+bool quota_fits_build(const struct demand_quota *quota);
+
+/* Each caller reserves quota for a name, even for one of 0 bytes. */
+void quota_reserve_name(struct demand_quota *quota, size_t bytes);
+void quota_release_name(struct demand_quota *quota, size_t bytes);
+
+#endif
